@@ -1,0 +1,69 @@
+import type { MetricPolicy } from "../core/model/policy.ts"
+import { answersMetric } from "./answers.ts"
+import { httpMetrics } from "./defaults.ts"
+import type { MetricFile } from "./metric-schema.ts"
+import { kindOf, type SourceFile, sourcePolicy, sourcesOf } from "./metric-sources.ts"
+import type { File } from "./schema.ts"
+import { amountOf } from "./units.ts"
+
+/** Every metric that a release is judged by: the defaults, the file's own list, and `answers`. */
+export const metricsPolicy = (file: File): readonly MetricPolicy[] => [
+  ...metricsOf(file),
+  ...answersMetric(file.answers),
+]
+
+function metricsOf(file: File): readonly MetricPolicy[] {
+  const { metrics } = file
+  // Workers never receive requests.
+  const usual =
+    file.run?.health === "none" ? httpMetrics.filter(({ source }) => source.type === "agent") : httpMetrics
+  if (metrics === undefined || metrics === "http") return usual
+  if (metrics === "none") return []
+  const own = Object.entries(metrics.list ?? {}).map(([name, metric]) =>
+    metricOf(name, metric, sourcesOf(metrics.sources)),
+  )
+  const names = new Set(own.map((metric) => metric.name))
+  return metrics.http === false ? own : [...usual.filter((metric) => !names.has(metric.name)), ...own]
+}
+
+function metricOf(
+  name: string,
+  metric: MetricFile,
+  sources: Readonly<Record<string, SourceFile>>,
+): MetricPolicy {
+  const known = httpMetrics.find((preset) => preset.name === name)
+  const amounts = (
+    Array.isArray(metric.tolerate) ? metric.tolerate : metric.tolerate ? [metric.tolerate] : []
+  ).map(amountOf)
+  const outside = sources[metric.source ?? ""]
+  const given = metric.tolerate !== undefined
+  return {
+    name,
+    source: outside ? sourcePolicy(outside, metric) : (known?.source ?? { type: "router" }),
+    kind: outside
+      ? kindOf(metric)
+      : ((metric.kind ?? known?.kind ?? "error-proportion") as MetricPolicy["kind"]),
+    worse: metric.worse ?? known?.worse ?? "up",
+    critical: metric.critical ?? known?.critical ?? false,
+    tolerateRatio: given ? (amounts.find((a) => a.relative)?.value ?? 0) : (known?.tolerateRatio ?? 0.2),
+    tolerateDelta: given ? (amounts.find((a) => !a.relative)?.value ?? 0) : (known?.tolerateDelta ?? 0),
+    ...(metric.per ? { per: metric.per } : {}),
+    quantile: metric.q ?? known?.quantile,
+    max: targetOf(metric, outside?.type, metric.max),
+    min: targetOf(metric, outside?.type, metric.min),
+  }
+}
+
+/**
+ * A bare number is in the metric's own unit: a queue of 100, 3 events a minute. For a Prometheus metric in
+ * bytes, a number too large for MB counts as bytes.
+ */
+function targetOf(
+  { query = "", unit }: Pick<MetricFile, "query" | "unit">,
+  source: string | undefined,
+  target: string | number | undefined,
+): number | undefined {
+  if (typeof target === "string") return amountOf(target).value
+  const isBytes = source === "prometheus" && (unit === "bytes" || /_bytes\b/.test(query))
+  return isBytes && target !== undefined && target >= 1e6 ? target / 1024 ** 2 : target
+}

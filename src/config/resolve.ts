@@ -56,7 +56,7 @@ export function resolvePolicy(file: File, pins: Pins): Policy {
     ...hooksPolicy(file.hooks, regions),
     ...previewsPolicy(file.previews),
     regions,
-    metrics: metricsPolicy({ ...file, router: pins.router ?? file.router ?? "embedded" }),
+    metrics: metricsPolicy(file),
     judge: judgePolicy(file.judge),
     decisions: decisionsOf(pins.decisions ?? file.decisions),
     autonomy: autonomyOf(
@@ -80,6 +80,7 @@ export function resolvePolicy(file: File, pins: Pins): Policy {
     ...failuresOf(file),
     ...drillOf(file),
     ...timeoutsOf(file),
+    ...(file.skewProtection === "none" ? {} : { skewProtection: duration(file.skewProtection, "12h") }),
     freeze: [...(file.freeze ?? []), ...(pins.freeze ?? [])].map((window) => ({
       ...window,
       spans: [],

@@ -402,6 +402,12 @@ export const FileSchema = Type.Object(
     maxAge: maybe(duration),
     drill: maybe(DrillSchema),
     timeouts: maybe(Type.Object({ response: maybe(duration), idle: maybe(duration) }, strict)),
+    skewProtection: maybe(
+      Type.Union([
+        Type.Literal("none", { description: "none: browsers are split per request, like API clients" }),
+        duration,
+      ]),
+    ),
     freeze: maybe(FreezeSchema),
     notify: maybe(NotifySchema),
   },

@@ -31,6 +31,8 @@ export type Policy = {
   readonly drill?: DrillPolicy | undefined
   /** Time limits for the first byte of an answer and between two parts; absent: the router's defaults. */
   readonly timeouts?: TimeoutPolicy | undefined
+  /** How long an open tab keeps reaching the release that served its page; absent: no skew protection. */
+  readonly skewProtection?: Duration | undefined
   readonly freeze: readonly FreezeWindow[]
   readonly notify: readonly NotifyPolicy[]
 }

@@ -1,5 +1,11 @@
 import type { RegionName } from "../model/ids.ts"
 import type { Action, Autonomy, EarnedAction, Policy } from "../model/policy.ts"
+import type { Rollout } from "../rollout/rollout.ts"
+import type { Draft } from "../state/draft.ts"
+
+/** The autonomy of an action in a rollout. A bisection trial has no traffic, so it needs no approval. */
+export const autonomyOf = (draft: Draft, { policy, region, bisects }: Rollout, action: Action): Autonomy =>
+  bisects ? "auto" : autonomyFor(policy, region, action, draft.state.earned)
 
 /** Whether an action needs a person. Holding and extending never do; an earned action no longer does. */
 export function autonomyFor(

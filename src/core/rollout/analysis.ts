@@ -1,7 +1,6 @@
-import { autonomyFor } from "../decision/autonomy.ts"
+import { autonomyOf } from "../decision/autonomy.ts"
 import { decideAction, situation } from "../decision/decide-action.ts"
 import type { InstanceId } from "../model/ids.ts"
-import type { Action, Autonomy } from "../model/policy.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Verdict } from "../model/verdict.ts"
 import type { Draft } from "../state/draft.ts"
@@ -9,7 +8,7 @@ import type { Fact } from "../state/input.ts"
 import { goOn } from "./advance.ts"
 import { blockerOf } from "./blockers.ts"
 import { underway } from "./evolve-rollout.ts"
-import { endPassingHold, halt, pastReturn, stand } from "./hold.ts"
+import { endPassingHold, halt, pastReturn, propose, stand } from "./hold.ts"
 import { type Budget, budgetFor } from "./ramp.ts"
 import { giveBackUnproven, placeToGo, rollBack } from "./rollback.ts"
 import {
@@ -44,9 +43,6 @@ export function handleAnalysis(draft: Draft, fact: Looked): void {
   const current = draft.rollout(fact.rollout)
   if (current) act(draft, current, decision, { ...fact, verdicts }, window, due)
 }
-
-const autonomyOf = (draft: Draft, { policy, region, bisects }: Rollout, action: Action): Autonomy =>
-  bisects ? "auto" : autonomyFor(policy, region, action, draft.state.earned)
 
 export function stageOf(now: Underway): Stage | undefined {
   switch (now.name) {
@@ -185,7 +181,10 @@ function act(
   window: Window | undefined,
   due: boolean,
 ): void {
-  if (isDry(rollout, decision)) return advance(draft, rollout, { ...decision, autonomy: "auto" }, due)
+  if (isDryRun(draft, rollout, decision)) {
+    const autonomy = autonomyOf(draft, rollout, "advance") === "manual" ? "manual" : "auto"
+    return advance(draft, rollout, { ...decision, action: "advance", autonomy }, due)
+  }
   const evidence = rollout.lastLook?.evidence
   switch (decision.action) {
     case "rollback":
@@ -194,8 +193,7 @@ function act(
       } else propose(draft, rollout, decision)
       return
     case "halt":
-      // A worker cannot be halted by taking its traffic away, so it is rolled back.
-      if (decision.autonomy === "auto" && (rollout.policy.run.health.runs || rollout.bisects))
+      if (decision.autonomy === "auto" && haltsByRollback(draft, rollout))
         rollBack(draft, rollout, { because: decision.because, automatic: true, judged: true, evidence })
       else if (decision.autonomy === "auto") halt(draft, rollout, decision.because, evidence)
       else propose(draft, rollout, decision)
@@ -213,9 +211,14 @@ function act(
   }
 }
 
-/** A dry run only records what was decided: the release goes on as its schedule says, and people lead it. */
-const isDry = ({ policy, region, bisects }: Rollout, { autonomy }: Decision): boolean =>
-  !bisects && (autonomy === "dry-run" || autonomyFor(policy, region, "advance") === "dry-run")
+/** Whether a decision is only recorded. Holding and extending delay an advance, so they follow its setting. */
+const isDryRun = (draft: Draft, rollout: Rollout, { action }: Decision): boolean =>
+  autonomyOf(draft, rollout, action === "hold" || action === "extend" ? "advance" : action) === "dry-run"
+
+/** Removing traffic does not stop a worker or a trial, so it is rolled back where that is allowed. */
+const haltsByRollback = (draft: Draft, rollout: Rollout): boolean =>
+  Boolean(rollout.policy.run.health.runs || rollout.bisects) &&
+  autonomyOf(draft, rollout, "rollback") === "auto"
 
 function advance(draft: Draft, rollout: Rollout, decision: Decision, due: boolean): void {
   const blocked = due ? blockerOf(draft.state, rollout, draft.at) : undefined
@@ -276,17 +279,5 @@ function extend(draft: Draft, rollout: Rollout, window: Window, decision: Decisi
     then: "a person approves it or rolls it back",
     proposal: "advance",
     weight: leans && canReturn && alone ? "zero" : "frozen",
-  })
-}
-
-/** Asks a person to apply the action. */
-function propose(draft: Draft, rollout: Rollout, decision: Decision): void {
-  stand(draft, rollout, {
-    why: "proposal",
-    because: decision.because,
-    until: undefined,
-    then: `a person applies it: ${decision.action}`,
-    proposal: decision.action,
-    weight: "frozen",
   })
 }

@@ -1,7 +1,7 @@
 import type { Draft } from "../state/draft.ts"
 import { blockerOf } from "./blockers.ts"
 import { lock } from "./lock.ts"
-import type { Hold, Rollout } from "./rollout.ts"
+import type { Decision, Hold, Rollout } from "./rollout.ts"
 
 /** Only a person may take back an irreversible release that users have met. */
 export const pastReturn = (draft: Draft, rollout: Rollout): boolean =>
@@ -44,6 +44,22 @@ export function stand(draft: Draft, rollout: Rollout, hold: Hold): void {
     )
   }
   draft.conclude({ type: "held", rollout: rollout.number, hold }, hold.because)
+}
+
+/** Holds the rollout at its current weight until an operator approves the action. */
+export function propose(
+  draft: Draft,
+  rollout: Rollout,
+  decision: Pick<Decision, "action" | "because">,
+): void {
+  stand(draft, rollout, {
+    why: "proposal",
+    because: decision.because,
+    until: undefined,
+    then: `a person applies it: ${decision.action}`,
+    proposal: decision.action,
+    weight: "frozen",
+  })
 }
 
 /** Ends a hold whose cause is gone; a hold that waits for a person stays. */

@@ -1,10 +1,11 @@
+import { autonomyOf } from "../decision/autonomy.ts"
 import { noWayBack } from "../releases/migrations.ts"
 import { metUsers } from "../releases/soundness.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
 import { endTrial } from "./end-trial.ts"
 import { underway } from "./evolve-rollout.ts"
-import { halt, pastReturn, stand } from "./hold.ts"
+import { halt, pastReturn, propose, stand } from "./hold.ts"
 import { lock } from "./lock.ts"
 import { type Rollout, regionPolicy } from "./rollout.ts"
 
@@ -34,6 +35,9 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
     const because = `${why.because}; what it changed cannot be taken back: fix forward`
     return halt(draft, rollout, because, why.evidence)
   }
+  // A step with a failed test or a missed deadline cannot continue, so a dry run also needs an operator.
+  if (why.automatic && rollout.hadTraffic && autonomyOf(draft, rollout, "rollback") !== "auto")
+    return propose(draft, rollout, { action: "rollback", because: why.because })
   const spent = draft.limits.noAutomaticRollback
   if (why.automatic && rollout.hadTraffic && spent) return ask(draft, rollout, `${why.because}; ${spent}`)
   draft.add(
@@ -88,6 +92,7 @@ function others(draft: Draft, rollout: Rollout, why: Retreat): void {
     const to = placeToGo(draft.state, there)
     if (to === undefined || region.active !== undefined) continue
     if (why.automatic && pastReturn(draft, there)) continue
+    if (why.automatic && autonomyOf(draft, there, "rollback") !== "auto") continue
     if (noWayBack(draft.state, there, draft.at)) continue
     const because = `${rollout.region}: ${why.because}`
     draft.add(

@@ -10,6 +10,8 @@ import { judgeProblems, tooShortForKayenta } from "./judge.ts"
 import { metricProblem, sourceProblem, sourcesOf } from "./metric-sources.ts"
 import { migrationWarnings } from "./migrations.ts"
 import { notifyProblem } from "./notify.ts"
+import { bypassedPins, missingPinTargets } from "./pin-problems.ts"
+import { applyPins } from "./pins.ts"
 import { podProblem, podWarnings } from "./pod.ts"
 import { didYouMean, type Problem } from "./problem.ts"
 import { resolvePolicy } from "./resolve.ts"
@@ -41,19 +43,24 @@ export function readPolicy(
   if (broken.length > 0) return { problems: broken }
   const file = yaml.value as File
   const pinned = (pins.value ?? {}) as Pins
+  const effective = applyPins(file, pinned)
   references(yaml, file)
+  addressConflicts(yaml, effective)
   checkTypography(yaml, file)
   for (const { path, message } of serverLimitProblems(file)) yaml.problem("C208", path, message)
   const tooLarge = podProblem(file)
   if (tooLarge) yaml.problem(tooLarge.code, tooLarge.path, tooLarge.message, "error", true)
-  pinnedRegions(pins, pinned, file)
+  for (const { path, message } of missingPinTargets(file, pinned))
+    pins.problem("C206", path, message, "error", true)
   if (hasErrors(yaml) || hasErrors(pins)) return { problems: [...yaml.problems, ...pins.problems] }
-  const policy = resolvePolicy(file, pinned)
+  const policy = resolvePolicy(effective)
+  for (const { path, message } of bypassedPins(policy, pinned))
+    yaml.problem("C206", path, message, "error", true)
   checkDecisions(yaml, file, policy.metrics)
   for (const { path, message } of answersProblems(file))
     yaml.problem("C202", ["answers", ...path], message, "error", true)
   unguarded(yaml, policy)
-  ramps(yaml, file, policy)
+  ramps(yaml, effective, policy)
   rehearsals(yaml, file, policy)
   for (const message of surgeWarnings(policy)) yaml.problem("C312", ["surge"], message, "warning", true)
   for (const { path, message } of migrationWarnings(policy))
@@ -88,22 +95,11 @@ function references(yaml: Yaml, file: File): void {
     if (seen.has(region.name))
       yaml.problem("C201", [...at, "name"], `region "${region.name}" is defined twice; names are unique`)
     seen.set(region.name, i)
-    const listen = region.listen === undefined ? undefined : listenOf(region.listen)
-    if (listen === undefined && region.host === undefined && file.run?.health !== "none")
+    if (region.listen === undefined && region.host === undefined && file.run?.health !== "none")
       yaml.problem(
         "C102",
         at,
         "listen is missing here: the port of its users, or host: their name for it. A worker without any says run: { health: none }",
-      )
-    hostNames(yaml, file, i)
-    const other = file.regions
-      .slice(0, i)
-      .find((before) => listen && before.listen !== undefined && isTaken(listenOf(before.listen), listen))
-    if (other && listen)
-      yaml.problem(
-        "C203",
-        [...at, "listen"],
-        `region "${other.name}" listens at ${listen.replace("127.0.0.1:", "")} already; each region has an address of its own`,
       )
     const from = typeof region.mirror === "string" ? region.mirror : region.mirror?.from
     if (from !== undefined && !names.includes(from)) {
@@ -163,6 +159,23 @@ function references(yaml: Yaml, file: File): void {
           `there is no region "${name}".${didYouMean(name, names)}`,
         )
     })
+  })
+}
+
+/** No two regions may share a listen address or a host name, including pinned ones. */
+function addressConflicts(yaml: Yaml, file: File): void {
+  file.regions.forEach((region, i) => {
+    const listen = region.listen === undefined ? undefined : listenOf(region.listen)
+    hostNames(yaml, file, i)
+    const other = file.regions
+      .slice(0, i)
+      .find((before) => listen && before.listen !== undefined && isTaken(listenOf(before.listen), listen))
+    if (other && listen)
+      yaml.problem(
+        "C203",
+        ["regions", i, "listen"],
+        `region "${other.name}" listens at ${listen.replace("127.0.0.1:", "")} already; each region has an address of its own`,
+      )
   })
 }
 
@@ -285,19 +298,4 @@ function ramps(yaml: Yaml, file: File, { metrics, judge }: Policy): void {
     if (ramp !== undefined)
       yaml.problem("C207", ["regions", i, "ramp"], `a ramp needs ${needs}`, "error", true)
   })
-}
-
-function pinnedRegions(pins: Yaml, pinned: Pins, file: File): void {
-  const names = file.regions.map((region) => region.name)
-  for (const name of Object.keys(pinned.regions ?? {})) {
-    if (!names.includes(name)) {
-      pins.problem(
-        "C206",
-        ["regions", name],
-        `the server pins region "${name}" and this commit has none of that name: it would escape what guards it`,
-        "error",
-        true,
-      )
-    }
-  }
 }

@@ -17,26 +17,25 @@ import { judgePolicy } from "./judge.ts"
 import { metricsPolicy } from "./metrics.ts"
 import { notifyPolicy } from "./notify.ts"
 import { previewsPolicy } from "./previews.ts"
-import type { File, Pins, RegionFile } from "./schema.ts"
+import type { File, RegionFile } from "./schema.ts"
 import { surgePolicy } from "./surge.ts"
 import { bytesOf, durationOf, hostsOf, listenOf, perMinuteOf, shareOf, weightsOf } from "./units.ts"
 
-/** Fills in all defaults; the server's pins take precedence over the commit's file. */
-export function resolvePolicy(file: File, pins: Pins): Policy {
+/** Fills in all defaults. */
+export function resolvePolicy(file: File): Policy {
   const tests = testsOf(file)
   const regions = regionsOf(
     file,
-    pins,
     tests.map((test) => test.name),
   )
   const { run } = file
   return {
     app: file.app,
-    router: pins.router ?? file.router ?? "embedded",
+    router: file.router ?? "embedded",
     build: {
       command: file.build?.command,
       output: file.build?.output ?? ".",
-      network: pins.build?.network ?? file.build?.network ?? "none",
+      network: file.build?.network ?? "none",
       timeout: duration(file.build?.timeout, "10m"),
       ...(file.build?.by ? { by: file.build.by } : {}),
     },
@@ -58,30 +57,25 @@ export function resolvePolicy(file: File, pins: Pins): Policy {
     regions,
     metrics: metricsPolicy(file),
     judge: judgePolicy(file.judge),
-    decisions: decisionsOf(pins.decisions ?? file.decisions),
-    autonomy: autonomyOf(
-      // No record loosens a server's pins, unless they allow it.
-      pins.autonomy
-        ? { ...file.autonomy, earned: "never", agreement: undefined, ...pins.autonomy }
-        : file.autonomy,
-    ),
+    decisions: decisionsOf(file.decisions),
+    autonomy: autonomyOf(file.autonomy),
     rollback: {
-      irreversible: pins.rollback?.irreversible ?? file.rollback?.irreversible ?? [],
-      scope: pins.rollback?.scope ?? file.rollback?.scope ?? "production",
+      irreversible: file.rollback?.irreversible ?? [],
+      scope: file.rollback?.scope ?? "production",
     },
-    ...migrationsOf(pins.migrations ?? file.migrations),
+    ...migrationsOf(file.migrations),
     lock: {
-      on: pins.lock?.on ?? file.lock?.on ?? ["halt", "rollback"],
-      scope: pins.lock?.scope ?? file.lock?.scope ?? "app",
-      preventiveAction: pins.lock?.preventiveAction ?? file.lock?.preventiveAction ?? false,
+      on: file.lock?.on ?? ["halt", "rollback"],
+      scope: file.lock?.scope ?? "app",
+      preventiveAction: file.lock?.preventiveAction ?? false,
     },
-    ...driftOf(pins.drift ?? file.drift),
-    ...surgePolicy(pins.surge ?? file.surge),
+    ...driftOf(file.drift),
+    ...surgePolicy(file.surge),
     ...failuresOf(file),
     ...drillOf(file),
     ...timeoutsOf(file),
     ...(file.skewProtection === "none" ? {} : { skewProtection: duration(file.skewProtection, "12h") }),
-    freeze: [...(file.freeze ?? []), ...(pins.freeze ?? [])].map((window) => ({
+    freeze: (file.freeze ?? []).map((window) => ({
       ...window,
       spans: [],
       regions: window.regions ?? regions.flatMap(({ name, production }) => (production ? [name] : [])),
@@ -148,12 +142,11 @@ function testsOf(file: File): Policy["tests"] {
     : [{ name: "test", command: file.test, timeout: durationOf("5m") }, ...named]
 }
 
-function regionsOf(file: File, pins: Pins, tests: readonly string[]): readonly RegionPolicy[] {
-  const wanted = file.regions.map((region): RegionFile => pinned(region, pins.regions?.[region.name]))
-  const counted = countedAs(wanted)
+function regionsOf(file: File, tests: readonly string[]): readonly RegionPolicy[] {
+  const counted = countedAs(file.regions)
   const firstProduction = counted.findIndex(({ production }) => production)
   const isJudgedLate = file.metrics !== "none" && judgePolicy(file.judge) === undefined
-  return wanted.map((region, i) => {
+  return file.regions.map((region, i) => {
     const policy = regionOf(region, counted[i] ?? { production: false }, i === firstProduction, tests)
     const holdsBack = isJudgedLate && region.holdback !== "none" && canHoldBack(policy)
     return holdsBack ? { ...policy, holdback: true } : policy
@@ -179,14 +172,6 @@ function countedAs(regions: readonly RegionFile[]): readonly Counted[] {
     const others = isNamed ? "another region says traffic: production" : "the users are in a later region"
     return { production: false, productionBecause: others }
   })
-}
-
-/** Weights that the server pins replace a commit's ramp. */
-function pinned(region: RegionFile, pins: Partial<RegionFile> | undefined): RegionFile {
-  const both = { ...region, ...pins, name: region.name }
-  if (pins?.canary === undefined || pins.ramp !== undefined) return both
-  const { ramp: _replaced, ...rest } = both
-  return rest
 }
 
 /** GET requests that may end a session or a subscription; a mirrored copy would do so for a real user. */

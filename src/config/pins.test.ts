@@ -1,0 +1,174 @@
+import fc from "fast-check"
+import { expect, it } from "vitest"
+import { autonomyFor } from "../core/decision/autonomy.ts"
+import type { Policy } from "../core/model/policy.ts"
+import { readPolicy } from "./read-policy.ts"
+import { FileSchema, PinsSchema } from "./schema.ts"
+
+const sandbox = { name: "sandbox", listen: 8100 }
+const live = { name: "live", listen: 8101 }
+const base = { version: 1, app: "shop", start: "node .", test: "true", regions: [sandbox, live] }
+const withLive = (keys: object) => ({ regions: [sandbox, { ...live, ...keys }] })
+const read = (file: object, pins: object) =>
+  readPolicy(JSON.stringify({ ...base, ...file }), { file: "immunity.yaml", pins: JSON.stringify(pins) })
+
+function resolved(file: object, pins: object): Policy {
+  const result = read(file, pins)
+  if ("problems" in result) throw new Error(result.problems[0]?.message)
+  return result.policy
+}
+
+const table = (then: string) => ({ default: "advance", rules: [{ id: "A", when: { any: "worse" }, then }] })
+const freeze = { name: "weekend", when: "Fri 16:00 - Mon 08:00", zone: "UTC" }
+
+/** For each key: the pinned value, then the values that a file tries instead. */
+type Values = Record<string, readonly unknown[]>
+const topLevel: Values = {
+  build: [{ network: "none" }, { network: "allowed" }],
+  router: ["embedded", "haproxy"],
+  decisions: [table("rollback"), table("advance")],
+  autonomy: [{ default: "manual" }, { advance: "auto", earned: "automatic" }, { rollback: "dry-run" }],
+  rollback: [
+    { scope: "production", irreversible: ["db/**"] },
+    { scope: "region", irreversible: [] },
+  ],
+  migrations: [{ paths: ["db/**"] }, { paths: ["none"], window: "1s" }],
+  lock: [{ preventiveAction: true }, { on: [] }, { scope: "region", preventiveAction: false }],
+  drift: ["replace", "report"],
+  surge: [{ budget: "1h", then: "ask" }, { budget: "90h" }],
+  freeze: [[freeze], []],
+}
+const regional: Values = {
+  name: ["live", "live", "renamed"],
+  listen: [8101, 8109],
+  host: ["shop.example.com", "other.example.com"],
+  servers: [["local"], ["other"]],
+  size: [4, 1],
+  traffic: ["production", "none"],
+  tests: [["test"], []],
+  gate: [{ notAuthor: true }, "button"],
+  mirror: ["sandbox", { from: "sandbox", sample: "1%" }],
+  compare: [{ for: "10m" }, "none", { for: "1s", minSamples: 0 }],
+  strategy: ["immutable", "blue-green"],
+  canary: ["5%", "90%"],
+  ramp: ["adaptive", { harm: "900/min" }],
+  pause: ["1m", "0s"],
+  bake: ["1h", "0s"],
+  holdback: ["none", undefined],
+  deadline: ["1m", "9h"],
+  sticky: ["address", "none"],
+  holdRequests: ["1s", "3s"],
+  major: ["slower", undefined],
+  failures: [false, undefined],
+}
+
+/** The fields of a resolved region that a pin determines, where they differ from its key. */
+const determines: Record<string, readonly string[]> = {
+  host: ["hosts"],
+  traffic: ["production"],
+  gate: ["gate", "production"],
+  canary: ["strategy", "weights", "ramp"],
+  ramp: ["strategy", "weights", "ramp"],
+}
+
+const attempts = (values: Values) =>
+  fc
+    .subarray(Object.entries(values), { maxLength: 5 })
+    .chain((keys) =>
+      fc.record(Object.fromEntries(keys.map(([key, [, ...others]]) => [key, fc.constantFrom(...others)]))),
+    )
+
+const files = fc
+  .tuple(attempts(topLevel), attempts(regional), fc.subarray([{ name: "decoy", listen: 8102 }]))
+  .map(([top, region, decoys]) => ({ ...top, regions: [...withLive(region).regions, ...decoys] }))
+
+function expectUnchanged(pins: object, effectOf: (policy: Policy) => unknown): void {
+  const expected = effectOf(resolved({}, pins))
+  fc.assert(
+    fc.property(files, (file) => {
+      const result = read(file, pins)
+      fc.pre("policy" in result)
+      expect(effectOf(result.policy)).toEqual(expected)
+    }),
+    { seed: 1, numRuns: 60 },
+  )
+}
+
+it("covers every pinnable key", () => {
+  expect([...Object.keys(topLevel), "regions"].sort()).toEqual(Object.keys(PinsSchema.properties).sort())
+  expect(Object.keys(regional).sort()).toEqual(
+    Object.keys(FileSchema.properties.regions.items.properties).sort(),
+  )
+})
+
+it.each(Object.keys(topLevel))("no file changes the effect of a pinned %s", (key) => {
+  expectUnchanged({ [key]: topLevel[key]?.[0] }, (policy) =>
+    key === "freeze"
+      ? policy.freeze[0]?.regions?.includes(policy.regions[1]?.name ?? "")
+      : Reflect.get(policy, key),
+  )
+})
+
+it.each(Object.keys(regional))("no file changes the effect of a region's pinned %s", (key) => {
+  expectUnchanged({ regions: { live: { [key]: regional[key]?.[0] } } }, ({ regions }) =>
+    (determines[key] ?? [key]).map((field) => {
+      const value = Reflect.get(regions[1] ?? {}, field)
+      // The default baseline depends on the region's position and mirror.
+      return field === "compare" ? { ...value, to: undefined } : value
+    }),
+  )
+})
+
+it("any autonomy pin takes precedence over any autonomy setting of the file", () => {
+  const mode = fc.constantFrom("auto", "manual", "dry-run")
+  const actions = { advance: mode, halt: mode, rollback: mode }
+  const regions = fc.record({ live: fc.record(actions, { requiredKeys: [] }) })
+  const autonomy = fc.record({ ...actions, default: mode, regions }, { requiredKeys: [] })
+  fc.assert(
+    fc.property(autonomy, autonomy, (file, pin) => {
+      const result = read({ autonomy: file }, { autonomy: pin })
+      fc.pre("policy" in result)
+      for (const action of ["advance", "halt", "rollback"] as const) {
+        const [pinned, own] = [pin, file].map(
+          (one) => one.regions?.live[action] ?? one[action] ?? one.default,
+        )
+        expect(autonomyFor(result.policy, "live", action, [action])).toBe(pinned ?? own ?? "auto")
+      }
+    }),
+    { seed: 1, numRuns: 300 },
+  )
+})
+
+const compared = { regions: { live: { compare: { for: "10m" } } } }
+const automatic = { autonomy: { rollback: "auto" } }
+const renamed = withLive({ name: "renamed" })
+
+it.each([
+  [renamed, { autonomy: { regions: { live: { advance: "manual" } } } }],
+  [renamed, { freeze: [{ ...freeze, regions: ["live"] }] }],
+  [{ regions: [live] }, { regions: { live: { mirror: "sandbox" } } }],
+  [{ test: undefined }, { regions: { live: { tests: ["test"] } } }],
+  [
+    {
+      regions: [
+        { ...sandbox, listen: 8101 },
+        { ...live, listen: 8109 },
+      ],
+    },
+    { regions: { live } },
+  ],
+  [{ metrics: "none" }, compared],
+  [withLive({ strategy: "blue-green" }), compared],
+  [withLive({ canary: ["100%"] }), compared],
+  [{ autonomy: { default: "dry-run" } }, compared],
+  [{ decisions: table("advance") }, compared],
+  [{ decisions: table("advance") }, automatic],
+  [withLive({ compare: "none" }), automatic],
+  [withLive({ traffic: "none" }), automatic],
+  [{ autonomy: { rollback: "dry-run" } }, { autonomy: { halt: "auto" } }],
+  [{ autonomy: { default: "dry-run" } }, { decisions: table("rollback") }],
+])("rejects %j, which bypasses the pin %j", (file, pins) => {
+  expect(read(file, {})).toHaveProperty("policy")
+  expect(read({}, pins)).toHaveProperty("policy")
+  expect(read(file, pins)).toHaveProperty("problems")
+})

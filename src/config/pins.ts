@@ -1,0 +1,68 @@
+import type { File, Pins, RegionFile } from "./schema.ts"
+
+export const actions = ["advance", "halt", "rollback"] as const
+
+/** The file with the server's pins applied. A pin also displaces the file's keys that would override it. */
+export function applyPins(file: File, pins: Pins): File {
+  const { build, regions, autonomy, rollback, lock, freeze } = pins
+  const { router, decisions, migrations, drift, surge } = pins
+  return {
+    ...file,
+    ...(router === undefined ? {} : { router }),
+    ...(decisions && { decisions }),
+    ...(migrations && { migrations }),
+    ...(drift && { drift }),
+    ...(surge && { surge }),
+    ...(build && { build: { ...file.build, ...build } }),
+    ...(rollback && { rollback: { ...file.rollback, ...rollback } }),
+    // The defaults of `on` and `scope` are their strictest values, so the file could only weaken them.
+    ...(lock && { lock: { preventiveAction: file.lock?.preventiveAction ?? false, ...lock } }),
+    ...(autonomy && { autonomy: pinAutonomy(file.autonomy, autonomy) }),
+    ...(freeze && {
+      freeze: [...(file.freeze ?? []), ...freeze.map((one) => ({ ...freezeScope(file, pins), ...one }))],
+    }),
+    regions: file.regions.map((region) => pinRegion(region, regions?.[region.name] ?? {})),
+  }
+}
+
+/** Whether a region's pin only has an effect if releases are analyzed there. */
+export const requiresAnalysis = ({ compare, canary, ramp, mirror }: Partial<RegionFile>): boolean =>
+  compare !== "none" && (compare ?? canary ?? ramp ?? mirror) !== undefined
+
+function pinRegion(region: RegionFile, pin: Partial<RegionFile>): RegionFile {
+  const own = { ...region }
+  if (pin.canary || pin.ramp || (pin.strategy && pin.strategy !== "canary")) {
+    delete own.strategy
+    delete own.canary
+    delete own.ramp
+  }
+  if (pin.gate && own.traffic === "none") delete own.traffic
+  if (requiresAnalysis(pin) && typeof own.compare !== "object") own.compare = {}
+  return { ...own, ...pin, name: region.name }
+}
+
+type AutonomyFile = NonNullable<File["autonomy"]>
+
+/** Any pin outranks any setting of the file, however specific. Automation is earned only if the pin allows it. */
+function pinAutonomy(own: AutonomyFile | undefined, pin: AutonomyFile): AutonomyFile {
+  const open = actions.filter((action) => (pin[action] ?? pin.default) === undefined)
+  const unpinned = (settings: AutonomyFile = {}) =>
+    Object.fromEntries(
+      open.flatMap((action) => {
+        const mode = settings[action] ?? settings.default
+        return mode === undefined ? [] : [[action, mode]]
+      }),
+    )
+  const regions = Object.keys({ ...own?.regions, ...pin.regions }).map((name) => [
+    name,
+    { ...unpinned(own?.regions?.[name]), ...pin.regions?.[name] },
+  ])
+  return { ...unpinned(own), earned: "never", ...pin, regions: Object.fromEntries(regions) }
+}
+
+/** A file can reclassify its regions, so a pinned freeze is limited to production only if the pins identify it. */
+function freezeScope(file: File, { regions = {} }: Pins): { regions?: string[] } {
+  if (Object.values(regions).some(({ traffic, gate }) => (traffic ? traffic === "production" : gate)))
+    return {}
+  return { regions: file.regions.map(({ name }) => name).filter((name) => regions[name]?.traffic !== "none") }
+}

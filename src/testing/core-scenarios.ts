@@ -15,8 +15,9 @@ export function served(policy = papiPolicy()): CoreWorld {
 export function atProd3(
   policy = papiPolicy(),
   changed?: readonly string[],
+  previous = papiPolicy(),
 ): { readonly world: CoreWorld; readonly commit: string; readonly rollout: () => Rollout } {
-  const world = served()
+  const world = served(previous)
   const commit = world.push("b2", policy, changed)
   for (let i = 0; i < 10; i++) {
     world.settle()

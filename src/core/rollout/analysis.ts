@@ -20,6 +20,7 @@ import {
   type Window,
 } from "./rollout.ts"
 import { leansTowardsWorse, undecided } from "./undecided.ts"
+import { describeGaps, isPending, markUnmeasured } from "./unmeasured.ts"
 
 type Looked = Extract<Fact, { type: "looked" }>
 
@@ -28,18 +29,23 @@ export function handleAnalysis(draft: Draft, fact: Looked): void {
   const rollout = draft.rollout(fact.rollout)
   const now = rollout && underway(rollout.phase)
   if (!rollout || !now || stageOf(now) !== fact.stage) return
-  const verdicts =
-    fact.stage === "baking" && !fact.sourceBroken ? fact.verdicts.filter(saysSomething) : fact.verdicts
   const window: Window | undefined = "window" in now ? now.window : undefined
   // With unknown routes the release may lack users, so its bake cannot end.
   const isSure = fact.stage !== "baking" || !fact.routesUnknown
   const needed = (window?.needed ?? 0) * (draft.limits.slower === undefined ? 1 : 2)
-  const over = isSure && window !== undefined && fact.observed >= needed * (1 + window.extensions)
-  const budget = fact.sourceBroken ? undefined : budgetFor(rollout, now, verdicts)
+  const pending = fact.verdicts.some(isPending) && autonomyOf(draft, rollout, "advance") !== "dry-run"
+  const elapsed = isSure && window !== undefined && fact.observed >= needed * (1 + window.extensions)
+  const over = elapsed && !pending
+  const marked = markUnmeasured(draft.state, rollout, now, fact.verdicts)
+  // One side may report later than the other, so it has until the end of the window.
+  const reported = over ? marked : fact.verdicts
+  const verdicts = fact.stage === "baking" && !fact.sourceBroken ? reported.filter(saysSomething) : reported
+  const budget = fact.sourceBroken || pending ? undefined : budgetFor(rollout, now, marked)
   const ruled = withinBudget(draft, rollout, decisionFor(draft, rollout, verdicts, fact), budget)
   const decision = over ? withoutVerdict(draft, rollout, now, ruled, verdicts) : ruled
   const due = over || (budget?.enough === true && decision.action === "advance")
-  record(draft, rollout, { ...fact, verdicts }, decision, window, due)
+  const look = { ...fact, verdicts: reported }
+  record(draft, rollout, look, withGaps(rollout, look, decision), window, due)
   const current = draft.rollout(fact.rollout)
   if (current) act(draft, current, decision, { ...fact, verdicts }, window, due)
 }
@@ -79,8 +85,20 @@ function decisionFor(draft: Draft, rollout: Rollout, verdicts: readonly Verdict[
   const worst =
     verdicts.find((verdict) => verdict.kind === "worse" && verdict.critical) ??
     verdicts.find((v) => v.kind === "worse")
-  const because = worst ? `${worst.metric}: ${worst.because}` : chosen.because
+  const missing = chosen.action === "hold" && verdicts.find(({ kind }) => kind === "nodata")
+  const reason = missing ? `metric ${missing.metric} has no data (${missing.because})` : chosen.because
+  const because = worst ? `${worst.metric}: ${worst.because}` : reason
   return { ...chosen, because, autonomy: autonomyOf(draft, rollout, chosen.action) }
+}
+
+/** Adds the metrics without a result to the reason for an advance, so that it claims only what was checked. */
+function withGaps({ policy }: Rollout, { stage, verdicts }: Looked, decision: Decision): Decision {
+  if (decision.action !== "advance") return decision
+  const isCleanBake = stage === "baking" && verdicts.every(({ kind }) => kind !== "worse")
+  const critical = policy.metrics.filter(({ critical, kind }) => critical && kind !== "answers")
+  const gaps = describeGaps(verdicts, isCleanBake ? critical : [])
+  if (gaps === "") return decision
+  return { ...decision, because: `${isCleanBake ? "no regression found" : decision.because}; ${gaps}` }
 }
 
 /** Lets the budget of a ramp decide between advancing and extending; other actions stay as the table says. */

@@ -7,6 +7,7 @@ import { stageOf } from "./analysis.ts"
 import { underway } from "./evolve-rollout.ts"
 import { type Rollout, regionPolicy, type Stage } from "./rollout.ts"
 import { holdsBack, isLeaving, routedInstances } from "./traffic.ts"
+import { addedMetrics } from "./unmeasured.ts"
 
 /** The measurement that a rollout needs now; none while no user can meet it. */
 export function measurements(app: Application, rollout: Rollout): readonly Effect[] {
@@ -50,10 +51,8 @@ export const judgedBy = (app: Application, rollout: Rollout, stage: Stage): Judg
 
 /** Metrics that the previous release did not have. */
 function addedBy(app: Application, rollout: Rollout): Pick<MeasureSpec, "added"> {
-  const before = rollout.from === undefined ? undefined : app.rollouts[rollout.from]?.policy.metrics
-  const known = new Set(before?.map(({ name }) => name))
-  const added = rollout.policy.metrics.map(({ name }) => name).filter((name) => !known.has(name))
-  return before && added.length > 0 ? { added } : {}
+  const added = addedMetrics(app, rollout)
+  return added.length > 0 ? { added } : {}
 }
 
 /** Earlier attempts of the same comparison. Their evidence still counts, so a retry is no new chance. */

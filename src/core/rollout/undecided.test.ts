@@ -48,7 +48,7 @@ describe("a window that closes undecided", () => {
     expect(look?.decision).toMatchObject({
       action: "advance",
       rule: "undecided",
-      because: "14 requests, none failed; at most 2 a minute could",
+      because: "14 requests, none failed; at most 2 a minute could; inconclusive: error_rate",
     })
   })
 

@@ -7,6 +7,7 @@ import type {
   InstanceTable,
   MirrorTable,
   PoolTable,
+  ReachablePool,
   RouteTable,
   Sticky,
   TableOrder,
@@ -114,6 +115,7 @@ export function readRoute(value: unknown, where: string): RouteTable {
     ...(route.betweenMs === undefined
       ? {}
       : { betweenMs: number(route.betweenMs, `${where}.betweenMs`, 1, longestWait) }),
+    ...readSkew(route.skew, `${where}.skew`),
     ...(route.expose === true ? { expose: true } : {}),
   }
 }
@@ -130,6 +132,18 @@ function readPool(value: unknown, where: string): PoolTable {
       return { id: text(id, `${here}.id`), address: address(at2, `${here}.address`, 1) }
     }),
   }
+}
+
+function readSkew(value: unknown, where: string): Pick<RouteTable, "skew"> {
+  if (value === undefined) return {}
+  const skew = list(value, where).map((one, at): ReachablePool => {
+    const { pool, until } = record(one, `${where}[${at}]`)
+    return {
+      pool: text(pool, `${where}[${at}].pool`),
+      ...(until === undefined ? {} : { until: number(until, `${where}[${at}].until`, 0, Number.MAX_VALUE) }),
+    }
+  })
+  return { skew }
 }
 
 function readSticky(value: unknown, where: string): Sticky {

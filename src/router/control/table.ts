@@ -71,6 +71,8 @@ export type RouteTable = {
   readonly health?: HealthTable
   /** Users with a fixed pool, regardless of weights: keys of the sticky kind, such as cookie values. */
   readonly always?: readonly Always[]
+  /** The only pools that release cookies and fallbacks may reach; absent: no version-skew protection. */
+  readonly skew?: readonly ReachablePool[]
   /** The longest hold of new requests during a swap of this route, in ms; absent: as in `TableOrder`. */
   readonly pauseMs?: number
   /** From the request to the head of its answer; absent: the router's limit. */
@@ -80,6 +82,9 @@ export type RouteTable = {
   /** Whether answers contain their pool in `x-immunity-pool`. */
   readonly expose?: boolean
 }
+
+/** `until`: Unix time in milliseconds, present for the pools of previous releases. */
+export type ReachablePool = { readonly pool: string; readonly until?: number }
 
 export type Always = { readonly pool: string; readonly keys: readonly string[] }
 
@@ -100,7 +105,22 @@ export function allToStable(route: RouteTable): RouteTable {
   const stable = route.pools.find((pool) => pool.pool === route.stable)
   if (!stable || stable.instances.length === 0) return route
   const { always: _, ...rest } = route
-  return { ...rest, pools: route.pools.map((pool) => ({ ...pool, weight: pool === stable ? 100 : 0 })) }
+  const skew = route.skew?.filter(({ pool, until }) => pool === stable.pool || until !== undefined)
+  return {
+    ...rest,
+    ...(skew ? { skew } : {}),
+    pools: route.pools.map((pool) => ({ ...pool, weight: pool === stable ? 100 : 0 })),
+  }
+}
+
+/** The Unix time in milliseconds until which open tabs can reach an instance; 0 if they cannot. */
+export function reachableUntil(instance: string, routes: Iterable<RouteTable>): number {
+  let latest = 0
+  for (const { skew = [], pools } of routes)
+    for (const { pool, until = Number.POSITIVE_INFINITY } of skew)
+      if (pools.some((one) => one.pool === pool && one.instances.some(({ id }) => id === instance)))
+        latest = Math.max(latest, until)
+  return latest
 }
 
 /** The weight in percent of a pool that has no share but fixed users. */

@@ -96,7 +96,7 @@ function readField(line: string): Field {
   return field
 }
 
-const asField = (name: string, lower: string, content: string): Field => ({
+export const asField = (name: string, lower: string, content: string): Field => ({
   name,
   lower,
   value: content,
@@ -134,3 +134,9 @@ function trim(text: string, from: number): string {
 }
 
 const isBlank = (code: number): boolean => code === 0x20 || code === 0x09
+
+/** The value of the first header with this lower-case name. */
+export function headerValue(fields: readonly Field[], lower: string): string | undefined {
+  for (const field of fields) if (field.lower === lower) return field.value
+  return undefined
+}

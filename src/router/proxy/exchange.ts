@@ -7,12 +7,13 @@ import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import { ResponseWriter } from "../http/response-writer.ts"
 import { type Origin, writeRequestHead } from "../http/write-head.ts"
+import { type AssetMiss, Fallback } from "../skew/fallback.ts"
+import { Assignment } from "./assignment.ts"
 import type { ClientSide } from "./client-side.ts"
 import type { Failure } from "./counters.ts"
 import type { Slot } from "./dense-set.ts"
 import type { InFlight } from "./instance.ts"
 import type { MirrorPair } from "./mirror-counters.ts"
-import { stickyKey } from "./pool-selection.ts"
 import type { ProxyContext, Ticking } from "./proxy-context.ts"
 import { mayTryAgain, mayUseIdle } from "./retry.ts"
 import type { Member, Route } from "./route.ts"
@@ -25,6 +26,9 @@ const isEventStream = (head: ResponseHead): boolean =>
         ({ lower, value }) => lower === "content-type" && value.startsWith("text/event-stream"),
       )
     : false
+
+/** How long another release may take to respond with an asset, in milliseconds. */
+const assetFallbackTimeout = 5_000
 
 /** One request of a client and its answer. */
 export class Exchange implements Receiver, Ticking {
@@ -39,9 +43,9 @@ export class Exchange implements Receiver, Ticking {
   /** Instances that could not be reached. */
   readonly #tried: Member[] = []
   #attempts = 0
-  #point = 0
-  #forced: string | undefined
-  #setCookie = ""
+  /** Set by `go`, before the first attempt: the table can change while a request is held. */
+  #assignment!: Assignment
+  #fallback: Fallback | undefined
   #member: Member | undefined
   #onInstance: Slot<InFlight> | undefined
   #inAll: Slot<Ticking> | undefined
@@ -71,12 +75,6 @@ export class Exchange implements Receiver, Ticking {
   }
 
   begin(): void {
-    const { table } = this.#route
-    const value = (lower: string) => this.#head.fields.find((field) => field.lower === lower)?.value
-    const { key, assign } = stickyKey(table.sticky, value, this.#client.address, this.#context.userId)
-    this.#point = key === undefined ? this.#route.nextPoint() : this.#route.pointOf(key)
-    this.#forced = key === undefined ? undefined : this.#route.forcedPool(key)
-    this.#setCookie = assign ?? ""
     this.#inAll = this.#context.underWay.enter(this)
     const heldUntil = this.#route.heldUntil(this.#context.lived())
     if (heldUntil === undefined) this.go()
@@ -89,6 +87,7 @@ export class Exchange implements Receiver, Ticking {
   /** Called once the request may be sent to an instance. */
   go(): void {
     const { table } = this.#route
+    this.#assignment = new Assignment(this.#route, this.#head, this.#client.address, this.#context.userId)
     // Waiting in the queue does not count as the instance's latency.
     this.#attemptBegins()
     const copied = this.#attempt()
@@ -102,21 +101,19 @@ export class Exchange implements Receiver, Ticking {
 
   /** Asks the next instance; without one, the router itself answers. */
   #attempt(): boolean {
-    const { limits, after, coarse } = this.#context
-    const chosen = this.#route.choose(
-      this.#point,
-      this.#tried,
-      this.#tried.length > 1,
-      coarse(),
-      this.#forced,
-    )
+    const chosen = this.#assignment.choose(this.#tried, this.#context.coarse())
     if (chosen.kind === "nobody") {
       if (this.#tried.length > 0) this.#answerItself(502, "connect", "no instance could be reached")
       else if (chosen.full) this.#answerItself(503, "full", "all instances have too much to do")
       else this.#answerItself(503, "no-instance", "there is no instance to answer this")
       return false
     }
-    const { member } = chosen
+    this.#sendTo(chosen.member)
+    return true
+  }
+
+  #sendTo(member: Member): void {
+    const { limits, after } = this.#context
     this.#member = member
     this.#meant ??= member.pool
     member.counters.inFlight += 1
@@ -127,13 +124,13 @@ export class Exchange implements Receiver, Ticking {
     this.#attempts += 1
     this.#upstream = idle ?? member.instance.users.open()
     this.#upstream.use(this, this.#head.method)
-    return true
   }
 
   connected(): void {
     this.#member?.instance.passive.reached()
     this.#phase = "waiting"
-    this.#upstream?.socket.write(writeRequestHead(this.#head, this.#origin), "latin1")
+    this.#upstream?.socket.write(writeRequestHead(this.#assignment.request, this.#origin), "latin1")
+    if (this.#upstream) this.#assignment.recordedBody?.replay(this.#upstream.socket)
     this.#deadline = this.#context.after(this.#body.done ? this.#longestAnswer : this.#longestPause)
     if (this.#body.done) return
     this.#bodyStarted = true
@@ -141,7 +138,12 @@ export class Exchange implements Receiver, Ticking {
   }
 
   get #longestAnswer(): number {
-    return this.#route.table.answerMs ?? this.#context.limits.answer
+    const limit = this.#route.table.answerMs ?? this.#context.limits.answer
+    return this.#isAssetFallback ? Math.min(limit, assetFallbackTimeout) : limit
+  }
+
+  get #isAssetFallback(): boolean {
+    return this.#fallback?.kind === "asset" && this.#assignment.isFallback
   }
 
   get #longestPause(): number {
@@ -177,6 +179,7 @@ export class Exchange implements Receiver, Ticking {
       this.#blameClient(error.status, error.reason, error.message)
       return buffer.length
     }
+    this.#assignment.recordedBody?.record(buffer.subarray(0, at))
     const isAsked = this.#body.done && this.#phase === "waiting"
     this.#deadline = this.#context.after(isAsked ? this.#longestAnswer : this.#longestPause)
     if (this.#upstream && !this.#body.flush(this.#upstream.socket) && !this.#body.done)
@@ -193,6 +196,7 @@ export class Exchange implements Receiver, Ticking {
   }
 
   head(head: ResponseHead): void {
+    if (this.#fallsBack(head)) return
     const ms = this.#context.now() - this.#attemptAt
     this.#phase = "answering"
     this.#isBad = head.status >= 500
@@ -202,12 +206,45 @@ export class Exchange implements Receiver, Ticking {
     this.#pair?.primary({ bad: this.#isBad, ms })
     // The next request begins after the body of this one, so an unread body ends the connection.
     const mayKeep = this.#head.keepAlive && this.#body.done && !this.#client.mustClose
-    this.#answer.begin(head, mayKeep, this.#extraLines())
+    const pool = this.#member?.pool ?? ""
+    const cookies = this.#assignment.cookies(head, pool)
+    const exposed = this.#route.table.expose ? `x-immunity-pool: ${pool}\r\n` : ""
+    this.#answer.begin(this.#assignment.withCacheControl(head, cookies), mayKeep, exposed + cookies)
   }
 
-  #extraLines(): string {
-    const pool = this.#route.table.expose ? `x-immunity-pool: ${this.#member?.pool ?? ""}\r\n` : ""
-    return `${pool}${this.#setCookie}`
+  /** Returns true if the response is discarded, uncounted, because the request goes to another release. */
+  #fallsBack(head: ResponseHead): boolean {
+    const assignment = this.#assignment
+    if (!this.#fallback) {
+      this.#fallback = this.#member && Fallback.after(head, this.#member, assignment, this.#route)
+      return this.#tryNextRelease()
+    }
+    if (!assignment.isFallback) return false
+    if (!this.#fallback.accepts(head, assignment)) return this.#tryNextRelease()
+    if (this.#isAssetFallback) this.#assetMissResolved(this.#fallback.outcome(assignment, head))
+    return false
+  }
+
+  /** After the last release, the request returns to its own pool. Returns false if it never left that pool. */
+  #tryNextRelease(): boolean {
+    const fallback = this.#fallback
+    if (!fallback) return false
+    const member = fallback.next(this.#route, this.#context.coarse())
+    if (!member && fallback.kind === "asset")
+      this.#assetMissResolved(fallback.outcome(this.#assignment, undefined))
+    if (!member && !this.#assignment.isFallback) return false
+    this.#upstream?.destroy()
+    this.#leave()
+    this.#assignment.isFallback = member !== undefined
+    this.#attemptBegins()
+    if (member) this.#sendTo(member)
+    else this.#attempt()
+    return true
+  }
+
+  /** The one place where an asset miss is resolved. If no other release served it, `head` counts the response. */
+  #assetMissResolved({ member, lostOwnAsset }: AssetMiss): void {
+    if (lostOwnAsset) member.counters.answered(404, this.#context.now() - this.#attemptAt)
   }
 
   content(content: Buffer): void {
@@ -281,6 +318,11 @@ export class Exchange implements Receiver, Ticking {
       this.#breakOff("reset")
       return
     }
+    // A server action that was sent may have run, so it is never sent again.
+    if (this.#isAssetFallback || (this.#assignment.isFallback && failure === "connect")) {
+      this.#tryNextRelease()
+      return
+    }
     const again = mayTryAgain({
       failure,
       attempts: this.#attempts,
@@ -336,6 +378,8 @@ export class Exchange implements Receiver, Ticking {
         this.clientGone()
         this.#client.broken()
       }
+    } else if (this.#isAssetFallback) {
+      this.#tryNextRelease()
     } else if (!this.#body.done && upstream?.socket.writableNeedDrain === false) {
       this.#blameClient(408, "slow-request", "the request did not arrive in time")
     } else {

@@ -3,7 +3,7 @@ import type { Socket } from "node:net"
 import { performance } from "node:perf_hooks"
 import type { HealthMarks } from "../control/health-checks.ts"
 import type { Stats } from "../control/stats.ts"
-import { type RouteTable, weightOf } from "../control/table.ts"
+import { type RouteTable, reachableUntil, weightOf } from "../control/table.ts"
 import { writeErrorResponse } from "../http/error-response.ts"
 import type { Log } from "../log.ts"
 import { ClientConnection, type Entrypoint } from "./client-connection.ts"
@@ -37,7 +37,7 @@ export class ReverseProxy {
   /** Routes by the host names that lead to them. */
   #hosts: ReadonlyMap<string, Route> = new Map()
   readonly #instances = new Map<string, Instance>()
-  /** When each instance lost its last weight. */
+  /** When each instance without weight starts to drain; in the future while open tabs can reach it. */
   readonly #idleSince = new Map<string, number>()
   readonly #counters = new Map<string, RouteCounters>()
   readonly #mirrors = new Map<string, Mirroring>()
@@ -115,8 +115,10 @@ export class ReverseProxy {
       this.#instances.set(id, fresh)
     }
     for (const [id, instance] of this.#instances) {
+      const reachableFor = reachableUntil(id, tables) - Date.now()
       if (weightOf(id, tables) > 0) this.#idleSince.delete(id)
-      else if (!this.#idleSince.has(id)) this.#idleSince.set(id, now)
+      else if (reachableFor > 0) this.#idleSince.set(id, now + reachableFor)
+      else this.#idleSince.set(id, Math.min(now, this.#idleSince.get(id) ?? now))
       if (!wanted.has(id)) instance.close()
     }
     const named = new Set(tables.map((table) => table.route))

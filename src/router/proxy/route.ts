@@ -1,4 +1,5 @@
 import type { PoolTable, RouteTable } from "../control/table.ts"
+import { ReleasePins } from "../skew/release-pins.ts"
 import type { Counters, RouteCounters } from "./counters.ts"
 import type { Instance } from "./instance.ts"
 import type { Limits } from "./limits.ts"
@@ -28,6 +29,8 @@ export type Chosen =
 export class Route {
   readonly name: string
   readonly counters: RouteCounters
+  /** Undefined while version-skew protection is off. */
+  pins: ReleasePins | undefined
   readonly #limits: Limits
   readonly #random: () => number
   readonly #nextPoint: () => number
@@ -55,6 +58,7 @@ export class Route {
   /** Applies a table to all further requests. */
   apply(table: RouteTable, instanceOf: (id: string) => Instance): void {
     this.#table = table
+    this.pins = table.skew && new ReleasePins(table)
     const pools = table.pools.map((pool): Pool => {
       const members = pool.instances.map(({ id }) => ({
         pool: pool.pool,
@@ -144,6 +148,13 @@ export class Route {
     const rest = !full && pool && pool !== this.#stable ? this.#among(pool, tried, true, now) : undefined
     if (rest && rest !== "full") return { kind: "member", member: rest }
     return { kind: "nobody", full }
+  }
+
+  /** A usable instance of exactly this pool. */
+  memberOf(name: string, now: number): Member | undefined {
+    const pool = this.#ordered.find((one) => one.pool === name)
+    const member = pool && this.#among(pool, [], false, now)
+    return member === "full" ? undefined : member
   }
 
   /** Of two random usable members, the one with fewer requests under way. */

@@ -1,0 +1,38 @@
+import { headerValue } from "../http/fields.ts"
+import type { RequestHead } from "../http/request-head.ts"
+import type { ResponseHead } from "../http/response-head.ts"
+
+/**
+ * `navigation` replaces the page in a tab. `dependent-page` is HTML requested on behalf of an open page: a form
+ * submission, a frame or a prefetch.
+ */
+export type RequestKind = "navigation" | "dependent-page" | "other"
+
+export function requestKind({ method, fields }: RequestHead): RequestKind {
+  const destination = headerValue(fields, "sec-fetch-dest")
+  let isTopLevel: boolean
+  if (destination === undefined) {
+    // Browsers send no Sec-Fetch headers over plain HTTP.
+    if (headerValue(fields, "accept")?.slice(0, 9) !== "text/html") return "other"
+    isTopLevel =
+      headerValue(fields, "upgrade-insecure-requests") !== undefined ||
+      headerValue(fields, "referer") === undefined
+  } else {
+    if (destination !== "document" && headerValue(fields, "sec-fetch-mode") !== "navigate") return "other"
+    // A navigation that a service worker forwards has the destination `empty`.
+    isTopLevel = destination === "document" || destination === "empty"
+  }
+  const isPrefetch = (headerValue(fields, "sec-purpose") ?? headerValue(fields, "purpose")) !== undefined
+  return isTopLevel && method === "GET" && !isPrefetch ? "navigation" : "dependent-page"
+}
+
+export const isHtml = ({ fields }: ResponseHead): boolean =>
+  /^(?:text\/html|application\/xhtml)/i.test(headerValue(fields, "content-type") ?? "")
+
+/** Whether a browser shows this response to a navigation as a page, unlike a redirect, a download or an image. */
+export function isPage(response: ResponseHead): boolean {
+  const { status, fields } = response
+  if (status >= 300) return status === 304 || status >= 400
+  if (status === 204 || /^attachment/i.test(headerValue(fields, "content-disposition") ?? "")) return false
+  return isHtml(response) || headerValue(fields, "content-type") === undefined
+}

@@ -237,6 +237,30 @@ export function routerContract(
       }
     })
 
+    ownProxy("never sets the sticky cookie over the application's own, or on an asset", async () => {
+      await set(
+        routeTo([pool("r1", 100, { a: await instance("a") })], { sticky: { by: "cookie", name: "side" } }),
+      )
+      const address = await listener()
+      const cookies = async (path: string, headers = {}) =>
+        (await users.get(address, path, headers)).headers["set-cookie"]
+      expect(await cookies("/headers?set-cookie=a=1&set-cookie=side=anna&set-cookie=b=2")).toEqual([
+        "a=1",
+        "side=anna",
+        "b=2",
+      ])
+      expect(await cookies("/headers?set-cookie=inside=1")).toHaveLength(2)
+      expect(await cookies("/", { "sec-fetch-site": "cross-site" })).toBeUndefined()
+      for (const path of [
+        "/app.js?v=1",
+        "/headers?content-type=image/png",
+        "/headers?cache-control=max-age=9,public",
+      ])
+        expect(await cookies(path), path).toBeUndefined()
+      const page = await users.get(address, "/headers?content-type=text/html&cache-control=public")
+      expect(page.headers).toMatchObject({ "cache-control": "private", "set-cookie": [expect.any(String)] })
+    })
+
     it("swaps pools and replaces instances under load: nobody fails, nobody goes by the old table after the answer", async () => {
       const problems: string[] = []
       let running = true

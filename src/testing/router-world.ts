@@ -19,7 +19,8 @@ export type ReceivedRequest = {
 
 /**
  * An instance for tests: `/slow` waits until it is released, `/bad` answers 500, `/healthz` is the health
- * check, `/hop` names a field in Connection, and all other paths return its name.
+ * check, `/hop` names a field in Connection, `/headers?name=value` sets response headers, and
+ * all other paths return its name.
  */
 export class TestInstance {
   readonly name: string
@@ -43,6 +44,9 @@ export class TestInstance {
       else {
         answer.statusCode = asked.url === "/bad" ? 500 : 200
         if (asked.url === "/hop") answer.setHeaders(hopByHop)
+        if (asked.url?.startsWith("/headers?"))
+          for (const [header, value] of new URLSearchParams(asked.url.split("?")[1]))
+            answer.appendHeader(header, value)
         answer.end(name)
       }
     })

@@ -249,9 +249,24 @@ function firstRules(frontend: Frontend): readonly string[] {
   ]
 }
 
+const assetExtensions =
+  ".js .cjs .mjs .css .map .wasm .woff .woff2 .otf .ttf .eot .png .jpg .jpeg .gif .svg .webp .avif .ico .mp3 .mp4 .webm .webmanifest"
+const assetTypes =
+  "image/ font/ audio/ video/ text/css text/javascript application/javascript application/wasm"
+
+/**
+ * Sets the sticky cookie, except on assets and where it could replace the application's own. A browser withholds
+ * SameSite cookies from cross-site requests, so the cookie may exist already.
+ */
 const assignRules = ({ sticky }: Frontend): readonly string[] =>
   sticky.by === "cookie"
     ? [
+        `  http-request unset-var(txn.fresh) if METH_GET { path -i -m end ${assetExtensions} }`,
+        "  http-request unset-var(txn.fresh) if { req.hdr(sec-fetch-site) -m str cross-site }",
+        `  http-response unset-var(txn.fresh) if { res.fhdr(set-cookie) -m beg -- ${sticky.name}= }`,
+        `  http-response unset-var(txn.fresh) if { res.hdr(content-type) -i -m beg ${assetTypes} }`,
+        "  http-response unset-var(txn.fresh) if { res.hdr(cache-control) -i -m beg public s-maxage= } !{ res.hdr(content-type) -i -m beg text/html }",
+        "  http-response replace-value Cache-Control ^(public|s-maxage=.*) private if { var(txn.fresh) -m found }",
         `  http-response add-header Set-Cookie "${sticky.name}=%[var(txn.fresh)]; Path=/; SameSite=Lax; HttpOnly; Max-Age=2592000" if { var(txn.fresh) -m found }`,
       ]
     : []

@@ -13,6 +13,7 @@ import { contractWait } from "./releases/migrations.ts"
 import { previewEnd } from "./releases/preview.ts"
 import { underway } from "./rollout/evolve-rollout.ts"
 import { measurements } from "./rollout/measurements.ts"
+import { reachablePools } from "./rollout/reachable-pools.ts"
 import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
 import { routedInstances, targetWeights, trafficStep } from "./rollout/traffic.ts"
 import type { Application, Instance, Region } from "./state/application.ts"
@@ -164,15 +165,19 @@ function regionRoute(app: Application, region: Region): RouteSpec | undefined {
   const pools = Object.entries(weights).map(
     ([pool, weight]): PoolSpec => poolSpec(app, region, Number(pool), weight),
   )
+  const router = policy.hosts ? rollout.policy.router : privateRouter(rollout)
+  const assigning = assigningRollout(app, region, rollout)
+  const { sticky, selection, first } = regionPolicy(assigning)
   return {
     route: routeName(app.app, region.name),
-    router: policy.hosts ? rollout.policy.router : privateRouter(rollout),
+    router,
     listen: policy.listen,
     ...(policy.hosts ? { hosts: policy.hosts } : {}),
     salt: `${app.app}/${region.name}/${region.active ?? region.stable ?? 0}`,
-    sticky: policy.sticky,
-    selection: policy.selection,
-    first: policy.first && { keys: policy.first, pool: poolOfFirst(region, weights) },
+    sticky,
+    selection,
+    first: first && { keys: first, pool: poolOfFirst(region, weights) },
+    ...((router ?? "embedded") === "embedded" ? skewOf(app, region, assigning) : {}),
     holdRequests: policy.holdRequests,
     ...(rollout.policy.timeouts ? { timeouts: rollout.policy.timeouts } : {}),
     pools,
@@ -182,6 +187,24 @@ function regionRoute(app: Application, region: Region): RouteSpec | undefined {
         : undefined,
     stable: region.stable === undefined ? undefined : poolName(region.stable),
     mirror: mirrorOf(app, region),
+  }
+}
+
+/** The rollout whose policy assigns clients: the one in progress, unless it was written for another router. */
+function assigningRollout(app: Application, region: Region, serving: Rollout): Rollout {
+  const rollout = region.active === undefined ? undefined : app.rollouts[region.active]
+  const routerOf = ({ policy }: Rollout) => policy.router ?? "embedded"
+  return rollout && underway(rollout.phase) && routerOf(rollout) === routerOf(serving) ? rollout : serving
+}
+
+function skewOf(app: Application, region: Region, { policy }: Rollout): Pick<RouteSpec, "skew"> {
+  if (policy.skewProtection === undefined) return {}
+  const { current, kept } = reachablePools(app, region, policy.skewProtection)
+  return {
+    skew: {
+      current: current.map(poolName),
+      kept: kept.map(({ pool, until }) => ({ ...poolSpec(app, region, pool, 0), until })),
+    },
   }
 }
 

@@ -122,6 +122,8 @@ export type RouteSpec = {
   /** How a side is chosen; a router that does not know the name uses its own way. */
   readonly selection?: "hash" | "sha256" | undefined
   readonly first?: FirstUsers | undefined
+  /** Version-skew protection; absent: off. A router without support ignores it. */
+  readonly skew?: SkewSpec | undefined
   /** How long new requests may wait during a swap; without support for it, the two releases overlap. */
   readonly holdRequests?: Duration | undefined
   readonly timeouts?: TimeoutPolicy | undefined
@@ -137,6 +139,14 @@ export type RouteSpec = {
  * Sticky keys of users who are always in `pool`, whatever the weights; `pool` is absent while they have none.
  */
 export type FirstUsers = { readonly keys: readonly string[]; readonly pool?: string | undefined }
+
+/** The only pools that open tabs and asset fallbacks may reach. */
+export type SkewSpec = {
+  /** Names among the route's `pools`. */
+  readonly current: readonly string[]
+  /** Pools of previous releases, which have weight 0 and are not among the route's `pools`. */
+  readonly kept: readonly (PoolSpec & { readonly until: Instant })[]
+}
 
 export type MirrorSpec = {
   readonly to: string

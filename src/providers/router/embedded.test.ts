@@ -4,6 +4,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { expect, it } from "vitest"
+import { TestRouter } from "../../router/router.fixture.ts"
 import { testFolder } from "../../testing/folders.ts"
 import { routerContract } from "../../testing/router-contract.ts"
 import { pool, routeTo, TestInstance, Users, until } from "../../testing/router-world.ts"
@@ -71,4 +72,19 @@ it("a router that is not there: it is said in words that nobody answers", async 
   const signal = AbortSignal.timeout(30_000)
   await expect(router.state(signal)).rejects.toThrow(/nobody answers at nowhere\/control\.sock/)
   await expect(router.counters(signal)).rejects.toThrow(/nobody answers at nowhere\/stats\.sock/)
+})
+
+it("reports kept pools as they were sent, apart from the pools that have weights", async () => {
+  const router = embeddedRouter(await TestRouter.open())
+  const signal = AbortSignal.timeout(30_000)
+  const skew = { current: ["r2"], kept: [{ ...pool("r1", 0, {}), until: 5_000 }] }
+  const route = routeTo([pool("r2", 100, {})], { skew })
+  await router.setRoutes({ app: "papi", epoch: 1, generation: 1 }, [route], signal)
+  expect((await router.state(signal)).apps.papi?.routes).toEqual([route])
+  const down = await router.setRoutes(
+    { app: "papi", epoch: 1, generation: 2 },
+    [routeTo([], { skew })],
+    signal,
+  )
+  expect(down).toEqual({ kind: "applied" })
 })

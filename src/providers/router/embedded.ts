@@ -101,7 +101,7 @@ export function toWire(route: RouteSpec): RouteWire {
     ...(holdRequests === undefined ? {} : { pauseMs: holdRequests }),
     ...(timeouts?.response === undefined ? {} : { answerMs: timeouts.response }),
     ...(timeouts?.idle === undefined ? {} : { betweenMs: timeouts.idle }),
-    pools: route.pools,
+    ...poolsToWire(route),
     stable: route.stable ?? null,
     ...(mirror ? { mirror: mirrorToWire(mirror) } : {}),
     ...(health
@@ -121,7 +121,7 @@ export function toWire(route: RouteSpec): RouteWire {
 
 function fromWire(wire: RouteWire): RouteSpec {
   const { route, listen, plain, salt, sticky, selection, always, pauseMs, answerMs, betweenMs } = wire
-  const { pools, stable, mirror, health, hosts } = wire
+  const { stable, mirror, health, hosts } = wire
   return {
     route,
     listen,
@@ -140,7 +140,7 @@ function fromWire(wire: RouteWire): RouteSpec {
             ...(betweenMs === undefined ? {} : { idle: betweenMs }),
           },
         }),
-    pools,
+    ...poolsFromWire(wire),
     stable: stable ?? undefined,
     mirror: mirror && mirrorFromWire(mirror),
     health: health && {
@@ -151,6 +151,31 @@ function fromWire(wire: RouteWire): RouteSpec {
       healthy: health.rise,
       unhealthy: health.fall,
     },
+  }
+}
+
+/** Kept pools are sent as pools of weight 0, which a router that does not know `skew` accepts and never uses. */
+function poolsToWire({ pools, skew }: RouteSpec): Pick<RouteWire, "pools" | "skew"> {
+  // Kept pools alone would be refused, because their weights do not add up to 100.
+  if (!skew || pools.length === 0) return { pools }
+  return {
+    pools: [...pools, ...skew.kept.map(({ until: _, ...pool }) => pool)],
+    skew: [
+      ...skew.current.map((pool) => ({ pool })),
+      ...skew.kept.map(({ pool, until }) => ({ pool, until })),
+    ],
+  }
+}
+
+function poolsFromWire({ pools, skew }: RouteWire): Pick<RouteSpec, "pools" | "skew"> {
+  if (!skew) return { pools }
+  const kept = pools.flatMap((pool) => {
+    const until = skew.find((one) => one.pool === pool.pool)?.until
+    return until === undefined ? [] : [{ ...pool, until }]
+  })
+  return {
+    pools: pools.filter(({ pool }) => !kept.some((one) => one.pool === pool)),
+    skew: { current: skew.flatMap(({ pool, until }) => (until === undefined ? [pool] : [])), kept },
   }
 }
 

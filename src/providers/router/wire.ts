@@ -16,6 +16,7 @@ export type RouteWire = {
   readonly sticky: StickyPolicy
   readonly selection?: "hash" | "sha256"
   readonly always?: readonly { readonly pool: string; readonly keys: readonly string[] }[]
+  readonly skew?: readonly { readonly pool: string; readonly until?: number }[]
   readonly pauseMs?: number
   readonly answerMs?: number
   readonly betweenMs?: number

@@ -1,0 +1,57 @@
+import { commitOf } from "../model/configuration.ts"
+import type { RolloutNumber } from "../model/ids.ts"
+import type { Duration, Instant } from "../model/time.ts"
+import { metUsers } from "../releases/soundness.ts"
+import type { Application, Region } from "../state/application.ts"
+import { type Rollout, regionPolicy } from "./rollout.ts"
+import { isLeaving, targetWeights } from "./traffic.ts"
+
+/** The pools that open tabs and asset fallbacks may reach, newest first. */
+export type ReachablePools = {
+  readonly current: readonly RolloutNumber[]
+  readonly kept: readonly { readonly pool: RolloutNumber; readonly until: Instant }[]
+}
+
+/** `lifetime`: how long a pool stays reachable after the rollout that replaced it has succeeded. */
+export function reachablePools(app: Application, region: Region, lifetime: Duration): ReachablePools {
+  const weights = targetWeights(app, region)
+  const hasTraffic = ({ number }: Rollout) => (weights[number] ?? 0) > 0
+  const active = region.active === undefined ? undefined : app.rollouts[region.active]
+  const stable = region.stable === undefined ? undefined : app.rollouts[region.stable]
+  const current = active && hasTraffic(active) && !isLeaving(active) ? [active.number] : []
+  if (!stable) return { current, kept: [] }
+  const mayOverlap = !active || allowsOlderReleases(app, active)
+  if (hasTraffic(stable) || (active && mayOverlap && servesOldTabs(app, stable, active)))
+    current.push(stable.number)
+  return { current, kept: mayOverlap ? keptPools(app, region, stable, lifetime) : [] }
+}
+
+function keptPools(
+  app: Application,
+  region: Region,
+  stable: Rollout,
+  lifetime: Duration,
+): ReachablePools["kept"] {
+  const kept = []
+  let successor = stable
+  for (const pool of region.kept) {
+    const rollout = app.rollouts[pool]
+    if (!rollout || successor.endedAt === undefined || !allowsOlderReleases(app, successor)) break
+    if (servesOldTabs(app, rollout, successor)) kept.push({ pool, until: successor.endedAt + lifetime })
+    successor = rollout
+  }
+  return kept
+}
+
+/** Whether older releases may still handle requests once this one has all the traffic. */
+const allowsOlderReleases = (app: Application, rollout: Rollout): boolean =>
+  !regionPolicy(rollout).holdRequests &&
+  !app.releases[rollout.release]?.irreversible &&
+  !rollout.migrations?.contract.length
+
+function servesOldTabs(app: Application, rollout: Rollout, successor: Rollout): boolean {
+  const quarantine = app.quarantine[rollout.release]
+  if (regionPolicy(rollout).holdRequests || (quarantine && metUsers(app, quarantine))) return false
+  // A configuration change causes no skew, and the old pool may hold credentials that were revoked.
+  return commitOf(rollout.release) !== commitOf(successor.release)
+}

@@ -20,11 +20,7 @@ export async function runDemos(
   let failed = 0
   for (const { args, ends } of kinds) {
     const began = performance.now()
-    const { code, stdout, stderr } = await immunity([
-      ...["demo", "--yes", "--json", "--port", "0"],
-      ...args,
-      ...more,
-    ])
+    const { code, stdout, stderr } = await immunity([...["demo", "--json", "--port", "0"], ...args, ...more])
     const last = stdout.trim().split("\n").at(-1) ?? ""
     const result: Result = last.startsWith("{") ? JSON.parse(last) : {}
     const wrong = [...differences(result, ends), ...(await left()).map((name) => `${name} is left behind`)]

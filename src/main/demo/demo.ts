@@ -27,8 +27,6 @@ const perSecond = 150
 export async function demo(options: DemoOptions): Promise<void> {
   const asked = kindOf(options.bad)
   const interactive = process.stdin.isTTY && process.stdout.isTTY && !options.yes
-  if (!interactive && !options.yes)
-    throw new Stop(exit.usage, "no terminal to ask on: run it with --yes, and --bad to choose")
   if (asked === "drift" && options.compute === "kubernetes")
     throw new Stop(exit.usage, "--bad drift changes a file on this machine, and pods run on others")
   const port = portOf(options.port)

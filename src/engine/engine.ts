@@ -20,6 +20,7 @@ import { SnapshotKeeper } from "./journal/keep-snapshots.ts"
 import { killSwitchSet, type Result } from "./journal/ledger.ts"
 import { replay } from "./journal/replay.ts"
 import { StateCache } from "./journal/state-cache.ts"
+import { keepRunning } from "./keep-running.ts"
 import { ApplicationLoop, type Shared } from "./loop.ts"
 import { RollbackBudget } from "./rollback-budget.ts"
 import { Semaphore } from "./semaphore.ts"
@@ -135,19 +136,22 @@ export function createEngine(world: Dependencies): Engine {
     async start() {
       follower.startAfter(await replay(parts, open))
       settled = true
-      running = Promise.all([
-        follower.follow(stopping.signal),
-        tenure.hold(stopping.signal),
-        shared.snapshots.keep(stopping.signal),
-        watchAgents(parts, newsPace, wake, stopping.signal),
-        hearOfLimits(parts, () => wake("all"), stopping.signal),
-        takeForwarded(parts, obeyHere, stopping.signal),
-        deliverNotices(parts, stopping.signal),
-        userErrors.watch(
-          () => [...loops].flatMap(([app, loop]) => (loop.follows || loop.ledger.epoch === 0 ? [] : [app])),
-          stopping.signal,
-        ),
-      ])
+      const { signal } = stopping
+      const held = () =>
+        [...loops].flatMap(([app, loop]) => (loop.follows || loop.ledger.epoch === 0 ? [] : [app]))
+      const tasks = {
+        journal: () => follower.follow(signal),
+        leases: () => tenure.hold(signal),
+        snapshots: () => shared.snapshots.keep(signal),
+        agents: () => watchAgents(parts, newsPace, wake, signal),
+        limits: () => hearOfLimits(parts, () => wake("all"), signal),
+        commands: () => takeForwarded(parts, obeyHere, signal),
+        outbox: () => deliverNotices(parts, signal),
+        "user errors": () => userErrors.watch(held, signal),
+      }
+      running = Promise.all(
+        Object.entries(tasks).map(([part, task]) => keepRunning(part, task, parts, signal)),
+      )
     },
     async stop() {
       stopping.abort()

@@ -12,6 +12,7 @@ import { pinsProblem, readPolicy } from "../config/read-policy.ts"
 import { defaultPace, type Pace } from "../engine/dependencies.ts"
 import { createEngine } from "../engine/engine.ts"
 import { FalseAlarmBudget } from "../engine/false-alarm-budget.ts"
+import { keepRunning } from "../engine/keep-running.ts"
 import { earnAutomation } from "../engine/learning/earn-automation.ts"
 import { Histories } from "../engine/learning/histories.ts"
 import type { Agent } from "../ports/agent.ts"
@@ -244,31 +245,36 @@ export async function serve(options: ServeOptions): Promise<Served> {
       `port ${options.port} is taken on ${options.host}; stop what uses it, or choose another with --port`,
     )
   })
+  const background = <T>(part: string, loop: () => Promise<T>) =>
+    keepRunning(part, loop, { clock, log }, ending.signal)
   // Starts last: a control plane that is refused must leave no process behind.
-  void earnAutomation(engine, histories, clock, ending.signal).catch((error: unknown) =>
-    log.warn({ error: String(error) }, "automation by record has stopped; restart the control plane"),
-  )
+  void background("automation", () => earnAutomation(engine, histories, { clock, log }, ending.signal))
   const supervised = { name: "agent", socket: agentSocket, argv: agentArgv, logDir: folders.root }
-  const watching = options.supervise === false ? undefined : supervise(supervised, clock, ending.signal)
+  const watching =
+    options.supervise === false
+      ? undefined
+      : background("agent supervisor", () => supervise(supervised, clock, ending.signal))
   const hindered = (sentence: string): void => {
     log.warn({ part: "own machine" }, sentence)
     if (!options.quiet) process.stderr.write(`immunity: ${sentence}\n`)
   }
-  void reportLocalAgentProblems(agent, clock, hindered, ending.signal)
+  void background("local agent", () => reportLocalAgentProblems(agent, clock, hindered, ending.signal))
   await engine.start()
   started.resolve()
   const tracing =
     collector &&
-    exportTraces(
-      {
-        collector,
-        journal: store.journal,
-        follows: engine.follows,
-        clock,
-        log,
-        file: join(folders.root, "traces-sent"),
-      },
-      ending.signal,
+    background("traces", () =>
+      exportTraces(
+        {
+          collector,
+          journal: store.journal,
+          follows: engine.follows,
+          clock,
+          log,
+          file: join(folders.root, "traces-sent"),
+        },
+        ending.signal,
+      ),
     )
   collectGarbageLess()
   return {

@@ -1,6 +1,7 @@
 import { actionRecords } from "../../core/learning/automation.ts"
 import { newestRelease } from "../../core/releases/newest-release.ts"
 import type { Clock } from "../../ports/clock.ts"
+import { type Dependencies, sentence } from "../dependencies.ts"
 import type { Engine } from "../engine.ts"
 import type { Histories } from "./histories.ts"
 
@@ -10,27 +11,40 @@ const every = 60_000
 export async function earnAutomation(
   engine: Pick<Engine, "apps" | "state" | "submit">,
   histories: Pick<Histories, "of" | "similarTo">,
-  clock: Pick<Clock, "sleep">,
+  { clock, log }: { readonly clock: Pick<Clock, "sleep">; readonly log: Pick<Dependencies["log"], "warn"> },
   signal: AbortSignal,
 ): Promise<void> {
   for (;;) {
     await clock.sleep(every, signal)
     if (signal.aborted) return
     for (const name of engine.apps()) {
-      const app = engine.state(name)
-      if (!app || newestRelease(app)?.policy.autonomy.earned !== "automatic") continue
-      const records = actionRecords(app, await histories.of(name), await histories.similarTo(app))
-      for (const { action, advice, agreed, disagreed } of records) {
-        if (advice === "wait") continue
-        const reason = `people agreed with ${action} in ${agreed} of ${agreed + disagreed} cases`
-        const type = advice === "grant" ? "grant-automation" : "withdraw-automation"
-        await engine.submit(
-          name,
-          { type, action, reason },
-          "immunity",
-          `${name}/${type}-${action}-${agreed}-${disagreed}`,
-        )
-      }
+      await review(name, engine, histories).catch((error: unknown) =>
+        log.warn(
+          { app: name, part: "automation" },
+          `could not review earned automation; retrying in 1m: ${sentence(error)}`,
+        ),
+      )
     }
+  }
+}
+
+async function review(
+  name: string,
+  engine: Pick<Engine, "state" | "submit">,
+  histories: Pick<Histories, "of" | "similarTo">,
+): Promise<void> {
+  const app = engine.state(name)
+  if (!app || newestRelease(app)?.policy.autonomy.earned !== "automatic") return
+  const records = actionRecords(app, await histories.of(name), await histories.similarTo(app))
+  for (const { action, advice, agreed, disagreed } of records) {
+    if (advice === "wait") continue
+    const reason = `people agreed with ${action} in ${agreed} of ${agreed + disagreed} cases`
+    const type = advice === "grant" ? "grant-automation" : "withdraw-automation"
+    await engine.submit(
+      name,
+      { type, action, reason },
+      "immunity",
+      `${name}/${type}-${action}-${agreed}-${disagreed}`,
+    )
   }
 }

@@ -1,0 +1,24 @@
+import type { Clock } from "../ports/clock.ts"
+import { type Dependencies, sentence } from "./dependencies.ts"
+
+const firstDelayMs = 1_000
+const longestDelayMs = 60_000
+
+/** Runs a background loop until it returns. If it throws, logs the error and restarts it with backoff. */
+export async function keepRunning<T>(
+  part: string,
+  loop: () => Promise<T>,
+  { clock, log }: { readonly clock: Pick<Clock, "sleep">; readonly log: Pick<Dependencies["log"], "error"> },
+  signal: AbortSignal,
+): Promise<T | undefined> {
+  for (let delay = firstDelayMs; !signal.aborted; delay = Math.min(delay * 2, longestDelayMs)) {
+    try {
+      return await loop()
+    } catch (error) {
+      if (signal.aborted) break
+      log.error({ part }, `background task failed and restarts in ${delay / 1_000}s: ${sentence(error)}`)
+      await clock.sleep(delay, signal)
+    }
+  }
+  return undefined
+}

@@ -325,6 +325,7 @@ export class Reconciler {
     // A router that restarted without the table, or with an older one, gets it at once.
     const forgotten = seen?.router !== undefined && (known?.epoch !== this.#epoch || known.generation < 1)
     if (!due && !forgotten) return false
+    const generation = this.#generation
     try {
       const answer = await this.#timed(signal, (limit) => agent.setRoutes(this.#next(app), routes, limit))
       this.#note(`routes ${agent.server}`, answer.kind === "refused" ? answer.because : undefined)
@@ -334,8 +335,8 @@ export class Reconciler {
       // After a start most routers already have this table, and then no new look is needed.
       return (last?.table ?? (known && JSON.stringify(known.routes))) !== table
     } catch (error) {
-      // The outcome is unknown: the next turn pushes a newer generation, which supersedes it.
-      this.#pushed.delete(agent.server)
+      // Once a table was sent, its outcome is unknown: the next turn supersedes it with a newer generation.
+      if (this.#generation > generation) this.#pushed.delete(agent.server)
       this.#note(`routes ${agent.server}`, sentence(error))
       return true
     }

@@ -4,7 +4,7 @@ import type { Duration, Instant } from "../core/model/time.ts"
 import { releaseBehind } from "../core/releases/release-behind.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Effect, MeasureSpec } from "../core/state/effects.ts"
-import type { Fact } from "../core/state/input.ts"
+import { type Fact, poolName } from "../core/state/input.ts"
 import { wanted } from "../core/wanted.ts"
 import type { RouterCounters } from "../ports/counters.ts"
 import type { StoredEvent } from "../ports/journal.ts"
@@ -26,6 +26,7 @@ import type { CacheSlot, StateCache } from "./journal/state-cache.ts"
 import { Reconciler } from "./reconciler.ts"
 import type { RollbackBudget } from "./rollback-budget.ts"
 import type { Semaphore } from "./semaphore.ts"
+import { UnattributedRequests } from "./unattributed-requests.ts"
 
 /** Everything that all applications of one control plane share. */
 export type Shared = {
@@ -355,6 +356,7 @@ export class ApplicationLoop implements Holding {
     const by = { app: this.ledger.app, epoch: this.ledger.epoch }
     this.#watching = true
     const watches = new Map<string, AnalysisRun>()
+    const unattributed = new UnattributedRequests()
     for (let specs = this.#measures; !until.aborted && specs.length > 0; specs = this.#measures) {
       const read = await this.#read(until)
       for (const spec of specs) {
@@ -362,9 +364,12 @@ export class ApplicationLoop implements Holding {
           const key = `${spec.rollout}/${spec.stage}`
           const known = watches.get(key)
           // After a person accepts a difference, all measurements are judged again.
-          const watch = known?.judges(spec) ? known : await AnalysisRun.open(by, spec, this.#parts)
+          const watch = known?.judges(spec)
+            ? known
+            : await AnalysisRun.open(by, this.#withOwnHistory(spec), this.#parts)
           watches.set(key, watch)
-          const fact = await watch.look(this.ledger.state, spec, read, until)
+          const reading = unattributed.check(read, spec.canary.route)
+          const fact = await watch.look(this.ledger.state, spec, reading, until)
           if (until.aborted) break
           if (fact === "fenced") this.#shared.tenure.lost(by.app)
           else if (fact)
@@ -383,6 +388,14 @@ export class ApplicationLoop implements Holding {
     this.#watching = false
     for (const label of this.problems.keys())
       if (label === "metrics" || label.startsWith("watch ")) this.#problem(label, undefined)
+  }
+
+  /** A run learns from the bake of the region's previous release whatever its baseline is, as `verify` does. */
+  #withOwnHistory(spec: MeasureSpec): MeasureSpec {
+    const from = this.ledger.state.rollouts[spec.rollout]?.from
+    return spec.control && from !== undefined
+      ? { ...spec, control: { ...spec.control, pool: poolName(from) } }
+      : spec
   }
 
   async #read(until: AbortSignal): Promise<RouterCounters | { readonly blind: string }> {

@@ -4,6 +4,7 @@ import type { Application, Region } from "../state/application.ts"
 import type { Effect, JudgedBy, MeasureSpec } from "../state/effects.ts"
 import { poolName, routeName } from "../state/input.ts"
 import { stageOf } from "./analysis.ts"
+import { baselineRegion } from "./baseline.ts"
 import { underway } from "./evolve-rollout.ts"
 import { type Rollout, regionPolicy, type Stage } from "./rollout.ts"
 import { holdsBack, isLeaving, routedInstances } from "./traffic.ts"
@@ -96,6 +97,12 @@ function cohorts(
     }
   }
   const canary = { route: own, pool: poolName(pool), mirrored: false, instances: ids(region, pool) }
+  const other = stage === "shifting" ? baselineRegion(app, rollout) : undefined
+  if (other?.stable !== undefined) {
+    const route = routeName(app.app, other.name)
+    const instances = ids(other, other.stable)
+    return { canary, control: { route, pool: poolName(other.stable), mirrored: false, instances } }
+  }
   const { from } = rollout
   const instances =
     from === undefined ? [] : stage === "baking" ? heldBack(app, region, rollout) : ids(region, from)

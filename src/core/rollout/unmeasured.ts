@@ -1,12 +1,13 @@
 import type { MetricPolicy } from "../model/policy.ts"
 import type { Verdict } from "../model/verdict.ts"
 import type { Application } from "../state/application.ts"
+import { baselineRegion } from "./baseline.ts"
 import type { Rollout, Underway } from "./rollout.ts"
 
 /** The probability below which all samples falling on one side is not attributed to chance. */
 const chance = 1 / 20_000
 
-/** The requests after which an event counter must have a series, even if its value is 0. */
+/** The requests from which a side counts as having traffic, so that missing data is a fault. */
 const enoughRequests = 10
 
 /**
@@ -24,11 +25,18 @@ export function markUnmeasured(
   const traffic = verdicts.find((verdict) => countsRequests(metricOf(verdict)))
   const weight = now.name === "shifting" ? (rollout.schedule[now.step]?.weight ?? 1) : 0.5
   const added = addedMetrics(app, rollout)
+  const other = now.name === "shifting" ? baselineRegion(app, rollout) : undefined
   return verdicts.map((verdict) => {
     const { kind, canary, control } = verdict
     const metric = metricOf(verdict)
     const present = canary ?? control
     if (kind !== "unsure" || !present || (canary && control) || isPending(verdict)) return verdict
+    if (other && verdict === traffic && (canary?.samples ?? 0) >= enoughRequests)
+      return {
+        ...verdict,
+        kind: "nodata",
+        because: `baseline region ${other.name} has no traffic; check compare.to`,
+      }
     if (!metric || ["router", "agent"].includes(metric.source.type) || added.includes(metric.name))
       return verdict
     const requests = traffic ? (traffic[canary ? "control" : "canary"]?.samples ?? 0) : undefined

@@ -92,7 +92,9 @@ export function RolloutPage(
         )}
         <p>
           {rollout.behind ??
-            (props.app.locks.length > 0 || props.app.tone === "bad"
+            (props.app.locks.length > 0 ||
+            props.app.tone === "bad" ||
+            (summary.phase === "holding" && !summary.asks)
               ? withSubjects(props.app.todo, subjects)
               : summary.asks
                 ? "A person must decide."

@@ -95,6 +95,35 @@ function notBuilt(): CoreWorld {
   return world
 }
 
+function withoutData(forMs: number): CoreWorld {
+  const { world } = atProd3()
+  world.look([verdict("nodata", true, { metric: "orders" })])
+  world.turn(forMs)
+  return world
+}
+
+it("tells the operator to check a metric before the rollout times out", () => {
+  const { state, now } = withoutData(1_000)
+  expect(appSummary(state, new Map(), now)).toMatchObject({
+    tone: "wait",
+    todo: expect.stringContaining("immunity metrics check papi"),
+  })
+})
+
+it("tells the operator when the previous release is failing too", () => {
+  const { world } = atProd3()
+  world.look([verdict("worse", true, { controlAlsoBad: true })])
+  expect(appSummary(world.state, new Map(), world.now).todo).toContain("previous release is failing too")
+})
+
+it("does not call users safe while a halted release keeps its traffic", () => {
+  const { world } = atProd3(papiPolicy({ rollback: { irreversible: ["db/**"], scope: "region" } }), [
+    "db/1.sql",
+  ])
+  world.look([verdict("worse", true)])
+  expect(appSummary(world.state, new Map(), world.now).todo).toContain("still receiving traffic in prod3")
+})
+
 const busy = { "routes local": "127.0.0.1:8103 is taken by another program" }
 const errors = { "errors prod3": "20 % of 500 requests failed in the last 10 s" }
 const states: readonly State[] = [
@@ -108,6 +137,7 @@ const states: readonly State[] = [
   ["a region that left the file", withoutProd4(), /no longer names prod4/],
   ["a paused application", paused(), /Paused by Mira: the database moves/],
   ["users who meet errors", atProd3().world, /Users of prod3 meet errors: 20 % of 500/, errors],
+  ["a metric that timed out", withoutData(3_600_000), /metric orders has no data.*timed out/],
   ["a gate", atGate().world, /waits for a person before prod3/],
   ["a build that fails", notBuilt(), /could not be built: no compiler/],
 ]

@@ -1,6 +1,12 @@
 import { leftOver } from "../../core/lifecycle/remove.ts"
 import { howToGoOn, whyBehind } from "../../core/lifecycle/stale-journal.ts"
-import { acceptable, activeRollouts, asksPerson, decisionsAbout } from "../../core/lifecycle/ways-out.ts"
+import {
+  acceptable,
+  activeRollouts,
+  asksPerson,
+  decisionsAbout,
+  hasTimedOut,
+} from "../../core/lifecycle/ways-out.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { newestCommit } from "../../core/releases/soundness.ts"
@@ -8,6 +14,7 @@ import { terminal } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { AppSummary, Tone } from "../contract/views.ts"
 import { drillAttention } from "./drills.ts"
+import { remedyFor } from "./holds.ts"
 import { heldByHook } from "./hooks.ts"
 import { stuckNewest } from "./newest-commit.ts"
 import { spelled } from "./orders.ts"
@@ -61,9 +68,13 @@ function locked(app: Application, at: Instant, besides: string): Standing | unde
   const region = app.regions.find(({ name }) => name === rollout?.region)
   const isAlone = rollout !== undefined && region?.stable === undefined && region?.active === rollout.number
   const serves = isAlone && (region.weights[rollout.number] ?? 0) > 0
+  const keepsTraffic =
+    rollout?.phase.name === "holding" && rollout.phase.hold.weight === "frozen" && rollout.hadTraffic
   const users = serves
     ? `Users at ${region.name} still meet ${shortCommit(rollout.release)}, as nothing older can serve them`
-    : `Users are safe: ${inProduction(app)}`
+    : keepsTraffic
+      ? `${shortCommit(rollout.release)} is still receiving traffic in ${rollout.region}`
+      : `Users are safe: ${inProduction(app)}`
   const back = serves
     ? acceptable(app, [{ type: "rollback", rollout: rollout.number, reason: "WHY" }], at).map(
         (order) => ` To send them to nobody instead: ${spelled(app.app, order)}.`,
@@ -90,9 +101,13 @@ function asking(app: Application, at: Instant, besides: string): Standing | unde
   const rollout = activeRollouts(app).find(asksPerson)
   if (!rollout) return undefined
   const orders = acceptable(app, decisionsAbout(rollout), at).map((order) => spelled(app.app, order))
+  const task =
+    rollout.phase.name === "holding" && hasTimedOut(rollout.phase.hold)
+      ? "Fix the metric, then resume the rollout"
+      : `A person must decide about rollout ${rollout.number} at ${rollout.region}`
   return {
     sentence: summaryOf(app, rollout).sentence,
-    todo: `A person must decide about rollout ${rollout.number} at ${rollout.region}: ${orders.join(", or ")}.${besides}`,
+    todo: `${task}: ${orders.join(", or ")}.${besides}`,
   }
 }
 
@@ -102,10 +117,16 @@ function moving(
   at: Instant,
   besides: string,
 ): Standing | undefined {
-  const [rollout] = activeRollouts(app).filter(({ phase }) => !terminal(phase))
+  const rollouts = activeRollouts(app).filter(({ phase }) => !terminal(phase))
+  for (const rollout of rollouts) {
+    const trouble = troubleOf(app, rollout, problems, at)
+    if (trouble) return { ...trouble, todo: `${trouble.todo}${besides}` }
+    const remedy = remedyFor(app, rollout)
+    if (remedy)
+      return { sentence: summaryOf(app, rollout).sentence, todo: `${remedy}${besides && `.${besides}`}` }
+  }
+  const [rollout] = rollouts
   if (!rollout) return undefined
-  const trouble = troubleOf(app, rollout, problems, at)
-  if (trouble) return { ...trouble, todo: `${trouble.todo}${besides}` }
   return {
     sentence: summaryOf(app, rollout).sentence,
     todo: besides ? `About this rollout you need to do nothing.${besides}` : nothingToDo,
@@ -222,6 +243,8 @@ export function appStands(app: Application): Pick<AppSummary, "tone" | "word"> {
   if (app.paused) return { tone: asLoudAs(app, "wait"), word: "Paused" }
   const under = activeRollouts(app).filter(({ phase }) => !terminal(phase))
   if (under.some(asksPerson)) return { tone: asLoudAs(app, "wait"), word: "Waits for a person" }
+  if (under.some((rollout) => remedyFor(app, rollout) !== undefined))
+    return { tone: asLoudAs(app, "wait"), word: "Held" }
   if (under.length > 0) return { tone: asLoudAs(app, "busy"), word: "Rolls out" }
   if (needsAttention(app) !== undefined) return { tone: "bad", word: "Rehearsal failed" }
   if (app.commits.some(({ state }) => state.name === "building")) return { tone: "busy", word: "Builds" }

@@ -1,6 +1,6 @@
 import { refusalOf } from "../decide.ts"
 import type { Instant } from "../model/time.ts"
-import type { Rollout } from "../rollout/rollout.ts"
+import type { Hold, Rollout } from "../rollout/rollout.ts"
 import type { Application } from "../state/application.ts"
 import type { Limits } from "../state/draft.ts"
 import type { Command } from "../state/input.ts"
@@ -8,8 +8,12 @@ import type { Command } from "../state/input.ts"
 /** Whether a rollout waits for a person's decision. */
 export const asksPerson = ({ phase, approval }: Rollout): boolean =>
   (phase.name === "queued" && phase.gate !== undefined && !approval) ||
-  (phase.name === "holding" && (phase.hold.proposal !== undefined || phase.hold.why === "halted")) ||
+  (phase.name === "holding" &&
+    (phase.hold.proposal !== undefined || phase.hold.why === "halted" || hasTimedOut(phase.hold))) ||
   phase.name === "rollback-failed"
+
+/** Whether traffic was removed because a metric had no data for longer than `compare.blindLimit`. */
+export const hasTimedOut = ({ why, weight }: Hold): boolean => why === "blind" && weight === "zero"
 
 export const activeRollouts = (app: Application): readonly Rollout[] =>
   app.regions.flatMap(({ active }) => (active === undefined ? [] : (app.rollouts[active] ?? [])))
@@ -19,7 +23,22 @@ export type Standstill = { readonly what: string; readonly orders: readonly Comm
 
 /** All standstills, each with the commands that would be accepted now; there must always be one. */
 export const standstills = (app: Application, at: Instant, limits: Limits = {}): readonly Standstill[] =>
-  waitsFor(app).map(({ what, orders }) => ({ what, orders: acceptable(app, orders, at, limits) }))
+  waitsFor(app).map(({ what, orders }) => ({ what, orders: firstSteps(app, orders, at, limits) }))
+
+/** The accepted commands or, where only locks or a pause prevent them, the commands that lift those first. */
+function firstSteps(
+  app: Application,
+  orders: readonly Command[],
+  at: Instant,
+  limits: Limits,
+): readonly Command[] {
+  const direct = acceptable(app, orders, at, limits)
+  if (direct.length > 0) return direct
+  if (acceptable({ ...app, locks: [], paused: undefined }, orders, at, limits).length === 0) return []
+  const lifts = waitsFor({ ...app, regions: [] }).flatMap((blocker) => blocker.orders)
+  const accepted = acceptable(app, lifts, at, limits)
+  return accepted.length === lifts.length ? accepted : []
+}
 
 /** All standstills, with commands that may be refused at the moment. */
 export function waitsFor(app: Application): readonly Standstill[] {

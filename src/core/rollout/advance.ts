@@ -237,18 +237,16 @@ function standing(draft: Draft, rollout: Rollout, until: number | undefined): vo
     )
     return
   }
-  draft.conclude(
-    { type: "hold-ended", rollout: rollout.number, because: "blind for too long" },
-    "blind for too long",
-  )
+  const because = "timed out waiting for metrics"
+  const traffic = rollout.from === undefined ? "" : ", so traffic is back on the previous release"
+  draft.conclude({ type: "hold-ended", rollout: rollout.number, because }, because)
   draft.conclude(
     {
       type: "held",
       rollout: rollout.number,
       hold: {
         ...hold,
-        because:
-          "blind for too long: its traffic went back to the old pool; nothing is locked, nothing is blamed",
+        because: `${hold.because}; ${because}${traffic}`,
         until: undefined,
         then: "a person resumes it when the monitoring is back",
         weight: rollout.from === undefined ? "frozen" : "zero",

@@ -139,6 +139,12 @@ const AnswersSchema = Type.Object(
   strict,
 )
 
+const onOff = maybe(Type.Boolean())
+const SignalsSchema = Type.Union([
+  Type.Literal("none", { description: "none: releases are judged by metrics alone" }),
+  Type.Object({ endpoints: onOff, log_errors: onOff, memory_growth: onOff, cpu_usage: onOff }, strict),
+])
+
 const percent = Type.Number({ minimum: 0, maximum: 100 })
 const factor = Type.Number({ minimum: 0 })
 const JudgeSchema = Type.Union([
@@ -389,6 +395,7 @@ export const FileSchema = Type.Object(
         ),
       ]),
     ),
+    signals: maybe(SignalsSchema),
     answers: maybe(AnswersSchema),
     judge: maybe(JudgeSchema),
     decisions: maybe(DecisionsSchema),

@@ -1,19 +1,40 @@
-/** Whether a person accepted a change at this path, or at one above it, for this release. */
+/** Whether a change at this path, or at one above it, was accepted for this release. */
 export function isAccepted(accepted: readonly string[], endpoint: string, path: string): boolean {
   return accepted.some((pattern) => {
-    const bare = /^[A-Z]+ \//.test(pattern)
-      ? pattern.startsWith(`${endpoint} `)
-        ? pattern.slice(endpoint.length + 1)
-        : undefined
-      : pattern
-    return bare !== undefined && (path === bare || path.startsWith(`${bare}.`) || path.startsWith(`${bare}[`))
+    if (pattern.startsWith("log ")) return path.startsWith("log ") && path.includes(pattern.slice(4), 4)
+    const [, template, bare = pattern] = /^([A-Z-]+ \/\S*) (.*)$/s.exec(pattern) ?? []
+    if (template !== undefined && !coversEndpoint(template, endpoint)) return false
+    return path === bare || path.startsWith(`${bare}.`) || path.startsWith(`${bare}[`)
   })
 }
 
+/** A segment such as `:id` stands for any one segment, and a final `*` for the rest of the path. */
+function coversEndpoint(template: string, endpoint: string): boolean {
+  const [wanted, actual] = [template.split("/"), endpoint.split("/")]
+  const isPrefix = wanted.at(-1) === "*"
+  if (isPrefix ? actual.length < wanted.length : actual.length !== wanted.length) return false
+  return wanted
+    .slice(0, isPrefix ? -1 : undefined)
+    .every((segment, i) => segment === actual[i] || (segment.startsWith(":") && actual[i] !== ""))
+}
+
+/** The entry of `answers.accept` that accepts exactly this change. */
+export const acceptEntry = ({
+  endpoint,
+  path,
+}: {
+  readonly endpoint: string
+  readonly path: string
+}): string => (endpoint === "" ? path : `${endpoint} ${path}`)
+
 /** Why a path cannot be accepted, in a sentence; undefined for a valid one. */
 export function pathProblem(path: string): string | undefined {
-  const bare = path.replace(/^[A-Z]+ \/\S* /, "")
-  return /^(status|header [a-z-]+|body([.[].{1,300})?)$/.test(bare)
+  const bare = path.replace(/^[A-Z-]+ \/\S* /, "")
+  const isValid =
+    /^(status|errors|latency|disconnects|header [a-z-]+|body([.[].{1,300})?)$/.test(bare) ||
+    /^(memory|cpu|log \S.{2,300})$/.test(path)
+  return isValid
     ? undefined
-    : `"${path}" is no path of an answer; say for example status, "header content-type", body.price, or "GET /items body.price"`
+    : `"${path}" is not a change that can be accepted. Use status, errors, latency, disconnects, body, body.FIELD or ` +
+        `"header NAME", optionally after an endpoint ("GET /items/:id status"); or memory, cpu or "log TEXT"`
 }

@@ -1,3 +1,5 @@
+import type { Counts } from "../model/signals.ts"
+
 /** An error in the logs of a release, with the repetitions of its message. */
 export type LoggedError = {
   /** The first line, as it was logged last. */
@@ -12,13 +14,19 @@ export type LoggedError = {
 
 const mostShown = 20
 const longest = 300
+const longestLine = 4_096
 
 const tellsError =
   /\b(error|exception|panic|fatal|traceback|unhandled|segfault|out of memory)\b|\b\w+(Error|Exception)\b|"level":\s*("(error|fatal)"|[56]0\b)/i
 /** The lines of a stack trace belong to the error above them. */
 const isStack = /^\s+(at |File "|\.\.\. \d+ more)|^\s*\^+\s*$/
 const time = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?/
-const notOne = /\b(0|no) errors?\b/i
+/** Mentions of an error that report none: empty fields, and URLs, which clients choose. */
+const notAnError = /\b(0|no) errors?\b|\berror"?[:=] ?(null|false|<nil>|nil|none|""|0\b)|\/[^\s"]*/gi
+const lowerLevel =
+  /"level":\s*("(trace|debug|info|warn|warning)"|[1-4]0\b)|\blevel=(debug|info|warn)|^[^A-Za-z]*(T[\d:.]+Z?\W*)?(debug|info|warn|warning)\b/i
+const accessLog = /"[A-Z]+ \S+ HTTP\/[\d.]+" \d{3} /
+const colours = new RegExp(`${String.fromCharCode(27)}\\[[\\d;]*m`, "g")
 
 /** Errors by their message, those that only the new release logs first, then by how often they came. */
 export function errorsIn(log: string, before: string): readonly LoggedError[] {
@@ -41,18 +49,44 @@ export function errorsIn(log: string, before: string): readonly LoggedError[] {
     .slice(0, mostShown)
 }
 
+/** Error lines by their signature. */
+export function countErrors(log: string): Counts {
+  const groups = Map.groupBy(linesOf(log), kindOf)
+  const frequent = [...groups].sort(([, a], [, b]) => b.length - a.length).slice(0, mostShown)
+  return Object.fromEntries(frequent.map(([signature, lines]) => [signature, lines.length]))
+}
+
 const linesOf = (log: string): readonly string[] =>
-  log.split("\n").filter((line) => tellsError.test(line) && !isStack.test(line) && !notOne.test(line))
+  log
+    .split("\n")
+    .map((line) => line.slice(0, longestLine).replace(colours, ""))
+    .filter(
+      (line) =>
+        tellsError.test(line) &&
+        !isStack.test(line) &&
+        !lowerLevel.test(line) &&
+        !accessLog.test(line) &&
+        tellsError.test(line.replace(notAnError, "")),
+    )
 
-/** The message without what differs from time to time: numbers, ids and quoted values. */
-const kindOf = (line: string): string =>
-  messageOf(line)
+/**
+ * The signature of an error: the first plain words of its message. Values of any kind are left out, because they
+ * vary and may be personal or secret, and signatures are stored.
+ */
+function kindOf(line: string): string {
+  const words = messageOf(line)
     .replace(time, "")
-    .replace(/"[^"]*"|'[^']*'/g, "…")
-    .replace(/\b[0-9a-f]*\d[0-9a-f-]*\b/gi, "…")
+    .replace(/"[^"]*"|(?<!\w)'[^']*'/g, " ")
+    .replace(/\b(password|secret|token|key|bearer|user|name):? +\S+/gi, "$1")
+    .split(/[\s()[\]{},;]+/)
+    .filter((word) => /^[A-Za-z_]{1,24}[:.]?$|^[A-Za-z.]*(Error|Exception):?$/.test(word))
+  const signature = words.slice(0, 12).join(" ").slice(0, 120)
+  // A single word could collide with a property of every object, such as `constructor`.
+  return words.length > 1 ? signature : `error ${signature}`.trim()
+}
 
-/** Of a JSON line its message alone. */
+/** The message of a JSON or logfmt line; otherwise the whole line. */
 function messageOf(line: string): string {
-  const told = /"(?:msg|message|error)":\s*"((?:[^"\\]|\\.)*)"/.exec(line)?.[1]
+  const told = /(?:"(?:msg|message|error)":\s*|\bmsg=)"((?:[^"\\]|\\.)*)"/.exec(line)?.[1]
   return (told ?? line).trim().slice(0, longest)
 }

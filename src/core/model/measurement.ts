@@ -1,3 +1,4 @@
+import type { SignalData } from "./signals.ts"
 import type { Instant } from "./time.ts"
 
 /**
@@ -100,6 +101,8 @@ export type Measurement = {
   readonly told?: ToldShare | undefined
   /** Mirrored requests in the interval: made and dropped. */
   readonly copies?: Copies | undefined
+  /** Data of a default signal, in place of `canary` and `control`. */
+  readonly signal?: SignalData | undefined
 }
 
 /** `dropped`: due but not made, because too many were in progress or no instance could take them. */
@@ -110,4 +113,6 @@ export type ToldShare = {
   readonly share: number
   /** With sticky users the share counts users, who send different numbers of requests. */
   readonly sticky: boolean
+  /** Random assignments in the interval: one per new sticky client, and one per request of other clients. */
+  readonly assigned?: { readonly canary: number; readonly control: number } | undefined
 }

@@ -1,4 +1,5 @@
 import type { AppName, RegionName, ServerName } from "./ids.ts"
+import type { SignalsPolicy } from "./signals.ts"
 import type { Duration, Instant } from "./time.ts"
 
 /** The contents of `immunity.yaml` at one commit, with defaults filled in and server pins applied. */
@@ -13,6 +14,8 @@ export type Policy = {
   readonly previews?: PreviewsPolicy | undefined
   readonly regions: readonly RegionPolicy[]
   readonly metrics: readonly MetricPolicy[]
+  /** Absent: no default signals. */
+  readonly signals?: SignalsPolicy | undefined
   /** The judge to use instead of the built-in one. */
   readonly judge?: KayentaPolicy | undefined
   readonly decisions: DecisionTable

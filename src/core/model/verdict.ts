@@ -33,11 +33,13 @@ export type Verdict = {
   readonly logEvidence: number
   /** For a ramp: excluded failures beyond the control's (1: none yet), and requests a minute of the route. */
   readonly harm?: { readonly upTo: number; readonly perMinute: number } | undefined
+  /** With sticky clients: random assignments per request, at most 1. */
+  readonly assignedPerRequest?: number | undefined
   /** True when the control breaks the absolute target as well, so the release is not the cause. */
   readonly controlAlsoBad: boolean
   /** Why the comparison is unreliable; the metric is then never `ok`. */
   readonly advisory?: string | undefined
-  /** For answers: a few differing paths, the most suspicious first. */
+  /** For answers and default signals: a few differing paths, the most suspicious first. */
   readonly paths?: readonly DifferingPath[] | undefined
 }
 
@@ -47,4 +49,6 @@ export type DifferingPath = PathCount & {
    * `proven`: beyond chance, or a shape that never varied before. `accepted`: a person said it is intended.
    */
   readonly state: "proven" | "suspected" | "accepted"
+  /** For a default signal: the place and the numbers, in a sentence. */
+  readonly because?: string | undefined
 }

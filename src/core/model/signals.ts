@@ -1,0 +1,54 @@
+import type { InstanceId } from "./ids.ts"
+import type { Duration } from "./time.ts"
+
+/** Default signals need no configuration and look for gross regressions that overall metrics hide. */
+export const signalNames = ["endpoints", "log_errors", "memory_growth", "cpu_usage"] as const
+export type SignalName = (typeof signalNames)[number]
+
+export type SignalsPolicy = {
+  readonly enabled: readonly SignalName[]
+  /** Intended changes, in the syntax of `answers.accept`. */
+  readonly accept: readonly string[]
+}
+
+export type Sides<T> = { readonly canary: T; readonly baseline: T }
+
+export type Counts = Readonly<Record<string, number>>
+
+/**
+ * Counts by endpoint (`GET /products/:id`) and feature. Each request has one outcome: a status code, `loop`
+ * (a redirect to itself), `failed` (no complete response) or `abandoned`. It is also `prompt` or `hanging`.
+ * Successes add `ms:N`; responses with status 200 add `type:NAME` and `bytes:N`, or `compressed:N`. N is the
+ * bit length of the value, so 2^(N-1) <= value < 2^N.
+ */
+export type EndpointCounts = Readonly<Record<string, Counts>>
+
+export type LogCounts = {
+  /** Error lines by their signature. */
+  readonly errors: Counts
+  readonly instances: number
+  readonly requests: number
+  /** Failed or rejected requests of sticky clients, beyond the first few of each client. */
+  readonly repeatedFailures: number
+}
+
+/** One instance at one moment. Counters are totals since it started. */
+export type ResourceSample = {
+  readonly instance: InstanceId
+  readonly age: Duration
+  readonly requests: number
+  readonly memoryBytes?: number | undefined
+  readonly cpuSeconds?: number | undefined
+  /** Time spent on slow requests that sticky clients repeated. */
+  readonly repeatedSeconds?: number | undefined
+}
+
+/** What default signals measured in one interval. */
+export type SignalData =
+  | ({ readonly kind: "endpoints"; readonly weight: number } & Sides<EndpointCounts>)
+  | ({ readonly kind: "logs" } & Sides<LogCounts>)
+  | ({
+      readonly kind: "resources"
+      /** One instance of the previous release during its own rollout; stored once per comparison. */
+      readonly previous?: readonly ResourceSample[] | undefined
+    } & Sides<readonly ResourceSample[]>)

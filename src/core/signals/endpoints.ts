@@ -1,0 +1,162 @@
+import { isAccepted } from "../answers/accepted.ts"
+import { formatCount } from "../judge/format-numbers.ts"
+import type { Counts, Sides, SignalData } from "../model/signals.ts"
+import type { Summary } from "../model/verdict.ts"
+import {
+  type Check,
+  checksFor,
+  type FeatureTest,
+  isFailure,
+  isResponse,
+  isSuccess,
+  maxIntervals,
+  type Tolerances,
+} from "./endpoint-checks.ts"
+import { alphaShareOf, type Regression, type SignalResult } from "./regression.ts"
+import { excessLogE, type Proportion, pooled, rateOf } from "./two-proportions.ts"
+
+export type EndpointsState = { readonly intervals: number; readonly endpoints: ReadonlyMap<string, Endpoint> }
+export type EndpointOptions = Tolerances & { readonly alpha: number }
+
+type Endpoint = {
+  readonly name: string
+  readonly alphaShare: number
+  /** Counts by the canary's weight at the time. */
+  readonly strata: Readonly<Record<number, Sides<Counts>>>
+  readonly total: Sides<Counts>
+  /** By feature, the last intervals in which the canary showed it. */
+  readonly seenIn: Readonly<Record<string, readonly number[]>>
+  readonly regressions: readonly Regression[]
+}
+
+export const noEndpoints: EndpointsState = { intervals: 0, endpoints: new Map() }
+
+const maxEndpoints = 1_000
+const nothing: Sides<Counts> = { canary: {}, baseline: {} }
+
+/** The evidence of a single check that makes it worth waiting for more requests. */
+const suspicious = Math.log(30)
+
+/** The state after one more interval. */
+export function observeEndpoints(
+  past: EndpointsState,
+  { canary, baseline, weight }: Extract<SignalData, { kind: "endpoints" }>,
+  options: EndpointOptions,
+): EndpointsState {
+  const endpoints = new Map(past.endpoints)
+  // Sorted, because storing an interval reorders its keys and a replay must assign the same shares.
+  for (const name of Object.keys({ ...baseline, ...canary }).sort()) {
+    const known = endpoints.get(name)
+    if (!known && endpoints.size >= maxEndpoints) continue
+    const counts = { canary: canary[name] ?? {}, baseline: baseline[name] ?? {} }
+    const seenIn = { ...known?.seenIn }
+    for (const feature of Object.keys(counts.canary))
+      seenIn[feature] = [...(seenIn[feature] ?? []), past.intervals].slice(-maxIntervals)
+    const endpoint = {
+      name,
+      alphaShare: known?.alphaShare ?? alphaShareOf(endpoints.size),
+      strata: { ...known?.strata, [weight]: addSides(known?.strata[weight] ?? nothing, counts) },
+      total: addSides(known?.total ?? nothing, counts),
+      seenIn,
+    }
+    endpoints.set(name, { ...endpoint, regressions: regressionsOf(endpoint, options) })
+  }
+  return { intervals: past.intervals + 1, endpoints }
+}
+
+export function endpointsResult({ endpoints }: EndpointsState, accept: readonly string[]): SignalResult {
+  const compared = [...endpoints.values()].filter(isComparable)
+  const failures = (side: keyof Sides<Counts>): Summary => {
+    const counts = compared
+      .filter(({ name }) => !isAccepted(accept, name, "status"))
+      .map(({ total }) => total[side])
+    const sum = (test: FeatureTest): number => counts.reduce((all, one) => all + count(one, test), 0)
+    return { value: rateOf({ k: sum(isFailure), n: sum(isResponse) }), samples: sum(isResponse) }
+  }
+  const [canary, baseline] = [failures("canary"), failures("baseline")]
+  // One endpoint may be removed on purpose; half of the traffic is not.
+  const isWidespread = canary.value - baseline.value >= 0.5
+  return {
+    unit: "%",
+    canary,
+    baseline,
+    regressions: compared
+      .flatMap(({ regressions }) => regressions)
+      .map((found) => (isWidespread && found.path === "status" ? { ...found, isClear: true } : found)),
+    summary:
+      compared.length === 0
+        ? "no endpoint has had enough requests on both releases to be compared"
+        : `no regression found in ${compared.length} ${compared.length === 1 ? "endpoint" : "endpoints"}`,
+  }
+}
+
+type Observed = Omit<Endpoint, "regressions">
+
+/** Only what works on the baseline can regress, which leaves out new endpoints and scanners' guesses. */
+const isComparable = ({ total }: Observed): boolean =>
+  Object.keys(total.canary).length > 0 &&
+  count(total.baseline, isSuccess) >= Math.max(3, 0.1 * count(total.baseline, isResponse))
+
+/** The strongest regression of each kind. */
+function regressionsOf(endpoint: Observed, options: EndpointOptions): readonly Regression[] {
+  if (!isComparable(endpoint)) return []
+  const found = checksFor(endpoint.name, options)
+    .flatMap((check) => runCheck(check, endpoint, options.alpha) ?? [])
+    .sort((a, b) => Number(a.isProven) - Number(b.isProven) || a.logEvidence - b.logEvidence)
+  return [...new Map(found.map((regression) => [regression.path, regression])).values()]
+}
+
+function runCheck(check: Check, endpoint: Observed, alpha: number): Regression | undefined {
+  const seen = endpoint.total.canary
+  const features = Object.keys(seen).filter(check.onCanary)
+  if (features.length === 0) return undefined
+  const strata = Object.values(endpoint.strata).map(({ canary, baseline }) => ({
+    canary: proportion(canary, check.onCanary, check.among),
+    baseline: proportion(baseline, check.onBaseline, check.among),
+  }))
+  const { canary, baseline } = pooled(strata)
+  if (canary.k < 2 || !isGross(rateOf(canary), rateOf(baseline), check.margin)) return undefined
+  const logE = excessLogE(strata, check.margin)
+  if (logE < suspicious) return undefined
+  const logEvidence = logE + Math.log(check.share * endpoint.alphaShare)
+  const intervals = new Set(features.flatMap((feature) => endpoint.seenIn[feature] ?? [])).size
+  const [typical = ""] = features.sort().sort((a, b) => (seen[b] ?? 0) - (seen[a] ?? 0))
+  return {
+    endpoint: endpoint.name,
+    path: check.path,
+    because: `${endpoint.name}: ${outOf(canary)} requests ${check.describe(typical)} (baseline ${outOf(baseline)})`,
+    counts: { canary: canary.k, baseline: baseline.k },
+    isProven: intervals >= check.intervals && logEvidence >= -Math.log(alpha),
+    isClear: check.isClear === true,
+    // One burst must not end a rollout as "not proven" either.
+    logEvidence: intervals >= check.intervals ? logEvidence : Math.min(0, logEvidence),
+  }
+}
+
+/** Twice the failures or half the successes. With much traffic, far smaller differences would be significant. */
+const isGross = (canary: number, baseline: number, margin: number): boolean =>
+  canary > baseline + margin && (canary >= 2 * baseline || 1 - canary <= (1 - baseline) / 2)
+
+const outOf = ({ k, n }: Proportion): string => `${formatCount(k)} of ${formatCount(n)}`
+
+function proportion(counts: Counts, matches: FeatureTest, among: FeatureTest): Proportion {
+  const n = count(counts, among)
+  return { k: Math.min(n, count(counts, matches)), n }
+}
+
+function count(counts: Counts, matches: FeatureTest): number {
+  let sum = 0
+  for (const feature in counts) if (matches(feature)) sum += counts[feature] ?? 0
+  return sum
+}
+
+const addSides = (a: Sides<Counts>, b: Sides<Counts>): Sides<Counts> => ({
+  canary: add(a.canary, b.canary),
+  baseline: add(a.baseline, b.baseline),
+})
+
+function add(a: Counts, b: Counts): Counts {
+  const sum = { ...a }
+  for (const [feature, n] of Object.entries(b)) sum[feature] = (sum[feature] ?? 0) + n
+  return sum
+}

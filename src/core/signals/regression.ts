@@ -1,0 +1,76 @@
+import { isAccepted } from "../answers/accepted.ts"
+import type { Sides, SignalName } from "../model/signals.ts"
+import type { DifferingPath, Summary, Verdict } from "../model/verdict.ts"
+
+/** Something that is worse on the canary than on the baseline. */
+export type Regression = {
+  /** Empty where it concerns no single endpoint. */
+  readonly endpoint: string
+  /** What changed, in the syntax of `answers.accept`. */
+  readonly path: string
+  readonly because: string
+  /** Occurrences on each side. */
+  readonly counts: Sides<number>
+  /** Otherwise it is only suspected, which extends the analysis. */
+  readonly isProven: boolean
+  /** A clear failure rolls back; anything else may be intended and halts. */
+  readonly isClear: boolean
+  /** The log e-value, corrected for the number of checks. */
+  readonly logEvidence: number
+}
+
+export type SignalResult = Sides<Summary | undefined> & {
+  readonly unit: Verdict["unit"]
+  readonly regressions: readonly Regression[]
+  /** The sentence for a verdict without regressions. */
+  readonly summary: string
+}
+
+const maxListed = 20
+
+/** The evidence from which a rollout extends an inconclusive window. */
+const worthWaiting = Math.log(2)
+
+/** A signal is `ok` unless it found something, so that rare endpoints never delay a release. */
+export function verdictOf(metric: SignalName, result: SignalResult, accept: readonly string[]): Verdict {
+  const ranked = result.regressions.toSorted((a, b) => rank(b) - rank(a) || b.logEvidence - a.logEvidence)
+  const accepted = ranked.filter(({ endpoint, path }) => isAccepted(accept, endpoint, path))
+  const open = ranked.filter((regression) => !accepted.includes(regression))
+  const [worst] = open
+  const others = open.length > 1 ? `, and ${open.length - 1} more` : ""
+  const paths = [
+    ...open.map((regression) => listed(regression, regression.isProven ? "proven" : "suspected")),
+    ...accepted.map((regression) => listed(regression, "accepted")),
+  ]
+  return {
+    metric,
+    kind: !worst ? "ok" : worst.isProven ? "worse" : "unsure",
+    critical: worst?.isProven === true && worst.isClear,
+    because: worst ? `${worst.because}${others}` : result.summary,
+    unit: result.unit,
+    canary: result.canary,
+    control: result.baseline,
+    logEvidence: worst ? Math.max(worthWaiting, worst.logEvidence) : 0,
+    controlAlsoBad: false,
+    ...(paths.length > 0 ? { paths: paths.slice(0, maxListed) } : {}),
+  }
+}
+
+const rank = ({ isProven, isClear }: Regression): number => 2 * Number(isProven) + Number(isClear)
+
+const listed = (
+  { endpoint, path, isClear, counts, because }: Regression,
+  state: DifferingPath["state"],
+): DifferingPath => ({
+  endpoint,
+  path,
+  structural: isClear,
+  raw: counts.canary,
+  noise: counts.baseline,
+  confirmed: 0,
+  state,
+  because,
+})
+
+/** The part of a signal's alpha for the n-th endpoint or error that it finds, from 0. The parts sum to 1. */
+export const alphaShareOf = (n: number): number => 32 / ((n + 32) * (n + 33))

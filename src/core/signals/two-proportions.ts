@@ -1,0 +1,61 @@
+import { logSum } from "../judge/bets.ts"
+import type { Sides } from "../model/signals.ts"
+
+/** `k` of `n` requests or clients. */
+export type Proportion = { readonly k: number; readonly n: number }
+
+type Prior = readonly (readonly [rate: number, weight: number])[]
+
+// Most regressions break nearly every request to an endpoint that nearly always worked.
+const canaryPrior: Prior = [
+  [0.995, 0.5],
+  ...grid([0.04, 0.07, 0.12, 0.2, 0.3, 0.4, 0.5, 0.6, 0.75, 0.9], 0.5),
+]
+const baselinePrior: Prior = [
+  [0.001, 0.7],
+  ...grid([0.01, 0.03, 0.07, 0.12, 0.2, 0.3, 0.4, 0.5, 0.65, 0.8], 0.3),
+]
+
+function grid(rates: readonly number[], weight: number): Prior {
+  return rates.map((rate) => [rate, weight / rates.length])
+}
+
+/**
+ * The log e-value against "the canary's rate exceeds the baseline's by at most `margin`": a mixture likelihood
+ * over the best likelihood under that claim. It ever reaches -ln(α) with a probability of at most α.
+ * Each stratum has its own baseline rate, so an outage during a step with more weight is not held against the canary.
+ */
+export function excessLogE(strata: readonly Sides<Proportion>[], margin: number): number {
+  const { canary, baseline } = pooled(strata)
+  const withinMargin = strata.reduce((sum, stratum) => sum + bestWithin(stratum, margin), 0)
+  return mixture(canary, canaryPrior) + mixture(baseline, baselinePrior) - withinMargin
+}
+
+export function pooled(strata: readonly Sides<Proportion>[]): Sides<Proportion> {
+  const sum = (side: keyof Sides<Proportion>): Proportion =>
+    strata.reduce(({ k, n }, stratum) => ({ k: k + stratum[side].k, n: n + stratum[side].n }), { k: 0, n: 0 })
+  return { canary: sum("canary"), baseline: sum("baseline") }
+}
+
+export const rateOf = ({ k, n }: Proportion): number => (n === 0 ? 0 : k / n)
+
+const logLikelihood = ({ k, n }: Proportion, rate: number): number =>
+  (k === 0 ? 0 : k * Math.log(rate)) + (k === n ? 0 : (n - k) * Math.log(1 - rate))
+
+const mixture = (seen: Proportion, prior: Prior): number =>
+  logSum(prior.map(([rate, weight]) => Math.log(weight) + logLikelihood(seen, rate)))
+
+function bestWithin({ canary, baseline }: Sides<Proportion>, margin: number): number {
+  if (rateOf(canary) <= rateOf(baseline) + margin || baseline.n === 0)
+    return logLikelihood(canary, rateOf(canary)) + logLikelihood(baseline, rateOf(baseline))
+  // The maximum lies on the boundary, along which the likelihood is concave.
+  const slope = ({ k, n }: Proportion, rate: number): number => k / rate - (n - k) / (1 - rate)
+  let [low, high] = [0, 1 - margin]
+  for (let i = 0; i < 40; i++) {
+    const middle = (low + high) / 2
+    if (slope(baseline, middle) + slope(canary, middle + margin) > 0) low = middle
+    else high = middle
+  }
+  const rate = (low + high) / 2
+  return logLikelihood(baseline, rate) + logLikelihood(canary, rate + margin)
+}

@@ -135,6 +135,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       address: running.address,
       startedAt: running.startedAt,
       memory: running.memory,
+      cpuSeconds: running.cpuSeconds,
       differences: running.differences,
     }
     if (running.state === "ended" || !known) {

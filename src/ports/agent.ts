@@ -17,6 +17,7 @@ export type AgentInstance = {
   readonly startedAt: Instant
   readonly exit: Exit | undefined
   readonly memory: number | undefined
+  readonly cpuSeconds?: number | undefined
   readonly differences: readonly Difference[]
   /** The text of the last failed probe. */
   readonly probe: string | undefined

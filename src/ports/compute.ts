@@ -13,6 +13,8 @@ export type RunningInstance = {
   readonly exit: Exit | undefined
   /** Resident bytes; undefined when it cannot be read. */
   readonly memory: number | undefined
+  /** CPU time of all its processes since it started; absent when it cannot be read. */
+  readonly cpuSeconds?: number | undefined
   /** Differences between the instance and its artifact. */
   readonly differences: readonly Difference[]
 }

@@ -1,6 +1,7 @@
 import type { CopiedRequest } from "../core/answers/copied.ts"
 import type { InstanceId } from "../core/model/ids.ts"
 import type { Histogram } from "../core/model/measurement.ts"
+import type { EndpointCounts } from "../core/model/signals.ts"
 import type { Instant } from "../core/model/time.ts"
 
 /** Counters since the router's start, for one instance in one pool of one route. */
@@ -12,6 +13,16 @@ export type Counters = {
   readonly latency: Histogram
   /** The buckets at whose upper ends latencies are separated; absent when they are at every one. */
   readonly edges?: readonly number[] | undefined
+  /** Absent where the router does not tell clients apart, or no client was sticky while traffic was split. */
+  readonly repeated?: RepeatedCounters | undefined
+}
+
+/** The part of an instance's counters that is no independent evidence, because sticky clients repeated it. */
+export type RepeatedCounters = Pick<Counters, "requests" | "bad" | "latency"> & {
+  /** Requests that followed an earlier assignment of their client. */
+  readonly pinned: number
+  /** Responses with a 4xx status, beyond the first few of each client. */
+  readonly rejected: number
 }
 
 /** Stands for the instances of a pool where a router counts them together. */
@@ -48,6 +59,8 @@ export type RouterCounters = {
       {
         readonly pools: Readonly<Record<string, Readonly<Record<InstanceId, Counters>>>>
         readonly mirror: MirrorCounters | undefined
+        /** By pool, while traffic is split; absent where the router does not count endpoints. */
+        readonly endpoints?: Readonly<Record<string, EndpointCounts>> | undefined
         /** All requests, where pools lack those that the router itself refused. */
         readonly all?: Pick<Counters, "requests" | "bad"> | undefined
       }

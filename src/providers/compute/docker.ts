@@ -174,13 +174,16 @@ class DockerCompute implements Compute {
   #describe(id: string, container: Container, processes: readonly Process[]): RunningInstance {
     this.#logs.follow(id, container.id)
     const running = container.state === "running" && !this.#died(id, container, processes)
+    const total = (of: "memory" | "cpuSeconds"): number | undefined =>
+      processes.length > 0 ? processes.reduce((sum, one) => sum + one[of], 0) : undefined
     return {
       id,
       state: running ? "running" : "ended",
       address: container.address,
       startedAt: container.startedAt,
       exit: running ? undefined : exitOf(container, this.#ordered.has(id)),
-      memory: processes.length > 0 ? processes.reduce((sum, { memory }) => sum + memory, 0) : undefined,
+      memory: total("memory"),
+      cpuSeconds: total("cpuSeconds"),
       differences: running ? this.#differences(id, container, processes) : [],
     }
   }

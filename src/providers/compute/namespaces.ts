@@ -1,9 +1,11 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs"
+import { cpuSecondsOf } from "./proc.ts"
 
 export type Process = {
   readonly name: string
   /** Bytes of its own memory, without pages of files. */
   readonly memory: number
+  readonly cpuSeconds: number
   /** The process does not descend from the container's first one: it entered from outside. */
   readonly entered: boolean
 }
@@ -38,6 +40,7 @@ export function processesByNamespace(): Namespaces {
       return found.map(({ pid, parent, name, memory }) => ({
         name,
         memory,
+        cpuSeconds: cpuSecondsOf(pid),
         entered: pid !== first && !inside.has(parent),
       }))
     },

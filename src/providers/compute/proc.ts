@@ -24,20 +24,36 @@ function startByPs(pid: number): string | undefined {
   }
 }
 
+export type Usage = { readonly memory: number; readonly cpuSeconds: number }
+
+/** Linux reports CPU time in hundredths of a second, whatever its timer frequency. */
+const ticksPerSecond = 100
+
 /**
- * Resident bytes of each process group, by its leader's pid, so that an instance's child processes count.
- * Shared pages count more than once. Empty without /proc.
+ * Resident bytes and CPU time of each process group, by its leader's pid, so that an instance's child processes
+ * count. Shared pages count more than once. Empty without /proc.
  */
-export function residentByGroup(): ReadonlyMap<number, number> {
-  const bytes = new Map<number, number>()
+export function usageByGroup(): ReadonlyMap<number, Usage> {
+  const usage = new Map<number, Usage>()
   for (const pid of pids()) {
     const fields = statOf(pid)
     if (!fields || isDead(fields)) continue
     const group = Number(fields[2])
-    bytes.set(group, (bytes.get(group) ?? 0) + Number(fields[21]) * pageBytes())
+    const { memory = 0, cpuSeconds = 0 } = usage.get(group) ?? {}
+    usage.set(group, {
+      memory: memory + Number(fields[21]) * pageBytes(),
+      cpuSeconds: cpuSeconds + cpuSecondsIn(fields),
+    })
   }
-  return bytes
+  return usage
 }
+
+/** 0 for a process that has exited. */
+export const cpuSecondsOf = (pid: number): number => cpuSecondsIn(statOf(pid) ?? [])
+
+/** User and system time of a process and of its children that have exited. */
+const cpuSecondsIn = (fields: readonly string[]): number =>
+  fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0) / ticksPerSecond
 
 let knownPageBytes: number | undefined
 
@@ -45,9 +61,10 @@ let knownPageBytes: number | undefined
  * The size of a memory page (4 KiB on most machines, up to 64 KiB), from this process's size in both units.
  */
 function pageBytes(): number {
+  if (knownPageBytes !== undefined) return knownPageBytes
   const told = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1]
   const pages = Number(statOf(process.pid)?.[21])
-  knownPageBytes ??= told && pages > 0 ? 2 ** Math.round(Math.log2((Number(told) * 1_024) / pages)) : 4_096
+  knownPageBytes = told && pages > 0 ? 2 ** Math.round(Math.log2((Number(told) * 1_024) / pages)) : 4_096
   return knownPageBytes
 }
 

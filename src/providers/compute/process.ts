@@ -18,7 +18,7 @@ import { launch } from "./launch.ts"
 import { inspectMachine, type MachineInspection } from "./machine-inspection.ts"
 import { refusePodFields } from "./no-pod-fields.ts"
 import { PortRange } from "./port-range.ts"
-import { processesAtHome, residentByGroup, startOf } from "./proc.ts"
+import { processesAtHome, startOf, type Usage, usageByGroup } from "./proc.ts"
 import { RunningDrift, type Settled, settledAs } from "./running-drift.ts"
 
 /** The stored record of an instance, from which a new agent finds it again. */
@@ -174,9 +174,9 @@ class ProcessCompute implements Compute {
     await this.#load()
     // Without instances, the scan of all processes is skipped.
     if (this.#known.size === 0) return []
-    const memory = residentByGroup()
+    const usage = usageByGroup()
     return Promise.all(
-      [...this.#known.values()].map((record) => this.#describe(record, memory.get(record.pid))),
+      [...this.#known.values()].map((record) => this.#describe(record, usage.get(record.pid))),
     )
   }
 
@@ -188,7 +188,7 @@ class ProcessCompute implements Compute {
     await discard(this.#home(id))
   }
 
-  async #describe(record: Record, memory: number | undefined): Promise<RunningInstance> {
+  async #describe(record: Record, usage: Usage | undefined): Promise<RunningInstance> {
     const { spec } = record
     const running = record.exit === undefined && alive(record)
     if (!running && !record.exit) {
@@ -204,7 +204,8 @@ class ProcessCompute implements Compute {
       address: this.#address(record.port),
       startedAt: record.startedAt,
       exit: this.#known.get(spec.id)?.exit,
-      memory: running ? memory : undefined,
+      memory: running ? usage?.memory : undefined,
+      cpuSeconds: running ? usage?.cpuSeconds : undefined,
       differences: running ? await this.#differences(record) : [],
     }
   }

@@ -70,12 +70,21 @@ it("advances when the previous release does not have the metric", () => {
   expect(rollout().phase).toMatchObject({ name: "shifting", step: 1 })
 })
 
+it("does not end the bake until every critical metric was measured", () => {
+  const { world, rollout } = afterWindow([busy])
+  world.settle()
+  world.look([busy, verdict("nodata", true, { metric: "failures" })])
+  expect(rollout().phase).toMatchObject({ during: { name: "baking" }, hold: { why: "blind" } })
+  world.look([busy, verdict("ok", true, { metric: "failures" })])
+  expect(rollout().phase.name).toBe("succeeded")
+})
+
 it("lists the metrics that the bake could not evaluate", () => {
   const { world, rollout } = afterWindow([busy])
   world.settle()
   world.look([verdict("ok", true, { metric: "crashes" }), verdict("unsure", true), verdict("nodata", false)])
   expect(rollout().phase.name).toBe("succeeded")
-  expect(rollout().lastLook?.verdicts).toHaveLength(3)
+  expect(rollout().lastLook?.verdicts.map(({ metric }) => metric)).toEqual(["crashes", "error_rate"])
   expect(rollout().lastLook?.decision.because).toBe(
     "no regression found; inconclusive: error_rate; no data: latency_p50; not evaluated: failures",
   )

@@ -39,13 +39,17 @@ export function handleAnalysis(draft: Draft, fact: Looked): void {
   const marked = markUnmeasured(draft.state, rollout, now, fact.verdicts)
   // One side may report later than the other, so it has until the end of the window.
   const reported = over ? marked : fact.verdicts
-  const verdicts = fact.stage === "baking" && !fact.sourceBroken ? reported.filter(saysSomething) : reported
+  const verdicts =
+    fact.stage === "baking" && !fact.sourceBroken
+      ? reported.filter((one) => decidesBake(one, over))
+      : reported
   const budget = fact.sourceBroken || pending ? undefined : budgetFor(rollout, now, marked)
   const ruled = withinBudget(draft, rollout, decisionFor(draft, rollout, verdicts, fact), budget)
   const decision = over ? withoutVerdict(draft, rollout, now, ruled, verdicts) : ruled
   const due = over || (budget?.enough === true && decision.action === "advance")
-  const look = { ...fact, verdicts: reported }
-  record(draft, rollout, look, withGaps(rollout, look, decision), window, due)
+  const explained = withGaps(rollout, { ...fact, verdicts: reported }, decision)
+  const listed = reported.filter((one) => one.kind === "unsure" || verdicts.includes(one))
+  record(draft, rollout, { ...fact, verdicts: listed }, explained, window, due)
   const current = draft.rollout(fact.rollout)
   if (current) act(draft, current, decision, { ...fact, verdicts }, window, due)
 }
@@ -66,8 +70,9 @@ export function stageOf(now: Underway): Stage | undefined {
   }
 }
 
-/** During the bake, missing data holds nothing up; only clear verdicts count. */
-const saysSomething = (verdict: Verdict): boolean => verdict.kind === "ok" || verdict.kind === "worse"
+/** Only clear verdicts count during the bake, but it cannot end while a critical metric was never measured. */
+const decidesBake = ({ kind, critical, canary }: Verdict, isOver: boolean): boolean =>
+  kind === "ok" || kind === "worse" || (isOver && kind === "nodata" && critical && canary === undefined)
 
 function decisionFor(draft: Draft, rollout: Rollout, verdicts: readonly Verdict[], fact: Looked): Decision {
   const reversible = !pastReturn(draft, rollout)

@@ -2,7 +2,16 @@
  * Bundles each library of the built program into one file of `dist/node_modules`: without that, reading a
  * thousand small files takes most of the time of a start.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs"
 import { dirname, join } from "node:path"
 import { rolldown } from "rolldown"
 
@@ -16,6 +25,22 @@ const made = join(dist, `.libraries-${process.pid}`)
 const { devDependencies: libraries } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
   readonly devDependencies: Readonly<Record<string, string>>
 }
+
+/** Playwright locates its files at run time, so the ones that drive a browser are copied instead of bundled. */
+const playwright = "playwright-core"
+const playwrightFiles: readonly string[] = [
+  "LICENSE",
+  "NOTICE",
+  "ThirdPartyNotices.txt",
+  "package.json",
+  "browsers.json",
+  "index.js",
+  "index.mjs",
+  "lib/bootstrap.js",
+  "lib/coreBundle.js",
+  "lib/utilsBundle.js",
+  "lib/utilsBundle.js.LICENSE",
+]
 
 const libraryOf = (specifier: string): string =>
   specifier
@@ -33,7 +58,7 @@ function importedSpecifiers(): readonly string[] {
       if (!file.endsWith(".js")) continue
       const text = readFileSync(join(dist, folder, file), "utf8")
       for (const [, specifier = ""] of text.matchAll(/\b(?:from|import\()\s*"([^".][^"]*)"/g))
-        if (libraryOf(specifier) in libraries) found.add(specifier)
+        if (libraryOf(specifier) in libraries && specifier !== playwright) found.add(specifier)
     }
   }
   return [...found].sort()
@@ -92,6 +117,8 @@ for (const library of new Set(specifiers.map(libraryOf))) {
     JSON.stringify({ name: library, type: "module", exports }),
   )
 }
+for (const file of playwrightFiles)
+  cpSync(join(root, "node_modules", playwright, file), join(made, playwright, file))
 if (existsSync(out)) renameSync(out, `${made}-before`)
 renameSync(made, out)
 rmSync(`${made}-before`, { recursive: true, force: true })

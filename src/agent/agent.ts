@@ -299,8 +299,8 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     },
     runJob: (fence, job, url) =>
       guarded(fence, async () => {
-        await jobs.run(fence.app, job, url)
-        return { kind: "done" }
+        const problem = await jobs.run(fence.app, job, url)
+        return problem === undefined ? { kind: "done" } : refused(`on server ${parts.server}, ${problem}`)
       }),
     startInstance: (fence, spec, signal) =>
       guarded(fence, () =>

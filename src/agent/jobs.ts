@@ -1,12 +1,12 @@
 import { spawn } from "node:child_process"
 import { createHash } from "node:crypto"
-import { chownSync, createWriteStream } from "node:fs"
-import { lchown, mkdir, readdir, rename, rm, stat, truncate } from "node:fs/promises"
+import { createWriteStream } from "node:fs"
+import { mkdir, readdir, rename, rm, stat, truncate } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type { Readable } from "node:stream"
 import { pipeline } from "node:stream/promises"
-import type { AppName, CommitId, Digest } from "../core/model/ids.ts"
+import type { AppName, CommitId, Digest, JobId } from "../core/model/ids.ts"
 import type { Instant } from "../core/model/time.ts"
 import type { JobSpec } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
@@ -14,14 +14,15 @@ import type { AgentJob } from "../ports/agent.ts"
 import type { Artifacts } from "../ports/artifacts.ts"
 import type { Builder } from "../ports/builder.ts"
 import type { Clock } from "../ports/clock.ts"
-import { onDisk } from "../ports/file-names.ts"
 import type { Log } from "../ports/log.ts"
 import type { Sandbox } from "../ports/sandbox.ts"
-import { discard, walk } from "./artifacts.ts"
-import { confinedUser } from "./confine.ts"
+import { discard } from "./artifacts.ts"
+import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts"
+import { findBrowser, installBrowser } from "./browser/find-browser.ts"
 import { readJson, writeAtomically } from "./files.ts"
 import { failingLine, LogFile } from "./log-file.ts"
 import { PackageCache } from "./package-cache.ts"
+import { chownToConfinedUser } from "./workspace-owner.ts"
 
 export type JobParts = {
   readonly dir: string
@@ -40,6 +41,7 @@ type Built = (app: AppName, digest: Digest) => Promise<void>
 
 const kept = 200
 const atOnce = 2
+const browserRetryMs = 30_000
 const mostSource = 1024 ** 3
 
 /** Builds and tests: each runs once under its name, confined, with its log and its outcome on disk. */
@@ -57,6 +59,8 @@ export class Jobs {
   #arrivals = 0
   /** Sources that were larger than allowed; their builds fail. */
   readonly #tooLarge = new Set<string>()
+  /** Checks whose browser failed. They have no outcome, so the control plane keeps requesting them. */
+  readonly #browserFailures = new Map<JobId, { readonly because: string; readonly retryAt: Instant }>()
 
   private constructor(parts: JobParts, built: Built, ended: () => void) {
     this.#parts = parts
@@ -124,9 +128,11 @@ export class Jobs {
     }
   }
 
-  /** Starts a new job; a known name does nothing. */
-  async run(app: string, spec: JobSpec, url: string | undefined): Promise<void> {
-    if (this.#jobs.has(spec.id)) return
+  /** Starts a new job; a known name does nothing. Returns the reason if the job cannot start yet. */
+  async run(app: string, spec: JobSpec, url: string | undefined): Promise<string | undefined> {
+    if (this.#jobs.has(spec.id)) return undefined
+    const problem = "browser" in spec ? this.#browserProblem(spec.id) : undefined
+    if (problem !== undefined) return `the browser check cannot run: ${problem}; ${installBrowser}`
     const job: AgentJob = {
       id: spec.id,
       app,
@@ -135,9 +141,18 @@ export class Jobs {
       outcome: undefined,
     }
     this.#jobs.set(spec.id, job)
-    await this.#save(job)
+    // Without a record, a browser check that a restart interrupts runs again instead of failing.
+    if (!("browser" in spec)) await this.#save(job)
     this.#queue.push(() => this.#carryOut(job, spec, url))
     this.#next()
+    return undefined
+  }
+
+  #browserProblem(job: JobId): string | undefined {
+    for (const [id, { retryAt }] of this.#browserFailures)
+      if (retryAt <= this.#parts.clock.now()) this.#browserFailures.delete(id)
+    const browser = findBrowser()
+    return "problem" in browser ? browser.problem : this.#browserFailures.get(job)?.because
   }
 
   #next(): void {
@@ -167,6 +182,13 @@ export class Jobs {
     // Removed before the result is visible, since a control plane may send the same source again at once.
     if (spec.kind === "build") await rm(this.#source(job.app, spec.commit), { force: true })
     await discard(workspace)
+    if (outcome.kind === "unavailable") {
+      const { because } = outcome
+      this.#parts.log?.warn(about, `the browser check will be retried: ${because}`)
+      this.#browserFailures.set(job.id, { because, retryAt: this.#parts.clock.now() + browserRetryMs })
+      this.#jobs.delete(job.id)
+      return this.#ended()
+    }
     if (outcome.kind === "built") await this.#built(job.app, outcome.digest)
     if (outcome.kind === "failed") this.#parts.log?.warn(about, `the ${spec.kind} failed: ${outcome.because}`)
     else this.#parts.log?.info(about, `the ${spec.kind} succeeded`)
@@ -179,7 +201,14 @@ export class Jobs {
     workspace: string,
     url: string | undefined,
     log: LogFile,
-  ): Promise<JobOutcome> {
+  ): Promise<JobOutcome | BrowserOutcome> {
+    if ("browser" in spec) {
+      const { sandbox, path } = this.#parts
+      return runBrowserCheck(
+        { ...spec.browser, candidate: url ?? "" },
+        { sandbox, path, workspace, timeout: spec.timeout, log: log.write, signal: this.#stop.signal },
+      )
+    }
     try {
       await mkdir(workspace, { recursive: true })
       return spec.kind === "build"
@@ -210,8 +239,8 @@ export class Jobs {
       log.write(
         Buffer.from(`immunity: ${packages.folder} is that of the last build: its lock file is the same\n`),
       )
-    await own(tree)
-    await own(scratch)
+    await chownToConfinedUser(tree)
+    await chownToConfinedUser(scratch)
     const order = {
       job: spec.id,
       commit: spec.commit,
@@ -234,7 +263,7 @@ export class Jobs {
   }
 
   async #test(
-    spec: Extract<JobSpec, { kind: "test" }>,
+    spec: Extract<JobSpec, { kind: "test"; command: string }>,
     workspace: string,
     url: string | undefined,
     log: LogFile,
@@ -243,7 +272,7 @@ export class Jobs {
     const home = join(workspace, "home")
     await this.#parts.artifacts.copy(spec.digest, tree)
     await mkdir(home)
-    await own(home)
+    await chownToConfinedUser(home)
     const env = {
       PATH: this.#parts.path,
       HOME: home,
@@ -340,18 +369,4 @@ function untar(file: string, into: string): Promise<void> {
       code === 0 ? resolve() : reject(new Error(`the source could not be unpacked: ${said.trim()}`)),
     )
   })
-}
-
-/** Gives a folder to the user that runs confined commands. */
-async function own(folder: string): Promise<void> {
-  const uid = confinedUser()
-  if (uid === undefined) return
-  chownSync(folder, uid, uid)
-  const folders = new Set<string>()
-  for (const path of await walk(folder)) {
-    const parts = path.split("/")
-    for (let i = 1; i < parts.length; i++) folders.add(parts.slice(0, i).join("/"))
-    await lchown(onDisk(join(folder, path)), uid, uid)
-  }
-  for (const inner of folders) chownSync(onDisk(join(folder, inner)), uid, uid)
 }

@@ -2,6 +2,7 @@ import { type Static, type TSchema, Type } from "typebox"
 import { Value } from "typebox/value"
 import { dataFolder } from "../core/model/data-folder.ts"
 import type { InstanceSpec, JobSpec, RouteSpec } from "../core/state/effects.ts"
+import { BrowserPages } from "../ports/browser-pages.ts"
 import { PodFields } from "../ports/pod-fields.ts"
 
 /**
@@ -79,6 +80,17 @@ const Origin = Type.Object(
   only,
 )
 
+const testJob = {
+  kind: Type.Literal("test"),
+  id,
+  server: text,
+  timeout: whole(),
+  digest,
+  route: text,
+  release,
+  region: text,
+}
+
 export const bodies = {
   ofFence: Fence,
   ofDigest: digest,
@@ -107,16 +119,10 @@ export const bodies = {
         output: text,
         network: Type.Union([Type.Literal("none"), Type.Literal("allowed")]),
       }),
+      Type.Object({ ...testJob, command: text, browser: Type.Optional(Type.Never()) }),
       Type.Object({
-        kind: Type.Literal("test"),
-        id,
-        server: text,
-        timeout: whole(),
-        digest,
-        command: text,
-        route: text,
-        release,
-        region: text,
+        ...testJob,
+        browser: Type.Object({ pages: BrowserPages, baseline: Type.Optional(text) }, only),
       }),
     ]),
   }),

@@ -241,7 +241,7 @@ describe("a file as an editor saved it", () => {
     )
     const printed = file("test: |\n  true\n  echo “Grüße”\n")
     expect(told(printed)).toEqual([expect.stringContaining("10:8 this is no quotation mark to a shell")])
-    expect(policyOf(printed).tests[0]?.command).toBe("true\necho “Grüße”\n")
+    expect(policyOf(printed).tests[0]).toHaveProperty("command", "true\necho “Grüße”\n")
     expect(told(file("run: { env: { A: “b” } }"))).toEqual([
       '8:18 this mark becomes part of the value: write "',
     ])

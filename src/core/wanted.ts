@@ -7,7 +7,7 @@ import { isLeft } from "./instances/servers.ts"
 import { valuesIn } from "./model/configuration.ts"
 import { freezeChanges } from "./model/freeze.ts"
 import { originOf } from "./model/origin.ts"
-import type { HealthPolicy, RunPolicy } from "./model/policy.ts"
+import type { HealthPolicy, RunPolicy, TestPolicy } from "./model/policy.ts"
 import type { Instant } from "./model/time.ts"
 import { contractWait } from "./releases/migrations.ts"
 import { previewEnd } from "./releases/preview.ts"
@@ -17,7 +17,7 @@ import { reachablePools } from "./rollout/reachable-pools.ts"
 import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
 import { routedInstances, targetWeights, trafficStep } from "./rollout/traffic.ts"
 import type { Application, Instance, Region } from "./state/application.ts"
-import type { Effect, PoolSpec, RouteHealth, RouteSpec, Wanted } from "./state/effects.ts"
+import type { Effect, PoolSpec, RouteHealth, RouteSpec, TestAction, Wanted } from "./state/effects.ts"
 import { poolName, previewName, routeName } from "./state/input.ts"
 import { placesOf } from "./state/places.ts"
 
@@ -136,7 +136,6 @@ function drillTests(app: Application): readonly Effect[] {
   return drill.tests.flatMap((run): readonly Effect[] => {
     const test = policy.tests.find(({ name }) => name === run.name)
     if (run.passed !== undefined || !test) return []
-    const { command, timeout } = test
     return [
       {
         kind: "run-job",
@@ -144,9 +143,9 @@ function drillTests(app: Application): readonly Effect[] {
           kind: "test",
           id: run.job,
           server: drill.place.policy.servers[0] ?? "local",
-          timeout,
+          timeout: test.timeout,
           digest: release.digest,
-          command,
+          ...testAction(app, test, drill.region),
           route: drillRouteName(app.app, drill.region),
           release: release.id,
           region: drill.region,
@@ -327,7 +326,7 @@ function tests(app: Application, rollout: Rollout): readonly Effect[] {
           server,
           timeout: test.timeout,
           digest: release.digest,
-          command: test.command,
+          ...testAction(app, test, rollout.region),
           route: previewName(app.app, rollout.region),
           release: release.id,
           region: rollout.region,
@@ -335,6 +334,14 @@ function tests(app: Application, rollout: Rollout): readonly Effect[] {
       },
     ]
   })
+}
+
+function testAction(app: Application, test: TestPolicy, regionName: string): TestAction {
+  if ("command" in test) return { command: test.command }
+  const region = app.regions.find(({ name }) => name === regionName)
+  // The public route may require TLS or a host name, and would count the check as user traffic.
+  const [instance] = region?.stable === undefined ? [] : poolSpec(app, region, region.stable, 0).instances
+  return { browser: { pages: test.pages, baseline: instance && `http://${instance.address}` } }
 }
 
 function wakeTimes(app: Application, now: Instant): readonly Instant[] {

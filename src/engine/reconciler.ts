@@ -266,7 +266,7 @@ export class Reconciler {
         (route) => route.route === job.route && route.pools.length > 0,
       )
       if (!listener || !serves) return undefined
-      await this.#bring(state.app, job.digest, agent, signal)
+      if ("command" in job) await this.#bring(state.app, job.digest, agent, signal)
       if (!isWanted()) return undefined
       return because(
         await this.#timed(signal, (limit) =>

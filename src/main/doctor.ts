@@ -10,6 +10,7 @@ import type { Killed } from "../ports/kill-switch.ts"
 import type { Timeline } from "../store/dialect.ts"
 import type { Store, StoreHealth } from "../store/store.ts"
 import { storeAt, type Where } from "./backup.ts"
+import { browserFinding } from "./doctor-browser.ts"
 import type { Finding } from "./doctor-finding.ts"
 import { units } from "./doctor-units.ts"
 import { foldersIn } from "./folders.ts"
@@ -25,6 +26,7 @@ const enoughRoom = 512 * 1024 * 1024
 export async function doctor(where: Where & { readonly server?: string; readonly json?: boolean }) {
   const findings = [
     await git(),
+    await browserFinding(),
     ...(await units()),
     ...(await folder(where)),
     ...(await server(where.server)),

@@ -2,13 +2,14 @@ import { execFile } from "node:child_process"
 import { mkdirSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
 import { promisify } from "node:util"
+import { findBrowser } from "../../src/agent/browser/find-browser.ts"
 import { removeFolder, temporaryFolder } from "../../src/main/demo/leftovers.ts"
 
 /**
  * Packs this checkout and its last commit, installs each in an empty folder elsewhere, and runs the demo
  * there.
  */
-const mostBytes = 2_000_000
+const mostBytes = 3_500_000
 const mostPackages = 3
 
 const run = promisify(execFile)
@@ -51,6 +52,13 @@ async function tried(name: string, address: string): Promise<string> {
   const { version } = JSON.parse(readFileSync("package.json", "utf8")) as { readonly version: string }
   const { stdout: said } = await run(program, ["--version"], { cwd: folder, env })
   if (said.trim() !== version) throw new Error(`it says version ${said.trim()}, not ${version}`)
+  if ("executable" in findBrowser(env)) {
+    const { stdout: findings } = await run(program, ["doctor", "--server", "http://127.0.0.1:0"], {
+      cwd: folder,
+      env,
+    })
+    if (!/^healthy +browser/m.test(findings)) throw new Error(`the browser does not start: ${findings}`)
+  }
   const { stdout } = await run(program, ["demo", "--yes"], { cwd: folder, env, maxBuffer: 2 ** 26 })
   const last = stdout.trim().split("\n").at(-1) ?? ""
   if (!last.includes("0 of them by switching; 0 things left behind"))

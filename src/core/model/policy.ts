@@ -96,10 +96,17 @@ export type HealthPolicy = {
 
 export type TestPolicy = {
   readonly name: string
-  /** Run through `sh -c` in the artifact; gets IMMUNITY_URL, the address of the new pool. */
-  readonly command: string
   readonly timeout: Duration
-}
+} & (
+  | {
+      /** Run through `sh -c` in the artifact; gets IMMUNITY_URL, the address of the new pool. */
+      readonly command: string
+    }
+  | {
+      /** The paths that the browser check loads. */
+      readonly pages: readonly string[]
+    }
+)
 
 export type PreviewsPolicy = {
   readonly lasts: Duration

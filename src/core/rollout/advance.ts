@@ -135,13 +135,17 @@ function roomAgain(draft: Draft, rollout: Rollout, region: Region, during: Under
 }
 
 function startVerifying(draft: Draft, rollout: Rollout, step: number): void {
-  const tests = regionPolicy(rollout).tests.map(
-    (name): TestRun => ({
-      name,
-      job: testJob(rollout.policy.app, rollout.number, step, name),
-      passed: undefined,
-    }),
-  )
+  // Later steps serve the same pages, and a canary with traffic must not wait for a browser.
+  const skipped = step > 0 ? rollout.policy.tests.find((test) => "pages" in test)?.name : undefined
+  const tests = regionPolicy(rollout)
+    .tests.filter((name) => name !== skipped)
+    .map(
+      (name): TestRun => ({
+        name,
+        job: testJob(rollout.policy.app, rollout.number, step, name),
+        passed: undefined,
+      }),
+    )
   draft.conclude(
     { type: "verifying-started", rollout: rollout.number, step, tests },
     tests.length > 0 ? `${tests.length} to run before any traffic` : "no tests are declared",

@@ -80,15 +80,19 @@ export type JobSpec = {
       readonly output: string
       readonly network: "none" | "allowed"
     }
-  | {
+  | (TestAction & {
       readonly kind: "test"
       readonly digest: Digest
-      readonly command: string
       readonly route: string
       readonly release: ReleaseId
       readonly region: RegionName
-    }
+    })
 )
+
+/** `baseline`: the URL of a healthy instance of the previous release, if there is one. */
+export type TestAction =
+  | { readonly command: string }
+  | { readonly browser: { readonly pages: readonly string[]; readonly baseline?: string | undefined } }
 
 export type InstanceSpec = {
   readonly id: InstanceId

@@ -1,0 +1,105 @@
+import { setTimeout as sleep } from "node:timers/promises"
+import type { Browser, Page, Request, Route } from "playwright-core"
+import type { PageLoad, Problem } from "./problems.ts"
+import { singleLine } from "./protocol.ts"
+
+const loadTimeoutMs = 30_000
+const settleTimeoutMs = 5_000
+const maxProblems = 100
+const assetTypes: readonly string[] = ["script", "stylesheet", "image", "font"]
+
+type Report = (kind: Problem["kind"], message: string) => void
+
+/** Loads a page in a fresh profile. Throws if the browser fails, because that says nothing about the page. */
+export async function loadPage(browser: Browser, origin: string, path: string): Promise<PageLoad> {
+  const context = await browser.newContext({ acceptDownloads: false, serviceWorkers: "block" })
+  const page = await context.newPage()
+  const problems = new Map<string, Problem>()
+  const report: Report = (kind, text) => {
+    const message = singleLine(text.replaceAll(origin, "")).slice(0, 300)
+    if (problems.size < maxProblems) problems.set(message, { kind, message })
+  }
+  let crashed = false
+  page.on("crash", () => {
+    crashed = true
+  })
+  observe(page, origin, report)
+  await page.route((url) => url.origin !== origin, limitThirdParty)
+  const failure = await Promise.race([
+    visit(page, origin, path, report).catch((error: Error) => error.message.split("\n")[0]),
+    sleep(loadTimeoutMs, `timed out after ${loadTimeoutMs / 1_000}s`, { ref: false }),
+  ])
+  if (failure !== undefined) report("unavailable", `did not load: ${failure.replace("page.goto: ", "")}`)
+  const found = [...problems.values()]
+  await context.close()
+  if (crashed || !browser.isConnected()) throw new Error(`the browser crashed while loading ${path}`)
+  const redirect = found.find(({ kind }) => kind === "redirect")
+  return redirect ? [redirect] : found
+}
+
+async function visit(page: Page, origin: string, path: string, report: Report): Promise<undefined> {
+  const response = await page.goto(origin + path, { waitUntil: "domcontentloaded", timeout: 0 })
+  const status = response?.status() ?? 200
+  if (status >= 400) return void report(status >= 500 ? "unavailable" : "status", `returned ${status}`)
+  // A page that polls or streams never becomes idle.
+  await page.waitForLoadState("networkidle", { timeout: settleTimeoutMs }).catch(() => undefined)
+  for (let waitedMs = 0; waitedMs < settleTimeoutMs; waitedMs += 250) {
+    // Evaluation fails while the page is navigating.
+    if (await page.evaluate(hasVisibleContent).catch(() => false)) return
+    await sleep(250)
+  }
+  report("blank", "the page is blank")
+}
+
+const hasVisibleContent = `(function search(root) {
+  return [...root.querySelectorAll("*")].some((element) => {
+    if (element.shadowRoot && search(element.shadowRoot)) return true
+    const { width, height } = element.getBoundingClientRect()
+    if (width <= 1 || height <= 1 || !element.checkVisibility({ visibilityProperty: true })) return false
+    return element.matches("img, svg, canvas, video, iframe, embed, object, input, textarea, select, button") ||
+      [...element.childNodes].some((node) => node.nodeType === Node.TEXT_NODE && node.data.trim() !== "")
+  })
+})(document)`
+
+function observe(page: Page, origin: string, report: Report): void {
+  const isOwn = (url: string): boolean => URL.parse(url)?.origin === origin
+  let thirdPartyFetchFailed = false
+  const failed = (request: Request, reason: string): void => {
+    const [type, url = ""] = [request.resourceType(), request.url().split("?")[0]]
+    if (isOwn(url)) {
+      if (assetTypes.includes(type)) report("asset", `${type} ${url} ${reason}`)
+    } else if (type === "script") report("dependency", `third-party script ${url} did not load`)
+    else if (type === "fetch") thirdPartyFetchFailed = true
+  }
+  page.on("pageerror", ({ name, message, stack = "" }) => {
+    const frames = stack.match(/(?<=^\s+at .*)https?:\/\/[^\s)]+/gm) ?? []
+    if (frames.length > 0 && !frames.some(isOwn)) return
+    if (thirdPartyFetchFailed && message === "Failed to fetch") return
+    report("exception", `uncaught ${name || "exception"}: ${message}`)
+  })
+  page.on("request", (request) => {
+    if (request.isNavigationRequest() && request.frame() === page.mainFrame() && !isOwn(request.url()))
+      report("redirect", `redirects to ${URL.parse(request.url())?.origin}`)
+  })
+  page.on("requestfailed", (request) => {
+    const reason = request.failure()?.errorText
+    if (reason !== "net::ERR_ABORTED") failed(request, `failed with ${reason}`)
+  })
+  page.on("response", (response) => {
+    const request = response.request()
+    if (response.status() >= 400) failed(request, `returned ${response.status()}`)
+    else if (response.ok() && assetTypes.includes(request.resourceType())) {
+      if (response.headers()["content-type"]?.startsWith("text/html")) failed(request, "returned HTML")
+    }
+  })
+}
+
+/** A third-party script or stylesheet that hangs would otherwise block the whole page. */
+async function limitThirdParty(route: Route): Promise<void> {
+  try {
+    if (!["script", "stylesheet"].includes(route.request().resourceType())) return await route.continue()
+    await route.fulfill({ response: await route.fetch({ timeout: settleTimeoutMs, maxRedirects: 0 }) })
+  } catch {
+    await route.abort().catch(() => undefined)
+  }
+}

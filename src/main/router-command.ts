@@ -37,6 +37,7 @@ export function addRouterCommand(program: Command): void {
     .option("--max-connections <n>", "of all clients (10000)")
     .option("--max-connections-per-address <n>", "of one client address (10000)")
     .option("--max-in-flight <n>", "requests on one instance; then 503 (1024)")
+    .option("--max-endpoints <n>", "endpoints counted per route while traffic is split; 0: none (300)")
     .option("--eject-after <n>", "refused connections in a row (5)")
     .option("--eject-after-5xx <n>", "answers 5xx in a row; 0: never (5 alone, 0 with --dir)")
     .option("--ejection-time <time>", "the first time; the n-th time n times as long (30s)")

@@ -189,11 +189,12 @@ const mirrorFromWire = ({ timeoutMs, ...rest }: NonNullable<RouteWire["mirror"]>
   timeout: timeoutMs,
 })
 
-function countersOf({ boot, at, routes }: StatsWire): RouterCounters {
+export function countersOf({ boot, at, routes }: StatsWire): RouterCounters {
   return {
     boot,
     at,
-    routes: mapValues(routes, ({ pools, mirror }) => ({
+    routes: mapValues(routes, ({ pools, mirror, endpoints }) => ({
+      ...(endpoints && { endpoints }),
       pools: mapValues(pools, (instances) => mapValues(instances, ofInstance)),
       mirror: mirror && {
         to: mirror.to,
@@ -207,7 +208,8 @@ function countersOf({ boot, at, routes }: StatsWire): RouterCounters {
   }
 }
 
-const ofInstance = ({ requests, errors, histogram }: CountersWire): Counters => ({
+const ofInstance = ({ requests, errors, histogram, repeated }: CountersWire): Counters => ({
+  ...(repeated && { repeated }),
   requests,
   bad: errors.connect + errors.timeout + errors.reset + errors["5xx"],
   latency: histogram,

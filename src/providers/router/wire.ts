@@ -1,7 +1,9 @@
 import type { CopiedRequest } from "../../core/answers/copied.ts"
 import type { Histogram } from "../../core/model/measurement.ts"
 import type { StickyPolicy } from "../../core/model/policy.ts"
+import type { EndpointCounts } from "../../core/model/signals.ts"
 import type { MirrorSpec, PoolSpec } from "../../core/state/effects.ts"
+import type { RepeatedCounters } from "../../ports/counters.ts"
 import type { RouterState } from "../../ports/router.ts"
 
 /**
@@ -69,6 +71,7 @@ export type CountersWire = {
     readonly "5xx": number
   }
   readonly histogram: Histogram
+  readonly repeated?: RepeatedCounters
 }
 
 export type SideWire = { readonly requests: number; readonly bad: number; readonly histogram: Histogram }
@@ -81,6 +84,7 @@ export type StatsWire = {
       string,
       {
         readonly pools: Readonly<Record<string, Readonly<Record<string, CountersWire>>>>
+        readonly endpoints?: Readonly<Record<string, EndpointCounts>> | undefined
         readonly mirror:
           | {
               readonly to: string

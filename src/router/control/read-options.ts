@@ -52,6 +52,7 @@ const inNumbers: Readonly<Record<string, keyof Limits>> = {
   maxConnections: "mostClients",
   maxConnectionsPerAddress: "mostClientsPerAddress",
   maxInFlight: "mostInFlight",
+  maxEndpoints: "maxEndpoints",
   ejectAfter: "ejectAfter",
   ejectAfter5xx: "ejectAfter5xx",
 }

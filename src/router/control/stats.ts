@@ -1,3 +1,4 @@
+import type { EndpointStats } from "../endpoints/split-counters.ts"
 import type { CountersJson } from "../proxy/counters.ts"
 import type { SparseHistogram } from "../proxy/histogram.ts"
 import type { MirrorJson, SideJson } from "../proxy/mirror-counters.ts"
@@ -10,6 +11,8 @@ export type RouteStats = {
   /** By pool: users who went to the stable pool because no instance of theirs was usable. */
   readonly fellBack: Readonly<Record<string, number>>
   readonly mirror?: MirrorStats
+  /** Present while traffic is split. */
+  readonly endpoints?: EndpointStats | undefined
 }
 
 /** `recent`: requests copied in the last seconds, where the table asks for them. */
@@ -36,6 +39,9 @@ function mergeRoute(a: RouteStats, b: RouteStats): RouteStats {
     own: addUp(a.own, b.own),
     fellBack: addUp(a.fellBack, b.fellBack),
     ...(mirror ? { mirror } : {}),
+    ...((a.endpoints ?? b.endpoints) && {
+      endpoints: mergeBy(a.endpoints ?? {}, b.endpoints ?? {}, (one, other) => mergeBy(one, other, addUp)),
+    }),
   }
 }
 
@@ -47,7 +53,17 @@ const mergeCounters = (a: CountersJson, b: CountersJson): CountersJson => ({
   replayed: a.replayed + b.replayed,
   inFlight: a.inFlight + b.inFlight,
   histogram: mergeHistograms(a.histogram, b.histogram),
+  ...mergeRepeated(a.repeated, b.repeated),
 })
+
+function mergeRepeated(
+  a: CountersJson["repeated"],
+  b: CountersJson["repeated"],
+): Pick<CountersJson, "repeated"> {
+  if (!a || !b) return a ? { repeated: a } : b ? { repeated: b } : {}
+  const [{ latency: first, ...some }, { latency: second, ...others }] = [a, b]
+  return { repeated: { ...addUp(some, others), latency: mergeHistograms(first, second) } }
+}
 
 /** A mirror with a new target starts from zero: counts of the former target do not apply. */
 function mergeMirror(a: MirrorStats, b: MirrorStats): MirrorStats {

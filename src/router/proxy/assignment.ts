@@ -2,7 +2,7 @@ import { headerValue } from "../http/fields.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import { isAsset } from "../skew/assets.ts"
-import { asPrivate, withoutValidators } from "../skew/caching.ts"
+import { asPrivate, isForSharedCache, withoutValidators } from "../skew/caching.ts"
 import type { Pin, ReleasePins } from "../skew/release-pins.ts"
 import { isHtml, isPage, type RequestKind, requestKind } from "../skew/request-kind.ts"
 import { isServerAction, RecordedBody } from "../skew/server-action.ts"
@@ -77,6 +77,8 @@ export class Assignment {
     const own =
       line && sticky.by === "cookie" && maySetStickyCookie(sticky.name, this.request, response) ? line : ""
     if (!this.#pins || this.pinnedPool !== undefined || !this.#showsPage(response)) return own
+    // A CDN may drop cookies, and would then never be allowed to cache a page again.
+    if (!this.#pins.isRollout && !this.#pin && isForSharedCache(this.request, response)) return own
     return own + this.#pins.write(pool, this.#id, this.#pin)
   }
 

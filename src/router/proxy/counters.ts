@@ -1,3 +1,5 @@
+import { EndpointTracker } from "../endpoints/endpoint-tracker.ts"
+import type { EndpointStats } from "../endpoints/split-counters.ts"
 import { Histogram, type SparseHistogram } from "./histogram.ts"
 
 /** Why an instance gave no complete answer. */
@@ -11,7 +13,7 @@ export type CountersJson = {
   /** Answers by status class. */
   readonly status: Readonly<Record<"1xx" | "2xx" | "3xx" | "4xx" | "5xx", number>>
   /**
-   * Requests whose client left soon without an answer, which is no fault of the instance; not in `requests`.
+   * Requests whose client left early, or left a long poll, which is no fault of the instance; not in `requests`.
    */
   readonly aborted: number
   /** Requests repeated elsewhere because a reused connection broke; not in `requests`. */
@@ -19,6 +21,10 @@ export type CountersJson = {
   readonly inFlight: number
   /** Time from the complete request head to the head of the answer. */
   readonly histogram: SparseHistogram
+  /** The part of the above that sticky clients repeated while traffic was split; see `StickyClients`. */
+  readonly repeated?: Readonly<Record<"requests" | "bad" | "pinned" | "rejected", number>> & {
+    readonly latency: SparseHistogram
+  }
 }
 
 /** Counters of one instance in one pool of one route since the router started. */
@@ -30,6 +36,7 @@ export class Counters {
   readonly errors = { connect: 0, timeout: 0, reset: 0, "5xx": 0 }
   readonly status = { "1xx": 0, "2xx": 0, "3xx": 0, "4xx": 0, "5xx": 0 }
   readonly latency = new Histogram()
+  readonly repeated = { requests: 0, bad: 0, pinned: 0, rejected: 0, latency: new Histogram() }
 
   answered(status: number, ms: number): void {
     this.requests += 1
@@ -55,8 +62,17 @@ export class Counters {
   }
 
   toJSON(): CountersJson {
-    const { requests, errors, status, aborted, replayed, inFlight } = this
-    return { requests, errors, status, aborted, replayed, inFlight, histogram: this.latency.toJSON() }
+    const { requests, errors, status, aborted, replayed, inFlight, repeated } = this
+    return {
+      requests,
+      errors,
+      status,
+      aborted,
+      replayed,
+      inFlight,
+      histogram: this.latency.toJSON(),
+      ...(repeated.pinned > 0 && { repeated: { ...repeated, latency: repeated.latency.toJSON() } }),
+    }
   }
 }
 
@@ -67,6 +83,7 @@ export class RouteCounters {
   readonly #pools = new Map<string, Map<string, Entry>>()
   /** Answers of the router itself, by reason. */
   readonly own = new Map<string, number>()
+  readonly endpoints = new EndpointTracker()
   readonly #fellBack = new Map<string, number>()
 
   of(pool: string, instance: string): Counters {
@@ -113,6 +130,7 @@ export class RouteCounters {
     pools: Readonly<Record<string, Readonly<Record<string, CountersJson>>>>
     own: Readonly<Record<string, number>>
     fellBack: Readonly<Record<string, number>>
+    endpoints?: EndpointStats
   } {
     const pools = [...this.#pools].map(
       ([pool, instances]) =>
@@ -125,6 +143,7 @@ export class RouteCounters {
       pools: Object.fromEntries(pools),
       own: Object.fromEntries(this.own),
       fellBack: Object.fromEntries(this.#fellBack),
+      ...(this.endpoints.split && { endpoints: this.endpoints.split.toJSON() }),
     }
   }
 }

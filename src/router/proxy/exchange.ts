@@ -1,4 +1,5 @@
 import type { Socket } from "node:net"
+import { CountedRequest } from "../endpoints/counted-request.ts"
 import { BadMessage } from "../http/bad-message.ts"
 import { writeErrorResponse } from "../http/error-response.ts"
 import type { Field } from "../http/fields.ts"
@@ -47,6 +48,8 @@ export class Exchange implements Receiver, Ticking {
   #assignment!: Assignment
   #fallback: Fallback | undefined
   #member: Member | undefined
+  /** The current attempt; undefined unless the traffic is split. */
+  #counted: CountedRequest | undefined
   #onInstance: Slot<InFlight> | undefined
   #inAll: Slot<Ticking> | undefined
   /** The pool that was chosen first, to which failures are attributed. */
@@ -55,7 +58,7 @@ export class Exchange implements Receiver, Ticking {
   #pair: MirrorPair | undefined
   #phase: "held" | "connecting" | "waiting" | "answering" | "over" = "connecting"
   #attemptAt = 0
-  /** If the client leaves after this time, the instance let it wait for too long. */
+  /** After this time, a request without a response is hanging. */
   #patientUntil = 0
   #deadline = 0
   #isReplay = false
@@ -116,6 +119,7 @@ export class Exchange implements Receiver, Ticking {
     const { limits, after } = this.#context
     this.#member = member
     this.#meant ??= member.pool
+    this.#counted = this.#countOn(member, this.#assignment)
     member.counters.inFlight += 1
     this.#onInstance = member.instance.underWay.enter(this)
     this.#phase = "connecting"
@@ -124,6 +128,20 @@ export class Exchange implements Receiver, Ticking {
     this.#attempts += 1
     this.#upstream = idle ?? member.instance.users.open()
     this.#upstream.use(this, this.#head.method)
+  }
+
+  #countOn(member: Member, unit: Pick<Assignment, "client" | "randomized">): CountedRequest | undefined {
+    const { endpoints } = this.#route.counters
+    const { split } = endpoints
+    if (!split) return undefined
+    return new CountedRequest(
+      split,
+      endpoints.templateOf(this.#head.target),
+      this.#head,
+      member,
+      unit,
+      this.#attemptAt,
+    )
   }
 
   connected(): void {
@@ -200,9 +218,12 @@ export class Exchange implements Receiver, Ticking {
     const ms = this.#context.now() - this.#attemptAt
     this.#phase = "answering"
     this.#isBad = head.status >= 500
-    this.#member?.counters.answered(head.status, ms)
+    this.#countResponse(head, ms)
     this.#member?.instance.passive.answered(this.#isBad, this.#context.coarse(), this.#context.limits)
-    if (isEventStream(head)) this.kind = "stream"
+    if (isEventStream(head)) {
+      this.kind = "stream"
+      this.#counted?.succeeded(false)
+    }
     this.#pair?.primary({ bad: this.#isBad, ms })
     // The next request begins after the body of this one, so an unread body ends the connection.
     const mayKeep = this.#head.keepAlive && this.#body.done && !this.#client.mustClose
@@ -210,6 +231,23 @@ export class Exchange implements Receiver, Ticking {
     const cookies = this.#assignment.cookies(head, pool)
     const exposed = this.#route.table.expose ? `x-immunity-pool: ${pool}\r\n` : ""
     this.#answer.begin(this.#assignment.withCacheControl(head, cookies), mayKeep, exposed + cookies)
+  }
+
+  #countResponse(head: ResponseHead, ms: number): void {
+    this.#member?.counters.answered(head.status, ms)
+    this.#counted?.responded(head, ms, this.#client.isSecure)
+    this.#route.counters.endpoints.learn(
+      this.#head,
+      head.status,
+      ms > this.#context.limits.patience,
+      this.#attemptAt,
+    )
+  }
+
+  #countFailure(failure: Failure): void {
+    this.#member?.counters.failed(failure)
+    // A refused connection depends on neither the endpoint nor the client.
+    if (failure !== "connect") this.#counted?.failed()
   }
 
   /** Returns true if the response is discarded, uncounted, because the request goes to another release. */
@@ -244,10 +282,15 @@ export class Exchange implements Receiver, Ticking {
 
   /** The one place where an asset miss is resolved. If no other release served it, `head` counts the response. */
   #assetMissResolved({ member, lostOwnAsset }: AssetMiss): void {
-    if (lostOwnAsset) member.counters.answered(404, this.#context.now() - this.#attemptAt)
+    if (!lostOwnAsset) return
+    const ms = this.#context.now() - this.#attemptAt
+    const { client } = this.#assignment
+    member.counters.answered(404, ms)
+    this.#countOn(member, { client, randomized: client !== undefined })?.lostAsset(ms)
   }
 
   content(content: Buffer): void {
+    if (this.#counted) this.#counted.bytes += content.length
     this.#answer.content(content)
   }
 
@@ -268,6 +311,7 @@ export class Exchange implements Receiver, Ticking {
   }
 
   ended(trailers: readonly Field[]): void {
+    this.#counted?.succeeded(true)
     this.#answer.end(trailers)
     this.flush()
     const upstream = this.#upstream
@@ -287,7 +331,8 @@ export class Exchange implements Receiver, Ticking {
       this.failed("bad-response", "the instance changed the protocol unasked")
       return
     }
-    member.counters.answered(head.status, this.#context.now() - this.#attemptAt)
+    this.#countResponse(head, this.#context.now() - this.#attemptAt)
+    this.#counted?.succeeded(false)
     this.#answer.interim(head)
     const before = this.#client.detach()
     const client = this.#client.socket
@@ -334,7 +379,7 @@ export class Exchange implements Receiver, Ticking {
       underWay: this.#context.underWay.size,
     })
     if (again && failure !== "connect") member.counters.replayed += 1
-    else member.counters.failed(failure === "connect" ? "connect" : "reset")
+    else this.#countFailure(failure === "connect" ? "connect" : "reset")
     this.#leave()
     if (!again) {
       this.#answerItself(502, failure, `the instance gave no answer: ${because}`)
@@ -364,6 +409,7 @@ export class Exchange implements Receiver, Ticking {
   }
 
   tick(now: number): void {
+    if (now > this.#patientUntil && this.#phase === "waiting" && this.#body.done) this.#counted?.hanging()
     if (now <= this.#deadline || this.#phase === "over") return
     const upstream = this.#upstream
     if (this.#phase === "held") {
@@ -384,21 +430,23 @@ export class Exchange implements Receiver, Ticking {
       this.#blameClient(408, "slow-request", "the request did not arrive in time")
     } else {
       upstream?.destroy()
-      this.#member?.counters.failed("timeout")
+      this.#countFailure("timeout")
       this.#leave()
       this.#answerItself(504, "timeout", "the instance did not answer in time")
     }
   }
 
-  /** The client left. That counts against an instance only if it had the whole request and was too slow. */
+  /** The client left. That is an error only after a long wait at an endpoint that always responded promptly. */
   clientGone(): void {
     if (this.#phase === "over") return
     if (this.#phase !== "answering") {
-      if (this.#body.done && this.#context.lived() > this.#patientUntil)
-        this.#member?.counters.failed("timeout")
+      const waited = this.#body.done && this.#context.lived() > this.#patientUntil
+      if (waited && this.#route.counters.endpoints.expectsPromptResponse(this.#head.target))
+        this.#countFailure("timeout")
       else if (this.#member) this.#member.counters.aborted += 1
       this.#pair?.primary("gone")
     }
+    this.#counted?.abandoned()
     this.#upstream?.destroy()
     this.#leave()
     this.#over()
@@ -418,7 +466,10 @@ export class Exchange implements Receiver, Ticking {
 
   /** Ends an answer that cannot be completed. */
   #breakOff(failure: Failure): void {
-    if (!this.#isBad) this.#member?.counters.broke(failure)
+    if (!this.#isBad) {
+      this.#member?.counters.broke(failure)
+      this.#counted?.failed()
+    }
     this.#upstream?.destroy()
     this.#leave()
     this.#over()
@@ -461,6 +512,7 @@ export class Exchange implements Receiver, Ticking {
     const member = this.#member
     this.#upstream = undefined
     this.#member = undefined
+    this.#counted = undefined
     if (this.#isReplay) {
       this.#isReplay = false
       this.#context.replays.active -= 1

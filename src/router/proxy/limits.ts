@@ -56,6 +56,8 @@ export type Limits = {
   readonly mostFields: number
   /** The most requests under way on one instance. */
   readonly mostInFlight: number
+  /** The most endpoints of one route that are counted; 0 turns off counting by endpoint and by client. */
+  readonly maxEndpoints: number
   /** The most requests of one route that wait for a swap. */
   readonly mostHeld: number
   readonly mostIdle: number
@@ -90,6 +92,7 @@ export const defaultLimits: Limits = {
   mostHead: 32 * 1024,
   mostFields: 128,
   mostInFlight: 1_024,
+  maxEndpoints: 300,
   mostHeld: 1_024,
   mostIdle: 128,
   mostMirrored: 64,

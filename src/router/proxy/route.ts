@@ -71,6 +71,7 @@ export class Route {
     this.#always =
       table.always && new Map(table.always.flatMap(({ pool, keys }) => keys.map((key) => [key, pool])))
     this.#selection = selections[table.selection ?? "hash"]
+    this.counters.endpoints.apply(table, this.#limits.maxEndpoints)
     this.#ordered = cutOrder(pools, table.stable)
     this.#stable = pools.find((pool) => pool.pool === table.stable)
   }

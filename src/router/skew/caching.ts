@@ -12,6 +12,11 @@ const allowsSharing = (directive: string): boolean => /^(?:public$|s-maxage=)/i.
 export const isPubliclyCacheable = (response: ResponseHead): boolean =>
   directivesOf(response).some(allowsSharing)
 
+/** Whether a CDN or caching proxy forwarded the request and may store the response. */
+export const isForSharedCache = ({ fields }: RequestHead, response: ResponseHead): boolean =>
+  fields.some(({ lower }) => ["via", "cdn-loop", "x-varnish"].includes(lower)) &&
+  isPubliclyCacheable(response)
+
 /** Includes the headers that CDNs prefer to Cache-Control, such as CDN-Cache-Control. */
 const controlsCaches = ({ lower }: Field): boolean =>
   lower.endsWith("cache-control") || lower === "surrogate-control"

@@ -300,5 +300,12 @@ function withoutFlights(route: RouteStats, routes: readonly RouteTable[]): Route
         .map(([id, counters]) => [id, { ...counters, inFlight: 0 }]),
     ),
   ])
-  return { ...route, pools: Object.fromEntries(pools) }
+  const endpoints = Object.entries(route.endpoints ?? {}).filter(([pool]) =>
+    Object.keys(route.pools[pool] ?? {}).some((id) => named.has(id)),
+  )
+  return {
+    ...route,
+    pools: Object.fromEntries(pools),
+    endpoints: route.endpoints && Object.fromEntries(endpoints),
+  }
 }

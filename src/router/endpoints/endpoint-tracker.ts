@@ -1,0 +1,69 @@
+import type { RouteTable } from "../control/table.ts"
+import type { RequestHead } from "../http/request-head.ts"
+import { PathTemplates, type Template } from "./path-templates.ts"
+import { SplitCounters } from "./split-counters.ts"
+
+/** Responses per second from which templates are learned; the others cost nothing outside of a rollout. */
+const learnedPerSecond = 200
+/** Prompt responses in a row that show an endpoint to be no long poll. */
+const alwaysPrompt = 50
+const hour = 3_600_000
+
+/** Learns the endpoints of one route at all times, and counts them while its traffic is split. */
+export class EndpointTracker {
+  #templates = new PathTemplates()
+  #split: SplitCounters | undefined
+  #budget = learnedPerSecond
+  #budgetAt = 0
+  #learningSince = 0
+  #hasResponded = false
+
+  /** Undefined unless at least two pools receive traffic. */
+  get split(): SplitCounters | undefined {
+    return this.#split
+  }
+
+  apply({ pools }: Pick<RouteTable, "pools">, maxEndpoints: number): void {
+    const serving = pools.filter(({ weight }) => weight > 0)
+    if (serving.length < 2 || maxEndpoints === 0) this.#split = undefined
+    else {
+      if (!this.#split?.covers(serving)) this.#split = new SplitCounters(serving, maxEndpoints)
+      this.#split.setWeights(serving)
+    }
+  }
+
+  templateOf(target: string): Template | undefined {
+    return this.#templates.find(target)
+  }
+
+  /** `isLate`: the response took longer than a client can be expected to wait. */
+  learn(
+    { method, target }: Pick<RequestHead, "method" | "target">,
+    status: number,
+    isLate: boolean,
+    now: number,
+  ): void {
+    this.#hasResponded = true
+    if (now - this.#budgetAt >= 1_000) this.#everySecond(now)
+    if (status === 404 || (this.#budget <= 0 && !isLate)) return
+    this.#budget -= 1
+    const template = this.#templates.learn(target)
+    if (!template || status >= 400) return
+    template.promptResponses = isLate ? 0 : template.promptResponses + 1
+    template.worksAsWritten ||= method === "GET" && template.name === target
+  }
+
+  /** Whether a client that gave up waiting for this path shows a failure. Leaving a long poll does not. */
+  expectsPromptResponse(target: string): boolean {
+    return !this.#hasResponded || (this.templateOf(target)?.promptResponses ?? 0) >= alwaysPrompt
+  }
+
+  #everySecond(now: number): void {
+    this.#budget = learnedPerSecond
+    this.#budgetAt = now
+    // Templates of removed routes must not keep new ones out, but names stay the same during a comparison.
+    if (!this.#templates.isFull || this.#split || now - this.#learningSince < hour) return
+    this.#templates = new PathTemplates()
+    this.#learningSince = now
+  }
+}

@@ -1,0 +1,60 @@
+import type { RequestHead } from "../http/request-head.ts"
+import type { ResponseHead } from "../http/response-head.ts"
+
+/** Names by bit length, made once so that counting allocates nothing. */
+const family = (name: string): ((value: number) => string) => {
+  const names = Array.from({ length: 33 }, (_, bits) => `${name}:${bits}`)
+  return (value) => names[32 - Math.clz32(Math.min(value, 2 ** 31))] ?? name
+}
+
+export const latencyFeature = family("ms")
+const [plain, compressed] = [family("bytes"), family("compressed")]
+
+/** An empty body is 20 bytes in gzip, and fewer in the other encodings. */
+const emptyWhenCompressed = 20
+
+export function sizeFeature(response: ResponseHead, bytes: number): string {
+  const encoding = header(response, "content-encoding")
+  if (encoding === undefined) return plain(bytes)
+  return bytes <= (encoding === "gzip" ? emptyWhenCompressed : 1) ? plain(0) : compressed(bytes)
+}
+
+/** Coarse, so that `text/javascript` for `application/javascript`, or WebP for PNG, is no change. */
+const types: readonly (readonly [RegExp, string])[] = [
+  [/^(image|audio|video|font)\/|font/i, "type:media"],
+  [/html/i, "type:HTML"],
+  [/json/i, "type:JSON"],
+  [/(java|ecma)script/i, "type:JavaScript"],
+  [/css/i, "type:CSS"],
+  [/xml/i, "type:XML"],
+  [/^text\/plain/i, "type:text"],
+]
+const knownTypes = new Map<string, string>()
+const maxKnownTypes = 100
+
+export function typeFeature(response: ResponseHead): string {
+  const value = header(response, "content-type") ?? ""
+  let feature = knownTypes.get(value)
+  if (feature === undefined) {
+    feature = types.find(([pattern]) => pattern.test(value))?.[1] ?? "type:other"
+    if (knownTypes.size >= maxKnownTypes) knownTypes.clear()
+    knownTypes.set(value, feature)
+  }
+  return feature
+}
+
+/** A redirect to the same URL is a loop, unless it sets a cookie or follows a form post. */
+export function isRedirectLoop(
+  { method, target, host }: RequestHead,
+  response: ResponseHead,
+  isSecure: boolean,
+): boolean {
+  if (method !== "GET" || header(response, "set-cookie") !== undefined) return false
+  const location = header(response, "location")
+  return location === target || location === `${isSecure ? "https" : "http"}://${host}${target}`
+}
+
+function header({ fields }: ResponseHead, name: string): string | undefined {
+  for (const field of fields) if (field.lower === name) return field.value
+  return undefined
+}

@@ -1,0 +1,61 @@
+import type { PoolTable } from "../control/table.ts"
+import type { Template } from "./path-templates.ts"
+import { StickyClients } from "./sticky-clients.ts"
+
+/** Counts by pool, endpoint and feature. */
+export type EndpointStats = Readonly<
+  Record<string, Readonly<Record<string, Readonly<Record<string, number>>>>>
+>
+
+export type FeatureCounts = Map<string | number, number>
+type Weights = readonly Pick<PoolTable, "pool" | "weight">[]
+
+/** The counters of one route for as long as the same pools share its traffic. */
+export class SplitCounters {
+  readonly clients: StickyClients
+  readonly #pools: readonly string[]
+  /** By template, method and index of the pool. */
+  readonly #endpoints = new Map<Template, Map<string, readonly FeatureCounts[]>>()
+  #capacity: number
+  #weights = ""
+
+  constructor(pools: Weights, maxEndpoints: number) {
+    this.#pools = pools.map(({ pool }) => pool)
+    this.#capacity = maxEndpoints
+    this.clients = new StickyClients()
+  }
+
+  covers(pools: Weights): boolean {
+    return pools.every(({ pool }) => this.#pools.includes(pool))
+  }
+
+  setWeights(pools: Weights): void {
+    const weights = pools.map(({ weight }) => weight).join()
+    if (weights !== this.#weights) this.clients.startStep()
+    this.#weights = weights
+  }
+
+  /** Undefined for a pool outside of the split, and for endpoints beyond the limit. */
+  countsOf(template: Template, method: string, pool: string): FeatureCounts | undefined {
+    const methods = this.#endpoints.get(template)
+    let counts = methods?.get(method)
+    if (!counts && this.#capacity > 0) {
+      this.#capacity -= 1
+      counts = this.#pools.map(() => new Map())
+      this.#endpoints.set(template, (methods ?? new Map()).set(method, counts))
+    }
+    return counts?.[this.#pools.indexOf(pool)]
+  }
+
+  toJSON(): EndpointStats {
+    const named = [...this.#endpoints].flatMap(([{ name }, methods]) =>
+      [...methods].map(([method, counts]) => ({ name: `${method} ${name}`, counts })),
+    )
+    return Object.fromEntries(
+      this.#pools.map((pool, i) => [
+        pool,
+        Object.fromEntries(named.map(({ name, counts }) => [name, Object.fromEntries(counts[i] ?? [])])),
+      ]),
+    )
+  }
+}

@@ -22,13 +22,13 @@ export function addAnswers(program: Command): void {
     const { answers: found } = view
     print(options, found, () => {
       for (const path of found?.paths ?? [])
-        line(`${path.state.padEnd(9)} ${path.endpoint} ${path.path}  ${path.because}`)
+        line(`${path.state.padEnd(9)} ${`${path.endpoint} ${path.path}`.trim()}  ${path.because}`)
       const people = new Set(found?.withdrawable)
       for (const path of found?.accepted ?? [])
         line(`accepted  ${path}${people.has(path) ? "" : "  by its commit"}`)
       if (!found)
         line(
-          "its answers are not compared: that is done where a region mirrors another, with answers: in immunity.yaml",
+          "No changes were found. Response bodies are not compared: that needs a mirrored region and answers: in immunity.yaml.",
         )
       else if (found.paths.length + found.accepted.length === 0)
         line("no path differs on the candidate alone")

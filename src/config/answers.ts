@@ -6,8 +6,8 @@ import { durationOf } from "./units.ts"
 const name = "answers"
 
 /** The metric that `answers:` asks for; none without it. */
-export function answersMetric(answers: File["answers"]): readonly MetricPolicy[] {
-  if (!answers) return []
+export function answersMetric({ answers, regions }: File): readonly MetricPolicy[] {
+  if (!answers || onlyAccepts(answers, regions)) return []
   return [
     {
       name,
@@ -27,6 +27,13 @@ export function answersMetric(answers: File["answers"]): readonly MetricPolicy[]
   ]
 }
 
+/** Without a mirror, `accept` alone declares intended changes to the default signals. */
+const onlyAccepts = (
+  { accept, ask, every }: NonNullable<File["answers"]>,
+  regions: File["regions"],
+): boolean =>
+  accept !== undefined && ask === undefined && every === undefined && regions.every(({ mirror }) => !mirror)
+
 /** Mistakes in `answers:`, each with its path below that key. */
 export function answersProblems({
   answers,
@@ -40,6 +47,7 @@ export function answersProblems({
     const message = pathProblem(path)
     if (message) problems.push({ path: ["accept", i], message })
   })
+  if (onlyAccepts(answers, regions)) return problems
   if (judge !== undefined && judge !== "sequential")
     problems.push({ path: [], message: "Kayenta's judge cannot weigh answers; leave out judge, or answers" })
   if (typeof metrics === "object" && metrics.list?.[name])

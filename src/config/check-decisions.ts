@@ -1,13 +1,16 @@
 import { checkTable, type DeadRow } from "../core/decision/check-table.ts"
 import { inWords, type Situation } from "../core/decision/decide-action.ts"
-import type { DecisionTable, MetricPolicy } from "../core/model/policy.ts"
+import type { DecisionTable, MetricPolicy, Policy } from "../core/model/policy.ts"
 import type { Yaml } from "./document.ts"
 import { didYouMean } from "./problem.ts"
 import type { File } from "./schema.ts"
 
 /** Reports rows that are invalid, rows that never decide anything, and cases that no row decides. */
-export function checkDecisions(yaml: Yaml, file: File, metrics: readonly MetricPolicy[]): void {
+export function checkDecisions(yaml: Yaml, file: File, policy: Policy): void {
   if (!file.decisions) return
+  const named = new Set(file.decisions.rules.flatMap(({ when }) => Object.keys(when.metric ?? {})))
+  const signals = (policy.signals?.enabled ?? []).filter((name) => named.has(name))
+  const metrics = [...policy.metrics, ...signals.map((name) => ({ name, critical: false }))]
   const table: DecisionTable = { fallback: "hold", rules: file.decisions.rules as DecisionTable["rules"] }
   checkRows(yaml, table, metrics)
   const found = checkTable(table, metrics)
@@ -40,7 +43,7 @@ export function checkDecisions(yaml: Yaml, file: File, metrics: readonly MetricP
   }
 }
 
-function checkRows(yaml: Yaml, table: DecisionTable, metrics: readonly MetricPolicy[]): void {
+function checkRows(yaml: Yaml, table: DecisionTable, metrics: readonly Pick<MetricPolicy, "name">[]): void {
   const names = metrics.map(({ name }) => name)
   const ids = new Set<string>()
   table.rules.forEach((rule, i) => {

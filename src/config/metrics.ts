@@ -9,7 +9,7 @@ import { amountOf } from "./units.ts"
 /** Every metric that a release is judged by: the defaults, the file's own list, and `answers`. */
 export const metricsPolicy = (file: File): readonly MetricPolicy[] => [
   ...metricsOf(file),
-  ...answersMetric(file.answers),
+  ...answersMetric(file),
 ]
 
 function metricsOf(file: File): readonly MetricPolicy[] {

@@ -56,7 +56,7 @@ export function readPolicy(
   const policy = resolvePolicy(effective)
   for (const { path, message } of bypassedPins(policy, pinned))
     yaml.problem("C206", path, message, "error", true)
-  checkDecisions(yaml, file, policy.metrics)
+  checkDecisions(yaml, file, policy)
   for (const { path, message } of answersProblems(file))
     yaml.problem("C202", ["answers", ...path], message, "error", true)
   unguarded(yaml, policy)

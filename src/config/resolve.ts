@@ -18,6 +18,7 @@ import { metricsPolicy } from "./metrics.ts"
 import { notifyPolicy } from "./notify.ts"
 import { previewsPolicy } from "./previews.ts"
 import type { File, RegionFile } from "./schema.ts"
+import { signalsPolicy } from "./signals.ts"
 import { surgePolicy } from "./surge.ts"
 import { bytesOf, durationOf, hostsOf, listenOf, perMinuteOf, shareOf, weightsOf } from "./units.ts"
 
@@ -56,6 +57,7 @@ export function resolvePolicy(file: File): Policy {
     ...previewsPolicy(file.previews),
     regions,
     metrics: metricsPolicy(file),
+    ...signalsPolicy(file),
     judge: judgePolicy(file.judge),
     decisions: decisionsOf(file.decisions),
     autonomy: autonomyOf(file.autonomy),

@@ -369,7 +369,7 @@ export class ApplicationLoop implements Holding {
             : await AnalysisRun.open(by, this.#withOwnHistory(spec), this.#parts)
           watches.set(key, watch)
           const reading = unattributed.check(read, spec.canary.route)
-          const fact = await watch.look(this.ledger.state, spec, reading, until)
+          const fact = await watch.look(this.ledger.state, spec, reading, until, this.world.servers)
           if (until.aborted) break
           if (fact === "fenced") this.#shared.tenure.lost(by.app)
           else if (fact)

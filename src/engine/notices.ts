@@ -1,6 +1,7 @@
 import { evolve } from "../core/evolve.ts"
 import { type AppName, type ReleaseId, shortCommit } from "../core/model/ids.ts"
 import { forges, type NotifyPolicy } from "../core/model/policy.ts"
+import { acceptCommand } from "../core/releases/intended-changes.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
 import type { CommitStatus } from "../ports/commit-status.ts"
@@ -24,6 +25,7 @@ export function noticesFor(app: Application, events: readonly Recorded[]): reado
     const text = `${app.app}: ${sentenceOf(app, recorded)}`
     after ??= events.reduce(evolve, app)
     const pipeline = after.removed ? undefined : pipelineInWords(after, releaseIn(after, recorded.event))
+    const nextStep = howToAccept(after, recorded.event)
     return targets
       .filter((target) => target.on.includes(topic))
       .map((target) => ({
@@ -33,7 +35,7 @@ export function noticesFor(app: Application, events: readonly Recorded[]): reado
         at: recorded.at,
         app: app.app,
         type: recorded.event.type,
-        text,
+        text: text + nextStep,
         page: pageOf(app.app, recorded.event),
         ...(pipeline && { pipeline }),
         data: recorded.event,
@@ -74,6 +76,12 @@ const stepNotices = (
     page: pageOf(app, event),
     data,
   }))
+
+function howToAccept(app: Application, event: Event): string {
+  const rollout = event.type === "held" ? app.rollouts[event.rollout] : undefined
+  const command = rollout && acceptCommand(app, rollout)
+  return command ? `. If the change is intended, run: ${command}` : ""
+}
 
 function newestPolicy(app: Application): readonly NotifyPolicy[] {
   const newest = Object.values(app.releases).sort((a, b) => b.order - a.order)[0]

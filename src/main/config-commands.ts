@@ -5,6 +5,7 @@ import { line } from "../cli/print.ts"
 import { printProblems } from "../config/problem.ts"
 import { readPolicy } from "../config/read-policy.ts"
 import { FileSchema } from "../config/schema.ts"
+import { unavailableProtections } from "../config/signals.ts"
 import { decodeText } from "../core/model/decode-text.ts"
 import { treatments } from "../core/rollout/treatment.ts"
 import { conflictsWith, deployedApps } from "./deployed-apps.ts"
@@ -42,22 +43,23 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
       file,
       text,
       ...("problems" in read
-        ? { ok: false, problems: read.problems, regions: [], besides: [] }
+        ? { ok: false, problems: read.problems, regions: [], besides: [], unavailable: [] }
         : {
             ok: true,
             problems: read.warnings,
             regions: treatments(read.policy),
             besides: conflictsWith(read.policy, apps),
+            unavailable: unavailableProtections(read.policy),
           }),
     }
   })
   if (json) process.stdout.write(`${JSON.stringify(found.map(({ text: _, ...told }) => told))}\n`)
   else {
-    for (const { file, text, problems, ok, regions, besides: told } of found) {
+    for (const { file, text, problems, ok, regions, besides: told, unavailable } of found) {
       if (problems.length > 0) line(printProblems(problems, text))
       if (ok) line(`${file} is valid`)
       for (const { region, treatment } of regions) line(`  ${region}: ${treatment}`)
-      for (const one of told) line(`! ${one}`)
+      for (const one of [...told, ...unavailable]) line(`! ${one}`)
     }
   }
   if (found.some(({ ok }) => !ok)) process.exitCode = exit.config

@@ -251,7 +251,7 @@ function Answers({ rollout, answers }: { readonly rollout: RolloutView; readonly
   const { app, summary, behind } = rollout
   return (
     <section>
-      <h2>Answers</h2>
+      <h2>Changed behaviour</h2>
       <p>
         {answers.compared} requests compared
         {answers.paths.length === 0 && ", no path differs on the candidate alone"}.
@@ -267,23 +267,15 @@ function Answers({ rollout, answers }: { readonly rollout: RolloutView; readonly
             </h3>
             <p>
               <strong>{answerWords[one.state]}</strong>
-              {one.structural && " in shape"}
-              {one.stable !== undefined && one.candidate !== undefined && (
-                <>
-                  : {one.stable} → {one.candidate}
-                </>
-              )}
-            </p>
-            <p class="quiet">
-              {one.raw} times on the candidate alone, {one.noise} times on a second stable instance
+              {one.structural && one.stable !== undefined && " in shape"}: {one.because}
             </p>
             {one.state !== "accepted" && behind === undefined && (
               <Order
                 app={app}
                 command="accept-answers"
                 id={`reason-accept-${at}`}
-                given={{ paths: `${one.endpoint} ${one.path}`, commit: summary.commit }}
-                fields={{ rollout: String(summary.number), path: `${one.endpoint} ${one.path}` }}
+                given={{ paths: `${one.endpoint} ${one.path}`.trim(), commit: summary.commit }}
+                fields={{ rollout: String(summary.number), path: `${one.endpoint} ${one.path}`.trim() }}
               />
             )}
           </li>

@@ -1,5 +1,6 @@
 import { Readable } from "node:stream"
-import type { Stage } from "../../core/rollout/rollout.ts"
+import type { Rollout, Stage } from "../../core/rollout/rollout.ts"
+import type { Recorded } from "../../core/state/events.ts"
 import { type ComparisonLine, hasIntervals, writtenOut } from "../../engine/analysis/comparison-export.ts"
 import { digestOf, type Proof } from "../../engine/learning/verify.ts"
 import type { Api } from "../api.ts"
@@ -56,7 +57,15 @@ async function readProof(parts: ApiParts, app: string, number: number): Promise<
   const state = stateThatKnew(app, events, number)
   const rollout = state?.rollouts[number]
   if (!state || !rollout) throw new ApiError("unknown-rollout", `${app} has no rollout ${number}`)
-  const written = await Promise.all(stages.map((stage) => writtenOut(parts.evidence, state, rollout, stage)))
+  // Accepting a change or resuming restarts the analysis, so earlier checks need the settings of their time.
+  const earlier = events.flatMap(({ event }, i) =>
+    restartsAnalysis(event, rollout) ? (stateThatKnew(app, events.slice(0, i), number) ?? []) : [],
+  )
+  const written = await Promise.all(
+    [state, ...earlier].flatMap((then) =>
+      stages.map((stage) => writtenOut(parts.evidence, then, then.rollouts[number] ?? rollout, stage)),
+    ),
+  )
   const looks = events.flatMap(({ event }) =>
     event.type === "looked" && event.rollout === number ? [event.look] : [],
   )
@@ -71,6 +80,11 @@ async function readProof(parts: ApiParts, app: string, number: number): Promise<
     ),
   }
 }
+
+const restartsAnalysis = (event: Recorded["event"], { number, release }: Rollout): boolean =>
+  event.type === "answers-accepted" || event.type === "answers-withdrawn"
+    ? event.release === release
+    : event.type === "hold-ended" && event.rollout === number && event.afresh === true
 
 async function* comparisonsOf(parts: ApiParts, app: string): AsyncGenerator<string> {
   for await (const comparison of pastComparisons(parts, app)) yield `${JSON.stringify(comparison)}\n`

@@ -260,7 +260,7 @@ function readRouting(parts: ApiParts, app: string): readonly RouteView[] {
     (router?.apps[app]?.routes ?? []).flatMap((route): readonly RouteView[] => {
       const region = regions.find(({ name }) => routeName(app, name) === route.route)
       if (!region) return []
-      const { router: carriedBy = "embedded", mirror: _, first, hosts, ...rest } = route
+      const { router: carriedBy = "embedded", mirror: _, skew: _skew, first, hosts, ...rest } = route
       const listen = router?.listeners[route.route] ?? route.listen
       const pools = route.pools.map((pool) => ({ ...pool, instances: [...pool.instances] }))
       const listed = first && { keys: [...first.keys], pool: first.pool }

@@ -1,25 +1,28 @@
 import { isAccepted } from "../../core/answers/accepted.ts"
 import { withAccepted } from "../../core/releases/accept-answers.ts"
+import { signalsOf } from "../../core/releases/intended-changes.ts"
 import { type Rollout, regionPolicy } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { AnswersView } from "../contract/views.ts"
 
 /**
- * Differences in answers at the newest look, with accepted ones marked; undefined where answers are not
- * compared, which needs a region with a mirror.
+ * Changes that mirrored requests or default signals found at the newest check, with accepted ones marked. Undefined
+ * where responses are not compared on a mirror and the signals have nothing to list.
  */
 export function answersOf(app: Application, rollout: Rollout): AnswersView | undefined {
   const metric = withAccepted(app, rollout.release, rollout.policy.metrics).find(
-    ({ source }) => source.type === "answers",
+    ({ source }) => source.type === "answers" && regionPolicy(rollout).mirror,
   )
-  if (metric?.source.type !== "answers" || !regionPolicy(rollout).mirror) return undefined
-  const { accept } = metric.source
-  const verdict = rollout.lastLook?.verdicts.find((known) => known.metric === metric.name)
+  const accept =
+    metric?.source.type === "answers" ? metric.source.accept : (signalsOf(app, rollout)?.accept ?? [])
+  const verdicts = rollout.lastLook?.verdicts ?? []
+  const paths = verdicts.flatMap((verdict) => verdict.paths ?? [])
+  if (!metric && !paths.length && !(regionPolicy(rollout).compare && accept.length)) return undefined
   return {
-    compared: verdict?.canary?.samples ?? 0,
+    compared: verdicts.find((known) => known.metric === (metric?.name ?? "endpoints"))?.canary?.samples ?? 0,
     accepted: [...accept],
     withdrawable: [...(app.releases[rollout.release]?.accepted ?? [])],
-    paths: (verdict?.paths ?? []).map(({ endpoint, path, state, structural, raw, noise, sample }) => ({
+    paths: paths.map(({ endpoint, path, state, structural, raw, noise, sample, because }) => ({
       endpoint,
       path,
       state: isAccepted(accept, endpoint, path) ? "accepted" : state,
@@ -28,7 +31,9 @@ export function answersOf(app: Application, rollout: Rollout): AnswersView | und
       noise,
       stable: sample?.stable,
       candidate: sample?.candidate,
-      because: `${sample ? `${sample.stable} → ${sample.candidate}; ` : ""}${raw} times on the candidate alone, ${noise} times on a second stable instance`,
+      because:
+        because ??
+        `${sample ? `${sample.stable} → ${sample.candidate}; ` : ""}${raw} times on the candidate alone, ${noise} times on a second stable instance`,
     })),
   }
 }

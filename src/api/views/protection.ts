@@ -15,6 +15,12 @@ export function lostProtection(before: Policy, after: Policy): readonly string[]
       after.metrics.filter(({ critical }) => critical),
     ).map((name) => `The metric ${code(name)} is no longer critical, or no longer compared.`),
     ...looserMetrics(before, after),
+    ...left(before.signals?.enabled ?? [], after.signals?.enabled ?? []).map(
+      (name) => `The signal ${code(name)} is turned off.`,
+    ),
+    ...(before.skewProtection !== undefined && after.skewProtection === undefined
+      ? ["Version-skew protection is turned off."]
+      : []),
     ...gone(before.hooks ?? [], after.hooks ?? []).map((name) => `The hook ${code(name)} is gone.`),
     ...gone(before.freeze, after.freeze).map((name) => `The freeze ${code(name)} is gone.`),
     ...(["halt", "rollback"] as const).flatMap((action) => [

@@ -9,6 +9,7 @@ import {
 } from "../../core/lifecycle/ways-out.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
+import { acceptCommand } from "../../core/releases/intended-changes.ts"
 import { newestCommit } from "../../core/releases/soundness.ts"
 import { terminal } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
@@ -81,9 +82,11 @@ function locked(app: Application, at: Instant, besides: string): Standing | unde
       )
     : []
   const unlock = spelled(app.app, { type: "unlock", lock: lock.id, reason: "WHY", preventive: undefined })
+  const accept = rollout && acceptCommand(app, rollout)
+  const next = accept ? `If the change is intended, run: ${accept}. Otherwise` : "Look at the change, then"
   return {
     sentence: `Locked: ${lock.because}`,
-    todo: `${users}. Look at the change, then unlock with a reason: ${unlock}.${back.join("")} A fix can follow then.${besides}`,
+    todo: `${users}. ${next} unlock with a reason: ${unlock}.${back.join("")} A fix can follow then.${besides}`,
   }
 }
 
@@ -105,9 +108,11 @@ function asking(app: Application, at: Instant, besides: string): Standing | unde
     rollout.phase.name === "holding" && hasTimedOut(rollout.phase.hold)
       ? "Fix the metric, then resume the rollout"
       : `A person must decide about rollout ${rollout.number} at ${rollout.region}`
+  const accept = acceptCommand(app, rollout)
+  const intended = accept ? `If the change is intended, run: ${accept}. ` : ""
   return {
     sentence: summaryOf(app, rollout).sentence,
-    todo: `${task}: ${orders.join(", or ")}.${besides}`,
+    todo: `${intended}${task}: ${orders.join(", or ")}.${besides}`,
   }
 }
 

@@ -115,6 +115,6 @@ describe("an accepted change", () => {
 
   it("must be a path of an answer", () => {
     expect(pathProblem("GET /items/:id body.items[].price")).toBeUndefined()
-    expect(pathProblem("price")).toMatch(/no path of an answer/)
+    expect(pathProblem("price")).toMatch(/not a change that can be accepted/)
   })
 })

@@ -1,3 +1,5 @@
+import type { ToldShare } from "../model/measurement.ts"
+
 /** Whether a metric was measured recently. Runs count uninterrupted intervals up to now. */
 export type DataAvailability = {
   readonly intervals: number
@@ -11,6 +13,8 @@ export type DataAvailability = {
   readonly controlMeanwhile: number
   readonly controlBefore: number
   readonly blind: string | undefined
+  /** With sticky clients: the assignments that the canary was due during its present silence. */
+  readonly due?: number | undefined
 }
 
 export const nothingMeasured: DataAvailability = {
@@ -32,6 +36,7 @@ export function addAvailability(
   canary: number | undefined,
   control: number | undefined,
   blind: string | undefined,
+  told?: ToldShare | undefined,
 ): DataAvailability {
   const silent = canary === undefined || canary === 0
   return {
@@ -43,6 +48,7 @@ export function addAvailability(
     // With thin traffic most requests arrive while the other side has none, so they count for the share.
     controlBefore: silent ? past.controlBefore : past.controlBefore + past.controlMeanwhile + (control ?? 0),
     blind: canary === undefined ? (blind ?? past.blind) : undefined,
+    ...(told?.assigned ? { due: silent ? (past.due ?? 0) + told.assigned.control * told.share : 0 } : {}),
   }
 }
 
@@ -62,7 +68,8 @@ const certain = 10
 const leastShare = 0.01
 
 /** The expected canary requests during its silence, from the earlier shares. */
-function expectedMeanwhile({ canary, controlBefore, controlMeanwhile }: DataAvailability): number {
+function expectedMeanwhile({ canary, controlBefore, controlMeanwhile, due }: DataAvailability): number {
+  if (due !== undefined) return due
   const share = canary > 0 && controlBefore > 0 ? canary / controlBefore : leastShare
   return controlMeanwhile * share
 }

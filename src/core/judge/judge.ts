@@ -110,7 +110,7 @@ function observed(options: JudgeOptions, metric: MetricState, measurement: Measu
   }
   const { canary, control } = amountsIn(policy, observedInterval(policy, measurement, "judged"))
   return addInterval(options, metric, measurement, "judged", {
-    availability: addAvailability(availability, canary, control, blind),
+    availability: addAvailability(availability, canary, control, blind, told),
     split: told ? addTraffic(metric.split, told, canary ?? 0, control ?? 0) : metric.split,
     copies: copies ? addCopies(metric.copies, copies) : metric.copies,
   })
@@ -272,7 +272,7 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
     }
   })
   const accusations = accuse(summaries, state.options.alpha)
-  return summaries.map(({ policy, availability, summary, doubt, learned }, i) => {
+  return summaries.map(({ policy, availability, summary, doubt, learned, split }, i) => {
     const accusation = accusations[i] ?? { evidence: 0, guilty: undefined }
     const { kind, because } = conclude(
       availability,
@@ -292,6 +292,7 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
       difference: summary.difference,
       limit: summary.limit,
       ...(summary.harm ? { harm: summary.harm } : {}),
+      ...(split.requests ? { assignedPerRequest: Math.min(1, split.all / split.requests) } : {}),
       ...(doubt ? { advisory: doubt.because } : {}),
       logEvidence: withoutRoundingError(accusation.evidence),
       controlAlsoBad: summary.targets.controlBreaks,

@@ -16,8 +16,8 @@ export const isTrafficThin = ({ canary, control, told }: Measurement, amounts: A
   isCounted(control) &&
   amounts.canary !== undefined &&
   amounts.control !== undefined &&
-  ((amounts.canary === 0 && isByChance(amounts.control, told?.share)) ||
-    (amounts.control === 0 && isByChance(amounts.canary, told && 1 - told.share)))
+  ((amounts.canary === 0 && isByChance(told?.assigned?.control ?? amounts.control, told?.share)) ||
+    (amounts.control === 0 && isByChance(told?.assigned?.canary ?? amounts.canary, told && 1 - told.share)))
 
 /** Limits for silence by chance: the expected requests, or the other side's where the share is unknown. */
 const [mostDue, mostElsewhere] = [7, 100]

@@ -19,6 +19,8 @@ export type Split = {
   readonly all: number
   /** The expected number of canary requests. */
   readonly due: number
+  /** The requests behind `all`, where that counts assignments. */
+  readonly requests?: number | undefined
   /** A side could not serve, and has had no request since. */
   readonly interrupted?: boolean | undefined
 }
@@ -48,8 +50,17 @@ export const noSplit: Split = {
 /** Scales weights to an exposure far above any count. */
 const exposure = 1e9
 
-/** The test after one interval with these requests on the two sides. */
+/**
+ * The test after one interval with these requests on the two sides. Where the router counts assignments, they are
+ * tested instead, so that a heavy sticky client weighs no more than any other.
+ */
 export function addTraffic(past: Split, told: ToldShare, canary: number, control: number): Split {
+  if (!told.assigned) return addUnits(past, told, canary, control)
+  const requests = (past.requests ?? past.all) + canary + control
+  return { ...addUnits(past, told, told.assigned.canary, told.assigned.control), requests }
+}
+
+function addUnits(past: Split, told: ToldShare, canary: number, control: number): Split {
   const all = canary + control
   // Its users went elsewhere before that was noticed, and came back later than it was ready.
   if (told.share === 0 || told.share === 1) return { ...noSplit, interrupted: true }

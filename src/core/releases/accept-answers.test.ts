@@ -89,7 +89,7 @@ describe("a change of answers that a person accepts", () => {
     const { number: rollout } = newest(world, "sandbox2")
     const order = { type: "accept-answers", rollout, paths: ["body.price"], reason: " " } as const
     expect(world.give(order).refused?.code).toBe("reason-missing")
-    expect(accept(world, ["price"]).refused?.message).toContain("no path of an answer")
+    expect(accept(world, ["price"]).refused?.message).toContain("not a change that can be accepted")
     expect(accept(world, ["body.price"], 99).refused?.code).toBe("unknown")
     expect(accept(world, ["body.price"]).refused).toBeUndefined()
     expect(accept(world, ["body.price"]).refused?.message).toContain("accepted already")

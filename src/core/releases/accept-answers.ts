@@ -1,9 +1,11 @@
 import { pathProblem } from "../answers/accepted.ts"
 import type { ReleaseId } from "../model/ids.ts"
 import type { MetricPolicy } from "../model/policy.ts"
+import { resume } from "../rollout/orders.ts"
 import type { Rollout } from "../rollout/rollout.ts"
 import type { Application } from "../state/application.ts"
 import type { Draft, Refusal } from "../state/draft.ts"
+import { haltingChanges } from "./intended-changes.ts"
 
 /** Paths that people can accept for one release; more belong into the commit. */
 const mostAccepted = 100
@@ -17,7 +19,7 @@ export function acceptAnswers(
 ): Refusal | undefined {
   const release = draft.state.releases[rollout.release]
   if (!release) return { code: "unknown", message: `the release of rollout ${rollout.number} is gone` }
-  if (!release.policy.metrics.some(({ kind }) => kind === "answers"))
+  if (!rollout.policy.signals && !release.policy.metrics.some(({ kind }) => kind === "answers"))
     return {
       code: "wrong-phase",
       message: "its answers are not compared; add `answers:` to its immunity.yaml",
@@ -37,7 +39,19 @@ export function acceptAnswers(
     { type: "answers-accepted", rollout: rollout.number, release: release.id, paths: fresh, reason },
     reason,
   )
+  resumeIfAccepted(draft, rollout, reason)
   return undefined
+}
+
+/** Releases the rollout's own lock and resumes it once every change that halted it is accepted. */
+function resumeIfAccepted(draft: Draft, rollout: Rollout, reason: string): void {
+  const open = haltingChanges(draft.state, rollout)
+  if (!open || open.some(({ state }) => state === "proven")) return
+  const lock = draft.state.locks.find((held) => held.rollout === rollout.number)
+  if (lock && !rollout.policy.lock.preventiveAction)
+    draft.add({ type: "unlocked", lock: lock.id, reason, preventive: undefined, finding: "other" }, reason)
+  // Under another lock, a pause or a freeze, the rollout stays halted and status names the next command.
+  resume(draft, rollout.number, reason)
 }
 
 /** Withdraws accepted paths of a release. Earlier measurements are judged again without them. */

@@ -1,5 +1,6 @@
 import type { InstanceId } from "../model/ids.ts"
 import { withAccepted } from "../releases/accept-answers.ts"
+import { signalsOf } from "../releases/intended-changes.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Effect, JudgedBy, MeasureSpec } from "../state/effects.ts"
 import { poolName, routeName } from "../state/input.ts"
@@ -44,6 +45,10 @@ export const judgedBy = (app: Application, rollout: Rollout, stage: Stage): Judg
     ({ kind }) => kind !== "answers" || stage === "mirroring",
   ),
   ...addedBy(app, rollout),
+  // A mirror has other data and settings than production, so its logs and resources differ anyway.
+  ...(rollout.policy.signals && regionPolicy(rollout).compare && stage !== "mirroring"
+    ? { signals: signalsOf(app, rollout) }
+    : {}),
   judge: rollout.policy.judge,
   minSamples: regionPolicy(rollout).compare?.minSamples ?? 0,
   harm: stage === "shifting" ? true : undefined,

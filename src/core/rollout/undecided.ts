@@ -38,7 +38,7 @@ export function undecided(
   const worst = mostHarmful(verdicts)
   if (!worst) return { goesOn: true, because: "nothing points to a fault, and failures are not counted here" }
   const { perMinute } = worst.harm
-  const could = perMinute * worst.harm.upTo * next
+  const could = perMinute * exposure(worst) * worst.harm.upTo * next
   const within = could <= (ramp?.harm ?? budgetOf(compare, perMinute))
   return { goesOn: within, because: `${within ? "" : "not proven: "}${known(worst, could)}` }
 }
@@ -46,6 +46,13 @@ export function undecided(
 /** Answers are compared where no user is, so their verdict is worth an extension. */
 const isUncompared = ({ policy }: Rollout, { metric, kind }: Verdict): boolean =>
   kind !== "ok" && policy.metrics.some((known) => known.name === metric && known.kind === "answers")
+
+/**
+ * A few sticky clients may all be on one side, where no amount of waiting compares them. The budget then counts
+ * clients instead of their requests, unless the canary's own requests fail.
+ */
+const exposure = ({ assignedPerRequest = 1, canary, control }: Verdict): number =>
+  (canary?.value ?? 0) <= (control?.value ?? 0) + 0.05 ? assignedPerRequest : 1
 
 type Bounded = Verdict & { readonly harm: NonNullable<Verdict["harm"]> }
 

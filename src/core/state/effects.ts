@@ -19,6 +19,7 @@ import type {
   StickyPolicy,
   TimeoutPolicy,
 } from "../model/policy.ts"
+import type { SignalsPolicy } from "../model/signals.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Stage } from "../rollout/rollout.ts"
 
@@ -197,6 +198,7 @@ export type MeasureSpec = {
   /** Absent: only absolute targets apply. */
   readonly control: Cohort | undefined
   readonly metrics: readonly MetricPolicy[]
+  readonly signals?: SignalsPolicy | undefined
   /** Metrics that the control's release did not have; absent when there are none. */
   readonly added?: readonly string[] | undefined
   /** The judge to use instead of the built-in one. */
@@ -215,7 +217,10 @@ export type MeasureSpec = {
 }
 
 /** The settings that determine the verdicts for given intervals. */
-export type JudgedBy = Pick<MeasureSpec, "metrics" | "added" | "judge" | "minSamples" | "harm" | "alpha">
+export type JudgedBy = Pick<
+  MeasureSpec,
+  "metrics" | "signals" | "added" | "judge" | "minSamples" | "harm" | "alpha"
+>
 
 /** `mirrored`: only copied requests count, on this side of the copy. */
 export type Cohort = {

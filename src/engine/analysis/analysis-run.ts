@@ -8,11 +8,15 @@ import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
 import { type Fact, poolNumber } from "../../core/state/input.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
 import type { Interval, Writer } from "../../ports/evidence.ts"
+import type { ClusterView } from "../cluster/cluster-view.ts"
 import type { Dependencies } from "../dependencies.ts"
 import { byTraffic, followsTraffic, type Requests, Traffic } from "./by-traffic.ts"
 import { Comparison, isTold } from "./comparison.ts"
-import { copiesOf, type Delta, deltaOf, histogram, proportion } from "./deltas.ts"
+import { assignedOf, copiesOf, type Delta, deltaOf, histogram, proportion } from "./deltas.ts"
 import { ExternalMetrics } from "./external-metrics.ts"
+import { SignalCollector, type SignalParts } from "./signal-collector.ts"
+
+type Parts = SignalParts & Pick<Dependencies, "metrics">
 
 type Reading = {
   readonly at: Instant
@@ -33,7 +37,7 @@ const longestCounted = { usual: 2, ofWindow: 0.05 }
  * restart reaches the same verdicts.
  */
 export class AnalysisRun {
-  readonly #parts: Pick<Dependencies, "evidence" | "metrics" | "clock" | "pace">
+  readonly #parts: Parts
   readonly #by: Writer
   readonly #comparison: Comparison
   readonly #asked: string
@@ -41,18 +45,16 @@ export class AnalysisRun {
   #intervals: { readonly step: number; readonly observed: number }[] = []
   #last: Reading | undefined
   readonly #outside: ExternalMetrics
+  readonly #signals: SignalCollector
   readonly #traffic = new Traffic()
   /** Measured but not yet confirmed as stored; the judge reads an interval only after that. */
   #unstored: readonly Interval[] = []
 
-  private constructor(
-    by: Writer,
-    spec: MeasureSpec,
-    parts: Pick<Dependencies, "evidence" | "metrics" | "clock" | "pace">,
-  ) {
+  private constructor(by: Writer, spec: MeasureSpec, parts: Parts) {
     this.#by = by
     this.#parts = parts
     this.#outside = new ExternalMetrics(by.app, parts)
+    this.#signals = new SignalCollector(parts)
     this.#comparison = new Comparison({
       ...spec,
       compared: spec.control !== undefined,
@@ -63,11 +65,7 @@ export class AnalysisRun {
   }
 
   /** Continues where the stored evidence ends. */
-  static async open(
-    by: Writer,
-    spec: MeasureSpec,
-    parts: Pick<Dependencies, "evidence" | "metrics" | "clock" | "pace">,
-  ): Promise<AnalysisRun> {
+  static async open(by: Writer, spec: MeasureSpec, parts: Parts): Promise<AnalysisRun> {
     const { app } = by
     const watch = new AnalysisRun(by, spec, parts)
     if (spec.stage === "shifting" && spec.control)
@@ -99,6 +97,7 @@ export class AnalysisRun {
     spec: MeasureSpec,
     read: RouterCounters | { readonly blind: string },
     signal: AbortSignal,
+    servers: ClusterView["servers"] = new Map(),
   ): Promise<Fact | "fenced" | undefined> {
     const now: Reading = {
       at: this.#parts.clock.now(),
@@ -108,6 +107,13 @@ export class AnalysisRun {
     }
     const last = this.#last
     this.#last = now
+    if (!("blind" in read))
+      this.#signals.collect(
+        state,
+        spec,
+        { at: now.at, counters: read, weight: now.told?.share, servers },
+        signal,
+      )
     if (!last || now.at <= last.at) return undefined
     const interval: Interval = {
       stage: spec.stage,
@@ -161,7 +167,9 @@ export class AnalysisRun {
   #hear(interval: Interval): void {
     this.#comparison.hear(interval)
     if (!interval.judged) return
-    const seen = interval.measurements.every((m) => m.canary !== undefined && m.blind === undefined)
+    const seen = interval.measurements.every(
+      (m) => m.signal || (m.canary !== undefined && m.blind === undefined),
+    )
     const { usual, ofWindow } = longestCounted
     const longest = Math.max(usual * this.#parts.pace.measure, ofWindow * this.#window)
     const length = Math.min(interval.to - interval.from, longest)
@@ -197,12 +205,14 @@ export class AnalysisRun {
     const names = new Set(spec.metrics.filter(followsTraffic).map(({ name }) => name))
     return [
       ...seen,
+      ...this.#signals.take(),
       ...arrived.map((known) => (names.has(known.metric) ? byTraffic(known, this.#traffic) : known)),
     ]
   }
 }
 
-const askedBy = ({ metrics, since }: MeasureSpec): string => JSON.stringify([metrics, since])
+const askedBy = ({ metrics, signals, since }: MeasureSpec): string =>
+  JSON.stringify([metrics, signals, since])
 
 function fromRouter(metric: MetricPolicy, spec: MeasureSpec, last: Reading, now: Reading): Measurement {
   const interval = { metric: metric.name, from: last.at, to: now.at }
@@ -211,12 +221,16 @@ function fromRouter(metric: MetricPolicy, spec: MeasureSpec, last: Reading, now:
   if ("blind" in after) return { ...interval, blind: after.blind }
   if ("blind" in before) return { ...interval, blind: before.blind }
   const shape = metric.kind === "latency-quantile" ? histogram : proportion
+  // An absolute target is a promise about every request, whoever sent it.
+  const counted = spec.control && metric.max === undefined ? "independent" : "all"
   const side = (cohort: Cohort | undefined, which: "canary" | "control"): Delta | undefined =>
-    cohort && deltaOf(cohort, which, before, after)
+    cohort && deltaOf(cohort, which, before, after, counted)
   const canary = side(spec.canary, "canary")
   const control = side(spec.control, "control")
   const blind = canary ? undefined : "the router began to count anew"
-  const told = sameShare(last.told, now.told)
+  const share = sameShare(last.told, now.told)
+  const assigned = spec.control && assignedOf(spec.canary, spec.control, before, after)
+  const told = share && assigned ? { ...share, sticky: true, assigned } : share
   const seen = { canary: canary && shape(canary), control: control && shape(control), blind }
   const copies = copiesOf(spec.canary, before, after)
   return { ...interval, ...seen, ...(told ? { told } : {}), ...(copies ? { copies } : {}) }

@@ -1,5 +1,6 @@
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
+import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "../../core/signals/signals.ts"
 import type { JudgedBy } from "../../core/state/effects.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import { delayOf, everyOf, isExternal } from "./external-metrics.ts"
@@ -22,13 +23,14 @@ export type Basis = JudgedBy & {
 export class Comparison {
   readonly #basis: Basis
   readonly #judge: Judge
+  #signals = noSignals
   /** Metrics with at least one measurement, including one that only says why there is no data. */
   readonly #measured = new Set<string>()
   readonly #judgedSince = new Map<number, Instant>()
 
   constructor(basis: Basis) {
     this.#basis = basis
-    this.#judge = judgeFor(basis)
+    this.#judge = judgeFor({ ...basis, alpha: alphaOfMetrics(basis) })
   }
 
   /**
@@ -56,7 +58,11 @@ export class Comparison {
     if (intervals.length > 0) this.#judge.tryAgain()
   }
 
-  hear({ judged, measurements, step, from }: Interval): void {
+  hear({ judged, measurements: all, step, from }: Interval): void {
+    // Default signals are collected after the warm-up only.
+    for (const { signal } of all)
+      if (signal) this.#signals = observeSignal(this.#signals, signal, this.#basis)
+    const measurements = all.filter(({ signal }) => !signal)
     if (!judged) {
       for (const measurement of measurements) this.#judge.observeWarmUp(measurement)
       return
@@ -69,7 +75,7 @@ export class Comparison {
   }
 
   verdicts(): readonly Verdict[] {
-    return this.#judge.verdicts()
+    return [...this.#judge.verdicts(), ...signalVerdicts(this.#signals, this.#basis)]
   }
 
   /** The verdicts, with "unsure" instead of "nodata" while an external system's first answer is pending. */

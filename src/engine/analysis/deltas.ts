@@ -1,6 +1,6 @@
 import { mergeHistograms } from "../../core/judge/histogram.ts"
 import { shareOf } from "../../core/judge/instance-share.ts"
-import type { Copies, InstanceShare, Observation } from "../../core/model/measurement.ts"
+import type { Copies, InstanceShare, Observation, ToldShare } from "../../core/model/measurement.ts"
 import type { Cohort } from "../../core/state/effects.ts"
 import { allInstances, type Counters, type RouterCounters } from "../../ports/counters.ts"
 
@@ -16,6 +16,7 @@ export function deltaOf(
   side: "canary" | "control",
   before: RouterCounters,
   after: RouterCounters,
+  counted: "all" | "independent" = "all",
 ): Delta | undefined {
   if (before.boot !== after.boot) return undefined
   if (cohort.mirrored) {
@@ -28,9 +29,49 @@ export function deltaOf(
   const earlier = before.routes[cohort.route]?.pools[cohort.pool] ?? {}
   const { [allInstances]: whole, ...apart } = pool
   if (whole) return minus(whole, earlier[allInstances])
-  const of = Object.entries(apart).map(([id, counters]) => ({ id, delta: minus(counters, earlier[id]) }))
+  const part = (counters: Counters, known: Counters | undefined): Delta => {
+    const delta = minus(counters, known)
+    return counted === "independent" && counters.repeated
+      ? minus(delta, minus(counters.repeated, known?.repeated))
+      : delta
+  }
+  const of = Object.entries(apart).map(([id, counters]) => ({ id, delta: part(counters, earlier[id]) }))
   const all = of.map(({ delta }) => delta).reduce(plus, { requests: 0, bad: 0, latency: [] })
   return { ...all, of }
+}
+
+/** The counters of a cohort's instances, by id. */
+export const instanceCounters = (
+  { route, pool }: Cohort,
+  { routes }: RouterCounters,
+): Readonly<Record<string, Counters>> => routes[route]?.pools[pool] ?? {}
+
+/** How much a counter of a cohort grew between two readings. */
+export function growthOf(
+  cohort: Cohort,
+  before: RouterCounters,
+  after: RouterCounters,
+  of: (counters: Counters) => number,
+): number {
+  const earlier = instanceCounters(cohort, before)
+  return Object.entries(instanceCounters(cohort, after)).reduce(
+    (sum, [id, counters]) => sum + Math.max(0, of(counters) - (earlier[id] ? of(earlier[id]) : 0)),
+    0,
+  )
+}
+
+/** Random assignments between two readings; undefined where every request was one. */
+export function assignedOf(
+  canary: Cohort,
+  control: Cohort,
+  before: RouterCounters,
+  after: RouterCounters,
+): ToldShare["assigned"] {
+  const all = [canary, control].flatMap((cohort) => Object.values(instanceCounters(cohort, after)))
+  if (before.boot !== after.boot || !all.some(({ repeated }) => repeated)) return undefined
+  const side = (cohort: Cohort): number =>
+    growthOf(cohort, before, after, ({ requests, repeated }) => requests - (repeated?.pinned ?? 0))
+  return { canary: side(canary), control: side(control) }
 }
 
 /** Mirrored requests made and dropped between two readings; undefined without a mirror or after a reset. */

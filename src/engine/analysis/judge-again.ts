@@ -42,7 +42,7 @@ export function* looksOf(lines: readonly ComparisonLine[], basis = headerOf(line
     if (line.type === "comparison") continue
     // A metric that another basis lacks is not judged.
     const measurements =
-      "measurements" in line && line.measurements.filter(({ metric }) => judged.has(metric))
+      "measurements" in line && line.measurements.filter(({ metric, signal }) => signal || judged.has(metric))
     const look = judgeAgain(comparison, measurements ? { ...line, measurements } : line)
     if (look) yield look
   }

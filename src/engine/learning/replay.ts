@@ -39,6 +39,7 @@ export function replay(
   const next: Basis = {
     ...basis,
     metrics: policy.metrics.filter(({ name }) => measured.has(name)),
+    signals: basis.signals && policy.signals,
     minSamples: compare?.minSamples ?? basis.minSamples,
     ...(policy.judge && { judge: policy.judge }),
   }

@@ -30,10 +30,11 @@ export function verify({ stages, looks }: Proof): Verified {
   const judged = stages.flatMap(({ lines }) => [...looksOf(lines)])
   const numbers = looks.flatMap(({ evidence }, i) => {
     const { stage, until, verdicts } = evidence as { stage?: string; until?: number; verdicts?: unknown }
-    const again = judged.find(({ interval }) => interval.stage === stage && interval.to === until)
-    const differs = again
-      ? firstDifference(verdicts, JSON.parse(canonicalJson(again.verdicts)), "")
-      : ": its measurements are missing"
+    // A stage appears once for each of the settings that it was judged under.
+    const found = judged
+      .filter(({ interval }) => interval.stage === stage && interval.to === until)
+      .map((again) => firstDifference(verdicts, JSON.parse(canonicalJson(again.verdicts)), ""))
+    const differs = found.includes(undefined) ? undefined : (found[0] ?? ": its measurements are missing")
     return differs === undefined ? [] : [`look ${i + 1}${differs}`]
   })
   const changedLooks = looks.flatMap(({ hash, evidence }, i) =>

@@ -95,7 +95,7 @@ export const rolloutCommands = {
     method: "post",
     role: "approve",
     path: "/v1/apps/{app}/rollouts/{n}/accept-answers",
-    summary: "Accept that a release changes these paths of its answers",
+    summary: "Accept intended changes of a release, and resume a rollout that they halted",
     body: AnswerPaths,
     answer: Done,
     order: ({ n }, { paths, reason }) => ({ type: "accept-answers", rollout: Number(n), paths, reason }),
@@ -104,6 +104,7 @@ export const rolloutCommands = {
     consequences: ({ paths, commit }) => [
       ...[paths ?? []].flat().map((path) => `${path}, and what is below it, may be different in ${commit}`),
       `it holds for ${commit} in every region, and for no other commit`,
+      "if default signals halted the rollout for these changes alone, it is unlocked and resumes",
     ],
   }),
   "withdraw-answers": define({

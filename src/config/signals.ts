@@ -1,0 +1,38 @@
+import type { Policy } from "../core/model/policy.ts"
+import { type SignalName, signalNames } from "../core/model/signals.ts"
+import type { File } from "./schema.ts"
+
+/** The default signals come with the default metrics and the built-in judge. */
+export function signalsPolicy(file: File): Pick<Policy, "signals"> {
+  const { signals, metrics, judge = "sequential" } = file
+  const own = typeof metrics === "object" ? metrics : undefined
+  if (signals === "none") return {}
+  const byDefault = metrics !== "none" && own?.http !== false && judge === "sequential"
+  const enabled = signalNames.filter(
+    (name) => (signals?.[name] ?? byDefault) && !own?.list?.[name] && applies(name, file),
+  )
+  return enabled.length > 0 ? { signals: { enabled, accept: file.answers?.accept ?? [] } } : {}
+}
+
+/** A worker's load is unknown, so only its logs can be compared. */
+const applies = (name: SignalName, { run, router }: File): boolean =>
+  run?.health === "none" ? name === "log_errors" : name !== "endpoints" || router !== "haproxy"
+
+/** The default protections that this application's router or platform cannot provide, a sentence each. */
+export function unavailableProtections({ router = "embedded", run }: Policy): readonly string[] {
+  const behind = router === "haproxy" ? "HAProxy" : "a Gateway"
+  const onKubernetes = router === "gateway" || run.pod !== undefined
+  return [
+    ...(router === "embedded"
+      ? []
+      : [
+          `Unavailable with ${behind}: the endpoints signal (status, latency and content per endpoint), ` +
+            "version-skew protection, and counting each sticky client once. To get them, use router: embedded.",
+        ]),
+    ...(onKubernetes
+      ? [
+          "Unavailable on Kubernetes: the memory_growth and cpu_usage signals. Add them as metrics from Prometheus.",
+        ]
+      : []),
+  ]
+}

@@ -1,0 +1,43 @@
+import { acceptEntry, isAccepted } from "../answers/accepted.ts"
+import type { SignalsPolicy } from "../model/signals.ts"
+import type { DifferingPath, Verdict } from "../model/verdict.ts"
+import type { Rollout } from "../rollout/rollout.ts"
+import type { Application } from "../state/application.ts"
+
+/** The default signals of a rollout, with the changes that operators accepted after the build. */
+export function signalsOf(
+  app: Application,
+  { policy: { signals }, release }: Rollout,
+): SignalsPolicy | undefined {
+  return signals && { ...signals, accept: [...signals.accept, ...(app.releases[release]?.accepted ?? [])] }
+}
+
+export const isSignal = ({ policy }: Rollout, { metric }: Verdict): boolean =>
+  policy.signals?.enabled.some((name) => name === metric) === true
+
+/** What default signals found and nobody has accepted; undefined unless they alone halted the rollout. */
+export function haltingChanges(app: Application, rollout: Rollout): readonly DifferingPath[] | undefined {
+  const { phase, lastLook } = rollout
+  if (phase.name !== "holding" || !lastLook) return undefined
+  if (phase.hold.why !== "halted" && phase.hold.proposal !== "halt") return undefined
+  const worse = lastLook.verdicts.filter(({ kind }) => kind === "worse")
+  if (worse.length === 0 || !worse.every((verdict) => isSignal(rollout, verdict))) return undefined
+  const accepted = signalsOf(app, rollout)?.accept ?? []
+  return lastLook.verdicts
+    .flatMap((verdict) => (isSignal(rollout, verdict) ? (verdict.paths ?? []) : []))
+    .filter(({ endpoint, path }) => !isAccepted(accepted, endpoint, path))
+}
+
+/**
+ * The command that accepts the changes that halted a rollout. It includes suspected ones, which would halt the
+ * rollout again, and leaves out clear failures.
+ */
+export function acceptCommand(app: Application, rollout: Rollout): string | undefined {
+  const changes = haltingChanges(app, rollout) ?? []
+  if (changes.length === 0 || changes.some(({ structural, state }) => structural && state === "proven"))
+    return undefined
+  const quoted = changes
+    .filter(({ structural }) => !structural)
+    .map((change) => `'${acceptEntry(change).replaceAll("'", "'\\''")}'`)
+  return `immunity answers accept ${app.app}#${rollout.number} ${quoted.join(" ")} --reason WHY`
+}

@@ -1,0 +1,59 @@
+import { countErrors } from "../../core/learning/log-errors.ts"
+import type { InstanceId, ServerName } from "../../core/model/ids.ts"
+import type { Counts } from "../../core/model/signals.ts"
+import type { Agent } from "../../ports/agent.ts"
+import type { ClusterView } from "../cluster/cluster-view.ts"
+
+/** The most that one read takes from a log; a busier log is sampled. */
+const maxBytes = 256 * 1024
+
+/** Follows the logs of instances, from where they ended at the first read. */
+export class LogTails {
+  readonly #agents: ReadonlyMap<ServerName, Pick<Agent, "log">>
+  readonly #offsets = new Map<InstanceId, number>()
+
+  constructor(agents: ReadonlyMap<ServerName, Pick<Agent, "log">>) {
+    this.#agents = agents
+  }
+
+  /** Errors since the last call. Undefined unless every log was read, since a missing log would favour its side. */
+  async newErrors(
+    instances: readonly InstanceId[],
+    servers: ClusterView["servers"],
+    signal: AbortSignal,
+  ): Promise<Counts | undefined> {
+    const all = await Promise.all(
+      instances.map((instance) => {
+        const [server] =
+          [...servers].find(([, seen]) => seen.instances.some(({ id }) => id === instance)) ?? []
+        const agent = server === undefined ? undefined : this.#agents.get(server)
+        return agent && this.#read(agent, instance, signal)
+      }),
+    )
+    if (all.length === 0 || all.includes(undefined)) return undefined
+    const sum: Record<string, number> = {}
+    for (const [signature, count] of all.flatMap((counts) => Object.entries(counts ?? {})))
+      sum[signature] = (sum[signature] ?? 0) + count
+    return sum
+  }
+
+  async #read(
+    agent: Pick<Agent, "log">,
+    instance: InstanceId,
+    signal: AbortSignal,
+  ): Promise<Counts | undefined> {
+    const from = this.#offsets.get(instance)
+    const chunk = from === undefined ? undefined : await agent.log({ instance }, from, maxBytes, signal)
+    const isComplete = from !== undefined && chunk !== undefined && chunk.next - from < maxBytes
+    const end = isComplete ? chunk : await agent.log({ instance }, Number.MAX_SAFE_INTEGER, 1, signal)
+    if (end) this.#offsets.set(instance, end.next)
+    if (from === undefined || !chunk || !end) return undefined
+    const scale = Math.max(1, (end.next - from) / maxBytes)
+    return Object.fromEntries(
+      Object.entries(countErrors(chunk.text)).map(([signature, count]) => [
+        signature,
+        Math.round(count * scale),
+      ]),
+    )
+  }
+}

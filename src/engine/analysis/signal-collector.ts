@@ -1,0 +1,142 @@
+import type { Measurement } from "../../core/model/measurement.ts"
+import type { Counts, EndpointCounts, LogCounts, SignalData, SignalName } from "../../core/model/signals.ts"
+import type { Duration, Instant } from "../../core/model/time.ts"
+import type { Application } from "../../core/state/application.ts"
+import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
+import type { RouterCounters } from "../../ports/counters.ts"
+import type { ClusterView } from "../cluster/cluster-view.ts"
+import type { Dependencies } from "../dependencies.ts"
+import { withTimeout } from "../with-timeout.ts"
+import { growthOf } from "./deltas.ts"
+import { LogTails } from "./log-tails.ts"
+import { previousSamples, resourceSamples } from "./resource-samples.ts"
+
+export type SignalParts = Pick<Dependencies, "evidence" | "clock" | "pace"> &
+  Partial<Pick<Dependencies, "agents">>
+
+type Reading = {
+  readonly at: Instant
+  readonly counters: RouterCounters
+  /** The canary's share of the traffic; undefined while it is unknown. */
+  readonly weight: number | undefined
+  readonly servers: ClusterView["servers"]
+}
+
+/** A sixtieth of the window, so that a short analysis has enough intervals too. */
+const intervalOf = ({ window = 0 }: MeasureSpec): Duration => Math.min(5_000, Math.max(1_000, window / 60))
+
+/** All instances run the same code, so a few of each side are enough. */
+const maxInstances = 4
+
+/** Measures the default signals of one comparison. Slow reads happen in the background and never delay a check. */
+export class SignalCollector {
+  readonly #parts: SignalParts
+  readonly #logs: LogTails
+  readonly #pending = new Set<SignalData["kind"]>()
+  #last: Reading | undefined
+  #hasPrevious = false
+  #collected: Measurement[] = []
+
+  constructor(parts: SignalParts) {
+    this.#parts = parts
+    this.#logs = new LogTails(parts.agents ?? new Map())
+  }
+
+  /** Starts the measurements that are due. */
+  collect(state: Application, spec: MeasureSpec, now: Reading, signal: AbortSignal): void {
+    if (now.at < spec.judgeFrom || this.#last?.counters.boot !== now.counters.boot) this.#last = undefined
+    if (!spec.signals || now.at < spec.judgeFrom) return
+    if (this.#last && now.at - this.#last.at < intervalOf(spec)) return
+    const last = this.#last ?? now
+    this.#last = now
+    const start = (
+      kind: SignalData["kind"],
+      names: readonly SignalName[],
+      read: () => Promise<SignalData | undefined>,
+    ) => {
+      if (this.#pending.has(kind) || !names.some((name) => spec.signals?.enabled.includes(name))) return
+      this.#pending.add(kind)
+      void read()
+        .then(
+          (data) =>
+            data &&
+            this.#collected.push({ metric: `signal:${kind}`, from: last.at, to: now.at, signal: data }),
+        )
+        // The loop reports an unreachable server or store; the next interval tries again.
+        .catch(() => undefined)
+        .finally(() => this.#pending.delete(kind))
+    }
+    const { clock, pace } = this.#parts
+    start("endpoints", ["endpoints"], async () => endpointsBetween(spec, last, now))
+    start("logs", ["log_errors"], () =>
+      withTimeout(clock, pace.call, signal, (limit) => this.#readLogs(spec, last, now, limit)),
+    )
+    start("resources", ["memory_growth", "cpu_usage"], () => this.#readResources(state, spec, now))
+  }
+
+  /** Measurements that completed since the last call. */
+  take(): readonly Measurement[] {
+    return this.#collected.splice(0)
+  }
+
+  async #readLogs(
+    spec: MeasureSpec,
+    last: Reading,
+    now: Reading,
+    signal: AbortSignal,
+  ): Promise<SignalData | undefined> {
+    if (!spec.control) return undefined
+    const side = async (cohort: Cohort): Promise<LogCounts | undefined> => {
+      const sampled = cohort.instances.slice(0, maxInstances)
+      const errors = await this.#logs.newErrors(sampled, now.servers, signal)
+      const grown = (of: Parameters<typeof growthOf>[3]): number =>
+        (growthOf(cohort, last.counters, now.counters, of) * sampled.length) / cohort.instances.length
+      return (
+        errors && {
+          errors,
+          instances: sampled.length,
+          requests: grown(({ requests }) => requests),
+          repeatedFailures: grown(({ repeated }) => (repeated ? repeated.bad + repeated.rejected : 0)),
+        }
+      )
+    }
+    const [canary, baseline] = await Promise.all([side(spec.canary), side(spec.control)])
+    return canary && baseline && last !== now ? { kind: "logs", canary, baseline } : undefined
+  }
+
+  async #readResources(state: Application, spec: MeasureSpec, now: Reading): Promise<SignalData | undefined> {
+    const side = (cohort: Cohort | undefined) =>
+      cohort ? resourceSamples(cohort, now.servers, now.counters).slice(0, maxInstances) : []
+    const data = { kind: "resources", canary: side(spec.canary), baseline: side(spec.control) } as const
+    if (data.canary.length === 0) return undefined
+    const from = state.rollouts[spec.rollout]?.from
+    if (this.#hasPrevious || from === undefined) return data
+    const previous = previousSamples(await this.#parts.evidence.intervals(state.app, from))
+    this.#hasPrevious = true
+    return { ...data, previous }
+  }
+}
+
+/** Undefined where the router counts no endpoints. */
+export function endpointsBetween(
+  { canary, control }: Pick<MeasureSpec, "canary" | "control">,
+  last: Pick<Reading, "counters">,
+  now: Pick<Reading, "counters" | "weight">,
+): SignalData | undefined {
+  const [before, after] = [last, now].map(({ counters }) => counters.routes[canary.route]?.endpoints)
+  if (!control || !after || now.weight === undefined) return undefined
+  const side = ({ pool }: Cohort): EndpointCounts =>
+    Object.fromEntries(
+      Object.entries(after[pool] ?? {})
+        .map(([endpoint, counts]) => [endpoint, increase(before?.[pool]?.[endpoint] ?? {}, counts)] as const)
+        .filter(([, counts]) => Object.keys(counts).length > 0),
+    )
+  return { kind: "endpoints", weight: now.weight, canary: side(canary), baseline: side(control) }
+}
+
+const increase = (before: Counts, after: Counts): Counts =>
+  Object.fromEntries(
+    Object.entries(after)
+      .map(([feature, count]) => [feature, count - (before[feature] ?? 0)] as const)
+      .filter(([, count]) => count > 0),
+  )

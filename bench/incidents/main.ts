@@ -1,0 +1,97 @@
+/**
+ * Releases bad and harmless commits of a shop with default settings, and reports which ones were stopped. Usage:
+ * node bench/incidents/main.ts [--rates 20,2] [--only REGEXP] [--size 2] [--window 60s] [--json FILE]
+ */
+import { writeFileSync } from "node:fs"
+import { parseArgs } from "node:util"
+import { Cluster } from "../../test/support/cluster.ts"
+import { pause } from "../../test/support/until.ts"
+import { median } from "../router/figures.ts"
+import { cases } from "./cases.ts"
+import { type Row, runTrial } from "./trial.ts"
+
+const { values } = parseArgs({
+  options: {
+    rates: { type: "string", default: "20,2" },
+    only: { type: "string", default: "" },
+    size: { type: "string", default: "2" },
+    /** The duration of analysis and bake; absent: the default, five minutes each. */
+    window: { type: "string" },
+    json: { type: "string" },
+  },
+})
+const rates = values.rates.split(",").map(Number)
+if (!rates.every((rate) => rate > 0 && rate <= 200))
+  throw new Error(`--rates must list requests per second up to 200, such as 20,2, not "${values.rates}"`)
+const chosen = cases.filter(({ name }) => new RegExp(values.only).test(name))
+if (chosen.length === 0)
+  throw new Error(`--only "${values.only}" matches no case of bench/incidents/cases.ts`)
+const region = `, size: ${values.size}${values.window ? `, compare: { for: ${values.window} }, bake: ${values.window}` : ""}`
+
+/** A control plane asks an operator after three automatic rollbacks in ten minutes. */
+const controlPlanes = Math.max(1, Math.ceil(chosen.filter(({ isBad }) => isBad).length / 3))
+
+const isStopped = ({ outcome }: Row): boolean =>
+  ["rolled-back", "halted", "not-proven", "failed"].includes(outcome)
+
+const rows: Row[] = []
+for (const rate of rates) {
+  const groups = await Promise.all(Array.from({ length: controlPlanes }, (_, group) => runGroup(group, rate)))
+  const ofRate = chosen.flatMap(({ name }) => groups.flat().filter((row) => row.name === name))
+  rows.push(...ofRate)
+  if (!report(rate, ofRate) && rate >= 20) process.exitCode = 1
+  if (values.json) writeFileSync(values.json, `${JSON.stringify(rows, undefined, 2)}\n`)
+}
+
+async function runGroup(group: number, rate: number): Promise<readonly Row[]> {
+  const own = chosen.filter((_, i) => i % controlPlanes === group)
+  await pause(group * 5_000)
+  const cluster = await Cluster.open(own.length, () => "version: 1\n")
+  try {
+    cluster.serve()
+    return await Promise.all(
+      own.map(async (of, i) => {
+        const row = await runTrial(cluster, i + 1, of, { rate, region }).catch(
+          (error: unknown): Row => ({
+            ...of,
+            rate,
+            outcome: "error",
+            seconds: 0,
+            affected: 0,
+            threshold: false,
+            because: String(error),
+          }),
+        )
+        console.error(`${row.name}: ${row.outcome} after ${row.seconds}s: ${row.because}`)
+        return row
+      }),
+    )
+  } finally {
+    for (const name of await cluster.close()) console.error(`left behind: ${name}`)
+  }
+}
+
+/** Returns whether at least 95% of the bad releases were stopped and every harmless one was promoted. */
+function report(rate: number, all: readonly Row[]): boolean {
+  console.log(
+    `\n${rate} requests per second\n\n| commit | outcome | seconds | affected requests | threshold |\n|---|---|---|---|---|`,
+  )
+  for (const { name, isBad, outcome, seconds, affected, threshold } of all)
+    console.log(
+      `| ${name} | ${outcome} | ${seconds} | ${isBad ? affected : ""} | ${threshold ? "stops" : "passes"} |`,
+    )
+  const [bad, harmless] = [all.filter(({ isBad }) => isBad), all.filter(({ isBad }) => !isBad)]
+  const [stopped, promoted] = [
+    bad.filter(isStopped),
+    harmless.filter(({ outcome }) => outcome === "succeeded"),
+  ]
+  const middle = (some: readonly Row[], key: "seconds" | "affected"): number =>
+    median(some.map((row) => row[key]))
+  const byThreshold = (some: readonly Row[]): number => some.filter(({ threshold }) => threshold).length
+  console.log(
+    `\nStopped ${stopped.length} of ${bad.length} bad releases (median ${middle(stopped, "seconds")}s, ${middle(stopped, "affected")} affected requests).`,
+    `\nPromoted ${promoted.length} of ${harmless.length} harmless releases (median ${middle(promoted, "seconds")}s).`,
+    `\nThe threshold stops ${byThreshold(bad)} bad and ${byThreshold(harmless)} harmless releases.`,
+  )
+  return stopped.length >= 0.95 * bad.length && promoted.length === harmless.length
+}

@@ -1,0 +1,95 @@
+import type { RolloutView } from "../../src/api/contract/views.ts"
+import type { Cluster } from "../../test/support/cluster.ts"
+import { pause } from "../../test/support/until.ts"
+import { type Case, sourceOf } from "./cases.ts"
+import { type Outcome, Traffic } from "./traffic.ts"
+
+export type Row = {
+  readonly name: string
+  readonly isBad: boolean
+  readonly rate: number
+  readonly outcome: string
+  /** From the canary's first traffic to the decision. */
+  readonly seconds: number
+  /** Requests whose response the commit changed, or that got none. */
+  readonly affected: number
+  /** Whether the same requests exceed a fixed threshold on 5xx responses and latency. */
+  readonly threshold: boolean
+  readonly because: string
+}
+
+export type Settings = { readonly rate: number; readonly region: string }
+
+/** Longer than every window with its extensions, and the bake. */
+const deadline = 30 * 60_000
+const finalPhases = ["succeeded", "rolled-back", "not-proven", "failed", "rollback-failed", "cancelled"]
+
+/** Deploys the shop, then the commit of a case, under traffic and with no operator. */
+export async function runTrial(
+  cluster: Cluster,
+  number: number,
+  of: Case,
+  { rate, region }: Settings,
+): Promise<Row> {
+  const [app, port] = [`shop${number}`, cluster.ports[number] ?? 0]
+  const file = `version: 1\napp: ${app}\nstart: node server.js\nregions: [{ name: production, listen: ${port}${region} }]\n`
+  const repository = cluster.repositoryOf(app, "bench/incidents/shop", file)
+  cluster.commit("Open the shop", "none", {}, repository)
+  await cluster.add(cluster.plane, app, repository)
+  const traffic = new Traffic(port, rate)
+  try {
+    const first = await outcomeOf(cluster, app, 1)
+    if (first !== "succeeded") throw new Error(`the first release for "${of.name}" ended as ${first}`)
+    if (of.traffic) traffic.add(of.traffic)
+    cluster.commit(
+      of.name,
+      "none",
+      { "change.js": sourceOf(of), "immunity.yaml": file + (of.keys ?? "") },
+      repository,
+    )
+    const outcome = await outcomeOf(cluster, app, 2)
+    traffic.stop()
+    const view = await cluster.plane.rollout(2, app)
+    const from = timeOf(view, "step-reached") ?? 0
+    const until =
+      timeOf(view, "abort-started") ??
+      timeOf(view, "locked") ??
+      timeOf(view, "rollout-succeeded") ??
+      Date.now()
+    const outcomes = traffic.outcomes.filter(({ at }) => at >= from)
+    return {
+      name: of.name,
+      isBad: of.isBad,
+      rate,
+      outcome,
+      seconds: Math.round((until - from) / 1_000),
+      affected: outcomes.filter(({ isChanged }) => isChanged).length,
+      threshold: exceedsThreshold(outcomes),
+      because: view.look?.decision.because ?? view.summary.sentence,
+    }
+  } finally {
+    traffic.stop()
+  }
+}
+
+const timeOf = ({ timeline }: RolloutView, type: string): number | undefined =>
+  timeline.find((entry) => entry.type === type)?.at
+
+async function outcomeOf({ plane }: Cluster, app: string, number: number): Promise<string> {
+  for (const end = Date.now() + deadline; Date.now() < end; await pause(5_000)) {
+    const { rollouts, locks } = await plane.app(app)
+    const phase = rollouts.find((rollout) => rollout.number === number)?.phase ?? ""
+    if (finalPhases.includes(phase)) return phase
+    if (phase === "holding" && locks.length > 0) return "halted"
+  }
+  return "stuck"
+}
+
+/** More than 1% errors, or a 99th percentile above one second. Single requests are forgiven. */
+function exceedsThreshold(outcomes: readonly Outcome[]): boolean {
+  const allowed = Math.max(2, outcomes.length / 100)
+  return (
+    outcomes.filter(({ isError }) => isError).length > allowed ||
+    outcomes.filter(({ ms }) => ms > 1_000).length > allowed
+  )
+}

@@ -86,10 +86,11 @@ describe.skipIf("problem" in findBrowser())("with Chromium", patience, () => {
   })
 
   it("names the page and its new errors on one line", async () => {
-    const baseline = await serve({ "/cart": () => "Cart" })
+    const page = `Cart<script src="${await serve({})}/ads.js"></script>`
+    const baseline = await serve({ "/cart": () => page })
     const candidate = await serve({
       "/cart": () =>
-        `Cart<script src="/app.js"></script><script>throw new TypeError("no\\n\\x1btotal")</script>`,
+        `${page}<script src="/app.js"></script><script>throw new TypeError("no\\n\\x1btotal")</script>`,
     })
     await jobs.run("shop", job("bad", ["/cart"], baseline), candidate)
     expect(await outcomeOf("bad")).toEqual({

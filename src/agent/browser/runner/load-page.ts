@@ -31,7 +31,8 @@ export async function loadPage(browser: Browser, origin: string, path: string): 
   ])
   if (failure !== undefined) report("unavailable", `did not load: ${failure.replace("page.goto: ", "")}`)
   const found = [...problems.values()]
-  await context.close()
+  // Closing has no timeout of its own.
+  await Promise.race([context.close(), sleep(settleTimeoutMs, undefined, { ref: false })])
   if (crashed || !browser.isConnected()) throw new Error(`the browser crashed while loading ${path}`)
   const redirect = found.find(({ kind }) => kind === "redirect")
   return redirect ? [redirect] : found

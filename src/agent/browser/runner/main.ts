@@ -48,10 +48,11 @@ async function checkPage(browser: Browser, request: CheckRequest, path: string):
   }
   const candidate: PageLoad[] = []
   const baseline: PageLoad[] = []
-  const isSuspect = (): boolean => newProblems(candidate, baseline).length > 0
   do {
-    candidate.push(await load("new release", request.candidate))
-    if (request.baseline && isSuspect()) baseline.push(await load("previous release", request.baseline))
-  } while (candidate.length < attempts && isSuspect())
+    const problems = await load("new release", request.candidate)
+    candidate.push(problems)
+    if (request.baseline && problems.length > 0)
+      baseline.push(await load("previous release", request.baseline))
+  } while (candidate.length < attempts && newProblems(candidate, baseline).length > 0)
   return regressions(candidate, baseline)
 }

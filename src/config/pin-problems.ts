@@ -4,6 +4,7 @@ import type { Policy, RegionPolicy } from "../core/model/policy.ts"
 import { scheduleFor } from "../core/rollout/schedule.ts"
 import { actions, requiresAnalysis } from "./pins.ts"
 import type { File, Pins } from "./schema.ts"
+import { testNames } from "./tests.ts"
 
 type PinProblem = { readonly path: readonly (string | number)[]; readonly message: string }
 
@@ -11,7 +12,7 @@ type PinProblem = { readonly path: readonly (string | number)[]; readonly messag
 export function missingPinTargets(file: File, pins: Pins): readonly PinProblem[] {
   const defined = {
     region: file.regions.map(({ name }) => name),
-    test: [...Object.keys(file.tests ?? {}), ...(file.test === undefined ? [] : ["test"])],
+    test: testNames(file),
   }
   const missing = (kind: keyof typeof defined, names: readonly string[], path: PinProblem["path"]) =>
     names

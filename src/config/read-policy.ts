@@ -19,6 +19,7 @@ import { routerWarnings } from "./router.ts"
 import { type File, FileSchema, type Pins, PinsSchema } from "./schema.ts"
 import { serverLimitProblems } from "./server-limits.ts"
 import { surgeWarnings } from "./surge.ts"
+import { testNames } from "./tests.ts"
 import { checkTypography } from "./typography.ts"
 import { durationOf, hostsOf, listenOf, weightsOf } from "./units.ts"
 
@@ -88,7 +89,13 @@ export function pinsProblem(text: string): string | undefined {
 
 function references(yaml: Yaml, file: File): void {
   const names = file.regions.map((region) => region.name)
-  const tests = [...Object.keys(file.tests ?? {}), ...(file.test === undefined ? [] : ["test"])]
+  const tests = testNames(file)
+  if (file.browser && file.tests?.browser)
+    yaml.problem(
+      "C201",
+      ["tests", "browser"],
+      'the test name "browser" is used by the browser check; rename this test',
+    )
   const seen = new Map<string, number>()
   file.regions.forEach((region, i) => {
     const at = ["regions", i]

@@ -20,6 +20,7 @@ import { previewsPolicy } from "./previews.ts"
 import type { File, RegionFile } from "./schema.ts"
 import { signalsPolicy } from "./signals.ts"
 import { surgePolicy } from "./surge.ts"
+import { testsOf } from "./tests.ts"
 import { bytesOf, durationOf, hostsOf, listenOf, perMinuteOf, shareOf, weightsOf } from "./units.ts"
 
 /** Fills in all defaults. */
@@ -132,17 +133,6 @@ const driftOf = (drift: "replace" | "report" | undefined): Pick<Policy, "drift">
 
 const duration = (written: string | number | undefined, otherwise: string): number =>
   durationOf(written ?? otherwise)
-
-function testsOf(file: File): Policy["tests"] {
-  const named = Object.entries(file.tests ?? {}).map(([name, test]) => ({
-    name,
-    command: test.run,
-    timeout: duration(test.timeout, "5m"),
-  }))
-  return file.test === undefined
-    ? named
-    : [{ name: "test", command: file.test, timeout: durationOf("5m") }, ...named]
-}
 
 function regionsOf(file: File, tests: readonly string[]): readonly RegionPolicy[] {
   const counted = countedAs(file.regions)

@@ -1,5 +1,6 @@
 import { type Static, Type } from "typebox"
 import { most } from "../core/model/most.ts"
+import { BrowserPages } from "../ports/browser-pages.ts"
 import { PodFields } from "../ports/pod-fields.ts"
 import { HooksSchema } from "./hooks.ts"
 import { MetricSchema } from "./metric-schema.ts"
@@ -378,6 +379,7 @@ export const FileSchema = Type.Object(
         Type.Object({ run: command, timeout: maybe(duration) }, strict),
       ),
     ),
+    browser: maybe(Type.Object({ pages: BrowserPages }, strict)),
     hooks: maybe(HooksSchema),
     previews: maybe(PreviewsSchema),
     regions: Type.Array(RegionSchema, { minItems: 1, maxItems: most.regions }),

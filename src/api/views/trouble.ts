@@ -41,6 +41,12 @@ export function troubleOf(
       sentence: `${what} cannot get its users at ${rollout.region}, for ${forMs} now: ${clause(routes)}.`,
       todo: "Mend that, and it goes on by itself; or push a commit that does not need it: it takes its place.",
     }
+  const [, test] = first(`job ${app.app}-test-r${rollout.number}-`) ?? []
+  if (now.name === "verifying" && test !== undefined)
+    return {
+      sentence: `${what} is waiting to be tested in ${rollout.region}: ${clause(test)}.`,
+      todo: "Fix this problem, and the rollout continues automatically.",
+    }
   if (now.name !== "provisioning") return undefined
   const until = `It is stopped when it is not healthy in ${spoken(now.deadline - at)}`
   const [, start] = first("start ") ?? []

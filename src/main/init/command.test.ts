@@ -4,7 +4,7 @@ import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { join, resolve } from "node:path"
 import { promisify } from "node:util"
-import { afterAll, beforeAll, expect, it } from "vitest"
+import { afterAll, beforeAll, expect, it, vi } from "vitest"
 import { sharedFolder } from "../../testing/folders.ts"
 
 const dir = sharedFolder()
@@ -86,4 +86,18 @@ it("takes ports that nobody listens on and no application was given", async () =
   expect(given).toHaveLength(2)
   expect(given).not.toContain(portsIn(one)[0])
   expect(portsIn(three).filter((port) => given.includes(port) || port === portsIn(one)[0])).toEqual([])
+})
+
+it.each([
+  ["installed", process.execPath],
+  ["missing", "/missing/chrome"],
+])("builds and serves a Vite project when a browser is %s", async (state, executable) => {
+  vi.stubEnv("IMMUNITY_BROWSER", executable)
+  const folder = repository(`vite-${state}`)
+  const manifest = { scripts: { start: "vite", build: "vite build" }, devDependencies: { vite: "8" } }
+  writeFileSync(join(folder, "package.json"), JSON.stringify(manifest))
+  const output = await immunity(folder, "init").finally(() => vi.unstubAllEnvs())
+  expect(fileIn(folder)).toMatch(/npm run build.*\nstart: .*vite preview .*--port \$PORT/)
+  expect(fileIn(folder).includes("browser: { pages: [/] }")).toBe(state === "installed")
+  expect(output.includes("install Chromium")).toBe(state === "missing")
 })

@@ -3,9 +3,11 @@ import { existsSync, writeFileSync } from "node:fs"
 import { basename } from "node:path"
 import { isCancel, text } from "@clack/prompts"
 import type { Command } from "commander"
+import { findBrowser, installBrowser } from "../../agent/browser/find-browser.ts"
 import { exit, Stop } from "../../cli/client.ts"
 import { readPolicy } from "../../config/read-policy.ts"
 import { detect } from "./detect.ts"
+import type { Found } from "./found.ts"
 import { freePair } from "./free-addresses.ts"
 import { pipelineFile } from "./pipeline-file.ts"
 import { type Project, projectIn } from "./project.ts"
@@ -16,6 +18,8 @@ type Options = {
   readonly test?: string
   readonly build?: string
 }
+
+const enableBrowserCheck = `to check pages in a browser before each release, ${installBrowser}; then add "browser: { pages: [/] }" to immunity.yaml`
 
 export function addInitCommand(program: Command): void {
   program
@@ -33,19 +37,23 @@ async function init(options: Options): Promise<void> {
     throw new Stop(exit.usage, "immunity.yaml is there already; nothing was changed")
   const project = projectIn(".")
   const app = options.app ?? nameOf(project)
-  const found = detect(project, options.start) ?? (await asked(project, options.start))
+  const found: Found = detect(project, options.start) ?? (await asked(project, options.start))
+  const browser = found.isFrontend && "executable" in findBrowser()
   const file = pipelineFile({
     ...found,
     app,
     build: options.build ?? found.build,
     test: options.test,
+    browser,
     ports: await freePair(),
   })
   const read = readPolicy(file, { file: "immunity.yaml" })
   if ("problems" in read)
     throw new Stop(exit.usage, `nothing is written, as it would not be valid: ${read.problems[0]?.message}`)
   writeFileSync("immunity.yaml", file)
-  const notes = found.notes.map((note) => `! ${note}\n`).join("")
+  const notes = [...found.notes, ...(found.isFrontend && !browser ? [enableBrowserCheck] : [])]
+    .map((note) => `! ${note}\n`)
+    .join("")
   process.stdout.write(
     `immunity.yaml is written${found.by === "" ? "" : `, from what ${found.by} says`}.\n${notes}Next: immunity validate, commit it, immunity serve, ${adding(app)}\n`,
   )

@@ -6,6 +6,8 @@ export type Found = {
   readonly env: Readonly<Record<string, string>>
   readonly build: string | undefined
   readonly health: string
+  /** Whether it uses a front-end framework, so that the browser check applies. */
+  readonly isFrontend?: boolean | undefined
   /** Problems that immunity.yaml cannot solve, each with a remedy. */
   readonly notes: readonly string[]
 }

@@ -1,7 +1,7 @@
 import { type Static, Type } from "typebox"
 import { Value } from "typebox/value"
 import type { Found } from "./found.ts"
-import { healthPath, listening } from "./listening.ts"
+import { healthPath, host, listening } from "./listening.ts"
 import type { Project } from "./project.ts"
 import { sourceOf } from "./source.ts"
 
@@ -29,12 +29,40 @@ const installs = [
 /** Programs that run a project's file, or that exist without being installed with it. */
 const onEveryMachine = /^(node|npm|npx|yarn|pnpm|bun|bunx|deno|sh|bash|env|exec|python3?)$/
 
+const frontendPackages: readonly string[] = [
+  "next",
+  "nuxt",
+  "astro",
+  "react-dom",
+  "vue",
+  "svelte",
+  "preact",
+  "solid-js",
+  "lit",
+  "@angular/core",
+]
+
+const viteDevServer = /^vite(?: dev| serve)?(?: -|$)/
+/** The default configuration loader writes a temporary file, but a release is read-only. */
+const vitePreview = `vite preview --configLoader native --port $PORT --strictPort --host ${host}`
+const viteNotes: readonly string[] = [
+  "vite preview serves the build; add your domain to preview.allowedHosts in the Vite configuration, or set start to a production file server",
+  "--configLoader native requires Vite 6.1 or later, and import.meta.dirname instead of __dirname in the Vite configuration",
+]
+
 /** `given`: a command from a Procfile or a person, which takes precedence over the package's. */
 export function nodeProject(project: Project, given?: string): Found | undefined {
   const said = readPackage(project)
   if (!said) return undefined
   const script = given ?? said.scripts?.start
-  const command = script === undefined ? ownProgram(project, said) : resolved(script, said, "start")
+  const declared = script === undefined ? ownProgram(project, said) : resolved(script, said, "start")
+  const packages = { ...said.dependencies, ...said.devDependencies }
+  const isViteSite =
+    given === undefined &&
+    "vite" in packages &&
+    said.scripts?.build !== undefined &&
+    viteDevServer.test(declared ?? "vite")
+  const command = isViteSite ? vitePreview : declared
   if (command === undefined) return undefined
   const program = programOf(project, said, command)
   const heard = listening(program.command, program.source)
@@ -45,7 +73,8 @@ export function nodeProject(project: Project, given?: string): Found | undefined
     env: heard.env,
     build,
     health: healthPath(program.isOwn ? (program.source ?? "") : ""),
-    notes: [...heard.notes, ...engineNotes(said), ...dependent],
+    isFrontend: isViteSite || frontendPackages.some((name) => name in packages),
+    notes: [...heard.notes, ...(isViteSite ? viteNotes : []), ...engineNotes(said), ...dependent],
   }
 }
 

@@ -4,12 +4,13 @@ import type { Found } from "./found.ts"
 export type Described = Pick<Found, "start" | "env" | "build" | "health"> & {
   readonly app: string
   readonly test: string | undefined
+  readonly browser?: boolean | undefined
   /** The ports for users of the sandbox and of production. */
   readonly ports: readonly [number, number]
 }
 
 /** The text of a first immunity.yaml. */
-export function pipelineFile({ app, start, env, build, health, test, ports }: Described): string {
+export function pipelineFile({ app, start, env, build, health, test, browser, ports }: Described): string {
   const run = [
     ...(health === "/healthz" ? [] : [`health: { path: ${quoted(health)} }`]),
     ...(Object.keys(env).length === 0 ? [] : [`env: { ${entries(env)} }`]),
@@ -23,6 +24,9 @@ export function pipelineFile({ app, start, env, build, health, test, ports }: De
     ...(test === undefined
       ? []
       : [`test: ${quoted(test)}   # gets IMMUNITY_URL, the address of the new instances`]),
+    ...(browser
+      ? ["browser: { pages: [/] }   # loaded in headless Chromium before a release receives traffic"]
+      : []),
     "regions:",
     `  - { name: sandbox, listen: ${ports[0]} }`,
     `  - { name: production, listen: ${ports[1]}, size: 2 }   # gate: button asks a person first`,

@@ -1,0 +1,147 @@
+// Releases generated Vite and Next.js applications while Chromium uses them.
+// `--window 1m` shortens the analysis and the bake. With `--skew-protection none`, the run must fail.
+import { deepEqual, equal, ok } from "node:assert/strict"
+import { parseArgs } from "node:util"
+import type { RolloutView } from "../../src/api/contract/views.ts"
+import { noBrowser, openBrowser } from "../support/browser.ts"
+import { Cluster } from "../support/cluster.ts"
+import { pause, until } from "../support/until.ts"
+import { frontends, thrownMessage } from "./frontends.ts"
+import { Site } from "./site.ts"
+import { Tab } from "./tab.ts"
+
+/** The version that a new visitor saw, or the error. */
+type Load = { readonly version?: string; readonly error?: string }
+
+const { values: options } = parseArgs({
+  options: { window: { type: "string" }, "skew-protection": { type: "string" } },
+})
+if (noBrowser) throw new Error(noBrowser)
+/** Shorter windows leave no time for 200 loads. */
+const minLoads = options.window === undefined ? 200 : 20
+const counts = { passed: 0, failed: 0 }
+const print = (line: string): void => void process.stdout.write(`${line}\n`)
+
+const browser = await openBrowser()
+const cluster = await Cluster.open(2 * frontends.length, () => "")
+try {
+  cluster.serve()
+  await until("the control plane", () => cluster.ask("GET", "/v1/apps"))
+  await Promise.all(
+    frontends.map((frontend, i) =>
+      scenario(new Site(frontend, cluster, cluster.ports.slice(1 + 2 * i, 3 + 2 * i))),
+    ),
+  )
+} finally {
+  await browser.close()
+  for (const left of await cluster.close()) print(`left behind: ${left}`)
+}
+print(`${counts.passed} passed, ${counts.failed} failed, 0 skipped`)
+process.exit(counts.failed === 0 ? 0 : 1)
+
+async function scenario(site: Site): Promise<void> {
+  const { interactions } = site.frontend
+  const isLive = await check(site, "first release", async () =>
+    succeeded(await site.follow(await site.create({ version: "v1" }, options))),
+  )
+  if (!isLive) return
+  const shared = await browser.newContext()
+  const [alone, besideNewTab] = [await Tab.open(await browser.newContext()), await Tab.open(shared)]
+  for (const tab of [alone, besideNewTab]) await tab.load(site.url)
+
+  const loads: Load[] = []
+  await check(site, "good release", async () => succeeded(await releaseUnderLoad(site, loads)))
+  await check(site, "page loads while traffic was split", async () => {
+    const broken = loads.flatMap(({ error }) => error ?? [])
+    const [v1 = 0, v2 = 0] = ["v1", "v2"].map((one) => loads.filter(({ version }) => version === one).length)
+    const summary = `${broken.length} of ${loads.length} broken (${v1} on v1, ${v2} on v2)`
+    ok(broken.length === 0, `${summary}: ${broken[0]}`)
+    ok(loads.length >= minLoads && Math.min(v1, v2) >= minLoads / 10, `too few loads: ${summary}`)
+    return summary
+  })
+  await check(site, "old tab", async () => {
+    deepEqual(new Set(await alone.use(interactions)), new Set(["v1"]))
+    equal(await alone.load(site.url), "v2")
+    return `${interactions.join(", ")} on v1; v2 after a reload`
+  })
+  await check(site, "old tab beside a new tab", async () => {
+    equal(await (await Tab.open(shared)).load(site.url), "v2")
+    const versions = await besideNewTab.use(interactions)
+    return interactions.map((name, i) => `${name} on ${versions[i]}`).join(", ")
+  })
+  await check(site, "bundle that throws", async () => {
+    const { summary } = await site.follow(site.commit({ version: "v3", throws: true }))
+    ok(summary.region === "sandbox" && summary.sentence.includes(thrownMessage), summary.sentence)
+    deepEqual(await visit(site), { version: "v2" })
+    return summary.sentence
+  })
+}
+
+/** Visits throughout the release. Records every broken load, and the others only while traffic is split. */
+async function releaseUnderLoad(site: Site, loads: Load[]): Promise<RolloutView> {
+  let [isSplit, isDone, lastState] = [false, false, ""]
+  const visitors = [1, 2].map(async (): Promise<void> => {
+    while (!isDone) {
+      const timeout = pause(90_000).then((): Load => ({ error: "the browser did not respond" }))
+      const [load] = await Promise.all([
+        Promise.race([visit(site), timeout]),
+        pause(isSplit ? 4_000 : 15_000),
+      ])
+      if (isSplit || load.error !== undefined) loads.push(load)
+    }
+  })
+  try {
+    const view = await site.follow(site.commit({ version: "v2" }), (update) => {
+      const { region, phase, weight } = update.summary
+      isSplit = region === "production" && weight > 0 && weight < 100
+      const state = `${region} ${phase} at ${weight}%, ${update.window?.extensions ?? 0} extensions`
+      if (state === lastState) return
+      lastState = state
+      print(`     ${site.frontend.name}: ${state}`)
+      if (phase === "holding" || update.window?.extensions) printVerdicts(site, update)
+    })
+    printVerdicts(site, view)
+    return view
+  } finally {
+    isDone = true
+    await Promise.all(visitors)
+  }
+}
+
+/** A new visitor loads the page and uses every feature, all of which must come from one release. */
+async function visit({ url, frontend }: Site): Promise<Load> {
+  const context = await browser.newContext()
+  try {
+    const tab = await Tab.open(context)
+    const version = await tab.load(url)
+    const seen = await tab.use(frontend.interactions)
+    return seen.every((one) => one === version) ? { version } : { error: `a ${version} page showed ${seen}` }
+  } catch (error) {
+    return { error: String(error) }
+  } finally {
+    // Closing has no timeout of its own.
+    await Promise.race([context.close().catch(() => undefined), pause(5_000)])
+  }
+}
+
+function printVerdicts({ frontend }: Site, { look }: RolloutView): void {
+  for (const { metric, kind, because } of look?.verdicts ?? [])
+    print(`     ${frontend.name}: ${metric} ${kind}: ${because}`)
+}
+
+function succeeded({ summary }: RolloutView): string {
+  ok(summary.phase === "succeeded", summary.sentence)
+  return summary.sentence
+}
+
+async function check({ frontend }: Site, title: string, run: () => Promise<string>): Promise<boolean> {
+  const startedAt = performance.now()
+  const [passed, detail] = await run().then(
+    (text) => [true, text] as const,
+    (error: Error) => [false, error.message] as const,
+  )
+  const seconds = Math.round((performance.now() - startedAt) / 1_000)
+  print(`${passed ? "ok  " : "FAIL"} ${frontend.name}, ${title} (${seconds}s): ${detail}`)
+  counts[passed ? "passed" : "failed"]++
+  return passed
+}

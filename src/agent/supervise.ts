@@ -26,7 +26,11 @@ export function supervise(what: Supervised, clock: Clock, signal: AbortSignal): 
       shortenQuietly(logOf(what))
       if (await answers(what.socket)) pause = 100
       else {
-        last = begin(what) ?? last
+        try {
+          last = begin(what) ?? last
+        } catch (error) {
+          process.stderr.write(`Could not start ${what.name}; retrying: ${String(error)}\n`)
+        }
         const deadline = clock.mono() + 3_000
         while (!signal.aborted && clock.mono() < deadline && !(await answers(what.socket)))
           await clock.sleep(30, signal)

@@ -25,9 +25,7 @@ export class Stage {
 
   async open(): Promise<readonly Contestant[]> {
     const [cert, key] = await this.#certificate()
-    const pools = { stable: await freePort(), canary: await freePort() }
-    await this.#start("backend", "nginx", async (file) => ["-c", file], backend(this.#dir, pools))
-    await answered(`http://127.0.0.1:${pools.stable}/`)
+    const pools = await this.#backends()
     const sandbox = await freePort()
     this.#spawn(process.execPath, [fileURLToPath(new URL("sandbox.ts", import.meta.url)), String(sandbox)])
     const tls = (mode: Mode) => (mode === "tls" ? { cert, key, pem: join(this.#dir, "both.pem") } : undefined)
@@ -83,6 +81,25 @@ export class Stage {
     await answered(`http://127.0.0.1:${port}/`)
     contestants.push({ name: "embedded mirror", url: `http://127.0.0.1:${port}/`, pid })
     return contestants
+  }
+
+  /** Starts the backends alone. The result starts an embedded router with a 75/25 split and the given flags. */
+  async openForFlags(): Promise<(...flags: readonly string[]) => Promise<Contestant>> {
+    const { stable, canary } = await this.#backends()
+    return async (...flags) => {
+      const address = `127.0.0.1:${await freePort()}`
+      const split = [`--to=127.0.0.1:${stable}=75`, `--to=127.0.0.1:${canary}=25`]
+      const pid = this.#spawn(immunity, ["router", `--listen=${address}`, ...split, ...flags])
+      await answered(`http://${address}/`)
+      return { name: flags.join(" "), url: `http://${address}/`, pid }
+    }
+  }
+
+  async #backends(): Promise<{ readonly stable: number; readonly canary: number }> {
+    const pools = { stable: await freePort(), canary: await freePort() }
+    await this.#start("backend", "nginx", async (file) => ["-c", file], backend(this.#dir, pools))
+    await answered(`http://127.0.0.1:${pools.stable}/`)
+    return pools
   }
 
   async close(): Promise<void> {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { errorsIn } from "./log-errors.ts"
+import { countErrors, errorsIn } from "./log-errors.ts"
 
 const log = `listening on 8080
 2026-12-01T14:30:05Z POST /orders?id=7 TypeError: cannot read price of item 17
@@ -21,4 +21,27 @@ it("recent errors stand once each, with message, path, time and how often, those
     },
     { message: "connection 4411 refused", at: undefined, path: "/search", count: 1, isNew: false },
   ])
+})
+
+it.each([
+  '127.0.0.1 - - [01/Dec/2026] "GET /a HTTP/1.1" 200 5 "-" "Error Bot"',
+  "GET /wp-admin/error.php 404 3ms",
+  '{"msg":"done","error":null}',
+  '{"level":"info","msg":"error reporting is on"}',
+  "2026-12-01T14:30:05Z WARN retrying after an error",
+])("%s is not an error", (line) => {
+  expect(countErrors(line)).toEqual({})
+})
+
+it.each([
+  ["\u001b[31mError\u001b[0m: no order 17 for ana@example.com", "Error: no order for"],
+  ['level=error msg="payment failed" card=4111', "payment failed"],
+  [
+    "Error: cannot reach postgres://app:secret@db with password swordfish",
+    "Error: cannot reach with password",
+  ],
+  ["java.lang.NullPointerException: `$(id)` 'x'", "error java.lang.NullPointerException:"],
+  ['{"level":"error","msg":"constructor"}', "error constructor"],
+])("the signature of %s holds no values", (line, signature) => {
+  expect(countErrors(`${line}\r\n${line}`)).toEqual({ [signature]: 2 })
 })

@@ -76,7 +76,7 @@ const linesOf = (log: string): readonly string[] =>
 function kindOf(line: string): string {
   const words = messageOf(line)
     .replace(time, "")
-    .replace(/"[^"]*"|(?<!\w)'[^']*'/g, " ")
+    .replace(/"[^"]*"|`[^`]*`|(?<!\w)'[^']*'/g, " ")
     .replace(/\b(password|secret|token|key|bearer|user|name):? +\S+/gi, "$1")
     .split(/[\s()[\]{},;]+/)
     .filter((word) => /^[A-Za-z_]{1,24}[:.]?$|^[A-Za-z.]*(Error|Exception):?$/.test(word))

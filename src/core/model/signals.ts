@@ -16,7 +16,7 @@ export type Sides<T> = { readonly canary: T; readonly baseline: T }
 export type Counts = Readonly<Record<string, number>>
 
 /**
- * Counts by endpoint (`GET /products/:id`) and feature. Each request has one outcome: a status code, `loop`
+ * Counts by endpoint (`GET /products/:id`) and feature. Each request has one outcome: `status:CODE`, `loop`
  * (a redirect to itself), `failed` (no complete response) or `abandoned`. It is also `prompt` or `hanging`.
  * Successes add `ms:N`; responses with status 200 add `type:NAME` and `bytes:N`, or `compressed:N`. N is the
  * bit length of the value, so 2^(N-1) <= value < 2^N.

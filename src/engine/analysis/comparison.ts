@@ -1,6 +1,6 @@
+import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
-import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "../../core/signals/signals.ts"
 import type { JudgedBy } from "../../core/state/effects.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import { delayOf, everyOf, isExternal } from "./external-metrics.ts"

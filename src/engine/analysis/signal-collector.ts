@@ -1,5 +1,5 @@
 import type { Measurement } from "../../core/model/measurement.ts"
-import type { Counts, EndpointCounts, LogCounts, SignalData, SignalName } from "../../core/model/signals.ts"
+import type { EndpointCounts, LogCounts, SignalData, SignalName } from "../../core/model/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
@@ -118,25 +118,27 @@ export class SignalCollector {
 }
 
 /** Undefined where the router counts no endpoints. */
-export function endpointsBetween(
+function endpointsBetween(
   { canary, control }: Pick<MeasureSpec, "canary" | "control">,
   last: Pick<Reading, "counters">,
   now: Pick<Reading, "counters" | "weight">,
 ): SignalData | undefined {
   const [before, after] = [last, now].map(({ counters }) => counters.routes[canary.route]?.endpoints)
   if (!control || !after || now.weight === undefined) return undefined
-  const side = ({ pool }: Cohort): EndpointCounts =>
-    Object.fromEntries(
-      Object.entries(after[pool] ?? {})
-        .map(([endpoint, counts]) => [endpoint, increase(before?.[pool]?.[endpoint] ?? {}, counts)] as const)
-        .filter(([, counts]) => Object.keys(counts).length > 0),
-    )
+  const side = ({ pool }: Cohort): EndpointCounts => increase(before?.[pool] ?? {}, after[pool] ?? {})
   return { kind: "endpoints", weight: now.weight, canary: side(canary), baseline: side(control) }
 }
 
-const increase = (before: Counts, after: Counts): Counts =>
-  Object.fromEntries(
-    Object.entries(after)
-      .map(([feature, count]) => [feature, count - (before[feature] ?? 0)] as const)
-      .filter(([, count]) => count > 0),
-  )
+function increase(before: EndpointCounts, after: EndpointCounts): EndpointCounts {
+  const grown: Record<string, Record<string, number>> = {}
+  for (const [endpoint, counts] of Object.entries(after)) {
+    const earlier = before[endpoint]
+    for (const feature in counts) {
+      const count = (counts[feature] ?? 0) - (earlier?.[feature] ?? 0)
+      if (count <= 0) continue
+      grown[endpoint] ??= {}
+      grown[endpoint][feature] = count
+    }
+  }
+  return grown
+}

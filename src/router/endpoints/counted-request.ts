@@ -2,7 +2,13 @@ import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import type { Counters } from "../proxy/counters.ts"
 import type { Template } from "./path-templates.ts"
-import { isRedirectLoop, latencyFeature, sizeFeature, typeFeature } from "./response-features.ts"
+import {
+  isRedirectLoop,
+  latencyFeature,
+  sizeFeature,
+  statusFeature,
+  typeFeature,
+} from "./response-features.ts"
 import { hashOf } from "./sightings.ts"
 import type { FeatureCounts, SplitCounters } from "./split-counters.ts"
 
@@ -106,7 +112,7 @@ export class CountedRequest {
     const counts = this.#countsFor(outcome)
     this.#template = undefined
     if (!counts) return undefined
-    increment(counts, feature)
+    increment(counts, typeof feature === "number" ? statusFeature(feature) : feature)
     if (!this.#isHanging) increment(counts, "prompt")
     return counts
   }
@@ -158,6 +164,6 @@ export class CountedRequest {
   }
 }
 
-function increment(counts: FeatureCounts, feature: string | number): void {
-  counts.set(feature, (counts.get(feature) ?? 0) + 1)
+function increment(counts: FeatureCounts, feature: string): void {
+  counts[feature] = (counts[feature] ?? 0) + 1
 }

@@ -7,6 +7,9 @@ const family = (name: string): ((value: number) => string) => {
   return (value) => names[32 - Math.clz32(Math.min(value, 2 ** 31))] ?? name
 }
 
+const statuses = Array.from({ length: 1_000 }, (_, code) => `status:${code}`)
+
+export const statusFeature = (code: number): string => statuses[code] ?? "failed"
 export const latencyFeature = family("ms")
 const [plain, compressed] = [family("bytes"), family("compressed")]
 

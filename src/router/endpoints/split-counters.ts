@@ -7,7 +7,7 @@ export type EndpointStats = Readonly<
   Record<string, Readonly<Record<string, Readonly<Record<string, number>>>>>
 >
 
-export type FeatureCounts = Map<string | number, number>
+export type FeatureCounts = Record<string, number>
 type Weights = readonly Pick<PoolTable, "pool" | "weight">[]
 
 /** The counters of one route for as long as the same pools share its traffic. */
@@ -41,7 +41,7 @@ export class SplitCounters {
     let counts = methods?.get(method)
     if (!counts && this.#capacity > 0) {
       this.#capacity -= 1
-      counts = this.#pools.map(() => new Map())
+      counts = this.#pools.map(() => ({}))
       this.#endpoints.set(template, (methods ?? new Map()).set(method, counts))
     }
     return counts?.[this.#pools.indexOf(pool)]
@@ -54,7 +54,7 @@ export class SplitCounters {
     return Object.fromEntries(
       this.#pools.map((pool, i) => [
         pool,
-        Object.fromEntries(named.map(({ name, counts }) => [name, Object.fromEntries(counts[i] ?? [])])),
+        Object.fromEntries(named.map(({ name, counts }) => [name, { ...counts[i] }])),
       ]),
     )
   }

@@ -183,3 +183,16 @@ describe("a server action", () => {
     expect([response.status, r2.seen.length, r1.seen.length]).toEqual([status, 1, replays])
   })
 })
+
+it("a CDN may cache a public page between rollouts, but not during one", async () => {
+  const { address, shift } = await openSite()
+  const headers = {
+    accept: "text/html",
+    "sec-fetch-mode": "navigate",
+    "sec-fetch-dest": "document",
+    via: "1.1 cdn",
+  }
+  expect((await fetchFrom(address, { headers })).headers["cache-control"]).toContain("s-maxage")
+  await shift(25)
+  expect((await fetchFrom(address, { headers })).headers["cache-control"]).toContain("private")
+})

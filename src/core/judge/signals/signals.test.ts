@@ -1,6 +1,6 @@
 import fc from "fast-check"
 import { describe, expect, it } from "vitest"
-import { type Counts, type ResourceSample, type SignalData, signalNames } from "../model/signals.ts"
+import { type Counts, type ResourceSample, type SignalData, signalNames } from "../../model/signals.ts"
 import { checksFor } from "./endpoint-checks.ts"
 import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "./signals.ts"
 import { excessLogE } from "./two-proportions.ts"
@@ -13,7 +13,7 @@ function judged(metric: string, intervals: number, data: (i: number) => SignalDa
 }
 
 const times = (n: number, features: string): Counts =>
-  Object.fromEntries(features.split(" ").map((one) => [one, n]))
+  Object.fromEntries(features.split(" ").map((one) => [one.replace(/^(?=\d)/, "status:"), n]))
 const page = "200 prompt ms:3 bytes:13 type:HTML"
 
 /** A rare endpoint beside a frequent, healthy one. */
@@ -88,7 +88,7 @@ describe("the endpoints signal", () => {
 
 describe("the false-alarm budget", () => {
   it("is shared by the metrics and all checks", () => {
-    const shares = checksFor("GET /", { errorRate: 0, latencyMs: 0 }).map(({ share }) => share)
+    const shares = checksFor({ errorRate: 0, latencyMs: 0 }).map(({ share }) => share)
     expect(shares.reduce((a, b) => a + b)).toBeLessThanOrEqual(1)
     expect(alphaOfMetrics({ metrics: [] })).toBe(0.005)
     expect(alphaOfMetrics({ metrics: [], signals: { enabled: signalNames, accept: [] } })).toBeLessThan(0.005)

@@ -1,21 +1,25 @@
-import { isAccepted } from "../answers/accepted.ts"
-import { formatCount } from "../judge/format-numbers.ts"
-import type { Counts, Sides, SignalData } from "../model/signals.ts"
-import type { Summary } from "../model/verdict.ts"
+import { isAccepted } from "../../answers/accepted.ts"
+import type { Counts, Sides, SignalData } from "../../model/signals.ts"
+import type { Summary } from "../../model/verdict.ts"
+import { formatCount } from "../format-numbers.ts"
 import {
   type Check,
   checksFor,
-  type FeatureTest,
-  isFailure,
-  isResponse,
-  isSuccess,
+  type Features,
+  failures,
   maxIntervals,
+  responses,
+  successes,
   type Tolerances,
 } from "./endpoint-checks.ts"
 import { alphaShareOf, type Regression, type SignalResult } from "./regression.ts"
-import { excessLogE, type Proportion, pooled, rateOf } from "./two-proportions.ts"
+import { excessLogE, type Proportion, rateOf } from "./two-proportions.ts"
 
-export type EndpointsState = { readonly intervals: number; readonly endpoints: ReadonlyMap<string, Endpoint> }
+export type EndpointsState = {
+  readonly checks?: readonly Check[]
+  readonly intervals: number
+  readonly endpoints: ReadonlyMap<string, Endpoint>
+}
 export type EndpointOptions = Tolerances & { readonly alpha: number }
 
 type Endpoint = {
@@ -44,6 +48,7 @@ export function observeEndpoints(
   options: EndpointOptions,
 ): EndpointsState {
   const endpoints = new Map(past.endpoints)
+  const checks = past.checks ?? checksFor(options)
   // Sorted, because storing an interval reorders its keys and a replay must assign the same shares.
   for (const name of Object.keys({ ...baseline, ...canary }).sort()) {
     const known = endpoints.get(name)
@@ -59,21 +64,21 @@ export function observeEndpoints(
       total: addSides(known?.total ?? nothing, counts),
       seenIn,
     }
-    endpoints.set(name, { ...endpoint, regressions: regressionsOf(endpoint, options) })
+    endpoints.set(name, { ...endpoint, regressions: regressionsOf(endpoint, checks, options.alpha) })
   }
-  return { intervals: past.intervals + 1, endpoints }
+  return { checks, intervals: past.intervals + 1, endpoints }
 }
 
 export function endpointsResult({ endpoints }: EndpointsState, accept: readonly string[]): SignalResult {
   const compared = [...endpoints.values()].filter(isComparable)
-  const failures = (side: keyof Sides<Counts>): Summary => {
+  const failureRate = (side: keyof Sides<Counts>): Summary => {
     const counts = compared
       .filter(({ name }) => !isAccepted(accept, name, "status"))
       .map(({ total }) => total[side])
-    const sum = (test: FeatureTest): number => counts.reduce((all, one) => all + count(one, test), 0)
-    return { value: rateOf({ k: sum(isFailure), n: sum(isResponse) }), samples: sum(isResponse) }
+    const sum = (matches: Features): number => counts.reduce((all, one) => all + count(one, matches), 0)
+    return { value: rateOf({ k: sum(failures), n: sum(responses) }), samples: sum(responses) }
   }
-  const [canary, baseline] = [failures("canary"), failures("baseline")]
+  const [canary, baseline] = [failureRate("canary"), failureRate("baseline")]
   // One endpoint may be removed on purpose; half of the traffic is not.
   const isWidespread = canary.value - baseline.value >= 0.5
   return {
@@ -95,30 +100,34 @@ type Observed = Omit<Endpoint, "regressions">
 /** Only what works on the baseline can regress, which leaves out new endpoints and scanners' guesses. */
 const isComparable = ({ total }: Observed): boolean =>
   Object.keys(total.canary).length > 0 &&
-  count(total.baseline, isSuccess) >= Math.max(3, 0.1 * count(total.baseline, isResponse))
+  count(total.baseline, successes) >= Math.max(3, 0.1 * count(total.baseline, responses))
 
 /** The strongest regression of each kind. */
-function regressionsOf(endpoint: Observed, options: EndpointOptions): readonly Regression[] {
+function regressionsOf(endpoint: Observed, checks: readonly Check[], alpha: number): readonly Regression[] {
   if (!isComparable(endpoint)) return []
-  const found = checksFor(endpoint.name, options)
-    .flatMap((check) => runCheck(check, endpoint, options.alpha) ?? [])
+  const features = Object.keys(endpoint.total.canary)
+  const isFile = endpoint.name.includes("*.")
+  const found = checks
+    .filter(
+      ({ onCanary, skipsFiles }) => !(isFile && skipsFiles) && features.some((one) => onCanary.has(one)),
+    )
+    .flatMap((check) => runCheck(check, endpoint, alpha) ?? [])
     .sort((a, b) => Number(a.isProven) - Number(b.isProven) || a.logEvidence - b.logEvidence)
   return [...new Map(found.map((regression) => [regression.path, regression])).values()]
 }
 
 function runCheck(check: Check, endpoint: Observed, alpha: number): Regression | undefined {
-  const seen = endpoint.total.canary
-  const features = Object.keys(seen).filter(check.onCanary)
-  if (features.length === 0) return undefined
-  const strata = Object.values(endpoint.strata).map(({ canary, baseline }) => ({
-    canary: proportion(canary, check.onCanary, check.among),
-    baseline: proportion(baseline, check.onBaseline, check.among),
-  }))
-  const { canary, baseline } = pooled(strata)
+  const proportions = (counts: Sides<Counts>): Sides<Proportion> => ({
+    canary: proportion(counts.canary, check.onCanary, check.among),
+    baseline: proportion(counts.baseline, check.onBaseline, check.among),
+  })
+  const { canary, baseline } = proportions(endpoint.total)
   if (canary.k < 2 || !isGross(rateOf(canary), rateOf(baseline), check.margin)) return undefined
-  const logE = excessLogE(strata, check.margin)
+  const logE = excessLogE(Object.values(endpoint.strata).map(proportions), check.margin)
   if (logE < suspicious) return undefined
   const logEvidence = logE + Math.log(check.share * endpoint.alphaShare)
+  const seen = endpoint.total.canary
+  const features = Object.keys(seen).filter((feature) => check.onCanary.has(feature))
   const intervals = new Set(features.flatMap((feature) => endpoint.seenIn[feature] ?? [])).size
   const [typical = ""] = features.sort().sort((a, b) => (seen[b] ?? 0) - (seen[a] ?? 0))
   return {
@@ -139,14 +148,14 @@ const isGross = (canary: number, baseline: number, margin: number): boolean =>
 
 const outOf = ({ k, n }: Proportion): string => `${formatCount(k)} of ${formatCount(n)}`
 
-function proportion(counts: Counts, matches: FeatureTest, among: FeatureTest): Proportion {
+function proportion(counts: Counts, matches: Features, among: Features): Proportion {
   const n = count(counts, among)
   return { k: Math.min(n, count(counts, matches)), n }
 }
 
-function count(counts: Counts, matches: FeatureTest): number {
+function count(counts: Counts, matches: Features): number {
   let sum = 0
-  for (const feature in counts) if (matches(feature)) sum += counts[feature] ?? 0
+  for (const feature in counts) if (matches.has(feature)) sum += counts[feature] ?? 0
   return sum
 }
 

@@ -1,6 +1,6 @@
-import { formatCount, formatNumber } from "../judge/format-numbers.ts"
-import type { ResourceSample, Sides, SignalData } from "../model/signals.ts"
-import type { Duration } from "../model/time.ts"
+import type { ResourceSample, Sides, SignalData } from "../../model/signals.ts"
+import type { Duration } from "../../model/time.ts"
+import { formatCount, formatNumber } from "../format-numbers.ts"
 import type { Regression, SignalResult } from "./regression.ts"
 
 /** Samples of one instance, oldest first. */

@@ -1,5 +1,5 @@
-import { logSum } from "../judge/bets.ts"
-import type { Sides } from "../model/signals.ts"
+import type { Sides } from "../../model/signals.ts"
+import { logSum } from "../bets.ts"
 
 /** `k` of `n` requests or clients. */
 export type Proportion = { readonly k: number; readonly n: number }
@@ -31,7 +31,7 @@ export function excessLogE(strata: readonly Sides<Proportion>[], margin: number)
   return mixture(canary, canaryPrior) + mixture(baseline, baselinePrior) - withinMargin
 }
 
-export function pooled(strata: readonly Sides<Proportion>[]): Sides<Proportion> {
+function pooled(strata: readonly Sides<Proportion>[]): Sides<Proportion> {
   const sum = (side: keyof Sides<Proportion>): Proportion =>
     strata.reduce(({ k, n }, stratum) => ({ k: k + stratum[side].k, n: n + stratum[side].n }), { k: 0, n: 0 })
   return { canary: sum("canary"), baseline: sum("baseline") }

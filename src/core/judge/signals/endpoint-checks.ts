@@ -1,16 +1,16 @@
-import { formatCount } from "../judge/format-numbers.ts"
+import { formatCount } from "../format-numbers.ts"
 
-export type FeatureTest = (feature: string) => boolean
+export type Features = ReadonlySet<string>
 
 /** One way in which an endpoint can stop working. Features are those of `EndpointCounts`. */
 export type Check = {
   /** The name under which an operator accepts it. */
   readonly path: string
   /** The requests that the check applies to. */
-  readonly among: FeatureTest
-  readonly onCanary: FeatureTest
+  readonly among: Features
+  readonly onCanary: Features
   /** Wider than `onCanary`, so that a small shift across a boundary is not a regression. */
-  readonly onBaseline: FeatureTest
+  readonly onBaseline: Features
   /** The tolerated excess, as a fraction of the endpoint's requests. */
   readonly margin: number
   /** Intervals in which it must occur, because requests of one moment fail together. */
@@ -18,6 +18,8 @@ export type Check = {
   /** Its part of the endpoint's alpha; the parts sum to at most 1. */
   readonly share: number
   readonly isClear?: true
+  /** Not for groups of files such as `/assets/*.js`, which bundlers split and merge at will. */
+  readonly skipsFiles?: boolean
   /** Completes "9 of 9 requests ...", given the most frequent matching feature. */
   readonly describe: (feature: string) => string
 }
@@ -25,38 +27,26 @@ export type Check = {
 /** What the application's own metrics tolerate; no endpoint is held to a stricter standard. */
 export type Tolerances = { readonly errorRate: number; readonly latencyMs: number }
 
-const statusIn =
-  (from: number, below: number): FeatureTest =>
-  (feature) =>
-    Number(feature) >= from && Number(feature) < below
-const is =
-  (...features: readonly string[]): FeatureTest =>
-  (feature) =>
-    features.includes(feature)
-const anyOf =
-  (...tests: readonly FeatureTest[]): FeatureTest =>
-  (feature) =>
-    tests.some((test) => test(feature))
-const bitsOf = (feature: string): number => Number(feature.slice(feature.indexOf(":") + 1))
-const bitsIn =
-  (family: string, from = 0, to = Number.POSITIVE_INFINITY): FeatureTest =>
-  (feature) =>
-    feature.startsWith(family) && bitsOf(feature) >= from && bitsOf(feature) <= to
 const range = (from: number, to: number): readonly number[] =>
   Array.from({ length: to - from + 1 }, (_, i) => from + i)
+const is = (...features: readonly string[]): Features => new Set(features)
+const anyOf = (...sets: readonly Features[]): Features => new Set(sets.flatMap((set) => [...set]))
+const bitsIn = (family: string, from = 0, to = 32): Features =>
+  is(...range(from, to).map((bits) => `${family}${bits}`))
+const statuses = (codes: readonly number[]): Features => is(...codes.map((code) => `status:${code}`))
+const statusIn = (from: number, below: number): Features => statuses(range(from, below - 1))
 
-export const isSuccess: FeatureTest = statusIn(100, 400)
-const isError = anyOf(statusIn(500, 1_000), is("failed"))
-export const isFailure: FeatureTest = anyOf(isError, statusIn(400, 500), is("loop"))
-export const isResponse: FeatureTest = anyOf(isSuccess, isFailure)
-const isRedirect = is("301", "302", "303", "307", "308")
+export const successes: Features = statusIn(100, 400)
+const serverErrors = anyOf(statusIn(500, 1_000), is("failed"))
+export const failures: Features = anyOf(serverErrors, statusIn(400, 500), is("loop"))
+export const responses: Features = anyOf(successes, failures)
+const redirects = statuses([301, 302, 303, 307, 308])
 
-export const checksFor = (endpoint: string, tolerances: Tolerances): readonly Check[] => [
+export const checksFor = (tolerances: Tolerances): readonly Check[] => [
   ...statusChecks(tolerances),
   ...latencyChecks(tolerances),
   ...contentChecks,
-  // Bundlers split and merge files at will.
-  ...(endpoint.includes("*.") ? [] : sizeChecks),
+  ...sizeChecks,
 ]
 
 export const maxIntervals = 6
@@ -64,21 +54,27 @@ const [sudden, lasting] = [{ intervals: 3 }, { intervals: maxIntervals }]
 
 function statusChecks({ errorRate }: Tolerances): readonly Check[] {
   const describe = (feature: string): string =>
-    feature === "failed" ? "got no complete response" : `returned ${feature}`
+    feature === "failed" ? "got no complete response" : `returned ${feature.replace("status:", "")}`
   const status = {
     ...sudden,
     path: "status",
-    among: isResponse,
-    onBaseline: isFailure,
+    among: responses,
+    onBaseline: failures,
     margin: 0.05,
     describe,
   }
   const errors = { ...status, path: "errors", isClear: true } as const
   return [
-    { ...errors, onCanary: isError, onBaseline: isError, margin: Math.max(0.02, errorRate), share: 0.3 },
+    {
+      ...errors,
+      onCanary: serverErrors,
+      onBaseline: serverErrors,
+      margin: Math.max(0.02, errorRate),
+      share: 0.3,
+    },
     { ...errors, onCanary: is("loop"), share: 0.02, describe: () => "redirected to the same URL" },
     { ...status, onCanary: statusIn(400, 500), share: 0.18 },
-    { ...status, onCanary: isRedirect, onBaseline: anyOf(isRedirect, isFailure), margin: 0.1, share: 0.05 },
+    { ...status, onCanary: redirects, onBaseline: anyOf(redirects, failures), margin: 0.1, share: 0.05 },
   ]
 }
 
@@ -114,7 +110,7 @@ function latencyChecks({ errorRate, latencyMs }: Tolerances): readonly Check[] {
     {
       ...lasting,
       path: "disconnects",
-      among: anyOf(isResponse, is("abandoned")),
+      among: anyOf(responses, is("abandoned")),
       onCanary: is("abandoned"),
       onBaseline: is("abandoned"),
       margin: 0.25,
@@ -143,7 +139,7 @@ const contentChecks: readonly Check[] = [
     (type): Check => ({
       ...sudden,
       path: "header content-type",
-      among: (feature) => feature.startsWith("type:"),
+      among: is(...contentTypes.map((one) => `type:${one}`)),
       onCanary: is(`type:${type}`),
       // Declaring a type that was missing is an improvement.
       onBaseline: is(`type:${type}`, "type:other"),
@@ -156,7 +152,7 @@ const contentChecks: readonly Check[] = [
 
 /** A factor of at least 8. Compressed responses are compared among themselves, so enabling compression is no change. */
 const sizeChecks: readonly Check[] = ["bytes:", "compressed:"].flatMap((family) => {
-  const size = { ...sudden, path: "body", among: bitsIn(family), margin: 0.3, share: 0.001 }
+  const size = { ...sudden, path: "body", among: bitsIn(family), margin: 0.3, share: 0.001, skipsFiles: true }
   return [
     ...range(2, 13)
       .toReversed()

@@ -1,5 +1,5 @@
-import { formatCount } from "../judge/format-numbers.ts"
-import type { Sides, SignalData } from "../model/signals.ts"
+import type { Sides, SignalData } from "../../model/signals.ts"
+import { formatCount } from "../format-numbers.ts"
 import { alphaShareOf, type Regression, type SignalResult } from "./regression.ts"
 
 export type LogsState = {

@@ -104,6 +104,29 @@ ${nginxConfiguration("papi", routes)}
     expect(Math.abs(seen.b - 60)).toBeLessThan(4 * Math.sqrt(200 * 0.3 * 0.7))
   })
 
+  it("sets the sticky cookie neither on assets nor over the application's own", async () => {
+    const headers: Record<string, Record<string, string | string[]>> = {
+      "/login": { "set-cookie": ["theme=dark", "session=mine"] },
+      "/app.js": { "content-type": "text/javascript" },
+      "/data": { "cache-control": "public" },
+    }
+    const address = await serveForTest((request, response) =>
+      response.writeHead(200, headers[request.url ?? ""]).end(),
+    )
+    const listen = `127.0.0.1:${await freePort()}`
+    run(
+      route([{ pool: "r1", weight: 100, instances: [{ id: "a", address }] }], {
+        listen,
+        sticky: { by: "cookie", name: "session" },
+      }),
+    )
+    const cookies = async (path: string) => (await fetch(`http://${listen}${path}`)).headers.getSetCookie()
+    await until("nginx", () => cookies("/").catch(() => false))
+    expect(await cookies("/")).toHaveLength(1)
+    expect(await cookies("/login")).toEqual(["theme=dark", "session=mine"])
+    expect([await cookies("/app.js"), await cookies("/data")]).toEqual([[], []])
+  })
+
   it("lets listed users into their pool first, by exactly what they are called, and keeps all others where they are", async () => {
     const [a, b] = [await instance("a"), await instance("b")]
     const port = await freePort()

@@ -71,8 +71,9 @@ function route(view: RouteView): readonly string[] {
     `  "" "";`,
     "  default upgrade;",
     "}",
-    ...listening,
     ...assigned(view, name),
+    ...listening,
+    ...(view.sticky.by === "cookie" ? [`  add_header Set-Cookie $${name}_assigned always;`] : []),
     "  client_max_body_size 0;",
     "  location / {",
     `    proxy_pass http://$${name}_pool;`,
@@ -144,17 +145,22 @@ function userOf({ sticky }: RouteView, name: string): readonly string[] {
   }
 }
 
-/** Sets a cookie for users without one: the same value that decided their split. */
+/** The cookie for users without one; empty on assets and where the application sets it. */
 function assigned({ sticky }: RouteView, name: string): readonly string[] {
   if (sticky.by !== "cookie") return []
   const cookie = sticky.name?.replaceAll("$", `\${${name}_dollar}`)
   const value = `${cookie}=$request_id; Path=/; SameSite=Lax; HttpOnly; Max-Age=2592000`
+  // nginx has a variable for a cookie only if its name is a plain word; otherwise any cookie counts.
+  const own = /^\w+$/.test(sticky.name ?? "")
+    ? `$upstream_cookie_${sticky.name}`
+    : "$upstream_http_set_cookie"
   return [
-    `  set $${name}_assigned "";`,
-    `  if ($${name}_cookie = "") {`,
-    `    set $${name}_assigned "${value}";`,
-    "  }",
-    `  add_header Set-Cookie $${name}_assigned always;`,
+    `map "$${name}_cookie${own}|$upstream_http_content_type|$upstream_http_cache_control" $${name}_assigned {`,
+    '  "~^[^|]" "";',
+    '  "~*^[|](image/|font/|audio/|video/|text/css|(text|application)/(javascript|wasm))" "";',
+    '  "~*^[|](?!text/html).*[|].*(public|s-maxage)" "";',
+    `  default "${value}";`,
+    "}",
   ]
 }
 

@@ -101,7 +101,8 @@ function withGaps({ policy }: Rollout, { stage, verdicts }: Looked, decision: De
   if (decision.action !== "advance") return decision
   const isCleanBake = stage === "baking" && verdicts.every(({ kind }) => kind !== "worse")
   const critical = policy.metrics.filter(({ critical, kind }) => critical && kind !== "answers")
-  const gaps = describeGaps(verdicts, isCleanBake ? critical : [])
+  const signals = stage === "shifting" ? (policy.signals?.enabled ?? []) : []
+  const gaps = describeGaps(verdicts, isCleanBake ? critical.map(({ name }) => name) : signals)
   if (gaps === "") return decision
   return { ...decision, because: `${isCleanBake ? "no regression found" : decision.because}; ${gaps}` }
 }

@@ -65,12 +65,10 @@ export function addedMetrics(app: Application, { from, policy }: Rollout): reado
 }
 
 /** Lists the metrics without a result, such as `inconclusive: error_rate; no data: orders`; empty if none. */
-export function describeGaps(verdicts: readonly Verdict[], expected: readonly MetricPolicy[] = []): string {
+export function describeGaps(verdicts: readonly Verdict[], expected: readonly string[] = []): string {
   const named = (wanted: Verdict["kind"]) =>
     verdicts.flatMap(({ kind, metric }) => (kind === wanted ? metric : []))
-  const absent = expected
-    .map(({ name }) => name)
-    .filter((name) => !verdicts.some(({ metric }) => metric === name))
+  const absent = expected.filter((name) => !verdicts.some(({ metric }) => metric === name))
   return Object.entries({
     inconclusive: named("unsure"),
     "no data": named("nodata"),

@@ -36,6 +36,7 @@ type Record = {
 }
 
 const driftEvery = 1_000
+const usageEvery = 450
 const aMinute = 60_000
 
 export type ProcessComputeParts = {
@@ -69,6 +70,7 @@ class ProcessCompute implements Compute {
   readonly #data: DataFolders
   readonly #drift = new Map<string, Looked>()
   #around: { readonly at: number; readonly found: MachineInspection } | undefined
+  #usage: { readonly at: number; readonly found: ReadonlyMap<number, Usage> } | undefined
   /** The ends of instances that are child processes of this one. */
   readonly #exits = new Map<string, Promise<void>>()
   readonly #stopping = new Set<string>()
@@ -147,6 +149,7 @@ class ProcessCompute implements Compute {
       const startedAt = this.#parts.clock.now()
       await this.#remember({ spec, port, pid, uid, start: startOf(pid), startedAt, exit: undefined })
       go()
+      this.#usage = undefined
       child.unref()
     } finally {
       closeSync(log)
@@ -174,10 +177,17 @@ class ProcessCompute implements Compute {
     await this.#load()
     // Without instances, the scan of all processes is skipped.
     if (this.#known.size === 0) return []
-    const usage = usageByGroup()
+    const usage = this.#recentUsage()
     return Promise.all(
       [...this.#known.values()].map((record) => this.#describe(record, usage.get(record.pid))),
     )
+  }
+
+  /** A scan reads every process of the machine, and rollouts list instances many times per second. */
+  #recentUsage(): ReadonlyMap<number, Usage> {
+    const at = this.#parts.clock.mono()
+    if (!this.#usage || at - this.#usage.at >= usageEvery) this.#usage = { at, found: usageByGroup() }
+    return this.#usage.found
   }
 
   async forget(id: string): Promise<void> {

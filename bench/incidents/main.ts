@@ -7,7 +7,7 @@ import { parseArgs } from "node:util"
 import { Cluster } from "../../test/support/cluster.ts"
 import { pause } from "../../test/support/until.ts"
 import { median } from "../router/figures.ts"
-import { cases } from "./cases.ts"
+import { type Case, cases } from "./cases.ts"
 import { type Row, runTrial } from "./trial.ts"
 
 const { values } = parseArgs({
@@ -28,29 +28,31 @@ if (chosen.length === 0)
   throw new Error(`--only "${values.only}" matches no case of bench/incidents/cases.ts`)
 const region = `, size: ${values.size}${values.window ? `, compare: { for: ${values.window} }, bake: ${values.window}` : ""}`
 
-/** A control plane asks an operator after three automatic rollbacks in ten minutes. */
-const controlPlanes = Math.max(1, Math.ceil(chosen.filter(({ isBad }) => isBad).length / 3))
+/** Harmless commits have control planes of their own, because rollbacks slow down the other rollouts of one. */
+const perControlPlane = 20
+const groups = [...Map.groupBy(chosen, ({ isBad }) => isBad).values()].flatMap((same) => [
+  ...Map.groupBy(same, (_, i) => i % Math.ceil(same.length / perControlPlane)).values(),
+])
 
 const isStopped = ({ outcome }: Row): boolean =>
-  ["rolled-back", "halted", "not-proven", "failed"].includes(outcome)
+  ["rolled-back", "rollback proposed", "halted", "not-proven", "failed"].includes(outcome)
 
 const rows: Row[] = []
 for (const rate of rates) {
-  const groups = await Promise.all(Array.from({ length: controlPlanes }, (_, group) => runGroup(group, rate)))
-  const ofRate = chosen.flatMap(({ name }) => groups.flat().filter((row) => row.name === name))
+  const results = await Promise.all(groups.map((group) => runGroup(group, rate)))
+  const ofRate = chosen.flatMap(({ name }) => results.flat().filter((row) => row.name === name))
   rows.push(...ofRate)
   if (!report(rate, ofRate) && rate >= 20) process.exitCode = 1
   if (values.json) writeFileSync(values.json, `${JSON.stringify(rows, undefined, 2)}\n`)
 }
 
-async function runGroup(group: number, rate: number): Promise<readonly Row[]> {
-  const own = chosen.filter((_, i) => i % controlPlanes === group)
-  await pause(group * 5_000)
+async function runGroup(own: readonly Case[], rate: number): Promise<readonly Row[]> {
   const cluster = await Cluster.open(own.length, () => "version: 1\n")
   try {
     cluster.serve()
     return await Promise.all(
       own.map(async (of, i) => {
+        await pause(i * 4_000)
         const row = await runTrial(cluster, i + 1, of, { rate, region }).catch(
           (error: unknown): Row => ({
             ...of,

@@ -52,10 +52,7 @@ export async function runTrial(
     const view = await cluster.plane.rollout(2, app)
     const from = timeOf(view, "step-reached") ?? 0
     const until =
-      timeOf(view, "abort-started") ??
-      timeOf(view, "locked") ??
-      timeOf(view, "rollout-succeeded") ??
-      Date.now()
+      timeOf(view, "abort-started") ?? timeOf(view, "rollout-succeeded") ?? view.look?.at ?? Date.now()
     const outcomes = traffic.outcomes.filter(({ at }) => at >= from)
     return {
       name: of.name,
@@ -78,9 +75,12 @@ const timeOf = ({ timeline }: RolloutView, type: string): number | undefined =>
 async function outcomeOf({ plane }: Cluster, app: string, number: number): Promise<string> {
   for (const end = Date.now() + deadline; Date.now() < end; await pause(5_000)) {
     const { rollouts, locks } = await plane.app(app)
-    const phase = rollouts.find((rollout) => rollout.number === number)?.phase ?? ""
+    const { phase = "", asks, weight } = rollouts.find((rollout) => rollout.number === number) ?? {}
     if (finalPhases.includes(phase)) return phase
-    if (phase === "holding" && locks.length > 0) return "halted"
+    if (phase !== "holding" || !asks || weight !== 0) continue
+    // After three rollbacks in ten minutes, a control plane withdraws the canary's traffic and asks an operator.
+    if ((await plane.rollout(number, app)).look?.decision.action === "rollback") return "rollback proposed"
+    return locks.length > 0 ? "halted" : "held"
   }
   return "stuck"
 }

@@ -3,7 +3,7 @@ import type { File } from "./schema.ts"
 import { durationOf } from "./units.ts"
 
 /** Enough for three loads of both releases that all reach their time limit. */
-const timeoutPerPage = durationOf("4m")
+const timeoutPerPage = durationOf("6m")
 
 /** The tests that run before traffic: `test`, `tests` and the browser check. */
 export function testsOf({ test, tests = {}, browser }: File): readonly TestPolicy[] {

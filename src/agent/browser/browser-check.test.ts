@@ -85,12 +85,19 @@ describe.skipIf("problem" in findBrowser())("with Chromium", patience, () => {
     expect(loads).toBe(2)
   })
 
-  it("names the page and its new errors on one line", async () => {
+  it("names the page and its new errors, including one thrown after the network is idle", async () => {
     const page = `Cart<script src="${await serve({})}/ads.js"></script>`
     const baseline = await serve({ "/cart": () => page })
     const candidate = await serve({
       "/cart": () =>
-        `${page}<script src="/app.js"></script><script>throw new TypeError("no\\n\\x1btotal")</script>`,
+        `${page}<script src="/app.js"></script><script>
+          const { port1, port2 } = new MessageChannel(), hydratedAt = Date.now() + 1200
+          port1.onmessage = () => {
+            if (Date.now() > hydratedAt) throw new TypeError("no\\n\\x1btotal")
+            port2.postMessage(0)
+            for (const end = Date.now() + 5; Date.now() < end; );
+          }
+          port2.postMessage(0)</script>`,
     })
     await jobs.run("shop", job("bad", ["/cart"], baseline), candidate)
     expect(await outcomeOf("bad")).toEqual({

@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Browser, Page, Request, Route } from "playwright-core"
+import { PageActivity } from "./page-activity.ts"
 import type { PageLoad, Problem } from "./problems.ts"
 import { singleLine } from "./protocol.ts"
 
-const loadTimeoutMs = 30_000
+const loadTimeoutMs = 45_000
 const settleTimeoutMs = 5_000
 const maxProblems = 100
 const assetTypes: readonly string[] = ["script", "stylesheet", "image", "font"]
@@ -39,11 +40,11 @@ export async function loadPage(browser: Browser, origin: string, path: string): 
 }
 
 async function visit(page: Page, origin: string, path: string, report: Report): Promise<undefined> {
+  const activity = new PageActivity(page)
   const response = await page.goto(origin + path, { waitUntil: "domcontentloaded", timeout: 0 })
   const status = response?.status() ?? 200
   if (status >= 400) return void report(status >= 500 ? "unavailable" : "status", `returned ${status}`)
-  // A page that polls or streams never becomes idle.
-  await page.waitForLoadState("networkidle", { timeout: settleTimeoutMs }).catch(() => undefined)
+  await activity.settled()
   for (let waitedMs = 0; waitedMs < settleTimeoutMs; waitedMs += 250) {
     // Evaluation fails while the page is navigating.
     if (await page.evaluate(hasVisibleContent).catch(() => false)) return

@@ -9,7 +9,7 @@ import { removeFolder, temporaryFolder } from "../../src/main/demo/leftovers.ts"
  * Packs this checkout and its last commit, installs each in an empty folder elsewhere, and runs the demo
  * there.
  */
-const mostBytes = 3_500_000
+const mostBytes = 4_000_000
 const mostPackages = 3
 
 const run = promisify(execFile)

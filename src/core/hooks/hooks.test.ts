@@ -83,7 +83,12 @@ describe("a hook before traffic", () => {
     const seen = new Set<string>()
     for (let i = 0; i < 60; i++) {
       for (const effect of world.wants())
-        if (effect.kind === "run-job" && "command" in effect.job && effect.job.command === "./warm.sh")
+        if (
+          effect.kind === "run-job" &&
+          effect.job.kind === "test" &&
+          "command" in effect.job &&
+          effect.job.command === "./warm.sh"
+        )
           seen.add(`${effect.job.id} ${effect.job.route}`)
       world.turn()
       world.approveAll()

@@ -75,10 +75,10 @@ const timeOf = ({ timeline }: RolloutView, type: string): number | undefined =>
 async function outcomeOf({ plane }: Cluster, app: string, number: number): Promise<string> {
   for (const end = Date.now() + deadline; Date.now() < end; await pause(5_000)) {
     const { rollouts, locks } = await plane.app(app)
-    const { phase = "", asks, weight } = rollouts.find((rollout) => rollout.number === number) ?? {}
+    const { phase = "", asks } = rollouts.find((rollout) => rollout.number === number) ?? {}
     if (finalPhases.includes(phase)) return phase
-    if (phase !== "holding" || !asks || weight !== 0) continue
-    // After three rollbacks in ten minutes, a control plane withdraws the canary's traffic and asks an operator.
+    if (phase !== "holding" || !asks) continue
+    // After three rollbacks in ten minutes, a control plane holds the rollout and asks an operator.
     if ((await plane.rollout(number, app)).look?.decision.action === "rollback") return "rollback proposed"
     return locks.length > 0 ? "halted" : "held"
   }

@@ -19,7 +19,8 @@ export type Counts = Readonly<Record<string, number>>
  * Counts by endpoint (`GET /products/:id`) and feature. Each request has one outcome: `status:CODE`, `loop`
  * (a redirect to itself), `failed` (no complete response) or `abandoned`. It is also `prompt` or `hanging`.
  * Successes add `ms:N`; responses with status 200 add `type:NAME` and `bytes:N`, or `compressed:N`. N is the
- * bit length of the value, so 2^(N-1) <= value < 2^N.
+ * bit length of the value, so 2^(N-1) <= value < 2^N. A redirect that was followed on the same release adds
+ * `target:found` or `target:missing`.
  */
 export type EndpointCounts = Readonly<Record<string, Counts>>
 

@@ -12,7 +12,7 @@ export function signalsOf(
   return signals && { ...signals, accept: [...signals.accept, ...(app.releases[release]?.accepted ?? [])] }
 }
 
-export const isSignal = ({ policy }: Rollout, { metric }: Verdict): boolean =>
+const isSignal = ({ policy }: Rollout, { metric }: Verdict): boolean =>
   policy.signals?.enabled.some((name) => name === metric) === true
 
 /** What default signals found and nobody has accepted; undefined unless they alone halted the rollout. */

@@ -5,6 +5,7 @@ import type { Template } from "./path-templates.ts"
 import {
   isRedirectLoop,
   latencyFeature,
+  redirectTarget,
   sizeFeature,
   statusFeature,
   typeFeature,
@@ -59,16 +60,23 @@ export class CountedRequest {
     this.#response = response
     this.#ms = ms
     this.#discountRepeats(status, ms)
+    const redirecting = this.#split.takeRedirect(this.#target.pool, this.#request.target)
+    if (redirecting) increment(redirecting, status === 404 ? "target:missing" : "target:found")
     if (status >= 500) this.#count(outcomes.failed, status)
     else if (status >= 400) this.#count(outcomes.rejected, status)
-    else if (status >= 300 && status !== 304) {
-      const counts = this.#count(
-        outcomes.redirect,
-        isRedirectLoop(this.#request, response, isSecure) ? "loop" : status,
-      )
-      // Form posts succeed with a redirect.
-      if (counts && this.#request.method !== "GET") increment(counts, latencyFeature(ms))
-    }
+    else if (status >= 300 && status !== 304)
+      this.#countRedirect(response, redirectTarget(this.#request, response, isSecure))
+  }
+
+  #countRedirect(response: ResponseHead, to: string | undefined): void {
+    const counts = this.#count(
+      outcomes.redirect,
+      isRedirectLoop(this.#request, response, to) ? "loop" : response.status,
+    )
+    if (!counts) return
+    if (to !== undefined) this.#split.addRedirect(this.#target.pool, to, counts)
+    // Form posts succeed with a redirect.
+    if (this.#request.method !== "GET") increment(counts, latencyFeature(this.#ms))
   }
 
   /** `hasBody`: false for streams and tunnels, which count when they open. */

@@ -16,6 +16,7 @@ const application = () =>
   instance(({ url = "" }, response) => {
     if (url.endsWith("hang")) return
     if (url.endsWith("break")) return void response.write("[", () => response.destroy())
+    if (url.endsWith("astray")) return void response.writeHead(302, { location: "/missing" }).end()
     if (url.endsWith("loop")) return void response.writeHead(302, { location: url }).end()
     response
       .writeHead(url.startsWith("/missing") ? 404 : 200, { "content-type": "application/json" })
@@ -55,6 +56,14 @@ describe("counting by endpoint", () => {
         failed: 1,
       }),
     })
+  })
+
+  it("attributes a 404 to the endpoint that redirected there", async () => {
+    const { router, address } = await inFrontOf([await application()])
+    await fetchFrom(address)
+    await router.route(routeTo([pool("r2", 50, await application()), pool("r3", 50, await application())]))
+    for (const path of ["/?astray", ...Array(6).fill("/missing")]) await fetchFrom(address, { path })
+    expect((await countsOf(router))["GET /"]).toMatchObject({ "status:302": 1, "target:missing": 1 })
   })
 
   it("adds up the counts of several workers", async () => {

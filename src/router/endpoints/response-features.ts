@@ -1,3 +1,4 @@
+import { headerValue } from "../http/fields.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 
@@ -46,18 +47,23 @@ export function typeFeature(response: ResponseHead): string {
   return feature
 }
 
-/** A redirect to the same URL is a loop, unless it sets a cookie or follows a form post. */
-export function isRedirectLoop(
-  { method, target, host }: RequestHead,
+/** The path and query of a redirect within the same origin. */
+export function redirectTarget(
+  { host }: RequestHead,
   response: ResponseHead,
   isSecure: boolean,
-): boolean {
-  if (method !== "GET" || header(response, "set-cookie") !== undefined) return false
+): string | undefined {
   const location = header(response, "location")
-  return location === target || location === `${isSecure ? "https" : "http"}://${host}${target}`
+  const origin = `${isSecure ? "https" : "http"}://${host}`
+  const path = location?.startsWith(origin) ? location.slice(origin.length) : location
+  return path?.startsWith("/") ? path : undefined
 }
 
-function header({ fields }: ResponseHead, name: string): string | undefined {
-  for (const field of fields) if (field.lower === name) return field.value
-  return undefined
-}
+/** A redirect to the same URL is a loop, unless it sets a cookie or follows a form post. */
+export const isRedirectLoop = (
+  { method, target }: RequestHead,
+  response: ResponseHead,
+  to: string | undefined,
+): boolean => to === target && method === "GET" && header(response, "set-cookie") === undefined
+
+const header = ({ fields }: ResponseHead, name: string): string | undefined => headerValue(fields, name)

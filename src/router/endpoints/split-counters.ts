@@ -1,5 +1,6 @@
 import type { PoolTable } from "../control/table.ts"
 import type { Template } from "./path-templates.ts"
+import { hashOf } from "./sightings.ts"
 import { StickyClients } from "./sticky-clients.ts"
 
 /** Counts by pool, endpoint and feature. */
@@ -10,12 +11,15 @@ export type EndpointStats = Readonly<
 export type FeatureCounts = Record<string, number>
 type Weights = readonly Pick<PoolTable, "pool" | "weight">[]
 
+const maxRedirects = 1_000
+
 /** The counters of one route for as long as the same pools share its traffic. */
 export class SplitCounters {
   readonly clients: StickyClients
   readonly #pools: readonly string[]
   /** By template, method and index of the pool. */
   readonly #endpoints = new Map<Template, Map<string, readonly FeatureCounts[]>>()
+  readonly #redirects = new Map<number, FeatureCounts>()
   #capacity: number
   #weights = ""
 
@@ -45,6 +49,20 @@ export class SplitCounters {
       this.#endpoints.set(template, (methods ?? new Map()).set(method, counts))
     }
     return counts?.[this.#pools.indexOf(pool)]
+  }
+
+  addRedirect(pool: string, target: string, from: FeatureCounts): void {
+    if (this.#redirects.size >= maxRedirects) this.#redirects.clear()
+    this.#redirects.set(hashOf(target, hashOf(pool)), from)
+  }
+
+  /** The endpoint of the same pool that redirected to this URL; another release need not know the URL. */
+  takeRedirect(pool: string, target: string): FeatureCounts | undefined {
+    if (this.#redirects.size === 0) return undefined
+    const key = hashOf(target, hashOf(pool))
+    const from = this.#redirects.get(key)
+    if (from) this.#redirects.delete(key)
+    return from
   }
 
   toJSON(): EndpointStats {

@@ -73,7 +73,15 @@ function statusChecks({ errorRate }: Tolerances): readonly Check[] {
       share: 0.3,
     },
     { ...errors, onCanary: is("loop"), share: 0.02, describe: () => "redirected to the same URL" },
-    { ...status, onCanary: statusIn(400, 500), share: 0.18 },
+    {
+      ...errors,
+      among: is("target:found", "target:missing"),
+      onCanary: is("target:missing"),
+      onBaseline: is("target:missing"),
+      share: 0.03,
+      describe: () => "redirected to a URL that returns 404",
+    },
+    { ...status, onCanary: statusIn(400, 500), share: 0.15 },
     { ...status, onCanary: redirects, onBaseline: anyOf(redirects, failures), margin: 0.1, share: 0.05 },
   ]
 }

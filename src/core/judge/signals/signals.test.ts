@@ -14,7 +14,7 @@ function judged(metric: string, intervals: number, data: (i: number) => SignalDa
 
 const times = (n: number, features: string): Counts =>
   Object.fromEntries(features.split(" ").map((one) => [one.replace(/^(?=\d)/, "status:"), n]))
-const page = "200 prompt ms:3 bytes:13 type:HTML"
+const page = "200 prompt ms:3 bytes:13 type:HTML target:found"
 
 /** A rare endpoint beside a frequent, healthy one. */
 const endpoint = (canary: string, baseline = page, scale = 1, weight = 0.25): SignalData => ({
@@ -35,6 +35,7 @@ describe("the endpoints signal", () => {
 
   it.each([
     ["failed", "errors", true],
+    ["target:missing", "errors", true],
     ["loop", "errors", true],
     ["hanging", "latency", true],
     ["200 bytes:0", "body", true],

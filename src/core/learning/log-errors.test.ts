@@ -25,6 +25,7 @@ it("recent errors stand once each, with message, path, time and how often, those
 
 it.each([
   '127.0.0.1 - - [01/Dec/2026] "GET /a HTTP/1.1" 200 5 "-" "Error Bot"',
+  'Error: Failed to find Server Action "7f3a".',
   "GET /wp-admin/error.php 404 3ms",
   '{"msg":"done","error":null}',
   '{"level":"info","msg":"error reporting is on"}',

@@ -49,9 +49,15 @@ export function errorsIn(log: string, before: string): readonly LoggedError[] {
     .slice(0, mostShown)
 }
 
+/** Next.js logs this for an old tab's action, which the router then sends to the release that has it. */
+const unknownServerAction = "Failed to find Server Action"
+
 /** Error lines by their signature. */
 export function countErrors(log: string): Counts {
-  const groups = Map.groupBy(linesOf(log), kindOf)
+  const groups = Map.groupBy(
+    linesOf(log).filter((line) => !line.includes(unknownServerAction)),
+    kindOf,
+  )
   const frequent = [...groups].sort(([, a], [, b]) => b.length - a.length).slice(0, mostShown)
   return Object.fromEntries(frequent.map(([signature, lines]) => [signature, lines.length]))
 }

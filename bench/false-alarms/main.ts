@@ -1,7 +1,6 @@
 /**
  * Splits recorded traffic between two identical releases, and counts the splits that the default analysis stops:
  * node bench/false-alarms/main.ts REQUESTS.csv[.gz] [--splits 2000] [--seed 1] [--modes sticky] [--404-as-500]
- * The columns are client, method, path, status and bytes.
  */
 import { readFileSync } from "node:fs"
 import { parseArgs } from "node:util"

@@ -18,9 +18,8 @@ export type ReceivedRequest = {
 }
 
 /**
- * An instance for tests: `/slow` waits until it is released, `/bad` answers 500, `/healthz` is the health
- * check, `/hop` names a field in Connection, `/headers?name=value` sets response headers, and
- * all other paths return its name.
+ * An instance that returns its name. `/slow` waits until it is released, `/bad` returns 500, `/healthz` is the
+ * health check, `/hop` names a header in Connection, and `/headers?name=value` sets response headers.
  */
 export class TestInstance {
   readonly name: string

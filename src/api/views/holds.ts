@@ -1,7 +1,7 @@
 import type { Rollout } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
 
-/** What an operator must fix for a rollout that then continues automatically; undefined if there is nothing. */
+/** The fix after which a held rollout continues automatically; undefined if none is needed. */
 export function remedyFor({ app }: Application, { phase, number }: Rollout): string | undefined {
   const hold = phase.name === "holding" ? phase.hold : undefined
   if (hold?.why === "no-room" || (phase.name === "queued" && phase.lacks))

@@ -15,13 +15,7 @@ export type Sides<T> = { readonly canary: T; readonly baseline: T }
 
 export type Counts = Readonly<Record<string, number>>
 
-/**
- * Counts by endpoint (`GET /products/:id`) and feature. Each request has one outcome: `status:CODE`, `loop`
- * (a redirect to itself), `failed` (no complete response) or `abandoned`. It is also `prompt` or `hanging`.
- * Successes add `ms:N`; responses with status 200 add `type:NAME` and `bytes:N`, or `compressed:N`. N is the
- * bit length of the value, so 2^(N-1) <= value < 2^N. A redirect that was followed on the same release adds
- * `target:found` or `target:missing`.
- */
+/** Counts by endpoint (`GET /products/:id`) and feature (`status:200`); docs/internals/router.md lists the features. */
 export type EndpointCounts = Readonly<Record<string, Counts>>
 
 export type LogCounts = {
@@ -44,7 +38,7 @@ export type ResourceSample = {
   readonly repeatedSeconds?: number | undefined
 }
 
-/** What default signals measured in one interval. */
+/** The measurement of a default signal in one interval. */
 export type SignalData =
   | ({ readonly kind: "endpoints"; readonly weight: number } & Sides<EndpointCounts>)
   | ({ readonly kind: "logs" } & Sides<LogCounts>)

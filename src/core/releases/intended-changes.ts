@@ -15,7 +15,7 @@ export function signalsOf(
 const isSignal = ({ policy }: Rollout, { metric }: Verdict): boolean =>
   policy.signals?.enabled.some((name) => name === metric) === true
 
-/** What default signals found and nobody has accepted; undefined unless they alone halted the rollout. */
+/** Findings of default signals that are not accepted; undefined unless they alone halted the rollout. */
 export function haltingChanges(app: Application, rollout: Rollout): readonly DifferingPath[] | undefined {
   const { phase, lastLook } = rollout
   if (phase.name !== "holding" || !lastLook) return undefined

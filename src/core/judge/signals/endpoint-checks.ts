@@ -24,7 +24,7 @@ export type Check = {
   readonly describe: (feature: string) => string
 }
 
-/** What the application's own metrics tolerate; no endpoint is held to a stricter standard. */
+/** The tolerances of the application's own metrics; no endpoint is held to a stricter standard. */
 export type Tolerances = { readonly errorRate: number; readonly latencyMs: number }
 
 const range = (from: number, to: number): readonly number[] =>

@@ -23,10 +23,10 @@ function grid(rates: readonly number[], weight: number): Prior {
 /**
  * The log e-value against "the canary's rate exceeds the baseline's by at most `margin`": a mixture likelihood
  * over the best likelihood under that claim. It ever reaches -ln(α) with a probability of at most α.
- * Each stratum has its own baseline rate, so an outage during a step with more weight is not held against the canary.
  */
 export function excessLogE(strata: readonly Sides<Proportion>[], margin: number): number {
   const { canary, baseline } = pooled(strata)
+  // Each stratum has its own baseline rate, so an outage during a step with more weight is not held against the canary.
   const withinMargin = strata.reduce((sum, stratum) => sum + bestWithin(stratum, margin), 0)
   return mixture(canary, canaryPrior) + mixture(baseline, baselinePrior) - withinMargin
 }

@@ -364,7 +364,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       if (answer.kind === "released") await agentState.recordReleased(id)
       return answer
     },
-    counters: async (apps, signal) => countersAbout(new Set(apps), await router.counters(signal)),
+    counters: async (apps, signal) => countersAbout(new Set(apps), await router.counters(signal, apps)),
     async log(of, from, limit) {
       const id = "job" in of ? of.job : of.instance
       const ended =

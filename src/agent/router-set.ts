@@ -133,8 +133,8 @@ export async function openRouterSet(
         degraded: said.length > 0 ? said.join("; ") : undefined,
       }
     },
-    async counters(signal) {
-      const all = await Promise.all([...open.values()].map((router) => router.counters(signal)))
+    async counters(signal, apps) {
+      const all = await Promise.all([...open.values()].map((router) => router.counters(signal, apps)))
       return {
         boot: all.map(({ boot }) => boot).join("+"),
         at: Math.max(...all.map(({ at }) => at)),

@@ -87,6 +87,9 @@ export interface Router {
    */
   release(fence: Fence, instance: InstanceId, drain: Duration, signal: AbortSignal): Promise<Released>
   state(signal: AbortSignal): Promise<RouterState>
-  /** Uses a connection of its own, so that slow counters do not block changes of routes. */
-  counters(signal: AbortSignal): Promise<RouterCounters>
+  /**
+   * Uses a connection of its own, so that slow counters do not block changes of routes. With `apps`, routes of
+   * other applications may be left out.
+   */
+  counters(signal: AbortSignal, apps?: readonly AppName[]): Promise<RouterCounters>
 }

@@ -57,8 +57,8 @@ export function embeddedRouter(options: { readonly dir: string }): HeldRouter {
         degraded: state.degraded,
       }
     },
-    async counters(signal) {
-      return countersOf(expectOk<StatsWire>(await call(stats, "GET", "/stats", undefined, signal)))
+    async counters(signal, apps) {
+      return countersOf(expectOk<StatsWire>(await call(stats, "GET", "/stats", apps && { apps }, signal)))
     },
     close: async () => undefined,
   }

@@ -15,7 +15,8 @@ export function call(
   signal: AbortSignal,
 ): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    const headers = { "content-type": "application/json" }
+    const text = body === undefined ? "" : JSON.stringify(body)
+    const headers = { "content-type": "application/json", "content-length": Buffer.byteLength(text) }
     const asked = request({ socketPath, method, path, signal, headers, agent: false }, (answer) => {
       const chunks: Buffer[] = []
       answer.on("data", (chunk: Buffer) => chunks.push(chunk))
@@ -33,7 +34,7 @@ export function call(
         isNobody(error) ? new Error(`nobody answers at ${shortened(socketPath)}: ${error.message}`) : error,
       ),
     )
-    asked.end(body === undefined ? undefined : JSON.stringify(body))
+    asked.end(text)
   })
 }
 

@@ -56,11 +56,17 @@ export function controlVerbs(controller: Controller, dataPlane: DataPlane): Verb
 
 /** The verb of `stats.sock`, a separate socket so that a problem with statistics does not affect control. */
 export function statsVerbs(controller: Controller, dataPlane: DataPlane): Verbs {
-  return async (verb) => {
+  return async (verb, body) => {
     controller.noteContact()
-    if (verb === "GET /stats") return dataPlane.stats()
+    if (verb === "GET /stats") return dataPlane.stats(appsIn(await body().catch(() => undefined)))
     throw new Refusal(404, "no-verb", `there is no ${verb}; there is GET /stats`)
   }
+}
+
+/** The optional filter of `GET /stats`. It is in the body, which older routers ignore. */
+function appsIn(body: unknown): readonly string[] | undefined {
+  const apps = typeof body === "object" && body !== null && "apps" in body ? body.apps : undefined
+  return Array.isArray(apps) ? apps.map(String) : undefined
 }
 
 /** The numbers of applications and routes, for the log. */

@@ -226,8 +226,10 @@ export class ReverseProxy {
     )
   }
 
-  stats(): Stats {
-    const routes = [...this.#counters].map(([name, counters]) => {
+  stats(apps?: readonly string[]): Stats {
+    const wanted = apps && new Set(apps)
+    const chosen = [...this.#counters].filter(([name]) => !wanted || wanted.has(name.split("/", 1)[0] ?? ""))
+    const routes = chosen.map(([name, counters]) => {
       const mirroring = this.#mirrors.get(name)
       const mirror = mirroring && { ...mirroring.counters.toJSON(), recent: mirroring.recent.read() }
       return [name, { ...counters.toJSON(), ...(mirror ? { mirror } : {}) }] as const

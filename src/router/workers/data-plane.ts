@@ -48,7 +48,8 @@ export interface DataPlane {
   /** Sets the results of health checks; instances without a mark are healthy. */
   mark(marks: HealthMarks): Promise<void>
   instances(): Promise<Readonly<Record<string, InstanceStatus>>>
-  stats(): Promise<Stats>
+  /** With `apps`, routes of other applications may be left out. */
+  stats(apps?: readonly string[]): Promise<Stats>
   /** Replaces all workers, one after the other; returns their number, 0 for a single process. */
   replace(): Promise<number>
   /** Stops accepting clients and finishes requests under way, within the time limit. */
@@ -117,8 +118,8 @@ export class LocalDataPlane implements DataPlane {
     return this.#proxy.instances()
   }
 
-  async stats(): Promise<Stats> {
-    return this.#proxy.stats()
+  async stats(apps?: readonly string[]): Promise<Stats> {
+    return this.#proxy.stats(apps)
   }
 
   async replace(): Promise<number> {

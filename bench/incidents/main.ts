@@ -4,6 +4,7 @@
  */
 import { writeFileSync } from "node:fs"
 import { parseArgs } from "node:util"
+import { Semaphore } from "../../src/engine/semaphore.ts"
 import { Cluster } from "../../test/support/cluster.ts"
 import { pause } from "../../test/support/until.ts"
 import { median } from "../router/figures.ts"
@@ -34,36 +35,42 @@ const groups = [...Map.groupBy(chosen, ({ isBad }) => isBad).values()].flatMap((
   ...Map.groupBy(same, (_, i) => i % Math.ceil(same.length / perControlPlane)).values(),
 ])
 
+/** The requests per second that two cores serve without delay. */
+const maxTotalRate = 720
+
 const isStopped = ({ outcome }: Row): boolean =>
   ["rolled-back", "rollback proposed", "halted", "not-proven", "failed"].includes(outcome)
 
 const rows: Row[] = []
 for (const rate of rates) {
-  const results = await Promise.all(groups.map((group) => runGroup(group, rate)))
+  const slots = new Semaphore(Math.floor(maxTotalRate / rate))
+  const results = await Promise.all(groups.map((group) => runGroup(group, rate, slots)))
   const ofRate = chosen.flatMap(({ name }) => results.flat().filter((row) => row.name === name))
   rows.push(...ofRate)
   if (!report(rate, ofRate) && rate >= 20) process.exitCode = 1
   if (values.json) writeFileSync(values.json, `${JSON.stringify(rows, undefined, 2)}\n`)
 }
 
-async function runGroup(own: readonly Case[], rate: number): Promise<readonly Row[]> {
+async function runGroup(own: readonly Case[], rate: number, slots: Semaphore): Promise<readonly Row[]> {
   const cluster = await Cluster.open(own.length, () => "version: 1\n")
   try {
     cluster.serve()
     return await Promise.all(
       own.map(async (of, i) => {
-        await pause(i * 4_000)
-        const row = await runTrial(cluster, i + 1, of, { rate, region }).catch(
-          (error: unknown): Row => ({
-            ...of,
-            rate,
-            outcome: "error",
-            seconds: 0,
-            affected: 0,
-            threshold: false,
-            because: String(error),
-          }),
-        )
+        await pause(chosen.indexOf(of) * 1_500)
+        const row = await slots
+          .through(() => runTrial(cluster, i + 1, of, { rate, region }))
+          .catch(
+            (error: unknown): Row => ({
+              ...of,
+              rate,
+              outcome: "error",
+              seconds: 0,
+              affected: 0,
+              threshold: false,
+              because: String(error),
+            }),
+          )
         console.error(`${row.name}: ${row.outcome} after ${row.seconds}s: ${row.because}`)
         return row
       }),
@@ -76,7 +83,7 @@ async function runGroup(own: readonly Case[], rate: number): Promise<readonly Ro
 /** Returns whether at least 95% of the bad releases were stopped and every harmless one was promoted. */
 function report(rate: number, all: readonly Row[]): boolean {
   console.log(
-    `\n${rate} requests per second\n\n| commit | outcome | seconds | affected requests | threshold |\n|---|---|---|---|---|`,
+    `\n${rate} requests per second (measured: ${median(all.map((row) => row.rate))})\n\n| commit | outcome | seconds | affected requests | threshold |\n|---|---|---|---|---|`,
   )
   for (const { name, isBad, outcome, seconds, affected, threshold } of all)
     console.log(

@@ -1,4 +1,5 @@
 import { Agent, request } from "node:http"
+import { pause } from "../../test/support/until.ts"
 import type { Case } from "./cases.ts"
 
 /** A response of the canary, or a request that got none. */
@@ -39,6 +40,7 @@ const pagesPerVisit = 3
 /** Random arrivals at one shop on loopback, until `stop`. */
 export class Traffic {
   readonly outcomes: Outcome[] = []
+  sent = 0
   readonly #port: number
   readonly #rate: number
   readonly #agent = new Agent({ keepAlive: true })
@@ -48,7 +50,7 @@ export class Traffic {
   constructor(port: number, rate: number) {
     this.#port = port
     this.#rate = rate
-    this.#repeat(total / 100, () => {
+    void this.#repeat(total / 100, () => {
       let point = Math.random() * total
       const [route = ""] =
         mix.find(([, percent]) => {
@@ -62,13 +64,15 @@ export class Traffic {
   /** Adds unusual traffic. A single client keeps starting over until it is on the canary, which is the worst case. */
   add(kind: NonNullable<Case["traffic"]>): void {
     if (kind === "long polls") {
-      this.#repeat(0.2, () => this.#send("GET /api/updates", undefined, Math.random() < 0.5 ? 6_000 : 30_000))
+      void this.#repeat(0.2, () =>
+        this.#send("GET /api/updates", undefined, Math.random() < 0.5 ? 6_000 : 30_000),
+      )
       return
     }
     const routes =
       kind === "crawler" ? ["PAGE /products/xN", "GET /api/legacy?id=N"] : ["GET /api/reports", "GET /api/me"]
     let client: Browser | undefined
-    this.#repeat(0.5, async () => {
+    void this.#repeat(0.5, async () => {
       if (client) return this.#send(routes[Math.floor(Math.random() * 2)] ?? "", client)
       const browser = { pages: 0 }
       if ((await this.#send("PAGE /", browser))?.isCanary) client ??= browser
@@ -81,15 +85,13 @@ export class Traffic {
     this.#agent.destroy()
   }
 
-  #repeat(share: number, act: () => Promise<unknown>): void {
-    setTimeout(
-      () => {
-        if (this.#isStopped) return
-        void act()
-        this.#repeat(share, act)
-      },
-      (-1_000 * Math.log(1 - Math.random())) / (this.#rate * share),
-    ).unref()
+  /** Arrivals follow a schedule, so that late timers do not lower the rate. */
+  async #repeat(share: number, act: () => Promise<unknown>): Promise<void> {
+    for (let due = Date.now(); !this.#isStopped; ) {
+      void act()
+      due -= (1_000 * Math.log(1 - Math.random())) / (this.#rate * share)
+      if (due > Date.now()) await pause(due - Date.now())
+    }
   }
 
   async #visit(route: string): Promise<void> {
@@ -120,6 +122,7 @@ export class Traffic {
       ...(browser.cookie && { cookie: browser.cookie }),
     }
     const at = Date.now()
+    this.sent += 1
     return new Promise((resolve) => {
       const method = kind === "POST" ? kind : "GET"
       const sent = request({

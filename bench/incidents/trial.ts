@@ -7,6 +7,7 @@ import { type Outcome, Traffic } from "./traffic.ts"
 export type Row = {
   readonly name: string
   readonly isBad: boolean
+  /** Requests per second that were really sent during the rollout. */
   readonly rate: number
   readonly outcome: string
   /** From the canary's first traffic to the decision. */
@@ -47,7 +48,9 @@ export async function runTrial(
       { "change.js": sourceOf(of), "immunity.yaml": file + (of.keys ?? "") },
       repository,
     )
+    const before = { at: Date.now(), sent: traffic.sent }
     const outcome = await outcomeOf(cluster, app, 2)
+    const sentPerSecond = (1_000 * (traffic.sent - before.sent)) / (Date.now() - before.at)
     traffic.stop()
     const view = await cluster.plane.rollout(2, app)
     const from = timeOf(view, "step-reached") ?? 0
@@ -57,7 +60,7 @@ export async function runTrial(
     return {
       name: of.name,
       isBad: of.isBad,
-      rate,
+      rate: Math.round(10 * sentPerSecond) / 10,
       outcome,
       seconds: Math.round((until - from) / 1_000),
       affected: outcomes.filter(({ isChanged }) => isChanged).length,

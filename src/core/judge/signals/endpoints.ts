@@ -79,8 +79,11 @@ export function endpointsResult({ endpoints }: EndpointsState, accept: readonly 
     return { value: rateOf({ k: sum(failures), n: sum(responses) }), samples: sum(responses) }
   }
   const [canary, baseline] = [failureRate("canary"), failureRate("baseline")]
-  // One endpoint may be removed on purpose; half of the traffic is not.
-  const isWidespread = canary.value - baseline.value >= 0.5
+  // One endpoint may be removed on purpose; half of the traffic is not, nor is the home page.
+  const home =
+    compared.find(({ name }) => name === "GET /" && !isAccepted(accept, name, "status"))?.total.canary ?? {}
+  const isHomeLost = count(home, failures) >= 2 && count(home, successes) === 0
+  const isWidespread = isHomeLost || canary.value - baseline.value >= 0.5
   return {
     unit: "%",
     canary,

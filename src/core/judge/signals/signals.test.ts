@@ -72,6 +72,18 @@ describe("the endpoints signal", () => {
     expect(judged("endpoints", 3, () => endpoint("404", page, 50))?.critical).toBe(true)
   })
 
+  it("treats 404 on the home page as a clear failure", () => {
+    const side = (home: string) => ({ "GET /": times(5, home), "GET /api": times(50, page) })
+    expect(
+      judged("endpoints", 5, () => ({
+        kind: "endpoints",
+        weight: 0.5,
+        canary: side("404"),
+        baseline: side(page),
+      }))?.critical,
+    ).toBe(true)
+  })
+
   it("still flags server errors where a status change is accepted", () => {
     expect(judged("endpoints", 9, () => endpoint("500"), ["status"])?.kind).toBe("worse")
   })

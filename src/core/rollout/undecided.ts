@@ -23,7 +23,7 @@ export function undecided(
   now: Underway,
   verdicts: readonly Verdict[],
 ): Undecided | undefined {
-  const { compare, ramp } = regionPolicy(rollout)
+  const { compare, ramp, sticky } = regionPolicy(rollout)
   if (!compare || compare.undecided === "ask") return undefined
   const suspect = verdicts.find((verdict) => leansTowardsWorse([verdict]))
   if (suspect)
@@ -38,7 +38,9 @@ export function undecided(
   const worst = mostHarmful(verdicts)
   if (!worst) return { goesOn: true, because: "nothing points to a fault, and failures are not counted here" }
   const { perMinute } = worst.harm
-  const could = perMinute * exposure(worst) * worst.harm.upTo * next
+  // One address or header value can stand for all users, as behind a load balancer.
+  const exposed = sticky.by === "address" || sticky.by === "header" ? 1 : exposure(worst)
+  const could = perMinute * exposed * worst.harm.upTo * next
   const within = could <= (ramp?.harm ?? budgetOf(compare, perMinute))
   return { goesOn: within, because: `${within ? "" : "not proven: "}${known(worst, could)}` }
 }

@@ -62,6 +62,20 @@ describe("a window that closes undecided", () => {
     expect(closedWith(seen(0.5, 60)).phase).toMatchObject({ name: "shifting", window: { extensions: 1 } })
   })
 
+  it("counts a busy browser once, unless the canary's requests fail", () => {
+    const sticky = { assignedPerRequest: 0.01 }
+    expect(closedWith(seen(0.5, 60, sticky)).wentOn).toBe(true)
+    expect(closedWith(seen(0.5, 60, { ...sticky, canary: { value: 1, samples: 14 } })).wentOn).toBe(false)
+  })
+
+  it("does not count a shared address as one user", () => {
+    const policy = papiPolicy()
+    const regions = policy.regions.map((region) => ({ ...region, sticky: { by: "address" as const } }))
+    const { world, rollout } = atProd3({ ...policy, regions })
+    world.look(seen(1, 600, { assignedPerRequest: 0.001 }), 300_000)
+    expect(rollout().phase).toMatchObject({ name: "shifting", window: { extensions: 1 } })
+  })
+
   it("does not go on while any metric leans towards worse", () => {
     const verdicts = [...seen(0.5, 4), verdict("unsure", false, { metric: "latency_p95", logEvidence: 3.1 })]
     expect(closedWith(verdicts).phase).toMatchObject({ name: "shifting", window: { extensions: 1 } })

@@ -15,7 +15,17 @@ import {
 } from "yaml"
 import { damageIn } from "../core/model/decode-text.ts"
 import { most } from "../core/model/most.ts"
-import { lookalikesIn, mustBe, syntax, unknownKey, wordsOf, wrongValue } from "./explain.ts"
+import {
+  choicesAt,
+  isTypeOfWord,
+  lookalikesIn,
+  type Mistake,
+  mustBe,
+  syntax,
+  unknownKey,
+  wordsOf,
+  wrongValue,
+} from "./explain.ts"
 import { didYouMean, type Problem } from "./problem.ts"
 
 const mostDepth = 20
@@ -142,7 +152,13 @@ export class Yaml {
     // The deepest error is the actual mistake; those above only follow from it.
     const depth = (error: { readonly instancePath: string }) => error.instancePath.split("/").length
     const mistakes = mistakesIn(schema, this.value)
-    for (const error of mistakes.toSorted((a, b) => depth(b) - depth(a))) {
+    // Where a word such as `none` is one choice, a value of another type was meant as one of the others.
+    const unlikely = new Set(
+      mistakes.flatMap((error) => (isTypeOfWord(error, schema) ? error.instancePath + error.schemaPath : [])),
+    )
+    const rank = (error: Mistake): number =>
+      Number(error.keyword === "anyOf" || unlikely.has(error.instancePath + error.schemaPath))
+    for (const error of mistakes.toSorted((a, b) => depth(b) - depth(a) || rank(a) - rank(b))) {
       const path = error.instancePath
         .split("/")
         .slice(1)
@@ -193,7 +209,11 @@ export class Yaml {
       default:
         if (path.length === 0 && this.#document.contents === null)
           return tell("C102", path, "there is nothing in it")
-        return tell("C102", path, `${shown} is not right here: ${mustBe(error, value)}`)
+        return tell(
+          "C102",
+          path,
+          `${shown} is not right here: ${choicesAt(error, this.#schema) ?? mustBe(error, value)}`,
+        )
     }
   }
 

@@ -50,6 +50,22 @@ export function wordsOf(schemaPath: string, schema: unknown): readonly string[] 
   return (choice?.anyOf ?? []).flatMap((one) => (typeof one.const === "string" ? [one.const] : []))
 }
 
+type Choice = { readonly const?: unknown; readonly type?: string; readonly description?: string }
+
+/** Whether the mistake only says that a fixed word would have to be text. */
+export const isTypeOfWord = ({ keyword, schemaPath }: Mistake, schema: unknown): boolean =>
+  keyword === "type" && typeof (resolvePointer(schema, schemaPath) as Choice | undefined)?.const === "string"
+
+/** For a value of the wrong type where words are among the choices: `must be none or keys with values`. */
+export function choicesAt({ keyword, schemaPath }: Mistake, schema: unknown): string | undefined {
+  const union = resolvePointer(schema, schemaPath.replace(/(\/anyOf\/\d+)+$/, "")) as
+    | { readonly anyOf?: readonly Choice[] }
+    | undefined
+  if (keyword !== "type" || !union?.anyOf?.some((one) => typeof one.const === "string")) return undefined
+  const choices = union.anyOf.flatMap((one) => one.const ?? one.description ?? kinds[one.type ?? ""] ?? [])
+  return `must be ${[...new Set(choices)].join(" or ")}`
+}
+
 /** The message for a key that a map does not have, or whose name has another form. */
 export function unknownKey(key: string, schemaPath: string, schema: unknown): string {
   const at = resolvePointer(schema, schemaPath.replace(/\/additionalProperties$/, "")) as
@@ -73,6 +89,8 @@ function resolvePointer(schema: unknown, pointer: string): unknown {
 function requoted(types: readonly string[], value: unknown): string {
   if (types.join() === "string" && (typeof value === "number" || typeof value === "boolean"))
     return `: write it in quotes: "${value}"`
+  if (types.join() === "string" && value?.constructor === Object)
+    return ": put text that contains a colon in quotes"
   if (typeof value !== "string") return ""
   if (types.includes("boolean") && /^(true|yes|on|false|no|off)$/i.test(value))
     return `: write ${/^(true|yes|on)$/i.test(value)}`

@@ -107,3 +107,13 @@ it("mistakes are counted in good grammar", () => {
   expect(last(good.replace("app: papi", "app: 5").replace("8101", "0"))).toBe("2 errors, 0 warnings")
   expect(last(good.replace(", gate: button", ", compare: none"))).toBe("0 errors, 1 warning")
 })
+
+it.each([
+  ["signals: false", "must be none or keys with values"],
+  ["signals: { endpoint: false }", 'unknown key "endpoint"'],
+  ["skewProtection: false", "must be none or a duration"],
+  ["skewProtection: 5", "5m for minutes"],
+  ["answers: { accept: [log TypeError: no total] }", "contains a colon in quotes"],
+])("the error for %s names the fix", (line, fix) => {
+  expect(told(`${good}${line}\n`)).toEqual([expect.stringContaining(fix)])
+})

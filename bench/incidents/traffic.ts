@@ -90,7 +90,8 @@ export class Traffic {
     for (let due = Date.now(); !this.#isStopped; ) {
       void act()
       due -= (1_000 * Math.log(1 - Math.random())) / (this.#rate * share)
-      if (due > Date.now()) await pause(due - Date.now())
+      const wait = due - Date.now()
+      if (wait > 0) await pause(wait)
     }
   }
 

@@ -1,4 +1,4 @@
-// Releases generated Vite and Next.js applications while Chromium uses them.
+// Releases generated Vite and Next.js applications while Chromium uses them; `--only vite` runs one.
 // `--window 1m` shortens the analysis and the bake. With `--skew-protection none`, the run must fail.
 import { deepEqual, equal, ok } from "node:assert/strict"
 import { parseArgs } from "node:util"
@@ -14,9 +14,12 @@ import { Tab } from "./tab.ts"
 type Load = { readonly version?: string; readonly error?: string }
 
 const { values: options } = parseArgs({
-  options: { window: { type: "string" }, "skew-protection": { type: "string" } },
+  options: { only: { type: "string" }, window: { type: "string" }, "skew-protection": { type: "string" } },
 })
 if (noBrowser) throw new Error(noBrowser)
+const chosen = frontends.filter(({ name }) => (options.only ?? name) === name)
+if (chosen.length === 0)
+  throw new Error(`--only must be one of ${frontends.map(({ name }) => name)}, not "${options.only}"`)
 /** Shorter windows leave no time for 200 loads. */
 const minLoads = options.window === undefined ? 200 : 20
 const counts = { passed: 0, failed: 0 }
@@ -28,7 +31,7 @@ try {
   cluster.serve()
   await until("the control plane", () => cluster.ask("GET", "/v1/apps"))
   await Promise.all(
-    frontends.map((frontend, i) =>
+    chosen.map((frontend, i) =>
       scenario(new Site(frontend, cluster, cluster.ports.slice(1 + 2 * i, 3 + 2 * i))),
     ),
   )

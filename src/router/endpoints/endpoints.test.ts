@@ -11,6 +11,7 @@ import {
   until,
 } from "../router.fixture.ts"
 import { openSite } from "../skew/site.fixture.ts"
+import { SplitCounters } from "./split-counters.ts"
 
 const application = () =>
   instance(({ url = "" }, response) => {
@@ -106,4 +107,14 @@ it.each([
   client.socket.resetAndDestroy()
   await until("its end", async () => (await router.counted("r1", "r1-0")).inFlight === 0)
   expect(await router.counted("r1", "r1-0")).toMatchObject({ aborted: 1 - timeout, errors: { timeout } })
+})
+
+it.each<[Record<string, number>, boolean]>([
+  [{}, false],
+  [{ "target:missing": 1 }, true],
+  [{ "target:missing": 1, "target:found": 1 }, false],
+])("a redirect that is followed on the other release, after %j, counts: %s", (from, counts) => {
+  const split = new SplitCounters([], 1)
+  split.addRedirect("r2", "/new", from)
+  expect(split.takeRedirect("r1", "/new") === from).toBe(counts)
 })

@@ -19,7 +19,7 @@ export class SplitCounters {
   readonly #pools: readonly string[]
   /** By template, method and index of the pool. */
   readonly #endpoints = new Map<Template, Map<string, readonly FeatureCounts[]>>()
-  readonly #redirects = new Map<number, FeatureCounts>()
+  readonly #redirects = new Map<number, { readonly pool: string; readonly from: FeatureCounts }>()
   #capacity: number
   #weights = ""
 
@@ -53,15 +53,21 @@ export class SplitCounters {
 
   addRedirect(pool: string, target: string, from: FeatureCounts): void {
     if (this.#redirects.size >= maxRedirects) this.#redirects.clear()
-    this.#redirects.set(hashOf(target, hashOf(pool)), from)
+    this.#redirects.set(hashOf(target), { pool, from })
   }
 
-  /** The endpoint of the same pool that redirected to this URL; another release need not know the URL. */
+  /**
+   * The endpoint that redirected to this URL. Another release need not know the URL, so its response counts only
+   * while the redirecting release's own targets have all been missing.
+   */
   takeRedirect(pool: string, target: string): FeatureCounts | undefined {
     if (this.#redirects.size === 0) return undefined
-    const key = hashOf(target, hashOf(pool))
-    const from = this.#redirects.get(key)
-    if (from) this.#redirects.delete(key)
+    const key = hashOf(target)
+    const redirect = this.#redirects.get(key)
+    if (!redirect) return undefined
+    const { from } = redirect
+    if (redirect.pool !== pool && (!from["target:missing"] || from["target:found"])) return undefined
+    this.#redirects.delete(key)
     return from
   }
 

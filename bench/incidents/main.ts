@@ -57,7 +57,7 @@ async function runGroup(own: readonly Case[], rate: number, slots: Semaphore): P
     cluster.serve()
     return await Promise.all(
       own.map(async (of, i) => {
-        await pause(chosen.indexOf(of) * 1_500)
+        await pause(chosen.indexOf(of) * 300)
         const row = await slots
           .through(() => runTrial(cluster, i + 1, of, { rate, region }))
           .catch(
@@ -71,7 +71,9 @@ async function runGroup(own: readonly Case[], rate: number, slots: Semaphore): P
               because: String(error),
             }),
           )
-        console.error(`${row.name}: ${row.outcome} after ${row.seconds}s: ${row.because}`)
+        console.error(
+          `${row.name}: ${row.outcome} after ${row.seconds}s, ${row.affected} affected, threshold ${row.threshold ? "stops" : "passes"}: ${row.because}`,
+        )
         return row
       }),
     )

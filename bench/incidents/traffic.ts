@@ -7,6 +7,7 @@ export type Outcome = {
   readonly at: number
   readonly isError: boolean
   readonly isChanged: boolean
+  /** The delay that the shop applied, so that stalls of the load generator do not count. */
   readonly ms: number
 }
 
@@ -156,7 +157,12 @@ export class Traffic {
         response.on("end", () => {
           const isError = (response.statusCode ?? 0) >= 500
           if (release !== "baseline")
-            this.outcomes.push({ at, isError, isChanged: changed !== "false", ms: Date.now() - at })
+            this.outcomes.push({
+              at,
+              isError,
+              isChanged: changed !== "false",
+              ms: Number(response.headers["x-ms"] ?? 0),
+            })
           if (path.startsWith("/download/") && location?.startsWith("/files/"))
             void this.#send(`GET ${location}`)
           resolve({ body, isCanary: release === "canary" })

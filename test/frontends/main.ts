@@ -1,4 +1,4 @@
-// Releases generated Vite and Next.js applications while Chromium uses them; `--only vite` runs one.
+// Releases generated Vite and Next.js applications while Chromium uses them; `--only vite-shop` runs one.
 // `--window 1m` shortens the analysis and the bake. With `--skew-protection none`, the run must fail.
 import { deepEqual, equal, ok } from "node:assert/strict"
 import { parseArgs } from "node:util"

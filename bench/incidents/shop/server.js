@@ -54,6 +54,7 @@ createServer(async (request, response) => {
   response.writeHead(r.status, {
     "content-type": r.type,
     "x-release": release,
+    "x-ms": r.ms,
     "x-changed": isChanged,
     ...r.headers,
   })

@@ -70,9 +70,12 @@ export function stageOf(now: Underway): Stage | undefined {
   }
 }
 
-/** Only clear verdicts count during the bake, but it cannot end while a critical metric was never measured. */
-const decidesBake = ({ kind, critical, canary }: Verdict, isOver: boolean): boolean =>
-  kind === "ok" || kind === "worse" || (isOver && kind === "nodata" && critical && canary === undefined)
+/** A bake waits only for a suspected endpoint, and for a critical metric that was never measured. */
+const decidesBake = ({ kind, critical, canary, paths }: Verdict, isOver: boolean): boolean =>
+  kind === "ok" ||
+  kind === "worse" ||
+  (kind === "unsure" && paths !== undefined) ||
+  (isOver && kind === "nodata" && critical && canary === undefined)
 
 function decisionFor(draft: Draft, rollout: Rollout, verdicts: readonly Verdict[], fact: Looked): Decision {
   const reversible = !pastReturn(draft, rollout)

@@ -106,3 +106,25 @@ describe("where the file asks a person", () => {
     }
   })
 })
+
+it.each([
+  [1, "succeeded"],
+  [4, "not-proven"],
+])("a suspected endpoint extends the bake, and with evidence of %d it ends as %s", (logEvidence, end) => {
+  const { world, rollout } = atProd3(policyWith({}))
+  const { number } = rollout()
+  const phase = () => world.state.rollouts[number]?.phase
+  for (let step = 0; step < 10 && phase()?.name !== "baking"; step++) {
+    world.look([verdict("ok", true)])
+    world.settle()
+  }
+  const verdicts = [
+    verdict("ok", true),
+    verdict("unsure", false, { metric: "endpoints", logEvidence, paths: [] }),
+  ]
+  world.look(verdicts, 3_600_000)
+  expect(phase()).toMatchObject({ name: "baking", window: { extensions: 1 } })
+  for (let look = 2; look < 10 && phase()?.name === "baking"; look++) world.look(verdicts, look * 3_600_000)
+  world.settle()
+  expect(phase()?.name).toBe(end)
+})

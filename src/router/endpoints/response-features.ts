@@ -18,7 +18,7 @@ const [plain, compressed] = [family("bytes"), family("compressed")]
 const emptyWhenCompressed = 20
 
 export function sizeFeature(response: ResponseHead, bytes: number): string {
-  const encoding = header(response, "content-encoding")
+  const encoding = headerValue(response.fields, "content-encoding")
   if (encoding === undefined) return plain(bytes)
   return bytes <= (encoding === "gzip" ? emptyWhenCompressed : 1) ? plain(0) : compressed(bytes)
 }
@@ -37,7 +37,7 @@ const knownTypes = new Map<string, string>()
 const maxKnownTypes = 100
 
 export function typeFeature(response: ResponseHead): string {
-  const value = header(response, "content-type") ?? ""
+  const value = headerValue(response.fields, "content-type") ?? ""
   let feature = knownTypes.get(value)
   if (feature === undefined) {
     feature = types.find(([pattern]) => pattern.test(value))?.[1] ?? "type:other"
@@ -53,7 +53,7 @@ export function redirectTarget(
   response: ResponseHead,
   isSecure: boolean,
 ): string | undefined {
-  const location = header(response, "location")
+  const location = headerValue(response.fields, "location")
   const origin = `${isSecure ? "https" : "http"}://${host}`
   const path = location?.startsWith(origin) ? location.slice(origin.length) : location
   return path?.startsWith("/") ? path : undefined
@@ -64,6 +64,4 @@ export const isRedirectLoop = (
   { method, target }: RequestHead,
   response: ResponseHead,
   to: string | undefined,
-): boolean => to === target && method === "GET" && header(response, "set-cookie") === undefined
-
-const header = ({ fields }: ResponseHead, name: string): string | undefined => headerValue(fields, name)
+): boolean => to === target && method === "GET" && headerValue(response.fields, "set-cookie") === undefined

@@ -568,8 +568,11 @@ export function routerContract(
         ["1.1 edge, 1.1 immunity", "203.0.113.7, 10.1.2.3, 127.0.0.1"],
         ["1.1 immunity", "203.0.113.7, 10.1.2.3, 10.4.5.6, 127.0.0.1"],
       ])
-      await until("the copy", async () => b.asked.length > 0)
-      expect(b.asked[0]?.headers).toMatchObject({ ...copied, accept: copied.accept.join(", ") })
+      // Mirrored requests use separate connections and may arrive in either order.
+      await until("both mirrored requests", async () => b.asked.length === 2)
+      expect(b.asked.map(({ headers }) => headers)).toContainEqual(
+        expect.objectContaining({ ...copied, accept: copied.accept.join(", ") }),
+      )
     })
 
     ownProxy(

@@ -36,7 +36,7 @@ const groups = [...Map.groupBy(chosen, ({ isBad }) => isBad).values()].flatMap((
 ])
 
 /** The requests per second that two cores serve without delay. */
-const maxTotalRate = 720
+const maxTotalRate = 520
 
 const isStopped = ({ outcome }: Row): boolean =>
   ["rolled-back", "rollback proposed", "halted", "not-proven", "failed"].includes(outcome)
@@ -96,8 +96,8 @@ function report(rate: number, all: readonly Row[]): boolean {
     bad.filter(isStopped),
     harmless.filter(({ outcome }) => outcome === "succeeded"),
   ]
-  const middle = (some: readonly Row[], key: "seconds" | "affected"): number =>
-    median(some.map((row) => row[key]))
+  const middle = (some: readonly Row[], key: "seconds" | "affected"): number | string =>
+    some.length === 0 ? "-" : median(some.map((row) => row[key]))
   const byThreshold = (some: readonly Row[]): number => some.filter(({ threshold }) => threshold).length
   console.log(
     `\nStopped ${stopped.length} of ${bad.length} bad releases (median ${middle(stopped, "seconds")}s, ${middle(stopped, "affected")} affected requests).`,

@@ -11,7 +11,7 @@ import {
   typeFeature,
 } from "./response-features.ts"
 import { hashOf } from "./sightings.ts"
-import type { FeatureCounts, SplitCounters } from "./split-counters.ts"
+import { type FeatureCounts, increment, type SplitCounters } from "./split-counters.ts"
 
 type Target = { readonly pool: string; readonly counters: Counters }
 
@@ -60,8 +60,7 @@ export class CountedRequest {
     this.#response = response
     this.#ms = ms
     this.#discountRepeats(status, ms)
-    const redirecting = this.#split.takeRedirect(this.#target.pool, this.#request.target)
-    if (redirecting) increment(redirecting, status === 404 ? "target:missing" : "target:found")
+    this.#split.countRedirectTarget(this.#target.pool, this.#request.target, status)
     if (status >= 500) this.#count(outcomes.failed, status)
     else if (status >= 400) this.#count(outcomes.rejected, status)
     else if (status >= 300 && status !== 304)
@@ -170,8 +169,4 @@ export class CountedRequest {
       this.#split.clients.countsFailure(this.#client, url, this.#target.pool, workedBefore)
     )
   }
-}
-
-function increment(counts: FeatureCounts, feature: string): void {
-  counts[feature] = (counts[feature] ?? 0) + 1
 }

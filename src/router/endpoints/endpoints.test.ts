@@ -109,12 +109,15 @@ it.each([
   expect(await router.counted("r1", "r1-0")).toMatchObject({ aborted: 1 - timeout, errors: { timeout } })
 })
 
-it.each<[Record<string, number>, boolean]>([
-  [{}, false],
-  [{ "target:missing": 1 }, true],
-  [{ "target:missing": 1, "target:found": 1 }, false],
-])("a redirect that is followed on the other release, after %j, counts: %s", (from, counts) => {
+it.each<[number, Record<string, number>, string]>([
+  [200, {}, "target:found"],
+  [404, {}, "target:missing-elsewhere"],
+  [404, { "target:missing": 1 }, "target:missing"],
+  [404, { "target:missing": 1, "target:found": 1 }, "target:missing-elsewhere"],
+])("a redirect that gets %i from the other release, after %j, counts as %s", (status, before, feature) => {
   const split = new SplitCounters([], 1)
+  const from = { ...before }
   split.addRedirect("r2", "/new", from)
-  expect(split.takeRedirect("r1", "/new") === from).toBe(counts)
+  split.countRedirectTarget("r1", "/new", status)
+  expect(from).toEqual({ ...before, [feature]: (before[feature] ?? 0) + 1 })
 })

@@ -57,18 +57,18 @@ export class SplitCounters {
   }
 
   /**
-   * The endpoint that redirected to this URL. Another release need not know the URL, so its response counts only
-   * while the redirecting release's own targets have all been missing.
+   * Counts a response for the endpoint that redirected to its URL. Another release need not know the URL, so its
+   * 404 is kept apart, unless the redirecting release's own targets have all been missing too.
    */
-  takeRedirect(pool: string, target: string): FeatureCounts | undefined {
-    if (this.#redirects.size === 0) return undefined
+  countRedirectTarget(pool: string, target: string, status: number): void {
+    if (this.#redirects.size === 0) return
     const key = hashOf(target)
     const redirect = this.#redirects.get(key)
-    if (!redirect) return undefined
-    const { from } = redirect
-    if (redirect.pool !== pool && (!from["target:missing"] || from["target:found"])) return undefined
+    if (!redirect) return
     this.#redirects.delete(key)
-    return from
+    const { from } = redirect
+    const isOwn = redirect.pool === pool || (from["target:missing"] && !from["target:found"])
+    increment(from, status !== 404 ? "target:found" : isOwn ? "target:missing" : "target:missing-elsewhere")
   }
 
   toJSON(): EndpointStats {
@@ -82,4 +82,8 @@ export class SplitCounters {
       ]),
     )
   }
+}
+
+export function increment(counts: FeatureCounts, feature: string): void {
+  counts[feature] = (counts[feature] ?? 0) + 1
 }

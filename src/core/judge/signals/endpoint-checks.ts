@@ -75,9 +75,9 @@ function statusChecks({ errorRate }: Tolerances): readonly Check[] {
     { ...errors, onCanary: is("loop"), share: 0.02, describe: () => "redirected to the same URL" },
     {
       ...errors,
-      among: is("target:found", "target:missing"),
+      among: is("target:found", "target:missing", "target:missing-elsewhere"),
       onCanary: is("target:missing"),
-      onBaseline: is("target:missing"),
+      onBaseline: is("target:missing", "target:missing-elsewhere"),
       share: 0.03,
       describe: () => "redirected to a URL that returns 404",
     },

@@ -1,4 +1,3 @@
-import { spawn } from "node:child_process"
 import { createHash } from "node:crypto"
 import { createWriteStream } from "node:fs"
 import { mkdir, readdir, rename, rm, stat, truncate } from "node:fs/promises"
@@ -19,6 +18,7 @@ import type { Sandbox } from "../ports/sandbox.ts"
 import { discard } from "./artifacts.ts"
 import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts"
 import { findBrowser, installBrowser } from "./browser/find-browser.ts"
+import { runBuild } from "./build-job.ts"
 import { readJson, writeAtomically } from "./files.ts"
 import { failingLine, LogFile } from "./log-file.ts"
 import { PackageCache } from "./package-cache.ts"
@@ -171,7 +171,8 @@ export class Jobs {
     const log = new LogFile(logPath(this.#parts.dir, job.id))
     const workspace = join(this.#work, job.id)
     const about = {
-      release: spec.kind === "build" ? spec.commit : spec.release,
+      release:
+        spec.kind === "build" ? spec.commit : spec.kind === "task" ? spec.instance.release : spec.release,
       app: job.app,
       ...(spec.kind === "test" ? { region: spec.region } : {}),
       job: job.id,
@@ -202,6 +203,7 @@ export class Jobs {
     url: string | undefined,
     log: LogFile,
   ): Promise<JobOutcome | BrowserOutcome> {
+    if (spec.kind === "task") return { kind: "failed", because: "this agent cannot run tasks" }
     if ("browser" in spec) {
       const { sandbox, path } = this.#parts
       return runBrowserCheck(
@@ -225,41 +227,21 @@ export class Jobs {
     workspace: string,
     log: LogFile,
   ): Promise<JobOutcome> {
-    const [tree, scratch] = [join(workspace, "tree"), join(workspace, "scratch")]
-    await mkdir(tree)
-    await mkdir(scratch)
     const source = this.#source(app, spec.commit)
     if (this.#tooLarge.delete(source))
       throw new Error(
         `its files are larger than ${mostSource / 1024 ** 2} MiB together; keep large ones outside of the repository`,
       )
-    await untar(source, tree)
-    const packages = await this.#packages.find(tree, spec.command)
-    if (packages && (await this.#packages.restore(app, packages, tree, workspace)))
-      log.write(
-        Buffer.from(`immunity: ${packages.folder} is that of the last build: its lock file is the same\n`),
-      )
-    await chownToConfinedUser(tree)
-    await chownToConfinedUser(scratch)
-    const order = {
-      job: spec.id,
-      commit: spec.commit,
-      origin: spec.origin,
-      image: spec.image,
-      workspace: tree,
-      scratch,
-      command: spec.command,
-      output: spec.output,
-      network: spec.network,
-      timeout: spec.timeout,
+    const { builder, dir } = this.#parts
+    const context = {
+      builder,
+      packages: this.#packages,
+      source,
+      workspace,
+      log,
+      logFile: logPath(dir, spec.id),
     }
-    const built = await this.#parts.builder.build(order, log.write, this.#stop.signal)
-    if (built.kind === "built") {
-      if (packages) await this.#packages.save(app, packages, built.digest)
-      return built
-    }
-    const because = await withLastLine(built.because, logPath(this.#parts.dir, spec.id))
-    return { kind: "failed", because: `${because}${offline(spec, because)}` }
+    return runBuild(app, spec, context, this.#stop.signal)
   }
 
   async #test(
@@ -340,33 +322,10 @@ function checked(id: string): string {
 const withLastLine = async (because: string, log: string): Promise<string> =>
   `${because}: ${await failingLine(log)}`
 
-/** A hint about network access, where a build may have failed without it. */
-const offline = (spec: Extract<JobSpec, { kind: "build" }>, because: string): string =>
-  spec.network === "none" &&
-  /ENOTFOUND|EAI_AGAIN|ENETUNREACH|resolve host|unreachable|name resolution/i.test(because)
-    ? " (builds have no network; build.network: allowed gives them one)"
-    : ""
-
 /** Removes old sources that were never built; recent ones are about to be. */
 async function forgetOldSources(folder: string, now: Instant): Promise<void> {
   for (const name of await readdir(folder)) {
     const path = join(folder, name)
     if (now - (await stat(path)).mtimeMs > 3_600_000) await rm(path, { force: true })
   }
-}
-
-function untar(file: string, into: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const tar = spawn("tar", ["-x", "--no-same-owner", "-f", file, "-C", into], {
-      stdio: ["ignore", "ignore", "pipe"],
-    })
-    let said = ""
-    tar.stderr.on("data", (chunk: Buffer) => {
-      said = (said + chunk.toString()).slice(-500)
-    })
-    tar.on("error", reject)
-    tar.on("close", (code) =>
-      code === 0 ? resolve() : reject(new Error(`the source could not be unpacked: ${said.trim()}`)),
-    )
-  })
 }

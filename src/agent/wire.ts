@@ -47,6 +47,11 @@ const Health = Type.Object(
 )
 /** Never `LD_`: variables for the dynamic loader would change the program that was built and tested. */
 const variable = Type.String({ pattern: "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$" })
+const Env = Type.Record(variable, Type.String({ maxLength: 20_000, pattern: "^[^\\u0000]*$" }), {
+  ...only,
+  maxProperties: 500,
+})
+const folders = Type.Array(Type.String({ pattern: dataFolder }), { maxItems: 20 })
 const Run = Type.Object(
   {
     start: command,
@@ -54,12 +59,11 @@ const Run = Type.Object(
     drain: duration(),
     memory: Type.Optional(Type.Integer({ minimum: 1024 ** 2, maximum: 1024 ** 5 })),
     cpus: Type.Optional(Type.Number({ minimum: 0.01, maximum: 1_024 })),
-    env: Type.Record(variable, Type.String({ maxLength: 20_000, pattern: "^[^\\u0000]*$" }), {
-      ...only,
-      maxProperties: 500,
-    }),
+    env: Env,
     keep: whole(),
-    data: Type.Optional(Type.Array(Type.String({ pattern: dataFolder }), { maxItems: 20 })),
+    data: Type.Optional(folders),
+    writable: Type.Optional(folders),
+    config: Type.Optional(Type.Literal("env")),
     pod: Type.Optional(PodFields),
   },
   only,
@@ -80,7 +84,27 @@ const Origin = Type.Object(
   only,
 )
 
+const Instance = Type.Object(
+  {
+    id: instanceId,
+    server: label,
+    region: label,
+    release,
+    digest,
+    run: Run,
+    configuration: Type.Optional(Configuration),
+  },
+  only,
+)
+
+const jobVariables = {
+  env: Type.Optional(Env),
+  configuration: Type.Optional(Configuration),
+  secrets: Type.Optional(Type.Array(text)),
+}
+
 const testJob = {
+  ...jobVariables,
   kind: Type.Literal("test"),
   id,
   server: text,
@@ -118,7 +142,10 @@ export const bodies = {
         command: Type.Optional(text),
         output: text,
         network: Type.Union([Type.Literal("none"), Type.Literal("allowed")]),
+        static: Type.Optional(text),
+        ...jobVariables,
       }),
+      Type.Object({ kind: Type.Literal("task"), id, server: text, timeout: whole(), instance: Instance }),
       Type.Object({ ...testJob, command: text, browser: Type.Optional(Type.Never()) }),
       Type.Object({
         ...testJob,
@@ -128,18 +155,7 @@ export const bodies = {
   }),
   startInstance: Type.Object({
     fence: Fence,
-    instance: Type.Object(
-      {
-        id: instanceId,
-        server: label,
-        region: label,
-        release,
-        digest,
-        run: Run,
-        configuration: Type.Optional(Configuration),
-      },
-      only,
-    ),
+    instance: Instance,
   }),
   stopInstance: Type.Object({ fence: Fence, instance: id, grace: duration() }),
   releaseInstance: Type.Object({ fence: Fence, instance: id, drain: duration() }),

@@ -17,6 +17,7 @@ import { judgePolicy } from "./judge.ts"
 import { metricsPolicy } from "./metrics.ts"
 import { notifyPolicy } from "./notify.ts"
 import { previewsPolicy } from "./previews.ts"
+import { processesPolicy, releaseCommandPolicy } from "./processes.ts"
 import type { File, RegionFile } from "./schema.ts"
 import { signalsPolicy } from "./signals.ts"
 import { surgePolicy } from "./surge.ts"
@@ -30,29 +31,14 @@ export function resolvePolicy(file: File): Policy {
     file,
     tests.map((test) => test.name),
   )
-  const { run } = file
   return {
     app: file.app,
     router: file.router ?? "embedded",
-    build: {
-      command: file.build?.command,
-      output: file.build?.output ?? ".",
-      network: file.build?.network ?? "none",
-      timeout: duration(file.build?.timeout, "10m"),
-      ...(file.build?.by ? { by: file.build.by } : {}),
-    },
-    run: {
-      start: file.start,
-      health: healthOf(run?.health),
-      drain: duration(run?.drain, "20s"),
-      memory: run?.memory === undefined ? undefined : bytesOf(run.memory),
-      ...(run?.cpus === undefined ? {} : { cpus: run.cpus }),
-      env: run?.env ?? {},
-      ...(run?.data === undefined ? {} : { data: [run.data].flat() }),
-      ...(run?.pod === undefined ? {} : { pod: run.pod }),
-      // A kept worker would go on working beside the new one.
-      keep: run?.keep ?? (run?.health === "none" ? 0 : 1),
-    },
+    build: buildOf(file),
+    run: runOf(file),
+    ...releaseCommandPolicy(file.release),
+    ...processesPolicy(file.processes),
+    ...(file.run?.keepFor === undefined ? {} : { keepFor: durationOf(file.run.keepFor) }),
     tests,
     ...hooksPolicy(file.hooks, regions),
     ...previewsPolicy(file.previews),
@@ -87,6 +73,31 @@ export function resolvePolicy(file: File): Policy {
     notify: (file.notify ?? []).map(notifyPolicy),
   }
 }
+
+const buildOf = ({ build = {} }: File): Policy["build"] => ({
+  command: build.command,
+  output: build.output ?? ".",
+  network: build.network ?? "none",
+  timeout: duration(build.timeout, "10m"),
+  ...(build.by ? { by: build.by } : {}),
+  ...(build.env ? { env: build.env } : {}),
+  ...(build.config ? { config: build.config } : {}),
+})
+
+const runOf = ({ start, run = {} }: File): Policy["run"] => ({
+  start: start,
+  health: healthOf(run.health),
+  drain: duration(run.drain, "20s"),
+  memory: run.memory === undefined ? undefined : bytesOf(run.memory),
+  ...(run.cpus === undefined ? {} : { cpus: run.cpus }),
+  env: run.env ?? {},
+  ...(run.data === undefined ? {} : { data: [run.data].flat() }),
+  ...(run.writable === undefined ? {} : { writable: [run.writable].flat() }),
+  ...(run.config === undefined ? {} : { config: run.config }),
+  ...(run.pod === undefined ? {} : { pod: run.pod }),
+  // A kept worker would go on working beside the new one.
+  keep: run.keep ?? (run.health === "none" ? 0 : 1),
+})
 
 /** Workers have no users: their route exists for the rollout alone. */
 const nowhere = "127.0.0.1:0"
@@ -146,7 +157,12 @@ function regionsOf(file: File, tests: readonly string[]): readonly RegionPolicy[
 }
 
 const canHoldBack = ({ production, compare, bake, size, strategy }: RegionPolicy): boolean =>
-  production && compare !== undefined && bake > 0 && size > 1 && strategy !== "blue-green"
+  production &&
+  compare !== undefined &&
+  bake > 0 &&
+  size > 1 &&
+  strategy !== "blue-green" &&
+  strategy !== "recreate"
 
 type Counted = Pick<RegionPolicy, "production" | "productionBecause">
 

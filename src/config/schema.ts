@@ -7,6 +7,7 @@ import { MetricSchema } from "./metric-schema.ts"
 import { SourceSchema } from "./metric-sources.ts"
 import { NotifySchema } from "./notify.ts"
 import { PreviewsSchema } from "./previews.ts"
+import { ProcessesSchema, ReleaseSchema } from "./processes.ts"
 import {
   action,
   asWritten,
@@ -42,6 +43,13 @@ import {
 
 /** Of what other parts of the file refer to. */
 const anyName = "^[^\\u0000-\\u001f]{1,100}$"
+
+/** Variables for the dynamic loader are excluded: they would change the program that was built and tested. */
+const variableName = "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$"
+const variables = named(variableName, "letters, digits and _, not LD_ at first", asWritten, {
+  maxProperties: 500,
+})
+const folders = Type.Union([folder, Type.Array(folder, { maxItems: 20, uniqueItems: true })])
 
 const Gate = Type.Union([
   Type.Literal("button"),
@@ -312,6 +320,13 @@ export const FileSchema = Type.Object(
           output: maybe(Type.String()),
           network: maybe(network),
           timeout: maybe(duration),
+          env: maybe(variables),
+          config: maybe(
+            Type.Array(
+              Type.String({ pattern: variableName, description: "a configuration key such as NPM_TOKEN" }),
+              { maxItems: 100 },
+            ),
+          ),
           by: maybe(
             Type.Literal("ci", {
               description: "ci: a commit waits for the image that CI built (immunity release)",
@@ -322,6 +337,8 @@ export const FileSchema = Type.Object(
       ),
     ),
     start: command,
+    release: maybe(ReleaseSchema),
+    processes: maybe(ProcessesSchema),
     router: maybe(router),
     run: maybe(
       Type.Object(
@@ -352,21 +369,15 @@ export const FileSchema = Type.Object(
           drain: maybe(duration),
           memory: maybe(memory),
           cpus: maybe(Type.Number({ minimum: 0.05, maximum: 1_024 })),
-          // Variables for the dynamic loader are excluded: they would change the program that was built and
-          // tested.
-          env: maybe(
-            named(
-              "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$",
-              "letters, digits and _, not LD_ at first",
-              asWritten,
-              {
-                maxProperties: 500,
-              },
-            ),
+          env: maybe(variables),
+          config: maybe(
+            Type.Literal("env", { description: "env: configuration and secrets are environment variables" }),
           ),
           keep: maybe(Type.Integer({ minimum: 0, maximum: 10 })),
+          keepFor: maybe(duration),
           pod: maybe(PodFields),
-          data: maybe(Type.Union([folder, Type.Array(folder, { maxItems: 20, uniqueItems: true })])),
+          data: maybe(folders),
+          writable: maybe(folders),
         },
         strict,
       ),

@@ -140,5 +140,5 @@ export const router = Type.Union(
   },
 )
 export const strategy = Type.Union(
-  ["immutable", "blue-green", "one-at-a-time", "canary"].map((kind) => Type.Literal(kind)),
+  ["immutable", "blue-green", "one-at-a-time", "canary", "recreate"].map((kind) => Type.Literal(kind)),
 )

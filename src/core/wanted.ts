@@ -9,6 +9,7 @@ import { freezeChanges } from "./model/freeze.ts"
 import { originOf } from "./model/origin.ts"
 import type { HealthPolicy, RunPolicy, TestPolicy } from "./model/policy.ts"
 import type { Instant } from "./model/time.ts"
+import { buildVariables, testVariables } from "./releases/job-variables.ts"
 import { contractWait } from "./releases/migrations.ts"
 import { previewEnd } from "./releases/preview.ts"
 import { underway } from "./rollout/evolve-rollout.ts"
@@ -16,8 +17,16 @@ import { measurements } from "./rollout/measurements.ts"
 import { reachablePools } from "./rollout/reachable-pools.ts"
 import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
 import { routedInstances, targetWeights, trafficStep } from "./rollout/traffic.ts"
-import type { Application, Instance, Region } from "./state/application.ts"
-import type { Effect, PoolSpec, RouteHealth, RouteSpec, TestAction, Wanted } from "./state/effects.ts"
+import type { Application, Instance, Region, Release } from "./state/application.ts"
+import type {
+  Effect,
+  JobVariables,
+  PoolSpec,
+  RouteHealth,
+  RouteSpec,
+  TestAction,
+  Wanted,
+} from "./state/effects.ts"
 import { poolName, previewName, routeName } from "./state/input.ts"
 import { placesOf } from "./state/places.ts"
 
@@ -63,7 +72,9 @@ const builds = (app: Application): readonly Effect[] =>
     const origin = originOf(app.source.url, commit.at)
     const given = image === undefined ? {} : { image }
     const order = { kind: "build", id: job, server, timeout, commit: commit.id, origin, ...given } as const
-    return [{ kind: "run-job", job: { ...order, command, output, network } }]
+    const site = policy.build.static === undefined ? {} : { static: policy.build.static }
+    const variables = buildVariables(policy.build, app.configuration)
+    return [{ kind: "run-job", job: { ...order, command, output, network, ...site, ...variables } }]
   })
 
 function instanceEffects(app: Application, instance: Instance, place: Region): readonly Effect[] {
@@ -145,7 +156,7 @@ function drillTests(app: Application): readonly Effect[] {
           server: drill.place.policy.servers[0] ?? "local",
           timeout: test.timeout,
           digest: release.digest,
-          ...testAction(app, test, drill.region),
+          ...testAction(app, test, release, drill.region),
           route: drillRouteName(app.app, drill.region),
           release: release.id,
           region: drill.region,
@@ -326,7 +337,7 @@ function tests(app: Application, rollout: Rollout): readonly Effect[] {
           server,
           timeout: test.timeout,
           digest: release.digest,
-          ...testAction(app, test, rollout.region),
+          ...testAction(app, test, release, rollout.region),
           route: previewName(app.app, rollout.region),
           release: release.id,
           region: rollout.region,
@@ -336,8 +347,13 @@ function tests(app: Application, rollout: Rollout): readonly Effect[] {
   })
 }
 
-function testAction(app: Application, test: TestPolicy, regionName: string): TestAction {
-  if ("command" in test) return { command: test.command }
+function testAction(
+  app: Application,
+  test: TestPolicy,
+  release: Release,
+  regionName: string,
+): TestAction & JobVariables {
+  if ("command" in test) return { command: test.command, ...testVariables(release, regionName) }
   const region = app.regions.find(({ name }) => name === regionName)
   // The public route may require TLS or a host name, and would count the check as user traffic.
   const [instance] = region?.stable === undefined ? [] : poolSpec(app, region, region.stable, 0).instances

@@ -2,15 +2,15 @@ import type { Digest, InstanceId, ServerName } from "../core/model/ids.ts"
 import type { Duration } from "../core/model/time.ts"
 import { unreachable } from "../core/model/unreachable.ts"
 import type { Application } from "../core/state/application.ts"
-import type { Effect, InstanceSpec, JobSpec, RouteSpec } from "../core/state/effects.ts"
+import type { Effect, JobSpec, RouteSpec } from "../core/state/effects.ts"
 import type { Agent, Observed } from "../ports/agent.ts"
 import type { Fence } from "../ports/router.ts"
-import { configPurpose, type Sealer } from "../ports/sealer.ts"
 import { ArtifactTransfer } from "./cluster/artifact-transfer.ts"
 import { type ClusterView, released } from "./cluster/cluster-view.ts"
 import { orphansIn, sparing } from "./cluster/orphans.ts"
 import { Pruning } from "./cluster/prune.ts"
 import { type Dependencies, sentence } from "./dependencies.ts"
+import { unsealed, unsealedJob } from "./unseal.ts"
 import { withTimeout } from "./with-timeout.ts"
 
 type Table = { readonly routes: readonly RouteSpec[]; readonly text: string }
@@ -189,7 +189,7 @@ export class Reconciler {
         await this.#bring(state.app, effect.instance.digest, agent, signal)
         // The transfer may have taken long, and the instance may no longer be wanted.
         if (!this.#wanted.has(labelOf(effect))) return undefined
-        const instance = opened(this.#parts.sealer, state.app, effect.instance)
+        const instance = unsealed(this.#parts.sealer, state.app, effect.instance)
         const answer = await this.#timed(signal, (limit) =>
           agent.startInstance(this.#next(state.app), instance, limit),
         )
@@ -260,6 +260,17 @@ export class Reconciler {
     if (!agent || !seen || seen.jobs.some((known) => known.id === job.id)) return undefined
     // The transfer may have taken long, and the job may no longer be wanted.
     const isWanted = () => this.#wanted.has(labelOf({ kind: "run-job", job }))
+    const start = async (url?: string): Promise<string | undefined> => {
+      if (!isWanted()) return undefined
+      const spec = unsealedJob(this.#parts.sealer, state.app, job)
+      return because(
+        await this.#timed(signal, (limit) => agent.runJob(this.#next(state.app), spec, url, limit)),
+      )
+    }
+    if (job.kind === "task") {
+      await this.#bring(state.app, job.instance.digest, agent, signal)
+      return start()
+    }
     if (job.kind === "test") {
       const listener = seen.router?.listeners[job.route]
       const serves = seen.router?.apps[state.app]?.routes.some(
@@ -267,12 +278,7 @@ export class Reconciler {
       )
       if (!listener || !serves) return undefined
       if ("command" in job) await this.#bring(state.app, job.digest, agent, signal)
-      if (!isWanted()) return undefined
-      return because(
-        await this.#timed(signal, (limit) =>
-          agent.runJob(this.#next(state.app), job, `http://${listener}`, limit),
-        ),
-      )
+      return start(`http://${listener}`)
     }
     const upload = AbortSignal.any([signal, AbortSignal.timeout(120_000)])
     const tar = await this.#parts.source.archive(state.source, job.commit, upload)
@@ -281,11 +287,7 @@ export class Reconciler {
       return undefined
     }
     const brought = await agent.putSource(this.#next(state.app), job.commit, tar, upload)
-    if (brought.kind === "refused") return brought.because
-    if (!isWanted()) return undefined
-    return because(
-      await this.#timed(signal, (limit) => agent.runJob(this.#next(state.app), job, undefined, limit)),
-    )
+    return brought.kind === "refused" ? brought.because : start()
   }
 
   async #setRoutes(
@@ -398,14 +400,4 @@ function labelOf(effect: Effect): string {
     default:
       return unreachable(effect)
   }
-}
-
-/** Opens secrets just before they are sent to an agent, and nowhere else. */
-function opened(sealer: Sealer, app: string, spec: InstanceSpec): InstanceSpec {
-  if (!spec.configuration) return spec
-  const values = Object.entries(spec.configuration.values).map(([key, value]) => {
-    const plain = "plain" in value ? value.plain : sealer.open(value.sealed, configPurpose(app, key))
-    return [key, { plain }] as const
-  })
-  return { ...spec, configuration: { ...spec.configuration, values: Object.fromEntries(values) } }
 }

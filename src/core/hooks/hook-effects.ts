@@ -1,3 +1,4 @@
+import { testVariables } from "../releases/job-variables.ts"
 import { regionPolicy } from "../rollout/rollout.ts"
 import type { Application } from "../state/application.ts"
 import type { Effect } from "../state/effects.ts"
@@ -30,7 +31,18 @@ function effectOf(app: Application, { run, hook, rollout }: KnownHook): readonly
   return [
     {
       kind: "run-job",
-      job: { kind: "test", id, server, timeout, digest, command, route, release: release.id, region },
+      job: {
+        kind: "test",
+        id,
+        server,
+        timeout,
+        digest,
+        command,
+        route,
+        release: release.id,
+        region,
+        ...testVariables(release, region),
+      },
     },
   ]
 }

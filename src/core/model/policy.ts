@@ -9,6 +9,12 @@ export type Policy = {
   readonly router?: string | undefined
   readonly build: BuildPolicy
   readonly run: RunPolicy
+  /** Runs once per release and region before its instances start, typically to migrate a database. */
+  readonly releaseCommand?: { readonly command: string; readonly timeout: Duration } | undefined
+  /** Process types besides the one that receives traffic. */
+  readonly processes?: readonly ProcessPolicy[] | undefined
+  /** How long previous pools keep running after a rollout has succeeded; absent: until they are displaced. */
+  readonly keepFor?: Duration | undefined
   readonly tests: readonly TestPolicy[]
   readonly hooks?: readonly HookPolicy[] | undefined
   readonly previews?: PreviewsPolicy | undefined
@@ -57,6 +63,23 @@ export type BuildPolicy = {
   readonly timeout: Duration
   /** CI builds the images, and a commit waits until its image is named. Absent: it is built here. */
   readonly by?: "ci" | undefined
+  readonly env?: Readonly<Record<string, string>> | undefined
+  /** Configuration keys, plain or secret, that the build receives as environment variables. */
+  readonly config?: readonly string[] | undefined
+  /** The folder of a static site within the artifact, to which the build adds a web server. */
+  readonly static?: string | undefined
+}
+
+/** A background process that shares the release's artifact, configuration and data. */
+export type ProcessPolicy = {
+  readonly name: string
+  readonly start: string
+  /** Instances per region. */
+  readonly size: number
+  /** The previous release's instances exit before this one's start. */
+  readonly recreate?: true | undefined
+  /** Replaces `run.memory`. */
+  readonly memory?: number | undefined
 }
 
 export type RunPolicy = {
@@ -76,6 +99,10 @@ export type RunPolicy = {
   readonly keep: number
   /** Folders of the application that outlive its instances. */
   readonly data?: readonly string[] | undefined
+  /** Folders that each instance may change in its own copy of the artifact, such as a cache. */
+  readonly writable?: readonly string[] | undefined
+  /** `env`: configuration and secrets are also passed as environment variables. */
+  readonly config?: "env" | undefined
   /** Fields of its pod as Kubernetes writes them; other kinds of instances are refused with it. */
   readonly pod?: Readonly<Record<string, unknown>> | undefined
 }
@@ -136,7 +163,7 @@ export type HookPolicy = {
     }
 )
 
-export type Strategy = "immutable" | "blue-green" | "one-at-a-time" | "canary"
+export type Strategy = "immutable" | "blue-green" | "one-at-a-time" | "canary" | "recreate"
 
 export type RegionPolicy = {
   readonly name: RegionName

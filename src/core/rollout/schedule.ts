@@ -25,6 +25,7 @@ const all: Step = { capacity: 1, weight: 1, analysis: false }
 function stepsOf(region: RegionPolicy): readonly Step[] {
   switch (region.strategy) {
     case "blue-green":
+    case "recreate":
       return [all]
     case "immutable":
       return [{ capacity: 1, weight: 0.5, analysis: true }, all]

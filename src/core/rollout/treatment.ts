@@ -16,6 +16,7 @@ export function treatmentOf({ metrics }: Pick<Policy, "metrics">, region: Region
 export const isCompared = ({ metrics }: Pick<Policy, "metrics">, region: RegionPolicy): boolean =>
   region.compare !== undefined &&
   metrics.length > 0 &&
+  region.strategy !== "recreate" &&
   (region.strategy !== "blue-green" || region.mirror !== undefined)
 
 function comparison(region: RegionPolicy, isMeasured: boolean): string {
@@ -25,6 +26,8 @@ function comparison(region: RegionPolicy, isMeasured: boolean): string {
       ? "compared with nothing, as it says compare: none; tests and health checks decide"
       : "compared with nothing; tests and health checks decide"
   if (!isMeasured) return "compared with nothing, as the file says metrics: none; health checks decide"
+  if (region.strategy === "recreate")
+    return "the previous release stops first (strategy: recreate), so tests, health checks and the bake decide"
   const copies = mirror && `compared with ${mirror.from} on copies of its requests`
   if (region.strategy === "blue-green")
     return `${copies ? `${copies}, then` : "compared with nothing:"} all users move at once (strategy: blue-green)`
@@ -41,6 +44,7 @@ function pace({ strategy, size, weights, ramp }: RegionPolicy): string {
     case "one-at-a-time":
       return size > 1 ? "one instance at a time" : "at a quarter of the users"
     case "blue-green":
+    case "recreate":
       return "all at once"
     default:
       return unreachable(strategy)

@@ -71,7 +71,7 @@ export type JobSpec = {
   readonly server: ServerName
   readonly timeout: Duration
 } & (
-  | {
+  | (JobVariables & {
       readonly kind: "build"
       readonly commit: CommitId
       readonly origin?: Origin | undefined
@@ -80,15 +80,28 @@ export type JobSpec = {
       readonly command: string | undefined
       readonly output: string
       readonly network: "none" | "allowed"
-    }
-  | (TestAction & {
-      readonly kind: "test"
-      readonly digest: Digest
-      readonly route: string
-      readonly release: ReleaseId
-      readonly region: RegionName
+      /** See `BuildPolicy.static`. */
+      readonly static?: string | undefined
     })
+  /** Runs `instance.run.start` to completion, with an instance's environment and data but without traffic. */
+  | { readonly kind: "task"; readonly instance: InstanceSpec }
+  | (TestAction &
+      JobVariables & {
+        readonly kind: "test"
+        readonly digest: Digest
+        readonly route: string
+        readonly release: ReleaseId
+        readonly region: RegionName
+      })
 )
+
+/** The environment of a build, test or hook. `configuration` overrides `env`; both yield to Immunity's own variables. */
+export type JobVariables = {
+  readonly env?: Readonly<Record<string, string>> | undefined
+  readonly configuration?: InstanceConfiguration | undefined
+  /** The keys of `configuration` whose values must not appear in logs. */
+  readonly secrets?: readonly string[] | undefined
+}
 
 /** `baseline`: the URL of a healthy instance of the previous release, if there is one. */
 export type TestAction =

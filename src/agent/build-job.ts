@@ -1,0 +1,82 @@
+import { spawn } from "node:child_process"
+import { mkdir } from "node:fs/promises"
+import { join } from "node:path"
+import type { AppName } from "../core/model/ids.ts"
+import type { JobSpec } from "../core/state/effects.ts"
+import type { JobOutcome } from "../core/state/input.ts"
+import type { Builder } from "../ports/builder.ts"
+import { failingLine, type LogFile } from "./log-file.ts"
+import type { PackageCache } from "./package-cache.ts"
+import { chownToConfinedUser } from "./workspace-owner.ts"
+
+type BuildContext = {
+  readonly builder: Builder
+  readonly packages: PackageCache
+  /** The path of the commit's tar archive. */
+  readonly source: string
+  readonly workspace: string
+  readonly log: LogFile
+  readonly logFile: string
+}
+
+/** Unpacks a commit into the workspace and builds its artifact. */
+export async function runBuild(
+  app: AppName,
+  spec: Extract<JobSpec, { kind: "build" }>,
+  { builder, packages: cache, source, workspace, log, logFile }: BuildContext,
+  signal: AbortSignal,
+): Promise<JobOutcome> {
+  const [tree, scratch] = [join(workspace, "tree"), join(workspace, "scratch")]
+  await mkdir(tree)
+  await mkdir(scratch)
+  await untar(source, tree)
+  const packages = await cache.find(tree, spec.command)
+  if (packages && (await cache.restore(app, packages, tree, workspace)))
+    log.write(
+      Buffer.from(`immunity: ${packages.folder} is that of the last build: its lock file is the same\n`),
+    )
+  await chownToConfinedUser(tree)
+  await chownToConfinedUser(scratch)
+  const order = {
+    job: spec.id,
+    commit: spec.commit,
+    origin: spec.origin,
+    image: spec.image,
+    workspace: tree,
+    scratch,
+    command: spec.command,
+    output: spec.output,
+    network: spec.network,
+    timeout: spec.timeout,
+  }
+  const built = await builder.build(order, log.write, signal)
+  if (built.kind === "built") {
+    if (packages) await cache.save(app, packages, built.digest)
+    return built
+  }
+  const because = `${built.because}: ${await failingLine(logFile)}`
+  return { kind: "failed", because: `${because}${offline(spec, because)}` }
+}
+
+/** A hint about network access, where a build may have failed without it. */
+const offline = (spec: Extract<JobSpec, { kind: "build" }>, because: string): string =>
+  spec.network === "none" &&
+  /ENOTFOUND|EAI_AGAIN|ENETUNREACH|resolve host|unreachable|name resolution/i.test(because)
+    ? " (builds have no network; build.network: allowed gives them one)"
+    : ""
+
+function untar(file: string, into: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const tar = spawn("tar", ["-x", "--no-same-owner", "-f", file, "-C", into], {
+      stdio: ["ignore", "ignore", "pipe"],
+    })
+    let said = ""
+    tar.stderr.on("data", (chunk: Buffer) => {
+      said = (said + chunk.toString()).slice(-500)
+    })
+    tar.on("error", reject)
+    tar.on("close", (code) =>
+      code === 0 ? resolve() : reject(new Error(`the source could not be unpacked: ${said.trim()}`)),
+    )
+  })
+}

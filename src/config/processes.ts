@@ -1,0 +1,51 @@
+import { type Static, Type } from "typebox"
+import { most } from "../core/model/most.ts"
+import type { Policy, ProcessPolicy } from "../core/model/policy.ts"
+import { bytesOf, durationOf } from "./units.ts"
+import { command, duration, maybe, memory, named, strict } from "./values.ts"
+
+export const ReleaseSchema = Type.Union([
+  command,
+  Type.Object({ run: command, timeout: maybe(duration) }, strict),
+])
+
+const ProcessSchema = Type.Object(
+  {
+    start: command,
+    size: maybe(Type.Integer({ minimum: 0, maximum: most.instances })),
+    strategy: maybe(
+      Type.Literal("recreate", { description: "recreate: two releases never run at the same time" }),
+    ),
+    memory: maybe(memory),
+  },
+  strict,
+)
+
+export const ProcessesSchema = named(
+  "^(?!(web|release)$)[A-Za-z][A-Za-z0-9_-]{0,29}$",
+  "up to 30 letters, digits, - and _; use the top-level keys start and release for web and release",
+  Type.Union([command, ProcessSchema]),
+  { maxProperties: 20 },
+)
+
+export function releaseCommandPolicy(
+  release: Static<typeof ReleaseSchema> | undefined,
+): Pick<Policy, "releaseCommand"> {
+  if (release === undefined) return {}
+  const { run, timeout = "30m" } = typeof release === "string" ? { run: release } : release
+  return { releaseCommand: { command: run, timeout: durationOf(timeout) } }
+}
+
+export function processesPolicy(declared: Static<typeof ProcessesSchema> = {}): Pick<Policy, "processes"> {
+  const processes = Object.entries(declared).map(([name, written]): ProcessPolicy => {
+    const process: Static<typeof ProcessSchema> = typeof written === "string" ? { start: written } : written
+    return {
+      name,
+      start: process.start,
+      size: process.size ?? 1,
+      ...(process.strategy ? { recreate: true } : {}),
+      ...(process.memory === undefined ? {} : { memory: bytesOf(process.memory) }),
+    }
+  })
+  return processes.length > 0 ? { processes } : {}
+}

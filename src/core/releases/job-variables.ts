@@ -1,0 +1,31 @@
+import { type Configuration, type ConfigValue, valuesIn } from "../model/configuration.ts"
+import type { RegionName } from "../model/ids.ts"
+import type { BuildPolicy } from "../model/policy.ts"
+import type { Release } from "../state/application.ts"
+import type { JobVariables } from "../state/effects.ts"
+
+/** One artifact serves every region, so a build receives only values that are common to all of them. */
+export function buildVariables(
+  { env, config = [] }: BuildPolicy,
+  { version, common }: Configuration,
+): JobVariables {
+  const requested = Object.entries(common).filter(([key]) => config.includes(key))
+  return { ...(env ? { env } : {}), ...fromEntries(version, requested) }
+}
+
+/** Tests and hooks get the application's environment only where it has opted in with `run.config: env`. */
+export function testVariables({ policy, configuration }: Release, region: RegionName): JobVariables {
+  if (policy.run.config !== "env") return {}
+  return {
+    env: policy.run.env,
+    ...fromEntries(configuration.version, Object.entries(valuesIn(configuration, region))),
+  }
+}
+
+function fromEntries(version: number, entries: readonly (readonly [string, ConfigValue])[]): JobVariables {
+  if (entries.length === 0) return {}
+  return {
+    configuration: { version, values: Object.fromEntries(entries) },
+    secrets: entries.flatMap(([key, value]) => ("sealed" in value ? [key] : [])),
+  }
+}

@@ -1,0 +1,19 @@
+import type { InstanceSpec, JobSpec } from "../core/state/effects.ts"
+import { configPurpose, type Sealer } from "../ports/sealer.ts"
+
+/** Decrypts secrets. Call it only just before the spec is sent to an agent. */
+export function unsealed<T extends Pick<InstanceSpec, "configuration">>(
+  sealer: Sealer,
+  app: string,
+  spec: T,
+): T {
+  if (!spec.configuration) return spec
+  const values = Object.entries(spec.configuration.values).map(([key, value]) => {
+    const plain = "plain" in value ? value.plain : sealer.open(value.sealed, configPurpose(app, key))
+    return [key, { plain }] as const
+  })
+  return { ...spec, configuration: { ...spec.configuration, values: Object.fromEntries(values) } }
+}
+
+export const unsealedJob = (sealer: Sealer, app: string, job: JobSpec): JobSpec =>
+  job.kind === "task" ? { ...job, instance: unsealed(sealer, app, job.instance) } : unsealed(sealer, app, job)

@@ -1,8 +1,8 @@
-import { writeFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { beforeEach, expect, it } from "vitest"
 import { testFolder } from "../testing/folders.ts"
-import { failingLine } from "./log-file.ts"
+import { failingLine, LogFile } from "./log-file.ts"
 
 let folder: string
 beforeEach(() => {
@@ -31,4 +31,21 @@ it.each([
   const path = join(folder, "job.log")
   writeFileSync(path, output)
   expect(await failingLine(path)).toBe(line)
+})
+
+it.each([
+  ["a value", ["pässword"], "é pässword, päss", "é ***, päss"],
+  ["the lines of a multi-line value", ["first\r\nsecond\n"], "> first\n> second\n", "> ***\n> ***\n"],
+  ["overlapping values", ["abcd", "cdefg", "abcdxy"], "abcdefg abcdxy abcdx", "*** *** ***x"],
+  ["JSON and URL encodings", ['a"b/c'], 'a\\"b/c a%22b%2Fc', "*** ***"],
+  ["no trivial value", ["", "1", "true"], "1 is true", "1 is true"],
+])("masks %s at every chunk size", (_, secrets, output, masked) => {
+  const bytes = Buffer.from(output)
+  for (let size = 1; size <= bytes.length; size++) {
+    const path = join(folder, `${size}.log`)
+    const log = new LogFile(path, secrets)
+    for (let at = 0; at < bytes.length; at += size) log.write(bytes.subarray(at, at + size))
+    log.close()
+    expect(readFileSync(path, "utf8")).toBe(masked)
+  }
 })

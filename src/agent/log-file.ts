@@ -2,22 +2,28 @@ import { closeSync, openSync, writeSync } from "node:fs"
 import { open, stat } from "node:fs/promises"
 import type { LogChunk } from "../ports/agent.ts"
 import { type Generation, generationsOf } from "./log-generations.ts"
+import { SecretMask } from "./secret-mask.ts"
 
 /** The most bytes in the log of one job; the rest is dropped, with a note at the end. */
 const mostLogBytes = 10 * 1024 * 1024
 
-/** A log of limited size, so that much output cannot fill the disk. */
+/** A log of limited size, so that much output cannot fill the disk. Secret values are masked. */
 export class LogFile {
   readonly #file: number
+  readonly #mask: SecretMask
   #written = 0
   #cut = false
 
-  constructor(path: string) {
+  constructor(path: string, secretValues: readonly string[] = []) {
+    this.#mask = new SecretMask(secretValues)
     this.#file = openSync(path, "a", 0o600)
   }
 
   readonly write = (chunk: Uint8Array): void => {
-    if (this.#cut) return
+    if (!this.#cut) this.#store(this.#mask.push(chunk))
+  }
+
+  #store(chunk: Uint8Array): void {
     try {
       this.#append(chunk)
     } catch {
@@ -37,6 +43,7 @@ export class LogFile {
   }
 
   close(): void {
+    if (!this.#cut) this.#store(this.#mask.flush())
     closeSync(this.#file)
   }
 }

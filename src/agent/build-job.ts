@@ -2,11 +2,14 @@ import { spawn } from "node:child_process"
 import { mkdir } from "node:fs/promises"
 import { join } from "node:path"
 import type { AppName } from "../core/model/ids.ts"
-import type { JobSpec } from "../core/state/effects.ts"
+import type { JobSpec, JobVariables } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
-import type { Builder } from "../ports/builder.ts"
+import type { Builder, BuildOrder, BuildVariables } from "../ports/builder.ts"
+import { walk } from "./artifacts.ts"
 import { failingLine, type LogFile } from "./log-file.ts"
 import type { PackageCache } from "./package-cache.ts"
+import { SecretMask } from "./secret-mask.ts"
+import { packageSite } from "./static-site/package-site.ts"
 import { chownToConfinedUser } from "./workspace-owner.ts"
 
 type BuildContext = {
@@ -30,14 +33,16 @@ export async function runBuild(
   await mkdir(tree)
   await mkdir(scratch)
   await untar(source, tree)
-  const packages = await cache.find(tree, spec.command)
+  const site = spec.static === undefined ? undefined : siteOf(spec.static, await walk(tree))
+  const { variables, secrets = {} } = variablesOf(spec)
+  const packages = await cache.find(tree, spec.command, variables)
   if (packages && (await cache.restore(app, packages, tree, workspace)))
     log.write(
       Buffer.from(`immunity: ${packages.folder} is that of the last build: its lock file is the same\n`),
     )
   await chownToConfinedUser(tree)
   await chownToConfinedUser(scratch)
-  const order = {
+  const order: BuildOrder = {
     job: spec.id,
     commit: spec.commit,
     origin: spec.origin,
@@ -48,14 +53,43 @@ export async function runBuild(
     output: spec.output,
     network: spec.network,
     timeout: spec.timeout,
+    variables,
+    secrets,
+    site,
   }
   const built = await builder.build(order, log.write, signal)
   if (built.kind === "built") {
     if (packages) await cache.save(app, packages, built.digest)
     return built
   }
-  const because = `${built.because}: ${await failingLine(logFile)}`
-  return { kind: "failed", because: `${because}${offline(spec, because)}` }
+  // An engine's error may quote the build's output, which has not passed through the log.
+  const mask = new SecretMask(Object.values(secrets))
+  const reason = Buffer.concat([mask.push(Buffer.from(built.because)), mask.flush()]).toString()
+  const because = `${reason}: ${await failingLine(logFile)}`
+  return { kind: "failed", because: `${because}${offline(spec, because)}${missingProgram(because)}` }
+}
+
+const siteOf = (root: string, sources: readonly string[]): BuildOrder["site"] => ({
+  root,
+  addServer: (output) => packageSite(output, root, sources),
+})
+
+function variablesOf({ env, configuration, secrets = [] }: JobVariables): BuildVariables {
+  const configured = Object.entries(configuration?.values ?? {}).flatMap(([key, value]) =>
+    "plain" in value ? [[key, value.plain] as const] : [],
+  )
+  const all = [...Object.entries(env ?? {}), ...configured]
+  return {
+    variables: Object.fromEntries(all.filter(([key]) => !secrets.includes(key))),
+    secrets: Object.fromEntries(all.filter(([key]) => secrets.includes(key))),
+  }
+}
+
+function missingProgram(because: string): string {
+  const program = /\b(npm|pnpm|yarn|bun): (?:(?:command )?not found|Permission denied)/.exec(because)?.[1]
+  return program
+    ? ` (install ${program} on the server where all users can run it, such as /usr/local/bin)`
+    : ""
 }
 
 /** A hint about network access, where a build may have failed without it. */

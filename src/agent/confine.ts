@@ -100,16 +100,41 @@ export const processSandbox: Sandbox = {
     const { argv, cutsNetwork, name } = confinement()
     if (order.network === "none" && !cutsNetwork)
       log(Buffer.from(`immunity: this machine confines by "${name}" and cannot cut the network off\n`))
-    const [file, ...args] = [...argv(order.network), "sh", "-c", order.command]
+    const { env, restore } = deferred(order.env)
+    const [file, ...args] = [
+      ...argv(order.network),
+      "sh",
+      "-c",
+      `${restore}exec sh -c "$1"`,
+      "sh",
+      order.command,
+    ]
     if (file === undefined) throw new Error("no shell")
     const child = spawn(file, args, {
       cwd: order.cwd,
-      env: order.env,
+      env,
       detached: true,
       stdio: ["ignore", "pipe", "pipe"],
     })
     return watch(child, order.timeout, log, signal)
   },
+}
+
+/**
+ * Renames variables until privileges are dropped: one such as GCONV_PATH would otherwise affect the programs
+ * that set up the confinement as root. `restore` is shell code that contains no values.
+ */
+function deferred({ PATH, ...others }: SandboxOrder["env"]): {
+  readonly env: NodeJS.ProcessEnv
+  readonly restore: string
+} {
+  const names = Object.keys(others).filter((name) => /^[A-Za-z_]\w*$/.test(name))
+  return {
+    env: { PATH, ...Object.fromEntries(names.map((name, i) => [`IMMUNITY_${i}`, others[name]])) },
+    restore: names
+      .map((name, i) => `command export ${name}="$IMMUNITY_${i}"; unset IMMUNITY_${i}; `)
+      .join(""),
+  }
 }
 
 /** A shell reports a signal as 128 plus its number. */

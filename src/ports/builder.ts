@@ -2,7 +2,20 @@ import type { CommitId, Digest } from "../core/model/ids.ts"
 import type { Origin } from "../core/model/origin.ts"
 import type { Duration } from "../core/model/time.ts"
 
-export type BuildOrder = {
+/** Paths within the artifact of a static site, and the build variable that carries `static.image`. */
+export const staticSite = {
+  folder: ".immunity-site",
+  server: ".immunity-site/server.mjs",
+  imageVariable: "IMMUNITY_STATIC_IMAGE",
+} as const
+
+export type BuildVariables = {
+  readonly variables?: Readonly<Record<string, string>> | undefined
+  /** Variables that a builder must not record anywhere. */
+  readonly secrets?: Readonly<Record<string, string>> | undefined
+}
+
+export type BuildOrder = BuildVariables & {
   readonly job: string
   readonly commit: CommitId
   readonly origin?: Origin | undefined
@@ -16,6 +29,8 @@ export type BuildOrder = {
   readonly output: string
   readonly network: "none" | "allowed"
   readonly timeout: Duration
+  /** A static site in the output's folder `root`. `addServer` runs after the command, on the output's real path. */
+  readonly site?: { readonly root: string; readonly addServer: (output: string) => Promise<void> } | undefined
 }
 
 export type Built =

@@ -1,10 +1,11 @@
 import { realpath } from "node:fs/promises"
-import { join, sep } from "node:path"
+import { isAbsolute, join, sep } from "node:path"
 import type { BuildOrder } from "../../ports/builder.ts"
 import type { Sandbox } from "../../ports/sandbox.ts"
 import { networkEnvironment } from "./network-environment.ts"
 
 export type CommandParts = { readonly sandbox: Sandbox; readonly path: string }
+type CommandResult = { readonly output: string } | { readonly failed: string }
 
 /** Runs the build's command, confined; returns the real path of its output, or why there is none. */
 export async function runCommand(
@@ -12,7 +13,7 @@ export async function runCommand(
   order: BuildOrder,
   log: (chunk: Uint8Array) => void,
   signal: AbortSignal,
-): Promise<{ readonly output: string } | { readonly failed: string }> {
+): Promise<CommandResult> {
   if (order.command !== undefined) {
     const outcome = await parts.sandbox.run(
       {
@@ -20,10 +21,12 @@ export async function runCommand(
         cwd: order.workspace,
         env: {
           ...(order.network === "allowed" ? networkEnvironment(process.env) : {}),
-          PATH: parts.path,
+          CI: "true",
+          ...order.variables,
+          ...order.secrets,
+          PATH: buildPath(parts.path),
           HOME: order.scratch,
           TMPDIR: order.scratch,
-          CI: "true",
           IMMUNITY_COMMIT: order.commit,
         },
         timeout: order.timeout,
@@ -37,6 +40,16 @@ export async function runCommand(
     if (outcome.kind === "killed") return { failed: `the build was ended by ${outcome.signal}` }
     if (outcome.code !== 0) return { failed: `the build ended with exit code ${outcome.code}` }
   }
+  const result = await locateOutput(order)
+  if ("output" in result) await order.site?.addServer(result.output)
+  return result
+}
+
+/** Package managers are often installed outside the system's folders, so the agent's own PATH is searched last. */
+const buildPath = (path: string): string =>
+  [...new Set(`${path}:${process.env.PATH ?? ""}`.split(":").filter(isAbsolute))].join(":")
+
+async function locateOutput(order: BuildOrder): Promise<CommandResult> {
   try {
     // The real path, since a build may replace the folder by a link to another folder of this server.
     const workspace = await realpath(order.workspace)
@@ -44,6 +57,7 @@ export async function runCommand(
     if (output === workspace || output.startsWith(workspace + sep)) return { output }
     return { failed: `build.output ${order.output} lies outside of the workspace` }
   } catch {
-    return { failed: `the build left no folder ${order.output}` }
+    const fix = order.site ? "; set static to the folder that the build writes" : ""
+    return { failed: `the build left no folder ${order.output}${fix}` }
   }
 }

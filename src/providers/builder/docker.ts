@@ -2,12 +2,13 @@ import { lstat, readFile } from "node:fs/promises"
 import { join } from "node:path"
 import type { Digest } from "../../core/model/ids.ts"
 import type { Artifacts } from "../../ports/artifacts.ts"
-import type { Builder, BuildOrder, Built } from "../../ports/builder.ts"
+import { type Builder, type BuildOrder, type Built, staticSite } from "../../ports/builder.ts"
 import type { Clock } from "../../ports/clock.ts"
 import type { Images } from "../../ports/containers.ts"
 import type { Provenance, Provenances } from "../../ports/provenance.ts"
 import type { ImageRegistry } from "../../ports/registry.ts"
 import { type CommandParts, runCommand } from "./command.ts"
+import { writeSiteDockerfile } from "./site-dockerfile.ts"
 
 export type DockerBuilderParts = CommandParts & {
   readonly containers: Images
@@ -103,11 +104,14 @@ async function image(
   signal: AbortSignal,
 ): Promise<Built> {
   const { containers } = parts
+  if (order.site)
+    await writeSiteDockerfile(output, order.site.root, order.variables?.[staticSite.imageVariable])
   const dockerfile = await lstat(join(output, "Dockerfile")).catch(() => undefined)
   if (!dockerfile?.isFile()) return failed(`there is no Dockerfile in ${order.output} at this commit`)
   const tree = await parts.artifacts.add(output)
-  const { commit, origin, network } = order
-  const digest = await containers.build({ context: output, commit, origin, network }, log, signal)
+  const { commit, origin, network, variables, secrets } = order
+  const spec = { context: output, commit, origin, network, variables, secrets }
+  const digest = await containers.build(spec, log, signal)
   const built = await containers.image(digest, signal)
   if (!built) return failed(`the engine built ${digest} and does not know it`)
   const objection = objectionToVolumes(built.volumes)

@@ -4,8 +4,10 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import type { Digest } from "../../core/model/ids.ts"
+import type { BuildVariables } from "../../ports/builder.ts"
 import type { ImageOrder } from "../../ports/containers.ts"
 import { BuildLine, digestOf, read } from "./api-schemas.ts"
+import { withBuildVariables } from "./build-secrets.ts"
 import { open } from "./wire.ts"
 
 /** The memory limit of a build; one that needs more is ended. */
@@ -17,11 +19,13 @@ const memory = 4 * 1024 ** 3
  */
 export async function buildImage(
   socket: string,
-  order: ImageOrder,
+  order: ImageOrder & BuildVariables,
   log: (chunk: Uint8Array) => void,
   signal: AbortSignal,
 ): Promise<Digest> {
-  const image = await build(socket, order.context, order.network, log, signal)
+  const image = await withBuildVariables(socket, order, signal, (variables) =>
+    build(socket, order.context, { ...query(order.network), ...variables }, log, signal),
+  )
   const labels = labelsOf(order)
   return labels === undefined ? image : labelled(socket, image, labels, signal)
 }
@@ -41,7 +45,7 @@ async function labelled(
     const words = Object.entries(labels).map(([name, value]) => `${name}=${JSON.stringify(value)}`)
     const dockerfile = `FROM ${image.slice("sha256:".length)}\nLABEL ${words.join(" ")}\n`
     await writeFile(join(folder, "Dockerfile"), dockerfile)
-    return await build(socket, folder, "none", () => undefined, signal)
+    return await build(socket, folder, query("none"), () => undefined, signal)
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
@@ -50,7 +54,7 @@ async function labelled(
 async function build(
   socket: string,
   context: string,
-  network: ImageOrder["network"],
+  parameters: Readonly<Record<string, string>>,
   log: (chunk: Uint8Array) => void,
   signal: AbortSignal,
 ): Promise<Digest> {
@@ -59,7 +63,7 @@ async function build(
     const answer = await open(socket, {
       method: "POST",
       path: "/build",
-      query: query(network),
+      query: parameters,
       tar: tar.stdout,
       signal,
     })

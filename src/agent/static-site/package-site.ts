@@ -1,0 +1,80 @@
+import { createHash } from "node:crypto"
+import { createReadStream, createWriteStream } from "node:fs"
+import { copyFile, lstat, mkdir, realpath, rm, writeFile } from "node:fs/promises"
+import { basename, extname, join, relative } from "node:path"
+import { pipeline } from "node:stream/promises"
+import { constants, createBrotliCompress, createGzip } from "node:zlib"
+import { contentType } from "mime-types"
+import { staticSite } from "../../ports/builder.ts"
+import { walk } from "../artifacts.ts"
+import { isFingerprinted } from "./fingerprint.ts"
+import { type Encoding, manifestName, type SiteFile } from "./manifest.ts"
+
+/** Written by scripts/bundle-static-server.ts. */
+const serverBundle = new URL("./server.bundle.mjs", import.meta.url)
+const unpublished = /(^|\/)(\.(?!well-known\/)|immunity\.ya?ml$)|^(node_modules\/|Dockerfile$)/
+const compressible = /^text\/|^font\/[ot]tf|[/+](json|xml|javascript|wasm)\b/
+
+/**
+ * Adds a web server, its manifest and compressed files to the build's output, which must be a real path.
+ * `sources` lists the files of the commit.
+ */
+export async function packageSite(output: string, root: string, sources: readonly string[]): Promise<void> {
+  const site = join(output, root)
+  const isFolder = (await realpath(site).catch(() => undefined)) === site && (await lstat(site)).isDirectory()
+  const paths = isFolder ? (await walk(site)).filter((path) => !unpublished.test(path)) : []
+  if (paths.length === 0)
+    throw new Error("static: the site's folder is missing or empty; name the folder that the build writes")
+  const folder = join(output, staticSite.folder)
+  await rm(folder, { recursive: true, force: true })
+  await mkdir(folder)
+
+  const sourceNames = new Set(sources.map((path) => basename(path)))
+  const files = new Map<string, SiteFile>()
+  const links: string[] = []
+  for (const path of paths) {
+    const stat = await lstat(join(site, path))
+    if (stat.isSymbolicLink()) links.push(path)
+    if (!stat.isFile()) continue
+    const content = await indexFile(join(site, path), stat.size, folder)
+    files.set(`/${path}`, {
+      ...content,
+      path: join(root, path),
+      immutable: isFingerprinted(path, sourceNames),
+    })
+  }
+  for (const link of links) await addAliases(files, site, link)
+  await writeFile(join(folder, manifestName), JSON.stringify(Object.fromEntries(files)))
+  await copyFile(serverBundle, join(output, staticSite.server))
+}
+
+async function indexFile(
+  file: string,
+  bytes: number,
+  folder: string,
+): Promise<Pick<SiteFile, "hash" | "type" | "encodings">> {
+  const digest = createHash("sha256")
+  for await (const chunk of createReadStream(file)) digest.update(chunk as Uint8Array)
+  const hash = digest.digest("hex").slice(0, 32)
+  const type = contentType(extname(file)) || "application/octet-stream"
+  const encodings: readonly Encoding[] = bytes >= 1_024 && compressible.test(type) ? ["br", "gzip"] : []
+  for (const encoding of encodings)
+    await pipeline(
+      createReadStream(file),
+      encoding === "br"
+        ? createBrotliCompress({ params: { [constants.BROTLI_PARAM_QUALITY]: 6 } })
+        : createGzip(),
+      createWriteStream(join(folder, `${hash}.${encoding}`)),
+    )
+  return { hash, type, encodings }
+}
+
+/** A link only gives another URL to files that are already published. */
+async function addAliases(files: Map<string, SiteFile>, site: string, link: string): Promise<void> {
+  const real = await realpath(join(site, link)).catch(() => undefined)
+  if (real === undefined) return
+  const target = `/${relative(site, real)}`
+  for (const [url, file] of [...files])
+    if (`${url}/`.startsWith(`${target}/`))
+      files.set(`/${link}${url.slice(target.length)}`, { ...file, immutable: false })
+}

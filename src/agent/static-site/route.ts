@@ -1,0 +1,46 @@
+import { extname } from "node:path"
+import type { Manifest, SiteFile } from "./manifest.ts"
+
+export type Route =
+  | { readonly status: 200 | 404; readonly file?: SiteFile | undefined }
+  | { readonly status: 301; readonly location: string }
+  | { readonly status: 400 }
+
+const asset =
+  /\.(m?js|css|map|json|wasm|png|jpe?g|gif|svg|webp|avif|ico|woff2?|[ot]tf|mp[34]|webm|pdf|zip|txt|xml|ya?ml)$/i
+
+/** Chooses the response to a request. `fallback` is the page for client-side routes. */
+export function route(files: Manifest, fallback: SiteFile | undefined, url: string, accept: string): Route {
+  const [encoded = ""] = url.split("?", 1)
+  const path = decode(encoded)
+  if (!path?.startsWith("/")) return { status: 400 }
+  const file = path.endsWith("/")
+    ? (files[`${path}index.html`] ?? files[`${path.slice(0, -1)}.html`])
+    : (files[path] ?? files[`${path}.html`])
+  if (file) return { status: 200, file }
+  if (path === "/healthz") return { status: 200 }
+  if (files[`${path}/index.html`]) return { status: 301, location: `${encoded}/${url.slice(encoded.length)}` }
+  // A route such as /users/j.doe has a dot too, but only a navigation requests it as HTML.
+  const isPage = extname(path) === "" || (accept.includes("text/html") && !asset.test(path))
+  return fallback && isPage && !path.includes("/.")
+    ? { status: 200, file: fallback }
+    : { status: 404, file: files["/404.html"] }
+}
+
+/** Without a setting, a site that has no 404.html is treated as a single-page application. */
+export function fallbackOf(files: Manifest, setting: string | undefined): SiteFile | undefined {
+  if (setting === "none") return undefined
+  if (setting === undefined) return files["/404.html"] ? undefined : files["/index.html"]
+  const file = files[`/${setting}`]
+  if (!file)
+    throw new Error(`static.fallback: the site has no file "${setting}"; name one of its pages, or none`)
+  return file
+}
+
+function decode(path: string): string | undefined {
+  try {
+    return decodeURIComponent(path)
+  } catch {
+    return undefined
+  }
+}

@@ -46,7 +46,6 @@ const notYet = new Set([
   "cloudevents",
   "samples",
   "confidence",
-  "config",
   "port",
   "retries",
 ])
@@ -60,7 +59,9 @@ export class Yaml {
   readonly #document: Document
   readonly #lines = new LineCounter()
 
-  constructor(text: string, file: string) {
+  constructor(source: string, file: string) {
+    // YAML allows CR alone as a line break, but the parser does not.
+    const text = source.replaceAll(/\r(?!\n)/g, "\n")
     this.file = file
     this.text = text
     const fits = Buffer.byteLength(text) <= most.fileBytes
@@ -88,6 +89,10 @@ export class Yaml {
     }
     this.#refuseTraps()
     this.value = this.problems.length > 0 ? undefined : this.#read()
+  }
+
+  get hasErrors(): boolean {
+    return this.problems.some(({ severity }) => severity === "error")
   }
 
   #read(): unknown {
@@ -147,7 +152,7 @@ export class Yaml {
 
   /** Checks against a schema; each error becomes a problem with a position and a remedy. */
   check(schema: TSchema): void {
-    if (this.problems.length > 0) return
+    if (this.hasErrors) return
     const told = new Set<string>()
     // The deepest error is the actual mistake; those above only follow from it.
     const depth = (error: { readonly instancePath: string }) => error.instancePath.split("/").length
@@ -166,7 +171,7 @@ export class Yaml {
       this.#explain(error, path, told)
     }
     // Refuses the file also where no error has an explanation.
-    if (mistakes.length > 0 && this.problems.length === 0)
+    if (mistakes.length > 0 && !this.hasErrors)
       this.problem("C102", [], "this is not a configuration: next to nothing of it is known here")
   }
 

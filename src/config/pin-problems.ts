@@ -67,6 +67,7 @@ function bypassIn(region: RegionPolicy, policy: Policy, pins: Pins): string | un
 
   if (policy.metrics.length === 0) return "having no metrics"
   if (!region.compare) return region.production ? "`compare: none`" : "`traffic: none`"
+  if (region.strategy === "recreate" && !pin.strategy) return "`strategy: recreate`"
   if (requiresAnalysis(pin) && !hasSteps && !region.mirror && !pin.strategy && !pin.canary)
     return "a strategy that shifts all traffic at once"
   // A rollback outranks a halt in the decision table, so a dry-run rollback would hide a pinned halt.

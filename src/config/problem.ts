@@ -12,7 +12,7 @@ export type Problem = {
 
 /** Formats problems as compilers do: position, sentence, source line, marker. */
 export function printProblems(problems: readonly Problem[], text: string): string {
-  const lines = text.split("\n")
+  const lines = text.split(/\r\n?|\n/)
   const shown = problems.map((problem) => {
     const head = `${problem.file}:${problem.line}:${problem.column} ${problem.severity}[${problem.code}] ${problem.message}`
     const line = lines[problem.line - 1]

@@ -2,11 +2,13 @@ import type { Policy } from "../core/model/policy.ts"
 import { isCompared, treatmentOf } from "../core/rollout/treatment.ts"
 import { answersProblems } from "./answers.ts"
 import { checkDecisions } from "./check-decisions.ts"
+import { checkRecreate, checkRuntime } from "./check-runtime.ts"
 import { Yaml } from "./document.ts"
 import { failureProblems } from "./failures.ts"
 import { freezeProblem } from "./freeze.ts"
 import { hookProblem } from "./hooks.ts"
 import { judgeProblems, tooShortForKayenta } from "./judge.ts"
+import { dropLegacyKeys } from "./legacy-keys.ts"
 import { metricProblem, sourceProblem, sourcesOf } from "./metric-sources.ts"
 import { migrationWarnings } from "./migrations.ts"
 import { notifyProblem } from "./notify.ts"
@@ -37,26 +39,29 @@ export function readPolicy(
 ): Read {
   const yaml = new Yaml(text, options.file)
   yaml.takeAsWritten(["run", "env"])
+  yaml.takeAsWritten(["build", "env"])
+  dropLegacyKeys(yaml)
   yaml.checkWith(FileSchema)
   const pins = new Yaml(options.pins ?? "{}", "the server's policy")
   pins.checkWith(PinsSchema)
-  const broken = [...yaml.problems, ...pins.problems]
-  if (broken.length > 0) return { problems: broken }
+  if (yaml.hasErrors || pins.hasErrors) return { problems: [...yaml.problems, ...pins.problems] }
   const file = yaml.value as File
   const pinned = (pins.value ?? {}) as Pins
   const effective = applyPins(file, pinned)
   references(yaml, file)
   addressConflicts(yaml, effective)
+  checkRuntime(yaml, file)
   checkTypography(yaml, file)
   for (const { path, message } of serverLimitProblems(file)) yaml.problem("C208", path, message)
   const tooLarge = podProblem(file)
   if (tooLarge) yaml.problem(tooLarge.code, tooLarge.path, tooLarge.message, "error", true)
   for (const { path, message } of missingPinTargets(file, pinned))
     pins.problem("C206", path, message, "error", true)
-  if (hasErrors(yaml) || hasErrors(pins)) return { problems: [...yaml.problems, ...pins.problems] }
+  if (yaml.hasErrors || pins.hasErrors) return { problems: [...yaml.problems, ...pins.problems] }
   const policy = resolvePolicy(effective)
   for (const { path, message } of bypassedPins(policy, pinned))
     yaml.problem("C206", path, message, "error", true)
+  checkRecreate(yaml, effective, policy)
   checkDecisions(yaml, file, policy)
   for (const { path, message } of answersProblems(file))
     yaml.problem("C202", ["answers", ...path], message, "error", true)
@@ -74,10 +79,8 @@ export function readPolicy(
     yaml.problem("C209", path, message, severity, true)
   for (const message of tooShortForKayenta(policy)) yaml.problem("C308", ["judge"], message, "warning", true)
   const problems = [...yaml.problems, ...pins.problems]
-  return hasErrors(yaml) ? { problems } : { policy, warnings: problems }
+  return yaml.hasErrors ? { problems } : { policy, warnings: problems }
 }
-
-const hasErrors = (yaml: Yaml): boolean => yaml.problems.some(({ severity }) => severity === "error")
 
 /** Why a server's pins cannot be read, in a sentence; undefined when they can. */
 export function pinsProblem(text: string): string | undefined {

@@ -20,12 +20,15 @@ import { previewsPolicy } from "./previews.ts"
 import { processesPolicy, releaseCommandPolicy } from "./processes.ts"
 import type { File, RegionFile } from "./schema.ts"
 import { signalsPolicy } from "./signals.ts"
+import { withStaticSite } from "./static-site.ts"
 import { surgePolicy } from "./surge.ts"
 import { testsOf } from "./tests.ts"
 import { bytesOf, durationOf, hostsOf, listenOf, perMinuteOf, shareOf, weightsOf } from "./units.ts"
 
 /** Fills in all defaults. */
-export function resolvePolicy(file: File): Policy {
+export const resolvePolicy = (file: File): Policy => withStaticSite(policyOf(file), file.static)
+
+function policyOf(file: File): Policy {
   const tests = testsOf(file)
   const regions = regionsOf(
     file,
@@ -84,8 +87,8 @@ const buildOf = ({ build = {} }: File): Policy["build"] => ({
   ...(build.config ? { config: build.config } : {}),
 })
 
-const runOf = ({ start, run = {} }: File): Policy["run"] => ({
-  start: start,
+const runOf = ({ start = "", run = {} }: File): Policy["run"] => ({
+  start,
   health: healthOf(run.health),
   drain: duration(run.drain, "20s"),
   memory: run.memory === undefined ? undefined : bytesOf(run.memory),

@@ -8,6 +8,7 @@ import { SourceSchema } from "./metric-sources.ts"
 import { NotifySchema } from "./notify.ts"
 import { PreviewsSchema } from "./previews.ts"
 import { ProcessesSchema, ReleaseSchema } from "./processes.ts"
+import { StaticSchema } from "./static-site.ts"
 import {
   action,
   asWritten,
@@ -311,7 +312,7 @@ const FreezeSchema = Type.Array(
 /** The keys of immunity.yaml: both the published JSON Schema and the validation. */
 export const FileSchema = Type.Object(
   {
-    version: Type.Literal(1),
+    version: Type.Union([Type.Literal(1), Type.Literal("1")]),
     app: name,
     build: maybe(
       Type.Object(
@@ -336,7 +337,8 @@ export const FileSchema = Type.Object(
         strict,
       ),
     ),
-    start: command,
+    start: maybe(command),
+    static: maybe(StaticSchema),
     release: maybe(ReleaseSchema),
     processes: maybe(ProcessesSchema),
     router: maybe(router),

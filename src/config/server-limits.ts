@@ -19,7 +19,10 @@ export const serverLimitProblems = (file: File): readonly Mistake[] => [
     const isNone = ms === 0 && path[1] !== "drain" && file.router !== "haproxy"
     return isNone ? [{ path, message: `${value} leaves no time at all: give 1ms or more` }] : []
   }),
-  ...memoryProblem(file),
+  ...memoryProblem(["run", "memory"], file.run?.memory),
+  ...Object.entries(file.processes ?? {}).flatMap(([name, process]) =>
+    typeof process === "string" ? [] : memoryProblem(["processes", name, "memory"], process.memory),
+  ),
 ]
 
 function waitsOf({ run, regions, timeouts }: File): readonly Given[] {
@@ -40,9 +43,9 @@ function waitsOf({ run, regions, timeouts }: File): readonly Given[] {
   ]
 }
 
-function memoryProblem({ run }: File): readonly Mistake[] {
-  if (run?.memory === undefined) return []
-  const bytes = bytesOf(run.memory)
+function memoryProblem(path: Mistake["path"], value: string | number | undefined): readonly Mistake[] {
+  if (value === undefined) return []
+  const bytes = bytesOf(value)
   if (bytes >= memory.least && bytes <= memory.most) return []
-  return [{ path: ["run", "memory"], message: `${run.memory} must be from 1MB to 1024TB` }]
+  return [{ path, message: `${value} must be from 1MB to 1024TB` }]
 }

@@ -276,9 +276,6 @@ it("an editor that checks by the published schema accepts the same spellings", (
 it("a value with needless quotes, or without needed ones, is told how it is written", () => {
   expect(told(file("", ', size: "2"'))[0]).toContain("must be a whole number: write 2 without quotes")
   expect(told(file("", ", failures: no"))[0]).toContain('"no" is not right here')
-  expect(told(file().replace("version: 1", 'version: "1"'))[0]).toContain(
-    "must be a number: write 1 without quotes",
-  )
   expect(told(file("", ", sticky: { cookie: user, first: [4711] }"))[0]).toContain(
     'write it in quotes: "4711"',
   )

@@ -7,6 +7,12 @@ export function checkTypography(yaml: Yaml, file: File): void {
   const commands: readonly (readonly [readonly string[], string | undefined])[] = [
     [["start"], file.start],
     [["build", "command"], file.build?.command],
+    typeof file.release === "object" ? [["release", "run"], file.release.run] : [["release"], file.release],
+    ...Object.entries(file.processes ?? {}).map(([name, process]) =>
+      typeof process === "string"
+        ? ([["processes", name], process] as const)
+        : ([["processes", name, "start"], process.start] as const),
+    ),
     [["test"], file.test],
     ...Object.entries(file.tests ?? {}).map(([name, { run }]) => [["tests", name, "run"], run] as const),
   ]
@@ -21,11 +27,16 @@ export function checkTypography(yaml: Yaml, file: File): void {
       if (pattern.test(command))
         yaml.problemIn("C107", path, pattern, remedy, pattern.test(first) ? "error" : "warning")
   }
-  for (const [name, text] of Object.entries(file.run?.env ?? {}))
+  checkQuotes(yaml, file, "run")
+  checkQuotes(yaml, file, "build")
+}
+
+function checkQuotes(yaml: Yaml, file: File, section: "run" | "build"): void {
+  for (const [name, text] of Object.entries(file[section]?.env ?? {}))
     if (/^[“”„‘’‚].*[“”‘’]$/s.test(text))
       yaml.problemIn(
         "C107",
-        ["run", "env", name],
+        [section, "env", name],
         quote,
         'this mark becomes part of the value: write "',
         "warning",

@@ -7,6 +7,7 @@ import { readPolicy } from "../config/read-policy.ts"
 import { FileSchema } from "../config/schema.ts"
 import { unavailableProtections } from "../config/signals.ts"
 import { decodeText } from "../core/model/decode-text.ts"
+import type { Policy } from "../core/model/policy.ts"
 import { treatments } from "../core/rollout/treatment.ts"
 import { conflictsWith, deployedApps } from "./deployed-apps.ts"
 import { addInitCommand } from "./init/command.ts"
@@ -43,11 +44,12 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
       file,
       text,
       ...("problems" in read
-        ? { ok: false, problems: read.problems, regions: [], besides: [], unavailable: [] }
+        ? { ok: false, problems: read.problems, regions: [], runs: [], besides: [], unavailable: [] }
         : {
             ok: true,
             problems: read.warnings,
             regions: treatments(read.policy),
+            runs: commandsOf(read.policy),
             besides: conflictsWith(read.policy, apps),
             unavailable: unavailableProtections(read.policy),
           }),
@@ -55,12 +57,23 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
   })
   if (json) process.stdout.write(`${JSON.stringify(found.map(({ text: _, ...told }) => told))}\n`)
   else {
-    for (const { file, text, problems, ok, regions, besides: told, unavailable } of found) {
+    for (const { file, text, problems, ok, regions, runs, besides: told, unavailable } of found) {
       if (problems.length > 0) line(printProblems(problems, text))
       if (ok) line(`${file} is valid`)
+      for (const one of runs) line(`  ${one}`)
       for (const { region, treatment } of regions) line(`  ${region}: ${treatment}`)
       for (const one of [...told, ...unavailable]) line(`! ${one}`)
     }
   }
   if (found.some(({ ok }) => !ok)) process.exitCode = exit.config
 }
+
+const commandsOf = ({ releaseCommand, processes = [] }: Policy): readonly string[] => [
+  ...(releaseCommand
+    ? [`release command (once per region, before instances start): ${releaseCommand.command}`]
+    : []),
+  ...processes.map(
+    ({ name, size, recreate, start }) =>
+      `process ${name} (${size} per region${recreate ? ", recreate" : ""}): ${start}`,
+  ),
+]

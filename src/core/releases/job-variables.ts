@@ -4,6 +4,10 @@ import type { BuildPolicy } from "../model/policy.ts"
 import type { Release } from "../state/application.ts"
 import type { JobVariables } from "../state/effects.ts"
 
+/** Names that Immunity sets itself or that control the dynamic loader. */
+export const isReservedVariable = (name: string): boolean =>
+  /^(PORT|PATH|HOME|TMPDIR)$|^(IMMUNITY|LD)_/.test(name)
+
 /** One artifact serves every region, so a build receives only values that are common to all of them. */
 export function buildVariables(
   { env, config = [] }: BuildPolicy,

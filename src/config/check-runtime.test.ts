@@ -1,0 +1,63 @@
+import { expect, it } from "vitest"
+import { type Read, readPolicy } from "./read-policy.ts"
+
+const region = { name: "live", listen: 8101, gate: "button" }
+const base = { version: 1, app: "shop", start: "node .", regions: [region] }
+const read = (keys: object, pins: object = {}): Read =>
+  readPolicy(JSON.stringify({ ...base, ...keys }), { file: "immunity.yaml", pins: JSON.stringify(pins) })
+const recreate = (keys: object = {}): object => ({ regions: [{ ...region, strategy: "recreate", ...keys }] })
+const site = (value: unknown): object => ({ start: undefined, static: value })
+const mentioning = (text: string): unknown =>
+  expect.arrayContaining([expect.objectContaining({ message: expect.stringContaining(text) })])
+
+it.each([
+  ["start is missing", { start: undefined }],
+  ["static and start", { static: "dist" }],
+  ["a folder of the project", site("dist/../..")],
+  ["a page such as", site({ root: "dist", fallback: "a; b" })],
+  ["image from CI", { ...site("dist"), build: { by: "ci" } }],
+  ["combined with canary", recreate({ canary: "5%" })],
+  ["combined with mirror", recreate({ mirror: "live" })],
+  ["the strategy recreate", recreate({ ramp: "adaptive" })],
+  ["release.timeout is 500ms", { release: { run: "x", timeout: "500ms" } }],
+  ["release.timeout is 25h", { release: { run: "x", timeout: "25h" } }],
+  ['"var/cache" overlaps run.data "var"', { run: { data: "var", writable: "var/cache" } }],
+  ["PATH is reserved", { build: { config: ["PATH"] } }],
+  ["from 1MB", { processes: { worker: { start: "x", memory: "0.5MB" } } }],
+  ["ordinary space", { release: "node\u00a0migrate.js" }],
+  ["quotation mark", { processes: { worker: "“node” worker.js" } }],
+])("rejects a file with: %s", (message, keys) => {
+  expect(read(keys)).toEqual({ problems: mentioning(message) })
+})
+
+it.each([
+  ["set size: 1", recreate({ size: 2 })],
+  ["use router: embedded", { ...recreate(), router: "haproxy" }],
+  ['"owner" is ignored', { metrics: { list: { errorRate: { owner: "ops" } } } }],
+  ['"team" is ignored', { metrics: { sources: { my_log: { type: "log", team: "ops" } } } }],
+  ['"retries" is ignored', { tests: { Smoke: { run: "true", retries: 2 } } }],
+])("accepts a file with the warning: %s", (message, keys) => {
+  expect(read(keys)).toMatchObject({ warnings: mentioning(message) })
+})
+
+it.each([
+  { regions: { live: { compare: { for: "5m" } } } },
+  { regions: { live: { mirror: "live" } } },
+  { autonomy: { rollback: "auto" } },
+])("does not let recreate bypass the pin %j", (pins) => {
+  expect(read(recreate(), pins)).toEqual({ problems: mentioning("`strategy: recreate` would bypass") })
+})
+
+it("keeps only the static site in the artifact, unless a command runs there", () => {
+  expect(read(site("./dist/"))).toMatchObject({ policy: { build: { output: "dist", static: "." } } })
+  expect(read({ ...site("dist"), test: "npm test" })).toMatchObject({
+    policy: { build: { output: ".", static: "dist" } },
+  })
+})
+
+it("accepts a quoted version, CR line endings and numbers in build.env", () => {
+  const text = `# shop\rversion: "1"\rapp: shop\rstart: x\rbuild: { env: { V: 1.10 } }\rregions: ${JSON.stringify([region])}\r`
+  expect(readPolicy(text, { file: "immunity.yaml" })).toMatchObject({
+    policy: { build: { env: { V: "1.10" } } },
+  })
+})

@@ -1,0 +1,97 @@
+import type { Policy } from "../core/model/policy.ts"
+import { isReservedVariable } from "../core/releases/job-variables.ts"
+import type { Yaml } from "./document.ts"
+import type { File } from "./schema.ts"
+import { durationOf } from "./units.ts"
+
+/** Checks the keys that describe how the application is built and run against each other. */
+export function checkRuntime(yaml: Yaml, file: File): void {
+  checkStart(yaml, file)
+  checkFolders(yaml, file)
+  checkBuildVariables(yaml, file)
+  const timeout = typeof file.release === "object" ? file.release.timeout : undefined
+  if (timeout !== undefined && (durationOf(timeout) < 1_000 || durationOf(timeout) > durationOf("24h")))
+    yaml.problem("C208", ["release", "timeout"], `release.timeout is ${timeout}; use a value from 1s to 24h`)
+}
+
+function checkStart(yaml: Yaml, { start, static: site, build }: File): void {
+  if (site === undefined) {
+    if (start === undefined)
+      yaml.problem(
+        "C102",
+        [],
+        "start is missing; add the command that starts the application, or static: FOLDER for a static site",
+      )
+    return
+  }
+  if (start !== undefined)
+    yaml.problem(
+      "C210",
+      ["static"],
+      "static and start cannot both be set; remove start to use the built-in web server, or remove static",
+    )
+  if (build?.by === "ci")
+    yaml.problem(
+      "C210",
+      ["static"],
+      "static cannot add its web server to an image from CI; remove build.by, or use start",
+    )
+}
+
+function checkFolders(yaml: Yaml, { run: { writable = [], data = [] } = {} }: File): void {
+  const contains = (outer: string, inner: string): boolean => `${inner}/`.startsWith(`${outer}/`)
+  for (const [i, folder] of [writable].flat().entries()) {
+    const other = [data].flat().find((one) => contains(one, folder) || contains(folder, one))
+    if (other !== undefined)
+      yaml.problem(
+        "C210",
+        ["run", "writable", i],
+        `run.writable "${folder}" overlaps run.data "${other}"; use separate folders: run.data for files that must persist, run.writable for caches`,
+      )
+  }
+}
+
+function checkBuildVariables(yaml: Yaml, { build: { env = {}, config = [] } = {} }: File): void {
+  const names = [
+    ...Object.keys(env).map((name) => ["env", name, name] as const),
+    ...config.map((name, i) => ["config", i, name] as const),
+  ]
+  for (const [field, key, name] of names)
+    if (isReservedVariable(name))
+      yaml.problem(
+        "C210",
+        ["build", field, key],
+        `build.${field}: ${name} is reserved by Immunity; rename it, or set it within build.command`,
+        "error",
+        true,
+      )
+}
+
+/** `file` has the server's pins applied. A conflict with `ramp` is reported with the other strategies. */
+export function checkRecreate(yaml: Yaml, file: File, { regions, router }: Policy): void {
+  for (const [i, { name, strategy, size, hosts }] of regions.entries()) {
+    if (strategy !== "recreate") continue
+    const path = ["regions", i, "strategy"]
+    for (const key of ["canary", "mirror"] as const)
+      if (file.regions[i]?.[key] !== undefined)
+        yaml.problem(
+          "C207",
+          path,
+          `strategy: recreate cannot be combined with ${key}, which runs two releases at once; remove one of them`,
+        )
+    if (size > 1)
+      yaml.problem(
+        "C314",
+        path,
+        `region "${name}" runs ${size} instances of a release at once; set size: 1 if it must be a singleton`,
+        "warning",
+      )
+    if (file.run?.health !== "none" && (router === "haproxy" || (router === "gateway" && hosts)))
+      yaml.problem(
+        "C209",
+        path,
+        `with router: ${router}, requests fail while strategy: recreate replaces the instances; use router: embedded to hold them`,
+        "warning",
+      )
+  }
+}

@@ -1,12 +1,14 @@
 import { readFileSync } from "node:fs"
 import type { Command } from "commander"
-import { decodeText } from "../api/contract/decode-text.ts"
-import type { ConfigurationView } from "../api/contract/views.ts"
+import type { ConfigurationView } from "../api/contract/configuration.ts"
 import { exit, Stop } from "./client.ts"
+import { importChanges } from "./config-import.ts"
+import { configNotes } from "./config-notes.ts"
 import { consent } from "./consent.ts"
 import { send } from "./declared.ts"
 import { group } from "./groups.ts"
-import { line, print } from "./print.ts"
+import { line, print, safe } from "./print.ts"
+import { secretText } from "./secret-text.ts"
 import { appName, base, type Common, client } from "./target.ts"
 
 type Change = Common & { readonly reason: string; readonly region?: string; readonly yes?: boolean }
@@ -23,6 +25,16 @@ export function addConfig(program: Command): void {
     .action((app: string, pairs: string[], options: Change & { secret?: string }) =>
       change(app, [...pairs.map(pairOf), ...secretOf(options.secret)], options),
     )
+  changing(base(config, "import <app> <file>", "Set the keys of a .env file as secrets, in one change"))
+    .option("--plain <keys...>", "keys that are not secrets")
+    .action((app: string, file: string, options: Change & { plain?: string[] }) => {
+      const { changes, warnings } = importChanges(
+        file,
+        options.plain?.flatMap((keys) => keys.split(",")) ?? [],
+      )
+      warn(warnings)
+      return change(app, changes, options)
+    })
   changing(base(config, "unset <app> <keys...>", "Remove keys")).action(
     (app: string, keys: string[], options: Change) =>
       change(
@@ -54,7 +66,12 @@ function secretOf(key: string | undefined): readonly Wanted[] {
   }
   if (process.stdin.isTTY)
     throw new Stop(exit.usage, `a secret is read from the standard input, as in: --secret ${key} < file`)
-  const value = decodeText(readFileSync(0)).replace(/\r?\n$/, "")
+  const value = secretText(readFileSync(0))
+  if (value === undefined)
+    throw new Stop(
+      exit.usage,
+      `the value of ${key} is not UTF-8 text, so it was not set; encode binary data with base64 first`,
+    )
   if (value === "") throw new Stop(exit.usage, `the standard input is empty; ${key} was not set`)
   return [{ key, value, secret: true }]
 }
@@ -62,23 +79,39 @@ function secretOf(key: string | undefined): readonly Wanted[] {
 async function change(app: string, wanted: readonly Wanted[], options: Change): Promise<void> {
   if (wanted.length === 0) throw new Stop(exit.usage, "name at least one KEY=VALUE, or --secret KEY")
   const { region, reason } = options
-  await climbs(options, app, `configure ${wanted.map(({ key }) => key).join(", ")} of ${app}`)
+  const view = await confirmChange(
+    options,
+    app,
+    `configure ${wanted.map(({ key }) => key).join(", ")} of ${app}`,
+  )
   const changes = wanted.map((one) => ({ ...one, region }))
   const done = await send(options, "configure", { app, changes, reason })
   print(options, done, () => line(`changed; see how it climbs: immunity status ${app}`))
+  warn(
+    configNotes(
+      wanted.flatMap(({ key, value }) => (value === undefined ? [] : [key])),
+      region,
+      view,
+    ),
+  )
+}
+
+function warn(notes: readonly string[]): void {
+  for (const note of notes) process.stderr.write(safe(`! ${note}\n`))
 }
 
 export async function restore(app: string, version: string, options: Change): Promise<void> {
-  await climbs(options, app, `restore configuration ${version} of ${app}`)
+  await confirmChange(options, app, `restore configuration ${version} of ${app}`)
   const { reason } = options
   const done = await send(options, "restore-configuration", { app, version: Number(version), reason })
   print(options, done, () => line(`restored as a new version; see how it climbs: immunity status ${app}`))
 }
 
-async function climbs(options: Change, app: string, what: string): Promise<void> {
-  const { regions } = await client(options).get<ConfigurationView>(`/v1/apps/${app}/configuration`)
-  const way = regions.map(({ region }) => region).join(" → ") || "the regions of its first build"
+async function confirmChange(options: Change, app: string, what: string): Promise<ConfigurationView> {
+  const view = await client(options).get<ConfigurationView>(`/v1/apps/${app}/configuration`)
+  const way = view.regions.map(({ region }) => region).join(" → ") || "the regions of its first build"
   await consent(options, what, [`fresh instances with it climb ${way}; each region asks as its gate says`])
+  return view
 }
 
 async function show(name: string | undefined, options: Common): Promise<void> {

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { beforeAll, describe, expect, it, vi } from "vitest"
-import type { ConfigurationView } from "../../src/api/contract/views.ts"
+import type { ConfigurationView } from "../../src/api/contract/configuration.ts"
 import { clusterForTests, smallPapi } from "../support/for-tests.ts"
 import { immunity } from "../support/run.ts"
 import { minutes } from "../support/until.ts"

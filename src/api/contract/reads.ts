@@ -1,10 +1,10 @@
 import { Type } from "typebox"
+import { ConfigurationView } from "./configuration.ts"
 import type { Operation } from "./operation.ts"
 import { LoggedErrorView, RecordView, ReplayView } from "./record-view.ts"
 import {
   AppSummary,
   AppView,
-  ConfigurationView,
   InstanceView,
   KillSwitchView,
   RolloutView,

@@ -444,22 +444,6 @@ export const AppView = Type.Object({
 })
 export type AppView = Static<typeof AppView>
 
-export const ConfigurationView = Type.Object({
-  /** The configuration of the next release. */
-  version: Type.Number(),
-  values: Type.Array(
-    Type.Object({
-      key: Type.String(),
-      region: maybe(Type.String()),
-      /** Absent for a secret, which no answer contains. */
-      value: maybe(Type.String()),
-    }),
-  ),
-  /** The version that each region serves with now. */
-  regions: Type.Array(Type.Object({ region: Type.String(), version: maybe(Type.Number()) })),
-})
-export type ConfigurationView = Static<typeof ConfigurationView>
-
 export const AppSummary = Type.Object({
   app: Type.String(),
   sentence: Type.String(),

@@ -6,11 +6,11 @@ import { routeName } from "../../core/state/input.ts"
 import { placesOf } from "../../core/state/places.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
 import type { Api } from "../api.ts"
+import type { ConfigurationView } from "../contract/configuration.ts"
 import { reads } from "../contract/reads.ts"
 import type {
   AppSummary,
   AppView,
-  ConfigurationView,
   InstanceView,
   RolloutView,
   RouteView,

@@ -1,6 +1,7 @@
 import type { ConfigValue } from "../../core/model/configuration.ts"
+import { newestRelease } from "../../core/releases/newest-release.ts"
 import type { Application } from "../../core/state/application.ts"
-import type { ConfigurationView } from "../contract/views.ts"
+import type { ConfigurationView } from "../contract/configuration.ts"
 
 /** An application's configuration; of a secret, only its key is shown. */
 export function configurationView(app: Application): ConfigurationView {
@@ -9,8 +10,13 @@ export function configurationView(app: Application): ConfigurationView {
     Object.entries(values)
       .sort(([a], [b]) => a.localeCompare(b))
       .map(([key, value]) => ({ key, region, value: "plain" in value ? value.plain : undefined }))
+  const policy = newestRelease(app)?.policy
   return {
     version,
+    delivery: policy && {
+      environment: policy.run.config === "env",
+      buildKeys: [...(policy.build.config ?? [])],
+    },
     values: [
       ...listed(common, undefined),
       ...Object.entries(regions).flatMap(([region, values]) => listed(values, region)),

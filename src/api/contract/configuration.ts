@@ -1,0 +1,24 @@
+import { type Static, Type } from "typebox"
+import { most } from "../../core/model/most.ts"
+
+export { isReservedVariable } from "../../core/releases/job-variables.ts"
+
+export const configurationLimits = { changes: most.changes, valueLength: most.variable } as const
+
+export const ConfigurationView = Type.Object({
+  /** The configuration of the next release. */
+  version: Type.Number(),
+  values: Type.Array(
+    Type.Object({
+      key: Type.String(),
+      region: Type.Optional(Type.String()),
+      /** Absent for a secret, which no response contains. */
+      value: Type.Optional(Type.String()),
+    }),
+  ),
+  /** The version that each region serves with now. */
+  regions: Type.Array(Type.Object({ region: Type.String(), version: Type.Optional(Type.Number()) })),
+  /** `run.config: env` and `build.config` of the newest release; absent before the first one. */
+  delivery: Type.Optional(Type.Object({ environment: Type.Boolean(), buildKeys: Type.Array(Type.String()) })),
+})
+export type ConfigurationView = Static<typeof ConfigurationView>

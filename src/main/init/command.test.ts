@@ -79,13 +79,21 @@ it("takes ports that nobody listens on and no application was given", async () =
   await immunity(one, "init")
   const server = createServer()
   await new Promise<void>((done) => server.listen(portsIn(one)[0], "127.0.0.1", done))
-  await immunity(two, "init")
+  await immunity(two, "init", "--app", "one")
   given = portsIn(two)
-  await immunity(three, "init")
+  await immunity(three, "init", "--app", "one")
   server.close()
   expect(given).toHaveLength(2)
   expect(given).not.toContain(portsIn(one)[0])
   expect(portsIn(three).filter((port) => given.includes(port) || port === portsIn(one)[0])).toEqual([])
+})
+
+it("gives undeployed projects different ports, and points to the import of a .env file", async () => {
+  const [blog, wiki] = [repository("blog"), repository("wiki")]
+  writeFileSync(join(blog, ".env"), "A=1\n")
+  expect(await immunity(blog, "init")).toContain("immunity config import blog .env")
+  await immunity(wiki, "init")
+  expect(new Set([...portsIn(blog), ...portsIn(wiki)]).size).toBe(4)
 })
 
 it.each([
@@ -97,7 +105,7 @@ it.each([
   const manifest = { scripts: { start: "vite", build: "vite build" }, devDependencies: { vite: "8" } }
   writeFileSync(join(folder, "package.json"), JSON.stringify(manifest))
   const output = await immunity(folder, "init").finally(() => vi.unstubAllEnvs())
-  expect(fileIn(folder)).toMatch(/npm run build.*\nstart: .*vite preview .*--port \$PORT/)
+  expect(fileIn(folder)).toMatch(/npm run build.*\nstatic: "dist"\nrun:\n {2}config: env.*keepFor: 1h/s)
   expect(fileIn(folder).includes("browser: { pages: [/] }")).toBe(state === "installed")
   expect(output.includes("install Chromium")).toBe(state === "missing")
 })

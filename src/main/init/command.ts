@@ -10,6 +10,7 @@ import { detect } from "./detect.ts"
 import type { Found } from "./found.ts"
 import { freePair } from "./free-addresses.ts"
 import { pipelineFile } from "./pipeline-file.ts"
+import { parseProcfile } from "./procfile.ts"
 import { type Project, projectIn } from "./project.ts"
 
 type Options = {
@@ -37,21 +38,27 @@ async function init(options: Options): Promise<void> {
     throw new Stop(exit.usage, "immunity.yaml is there already; nothing was changed")
   const project = projectIn(".")
   const app = options.app ?? nameOf(project)
-  const found: Found = detect(project, options.start) ?? (await asked(project, options.start))
+  const found: Found = detect(project, options.start) ?? (await asked(project))
   const browser = found.isFrontend && "executable" in findBrowser()
   const file = pipelineFile({
     ...found,
     app,
-    build: options.build ?? found.build,
+    build: [options.build ?? found.build, found.afterBuild].filter(Boolean).join(" && ") || undefined,
     test: options.test,
     browser,
-    ports: await freePair(),
+    config: "env",
+    keepFor: "1h",
+    ports: await freePair(app),
   })
   const read = readPolicy(file, { file: "immunity.yaml" })
   if ("problems" in read)
     throw new Stop(exit.usage, `nothing is written, as it would not be valid: ${read.problems[0]?.message}`)
   writeFileSync("immunity.yaml", file)
-  const notes = [...found.notes, ...(found.isFrontend && !browser ? [enableBrowserCheck] : [])]
+  const notes = [
+    ...found.notes,
+    ...setupNotes(project, app, found),
+    ...(found.isFrontend && !browser ? [enableBrowserCheck] : []),
+  ]
     .map((note) => `! ${note}\n`)
     .join("")
   process.stdout.write(
@@ -59,10 +66,31 @@ async function init(options: Options): Promise<void> {
   )
 }
 
+function setupNotes(
+  project: Project,
+  app: string,
+  { release, processes = [], worker }: Found,
+): readonly string[] {
+  const file = [".env.production", ".env", ".env.local", ".env.example"].find(
+    (name) => project.read(name) !== undefined,
+  )
+  const notes: string[] = []
+  if (file !== undefined)
+    notes.push(
+      `after adding the application, import its variables: immunity config import ${app} ${file.replace(".example", "")} --reason "initial setup"`,
+    )
+  if (!worker && (release !== undefined || processes.length > 0))
+    notes.push(
+      "release and processes also run in the sandbox; give it its own database with immunity config set --region sandbox",
+    )
+  return notes
+}
+
 /**
  * Where no file names the start command, a person is asked, or the usual file name is assumed and reported.
  */
-async function asked(project: Project, start: string | undefined) {
+async function asked(project: Project): Promise<Found> {
+  const procfile = parseProcfile(project.read("Procfile"))
   const usual = "node server.js"
   const found = (command: string, notes: readonly string[]) => ({
     by: "",
@@ -70,9 +98,9 @@ async function asked(project: Project, start: string | undefined) {
     env: {},
     build: undefined,
     health: "/healthz",
-    notes,
+    release: procfile.release,
+    notes: [...notes, ...procfile.notes],
   })
-  if (start !== undefined) return found(start, [])
   if (!process.stdin.isTTY || !process.stdout.isTTY)
     return found(usual, [`no start command was found; "${usual}" is a guess: set it with --start`])
   const answer = await text({ message: "How does it start? It gets PORT.", placeholder: usual })

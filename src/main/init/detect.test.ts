@@ -186,3 +186,74 @@ it("leaves the command as it is that a person gave", () => {
     build: "test -d node_modules || npm ci --omit=dev",
   })
 })
+
+it("maps every Procfile line to a key or a note", () => {
+  const known = found({
+    "package.json": { scripts: { jobs: "node jobs.js" }, devDependencies: { knex: "3" } },
+    "pnpm-lock.yaml": "",
+    "server.js": listens,
+    Procfile:
+      "web: export A=1; node server.js\r\nrelease: knex migrate:latest\nworker: pnpm jobs\nclock: node clock.js\nconsole: node\noops",
+  })
+  expect(known).toMatchObject({
+    build: "test -d node_modules || pnpm install --frozen-lockfile",
+    start: expect.stringMatching(/export A=1; node server.js$/),
+    release: 'export PATH="$PWD/node_modules/.bin:$PATH"; knex migrate:latest',
+    processes: [
+      { name: "worker", start: "npm run jobs", isSingleton: false },
+      { name: "clock", start: "node clock.js", isSingleton: true },
+    ],
+    notes: [expect.stringContaining("line 5 was left out"), expect.stringContaining("line 6 was left out")],
+  })
+})
+
+it("runs a Procfile without a web process as a worker", () => {
+  expect(found({ Procfile: "bot: ./bot" })).toMatchObject({ start: "./bot", worker: {}, processes: [] })
+})
+
+it.each([
+  ["vite", "vite", 'build: { outDir: "www" }', { start: { static: "www" }, buildConfig: ["VITE_API"] }],
+  ["vite", "node server.js", "", { start: "node server.js" }],
+  ["react-scripts", "react-scripts start", "", { start: { static: "build" } }],
+  ["next", "next start", "output: 'export'", { start: { static: "out" } }],
+  ["next", "next start", "// output: 'export'", { writable: [".next/cache", ".next/server"] }],
+])(
+  "detects how to serve %s with the start script %j and the settings %j",
+  (tool, start, config, expected) => {
+    const files = {
+      "package.json": { scripts: { start, build: `${tool} build` }, devDependencies: { [tool]: "1" } },
+      [`${tool}.config.js`]: config,
+      "src/main.js": "fetch(import.meta.env.VITE_API)",
+    }
+    expect(found(files)).toMatchObject(expected)
+  },
+)
+
+it("gives Django gunicorn, migrations, static files and a persistent SQLite database", () => {
+  const known = found({
+    "manage.py": "",
+    "requirements.txt": "Django\n",
+    Procfile: "worker: python manage.py check && celery -A shop worker -B",
+    "shop/wsgi.py": "",
+    "shop/urls.py": "urlpatterns = [path('admin/', admin.site.urls)]",
+    "shop/settings.py": `INSTALLED_APPS = []
+SECRET_KEY = os.environ["SECRET_KEY"]
+ALLOWED_HOSTS = [".example.com"]
+DATABASES = {"default": {"NAME": BASE_DIR / "db.sqlite3"}}
+STATIC_ROOT = BASE_DIR / "staticfiles"
+MEDIA_ROOT = os.path.join(BASE_DIR, "media/")`,
+  })
+  expect(known).toMatchObject({
+    start: expect.stringMatching(/^python3 -m gunicorn shop.wsgi:application --bind/),
+    build: expect.stringMatching(/requirements.txt gunicorn && .* collectstatic --noinput$/),
+    afterBuild: "ln -sf sqlite-data/db.sqlite3 db.sqlite3",
+    buildConfig: ["SECRET_KEY"],
+    release: "python3 manage.py migrate --noinput",
+    processes: [
+      { start: "python3 manage.py check && python3 -m celery -A shop worker -B", isSingleton: true },
+    ],
+    data: ["sqlite-data", "media"],
+    health: "/admin/login/",
+    healthHost: "example.com",
+  })
+})

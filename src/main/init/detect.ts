@@ -1,7 +1,9 @@
-import type { Found } from "./found.ts"
+import { withDjango } from "./django-project.ts"
+import type { Found, ProcessType } from "./found.ts"
 import { goProject } from "./go-project.ts"
 import { healthPath, listening } from "./listening.ts"
 import { nodeProject } from "./node-project.ts"
+import { parseProcfile } from "./procfile.ts"
 import type { Project } from "./project.ts"
 import { pythonProject } from "./python-project.ts"
 import { sourceOf } from "./source.ts"
@@ -13,20 +15,66 @@ const kinds = [nodeProject, pythonProject, goProject]
  * command that a person gave, which is kept.
  */
 export function detect(project: Project, start?: string): Found | undefined {
-  const told = start ?? webOf(project.read("Procfile")) ?? undefined
-  for (const kind of kinds) {
-    const found = kind(project, told)
+  const procfile = parseProcfile(project.read("Procfile"))
+  const web = detectStart(project, start, procfile.web)
+  const [first, ...others] = procfile.processes
+  const found = web ? withDjango(project, web) : first && asWorker(project, first)
+  if (!found) return undefined
+  const { adapt = (command: string): string => command } = found
+  return {
+    ...found,
+    release: procfile.release === undefined ? found.release : adapt(procfile.release),
+    processes: (web ? procfile.processes : others).map((one) => ({ ...one, start: adapt(one.start) })),
+    notes: [...found.notes, ...procfile.notes],
+  }
+}
+
+function detectStart(project: Project, start: string | undefined, web?: string): Found | undefined {
+  const declared = start ?? web
+  // A Django project may have a package.json for its assets.
+  const isDjango = project.files.includes("manage.py")
+  for (const kind of isDjango ? [pythonProject, ...kinds] : kinds) {
+    const found = kind(project, declared)
     if (found) return start === undefined ? found : { ...found, start, notes: [] }
   }
-  const command = told ?? commandOf(project.read("Dockerfile"))
-  if (command === undefined) return undefined
+  const command = declared ?? commandOf(project.read("Dockerfile"))
+  if (command === undefined) return plainSite(project)
   const source = sourceOf(project, project.files)
   const heard = start === undefined ? listening(command, source) : { start, env: {}, notes: [] }
-  const by = start !== undefined ? "" : told === undefined ? "Dockerfile" : "Procfile"
+  const by = start !== undefined ? "" : declared === undefined ? "Dockerfile" : "Procfile"
   return { by, ...heard, build: undefined, health: healthPath(source) }
 }
 
-const webOf = (procfile: string | undefined): string | undefined => procfile?.match(/^web:\s*(.+?)\s*$/m)?.[1]
+/** Without a web process, the first process type becomes `start`. */
+function asWorker(project: Project, { name, start, isSingleton }: ProcessType): Found | undefined {
+  const found = detectStart(project, start)
+  const notes = [`the Procfile has no web process, so start runs ${name} and nothing receives traffic`]
+  return (
+    found && {
+      ...found,
+      by: "Procfile",
+      start: found.adapt?.(start) ?? start,
+      worker: { isSingleton },
+      notes,
+    }
+  )
+}
+
+/** A project with server code is never taken for a site, since that would publish the code. */
+const plainSite = ({ files }: Project): Found | undefined =>
+  files.includes("index.html") &&
+  !files.some((path) => /^(package\.json|server\.\w+)$|\.(php|py|rb|go)$/.test(path))
+    ? {
+        by: "index.html",
+        start: { static: "." },
+        env: {},
+        build: undefined,
+        health: "/healthz",
+        notes: [
+          "every committed file except dotfiles and immunity.yaml is published; set static to a folder to publish less",
+        ],
+      }
+    : undefined
 
 /** The last ENTRYPOINT and CMD, as one command line. */
 function commandOf(dockerfile: string | undefined): string | undefined {

@@ -1,13 +1,18 @@
+import { posix } from "node:path"
 import { type Static, Type } from "typebox"
 import { Value } from "typebox/value"
 import type { Found } from "./found.ts"
-import { healthPath, host, listening } from "./listening.ts"
+import { healthPath, listening } from "./listening.ts"
+import { packageManagerOf } from "./package-manager.ts"
+import { parseProcfile } from "./procfile.ts"
 import type { Project } from "./project.ts"
 import { sourceOf } from "./source.ts"
+import { publicVariables, setting, staticOutput } from "./static-project.ts"
 
 const words = Type.Record(Type.String(), Type.String())
 const Package = Type.Partial(
   Type.Object({
+    packageManager: Type.String(),
     main: Type.String(),
     bin: Type.Union([Type.String(), words]),
     scripts: words,
@@ -18,16 +23,10 @@ const Package = Type.Partial(
 )
 type Package = Static<typeof Package>
 
-const installs = [
-  ["package-lock.json", "npm ci"],
-  ["npm-shrinkwrap.json", "npm ci"],
-  ["yarn.lock", "yarn install --frozen-lockfile"],
-  ["pnpm-lock.yaml", "pnpm install --frozen-lockfile"],
-  ["bun.lock", "bun install --frozen-lockfile"],
-] as const
+const compound = /[;&|<>`]|\$\(/
 
 /** Programs that run a project's file, or that exist without being installed with it. */
-const onEveryMachine = /^(node|npm|npx|yarn|pnpm|bun|bunx|deno|sh|bash|env|exec|python3?)$/
+const onEveryMachine = /^(node|npm|npx|yarn|pnpm|bun|bunx|deno|sh|bash|env|exec|export|python3?)$/
 
 const frontendPackages: readonly string[] = [
   "next",
@@ -42,41 +41,61 @@ const frontendPackages: readonly string[] = [
   "@angular/core",
 ]
 
-const viteDevServer = /^vite(?: dev| serve)?(?: -|$)/
-/** The default configuration loader writes a temporary file, but a release is read-only. */
-const vitePreview = `vite preview --configLoader native --port $PORT --strictPort --host ${host}`
-const viteNotes: readonly string[] = [
-  "vite preview serves the build; add your domain to preview.allowedHosts in the Vite configuration, or set start to a production file server",
-  "--configLoader native requires Vite 6.1 or later, and import.meta.dirname instead of __dirname in the Vite configuration",
-]
-
 /** `given`: a command from a Procfile or a person, which takes precedence over the package's. */
 export function nodeProject(project: Project, given?: string): Found | undefined {
   const said = readPackage(project)
   if (!said) return undefined
-  const script = given ?? said.scripts?.start
-  const declared = script === undefined ? ownProgram(project, said) : resolved(script, said, "start")
+  const declared = startOf(project, said, given)
   const packages = { ...said.dependencies, ...said.devDependencies }
-  const isViteSite =
-    given === undefined &&
-    "vite" in packages &&
-    said.scripts?.build !== undefined &&
-    viteDevServer.test(declared ?? "vite")
-  const command = isViteSite ? vitePreview : declared
-  if (command === undefined) return undefined
-  const program = programOf(project, said, command)
-  const heard = listening(program.command, program.source)
-  const { build, dependent } = buildOf(project, said, program)
-  return {
+  const site =
+    given === undefined && said.scripts?.build ? staticOutput(project, packages, declared) : undefined
+  const program =
+    declared === undefined || site !== undefined ? undefined : programOf(project, said, declared)
+  const { build, dependent } = buildOf(project, said, program ?? {})
+  const common = {
     by: "package.json",
+    build,
+    buildConfig: said.scripts?.build ? publicVariables(project) : [],
+    adapt: (command: string): string => withInstalledPrograms(viaNpm(command, said)),
+    notes: [...engineNotes(said), ...dependent],
+  }
+  if (site !== undefined)
+    return { ...common, start: { static: site }, env: {}, health: "/healthz", isFrontend: true }
+  if (!program) return undefined
+  const heard = listening(program.command, program.source)
+  return {
+    ...common,
     start: heard.start,
     env: heard.env,
-    build,
     health: healthPath(program.isOwn ? (program.source ?? "") : ""),
-    isFrontend: isViteSite || frontendPackages.some((name) => name in packages),
-    notes: [...heard.notes, ...(isViteSite ? viteNotes : []), ...engineNotes(said), ...dependent],
+    writable: "next" in packages ? nextCaches(project) : [],
+    isFrontend: frontendPackages.some((name) => name in packages),
+    notes: [...heard.notes, ...common.notes],
   }
 }
+
+function startOf(project: Project, manifest: Package, given: string | undefined): string | undefined {
+  const script = manifest.scripts?.start
+  if (given === undefined)
+    return script === undefined ? ownProgram(project, manifest) : resolved(script, manifest, "start")
+  return compound.test(given) ? withInstalledPrograms(viaNpm(given, manifest)) : resolved(given, manifest, "")
+}
+
+/** Next.js writes optimized images to `cache` and regenerated pages to `server`. */
+const nextCaches = (project: Project): readonly string[] =>
+  ["cache", "server"].map((name) => posix.join(setting(project, "next", "distDir") ?? ".next", name))
+
+/** pnpm and Yarn may try to download or install something first, and a release is read-only. */
+const viaNpm = (command: string, { scripts = {} }: Package): string =>
+  command.replaceAll(/(?<=^|&& )(?:pnpm|yarn)(?: run)? ([\w:.-]+)(?=$| &&)/g, (text, name: string) =>
+    name in scripts ? `npm run ${name}` : text,
+  )
+
+/** Procfile commands expect the programs of dependencies on the PATH. */
+const withInstalledPrograms = (command: string): string =>
+  onEveryMachine.test(command.split(" ")[0] ?? "") && !compound.test(command)
+    ? command
+    : `export PATH="$PWD/node_modules/.bin:$PATH"; ${command}`
 
 function readPackage(project: Project, file = "package.json"): Package | undefined {
   try {
@@ -102,7 +121,7 @@ function resolved(script: string, said: Package, name: string, depth = 0): strin
   const other = script.match(/^(?:npm(?: run| run-script)?|yarn(?: run)?|pnpm(?: run)?) ([\w:.-]+)$/)?.[1]
   const next = other === undefined ? undefined : said.scripts?.[other]
   if (other !== undefined && next !== undefined && depth < 5) return resolved(next, said, other, depth + 1)
-  if (/[;&|<>`]|\$\(/.test(script) || said.scripts?.[`pre${name}`] !== undefined) return `npm run ${name}`
+  if (compound.test(script) || said.scripts?.[`pre${name}`] !== undefined) return `npm run ${name}`
   return script
     .trim()
     .replace(/^cross-env\s+/, "")
@@ -157,23 +176,27 @@ function packageOf(project: Project, said: Package, program: string): string | u
 function buildOf(
   project: Project,
   said: Package,
-  { command, file, from }: Program,
+  { command = "", file, from }: Partial<Program>,
 ): { readonly build: string | undefined; readonly dependent: readonly string[] } {
   const { scripts = {}, dependencies = {}, devDependencies = {} } = said
   // A committed build needs no build step; a server that runs from sources may still need its pages built.
   const isBuilt = file !== undefined && /^(dist|build|out|lib)\//.test(file) && project.files.includes(file)
   const builds = !isBuilt && scripts.build !== undefined
-  // A script with several commands may need any of the dependencies.
-  const all = builds || command.startsWith("npm run ") || (from !== undefined && from in devDependencies)
+  const { release, processes } = parseProcfile(project.read("Procfile"))
+  // Compound commands, migrations and workers may need any of the dependencies.
+  const all =
+    builds ||
+    release !== undefined ||
+    processes.length > 0 ||
+    compound.test(command) ||
+    command.startsWith("npm run ") ||
+    (from !== undefined && from in devDependencies)
   const needed = Object.keys(all ? { ...dependencies, ...devDependencies } : dependencies)
+  const { manager, install, isLocked } = packageManagerOf(project, said.packageManager)
   const steps: string[] = []
   const notes: string[] = []
   if (needed.length > 0) {
-    const [lock, install] = installs.find(([name]) => project.files.includes(name)) ?? [
-      undefined,
-      "npm install",
-    ]
-    const isNpm = install.startsWith("npm")
+    const isNpm = manager === "npm"
     // The script `prepare` builds packages and sets up git hooks, often with development tools.
     const before =
       isNpm && scripts.prepare !== undefined && (builds || isBuilt)
@@ -182,12 +205,13 @@ function buildOf(
     const only = isNpm && !all && (scripts.prepare === undefined || before !== "") ? " --omit=dev" : ""
     const whole = `${before}${install}${only}`
     steps.push(`test -d node_modules || ${before === "" ? whole : `{ ${whole}; }`}`)
-    if (lock === undefined)
+    if (!isLocked)
       notes.push(
-        "there is no lock file: each build installs anew what is newest then; commit one (npm install makes it)",
+        `there is no lock file, so each build installs the latest versions; run ${manager} install and commit it`,
       )
   }
-  if (builds) steps.push("npm run build")
+  // Yarn would look for Plug'n'Play files, which the install does not write.
+  if (builds) steps.push(`${manager === "yarn" ? "npm" : manager} run build`)
   return { build: steps.length > 0 ? steps.join(" && ") : undefined, dependent: notes }
 }
 

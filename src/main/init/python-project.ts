@@ -1,32 +1,58 @@
+import { posix } from "node:path"
+import { findManagePy } from "./django-project.ts"
 import type { Found } from "./found.ts"
 import { healthPath, listening } from "./listening.ts"
 import type { Project } from "./project.ts"
 import { sourceOf } from "./source.ts"
 
 const folder = ".packages"
+const install = `python3 -m pip install --target ${folder}`
 const address = "$" + "{HOST:-127.0.0.1}"
 
 /** `given`: a command from a Procfile, which takes precedence over the detected one. */
 export function pythonProject(project: Project, given?: string): Found | undefined {
   const requirements = project.read("requirements.txt")
   const pyproject = project.read("pyproject.toml")
-  if (requirements === undefined && pyproject === undefined) return undefined
-  const command = given ?? serving(project, `${requirements ?? ""}\n${pyproject ?? ""}`)
+  const isDeclared = requirements !== undefined || pyproject !== undefined
+  if (!isDeclared && findManagePy(project) === undefined) return undefined
+  const dependencies = `${requirements ?? ""}\n${pyproject ?? ""}`
+  const command = given ?? serving(project, dependencies)
   if (command === undefined) return undefined
   const source = sourceOf(project, project.files)
-  const heard = listening(asModule(command), source)
+  const heard = listening(asModule(withBind(command)), source)
+  const missing = [
+    ...(isDeclared ? [] : ["django"]),
+    ...(/\bgunicorn\b/.test(command) && !/\bgunicorn\b/i.test(dependencies) ? ["gunicorn"] : []),
+  ]
+  const build = installing(requirements, pyproject ?? "")
   return {
-    by: requirements === undefined ? "pyproject.toml" : "requirements.txt",
+    by: ["requirements.txt", "pyproject.toml"].find((file) => project.files.includes(file)) ?? "manage.py",
     start: heard.start,
     env: { ...heard.env, PYTHONPATH: folder },
-    build: installing(requirements, pyproject ?? ""),
+    build: missing.length === 0 ? build : [build ?? install, ...missing].join(" "),
     health: healthPath(source),
-    notes: heard.notes,
+    adapt: asModule,
+    notes: [...heard.notes, ...buildNotes(project, missing)],
   }
 }
 
+const buildNotes = ({ files }: Project, missing: readonly string[]): readonly string[] => [
+  ...missing.map(
+    (name) =>
+      `${name} is not a declared dependency, so the latest version is installed; pin it in requirements.txt`,
+  ),
+  ...(files.includes("package.json")
+    ? ["package.json is not built; add its steps to build.command if the application needs them"]
+    : []),
+]
+
+/** Makes a final gunicorn command listen on the instance's address. */
+const withBind = (command: string): string =>
+  /\bgunicorn\s[^;&|#'"]*$/.test(command) && !/\$\{?PORT\b/.test(command)
+    ? `${command.replace(/\s(-b|--bind)[= ]\S+/, "")} --bind ${address}:$PORT`
+    : command
+
 function installing(requirements: string | undefined, pyproject: string): string | undefined {
-  const install = `python3 -m pip install --target ${folder}`
   if (requirements !== undefined) return `test -d ${folder} || ${install} -r requirements.txt`
   const list = pyproject.match(/^dependencies\s*=\s*\[((?:\s*(?:"[^"]*"|'[^']*'|#.*|,))*)\s*\]/m)?.[1]
   const named = [...(list ?? "").replaceAll(/^\s*#.*$/gm, "").matchAll(/"([^"]*)"|'([^']*)'/g)]
@@ -38,17 +64,32 @@ function installing(requirements: string | undefined, pyproject: string): string
 
 /** The PATH lacks the folder of packages' commands, but Python finds their modules. */
 const asModule = (command: string): string =>
-  command.replace(
-    /^((?:\w+=\S+\s+)*)(gunicorn|uvicorn|hypercorn|flask|waitress-serve)\b/,
-    (_, before, name) =>
-      name === "waitress-serve" ? `${before}python3 -m waitress` : `${before}python3 -m ${name}`,
+  command.replaceAll(
+    /"[^"]*"|'[^']*'|((?:^|[;&|])\s*(?:\w+=\S+\s+)*)([\w-]+)(?=\s|$)/g,
+    (text, before?: string, name: string = "") => {
+      if (name === "python") return `${before}python3`
+      return modules.has(name) ? `${before}python3 -m ${modules.get(name)}` : text
+    },
   )
+
+const modules: ReadonlyMap<string, string> = new Map([
+  ...["gunicorn", "uvicorn", "hypercorn", "daphne", "flask", "celery", "alembic", "dramatiq"].map(
+    (name) => [name, name] as const,
+  ),
+  ["waitress-serve", "waitress"],
+  ["django-admin", "django"],
+  ["rq", "rq.cli"],
+])
 
 function serving(project: Project, dependencies: string): string | undefined {
   const depends = (name: string) => new RegExp(`^[\\s"']*${name}\\b`, "im").test(dependencies)
-  const django = project.files.find((file) => /(^|\/)wsgi\.py$/.test(file))
-  if (django !== undefined && depends("gunicorn"))
-    return `gunicorn ${moduleOf(django)}:application --bind ${address}:$PORT`
+  const wsgi = project.files.find((file) => /^(\w[\w-]*\/)*wsgi\.py$/.test(file))
+  const manage = findManagePy(project)
+  if (wsgi !== undefined && (manage !== undefined || depends("gunicorn"))) {
+    const base = posix.dirname(manage ?? ".")
+    const path = base === "." ? "" : ` --pythonpath ${base}`
+    return `gunicorn ${moduleOf(posix.relative(base, wsgi))}:application${path} --bind ${address}:$PORT`
+  }
   if (project.files.includes("manage.py")) return `python3 manage.py runserver ${address}:$PORT --noreload`
   for (const file of project.files.filter((path) => path.endsWith(".py"))) {
     const made = (project.read(file) ?? "").match(

@@ -1,0 +1,102 @@
+import { posix } from "node:path"
+import { isReservedVariable } from "../../core/releases/job-variables.ts"
+import type { Found } from "./found.ts"
+import type { Project } from "./project.ts"
+
+const databaseFolder = "sqlite-data"
+
+/** Paths with shell syntax are not recognized, so the result can be part of a command. */
+export const findManagePy = ({ files }: Project): string | undefined =>
+  files.find((path) => path === "manage.py") ?? files.find((path) => /^\w[\w-]*\/manage\.py$/.test(path))
+
+/** Adds migrations, static files and persistent folders, as far as the settings state them literally. */
+export function withDjango(project: Project, found: Found): Found {
+  const manage = findManagePy(project)
+  const settings = codeOf(project, /(^|\/)settings(\/\w+)?\.py$/)
+  if (manage === undefined || found.env.PYTHONPATH === undefined || !settings.includes("INSTALLED_APPS"))
+    return found
+  const base = posix.dirname(manage)
+  const database = /BASE_DIR\s*[/,]\s*["'](\w[\w./-]*\.(?:sqlite3?|db))["']/.exec(settings)?.[1]
+  const media = /^MEDIA_ROOT\s*=.*BASE_DIR\s*[/,]\s*["'](\w[\w/-]*?)\/?["']\)?\s*$/m.exec(settings)?.[1]
+  const collects = /^\s*STATIC_ROOT\s*=/m.test(settings)
+  const steps = [
+    found.build ?? [],
+    collects ? `PYTHONPATH=${found.env.PYTHONPATH} python3 ${manage} collectstatic --noinput` : [],
+  ].flat()
+  return {
+    ...found,
+    build: steps.length > 0 ? steps.join(" && ") : undefined,
+    afterBuild: database === undefined ? undefined : linkDatabase(posix.join(base, database)),
+    buildConfig: collects ? requiredVariables(settings) : [],
+    release: `python3 ${manage} migrate --noinput`,
+    health: healthPath(codeOf(project, /^(\w[\w-]*\/){1,2}urls\.py$/)),
+    healthHost: allowedHost(settings),
+    data: [
+      database === undefined ? [] : databaseFolder,
+      media === undefined ? [] : posix.join(base, media),
+    ].flat(),
+    notes: [...found.notes, ...notesOn(settings, database, media)],
+  }
+}
+
+const codeOf = (project: Project, pattern: RegExp): string =>
+  project.files
+    .filter((path) => pattern.test(path))
+    .map((path) => (project.read(path) ?? "").replaceAll(/"""[\s\S]*?"""|^\s*#.*/gm, ""))
+    .join("\n")
+
+/** SQLite resolves the link, so its journal and WAL files are created in the data folder too. */
+function linkDatabase(file: string): string {
+  const folder = posix.dirname(file)
+  const target = posix.relative(folder, `${databaseFolder}/${posix.basename(file)}`)
+  return `${folder === "." ? "" : `mkdir -p ${folder} && `}ln -sf ${target} ${file}`
+}
+
+/** Variables without a default: the settings cannot be loaded without them. */
+const requiredVariables = (settings: string): readonly string[] =>
+  [
+    ...new Set(settings.match(/(?<=(?:environ\[|\benv(?:\.\w+)?\(|\bconfig\()["'])[A-Z]\w*(?=["'][\])])/g)),
+  ].filter((name) => !isReservedVariable(name))
+
+/** The welcome page at / disappears with the first URL pattern, so the admin's login page is preferred. */
+function healthPath(urls: string): string {
+  const own = /\bpath\(\s*["']((?:healthz?|health[-_]?check|up|ping)\/?)["']/.exec(urls)?.[1]
+  const admin = /\bpath\(\s*["']([\w/-]*)["'],\s*admin\.site\.urls/.exec(urls)?.[1]
+  return `/${own ?? (admin === undefined ? "" : `${admin}login/`)}`
+}
+
+/** Django responds with 400 to a health check whose Host header is not allowed. */
+function allowedHost(settings: string): string | undefined {
+  const list = /^ALLOWED_HOSTS\s*=\s*\[([^\]([]*)\]/m.exec(settings)?.[1] ?? ""
+  return /\*|127\.0\.0\.1/.test(list) ? undefined : /["']\.?([\w.-]+)["']/.exec(list)?.[1]
+}
+
+function notesOn(
+  settings: string,
+  database: string | undefined,
+  media: string | undefined,
+): readonly string[] {
+  const notes: readonly (readonly [applies: boolean, note: string])[] = [
+    [
+      database !== undefined,
+      `${database} is linked into the data folder ${databaseFolder}; each region starts with an empty database`,
+    ],
+    [
+      database === undefined && settings.includes("sqlite"),
+      "the SQLite file was not found in the settings; if it is used, add its folder to run.data",
+    ],
+    [
+      media === undefined && settings.includes("MEDIA_ROOT"),
+      "add the folder of MEDIA_ROOT to run.data to keep uploads",
+    ],
+    [
+      !/whitenoise|servestatic|storages\./i.test(settings),
+      "gunicorn does not serve static files, including the admin's; add WhiteNoise and STATIC_ROOT, and run collectstatic in build.command",
+    ],
+    [
+      /^DEBUG\s*=\s*True/m.test(settings),
+      "DEBUG is True; turn it off and set ALLOWED_HOSTS before the site is public",
+    ],
+  ]
+  return notes.flatMap(([applies, note]) => (applies ? [note] : []))
+}

@@ -2,22 +2,26 @@ import { existsSync, statfsSync } from "node:fs"
 import { mkdir } from "node:fs/promises"
 import { join } from "node:path"
 import type { InstanceSpec } from "../core/state/effects.ts"
-import type { Agent, AgentInstance, Observed, Ordered } from "../ports/agent.ts"
+import type { Agent, AgentInstance, AgentJob, Observed, Ordered } from "../ports/agent.ts"
 import { type ArtifactTransfer, NotFetched } from "../ports/artifacts.ts"
-import { type Compute, NoRoom, type RunningInstance } from "../ports/compute.ts"
+import { type Compute, type ComputeSpec, NoRoom, type RunningInstance } from "../ports/compute.ts"
 import { about, countersAbout } from "../ports/observed.ts"
 import type { Fence, Router, RouterState } from "../ports/router.ts"
 import { AgentState } from "./agent-state.ts"
 import { limitedTo, machineCapacity } from "./capacity.ts"
 import { ChangeSignal } from "./change-signal.ts"
 import { Changes } from "./changes.ts"
+import { configVariables } from "./config-variables.ts"
 import { Configurations } from "./configurations.ts"
 import { ExitReasons } from "./exit-reasons.ts"
-import { type JobParts, Jobs, logPath } from "./jobs.ts"
+import { logPath } from "./job-records.ts"
+import { type JobParts, Jobs } from "./jobs.ts"
 import { readLog } from "./log-file.ts"
 import { LogRetention } from "./log-retention.ts"
+import { memoryExceeded } from "./memory-limit.ts"
 import { Probe } from "./probes.ts"
 import { learnOwners, prune } from "./prune.ts"
+import { Tasks } from "./tasks.ts"
 
 export type AgentParts = JobParts & {
   readonly server: string
@@ -66,7 +70,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
   const outOfMemory = new Map<string, string>()
   const exitReasons = new ExitReasons(dir)
   const changes = new Changes()
-  const logs = new LogRetention(join(dir, "logs"), (id) => jobs.list().some((job) => job.id === id))
+  const logs = new LogRetention(join(dir, "logs"), (id) => allJobs().some((job) => job.id === id))
   const underWay = new Map<string, Promise<unknown>>()
   const starting = new Set<string>()
   let places: Promise<unknown> = Promise.resolve()
@@ -103,7 +107,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     const mine = (async () => {
       await before.catch(() => undefined)
       const others = new Set(starting)
-      for (const one of await compute.list(signal)) if (one.state === "running") others.add(one.id)
+      for (const one of await listInstances(signal)) if (one.state === "running") others.add(one.id)
       others.delete(id)
       if (others.size >= most)
         return `${others.size} instances run on ${parts.server}, and at most ${most} may (--most-instances)`
@@ -115,17 +119,36 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
   }
 
   /** Recorded before the start, so that every running instance has a known owner. */
-  const startOne = async (fence: Fence, spec: InstanceSpec, signal: AbortSignal): Promise<void> => {
+  const startOne = async (fence: Fence, spec: ComputeSpec, signal: AbortSignal): Promise<void> => {
     const { configuration, ...lasting } = spec
+    const variables = spec.run.config === "env" ? { secretEnv: configVariables(configuration) } : {}
     await agentState.recordSpec(fence.app, lasting)
     const [handed, granted] = compute.handsConfigurationOver
       ? [{ configuration }, {}]
       : [{}, await configurations.grant(fence.app, spec)]
     const env = { ...spec.run.env, ...namespaceOf(spec), ...granted }
-    await compute.start({ ...lasting, ...handed, run: { ...spec.run, env } }, fence, signal)
-    parts.log?.info(lineOf(fence.app, spec), "an instance was started")
+    await compute.start({ ...lasting, ...handed, ...variables, run: { ...spec.run, env } }, fence, signal)
+    parts.log?.info(lineOf(fence.app, spec), spec.task ? "a task was started" : "an instance was started")
     await agentState.recordStarted(spec.id)
   }
+
+  const remove = async (id: string): Promise<void> => {
+    await compute.forget(id)
+    await agentState.recordStopped(id)
+    await configurations.withdraw(id)
+  }
+
+  const tasks = await Tasks.open({
+    ...parts,
+    start: startOne,
+    wasStarted: (id) => agentState.wasStarted(id),
+    remove,
+    ended: () => changeSignal.notify(),
+  })
+  const allJobs = (): readonly AgentJob[] => [...jobs.list(), ...tasks.list()]
+  const isInstance = ({ id }: RunningInstance): boolean => !tasks.has(id)
+  const listInstances = async (signal: AbortSignal): Promise<readonly RunningInstance[]> =>
+    (await compute.list(signal)).filter(isInstance)
 
   const describe = (running: RunningInstance): AgentInstance => {
     const known = agentState.spec(running.id)
@@ -171,16 +194,9 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
 
   /** Ends an instance that exceeds its memory, before its neighbours are harmed. */
   const watchMemory = (running: RunningInstance, spec: InstanceSpec): void => {
-    const limit = spec.run.memory
-    if (
-      limit === undefined ||
-      running.memory === undefined ||
-      running.memory <= limit ||
-      outOfMemory.has(running.id)
-    )
-      return
-    const mb = (bytes: number) => `${Math.round(bytes / 1024 / 1024)} MB`
-    outOfMemory.set(running.id, `out of memory: it used ${mb(running.memory)}, its limit is ${mb(limit)}`)
+    const reason = memoryExceeded(running.memory, spec.run.memory)
+    if (reason === undefined || outOfMemory.has(running.id)) return
+    outOfMemory.set(running.id, reason)
     // If the instance could not be ended, the next look tries again.
     compute.stop(running.id, 0, AbortSignal.timeout(10_000)).catch(() => outOfMemory.delete(running.id))
   }
@@ -190,7 +206,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
 
   const observe = async (signal: AbortSignal): Promise<Observed> => {
     const [running, told, seen] = await Promise.all([
-      compute.list(signal),
+      listInstances(signal),
       // Capacity is optional: without an answer, the report leaves it out.
       compute.capacity?.(signal).catch(() => ({})),
       router.state(signal).then(
@@ -210,7 +226,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       server: parts.server,
       at: clock.now(),
       instances: running.map(describe),
-      jobs: jobs.list(),
+      jobs: allJobs(),
       router: seen.state,
       routerProblem: seen.problem,
       diskFree: disk.bavail * disk.bsize,
@@ -225,7 +241,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     void compute
       .list(AbortSignal.timeout(5_000))
       .then((all) => {
-        all.forEach(describe)
+        all.filter(isInstance).forEach(describe)
         const running = all.flatMap(({ id, state }) => (state === "running" ? [id] : []))
         if (!compute.continuesLogs) logs.apply(running, clock.now())
       })
@@ -299,6 +315,11 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     },
     runJob: (fence, job, url) =>
       guarded(fence, async () => {
+        if (job.kind === "task")
+          return oneByOne(job.id, async () => {
+            const problem = isEnding ? "the agent is shutting down" : await tasks.run(fence, job)
+            return problem === undefined ? { kind: "done" } : refused(`on server ${parts.server}, ${problem}`)
+          })
         const problem = await jobs.run(fence.app, job, url)
         return problem === undefined ? { kind: "done" } : refused(`on server ${parts.server}, ${problem}`)
       }),
@@ -343,9 +364,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
           const known = agentState.spec(id)
           await compute.stop(id, grace, AbortSignal.timeout(grace + 10_000))
           if (known) parts.log?.info(lineOf(known.app, known.spec), "an instance was stopped")
-          await compute.forget(id)
-          await agentState.recordStopped(id)
-          await configurations.withdraw(id)
+          await remove(id)
           outOfMemory.delete(id)
           return { kind: "done" }
         }),
@@ -369,7 +388,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       const id = "job" in of ? of.job : of.instance
       const ended =
         "job" in of
-          ? jobs.list().find((job) => job.id === id)?.state !== "running"
+          ? allJobs().find((job) => job.id === id)?.state !== "running"
           : agentState.spec(id) === undefined
       return readLog(logPath(dir, id), from, Math.min(limit, 256 * 1024), ended)
     },
@@ -377,6 +396,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       clearInterval(checkTimer)
       clearTimeout(begins)
       for (const probe of probes.values()) probe.stop()
+      await tasks.close()
       await Promise.all([jobs.stop(), configurations.close()])
     },
     instanceIds,
@@ -384,7 +404,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       isEnding = true
       const impatience = new AbortController()
       await Promise.race([
-        Promise.allSettled(underWay.values()),
+        Promise.allSettled([...underWay.values(), tasks.cancelAll("killed by immunity agent stop")]),
         clock.sleep(longestStart, impatience.signal),
       ])
       impatience.abort()

@@ -14,7 +14,7 @@ type Stored = { readonly port: number; readonly grants: Readonly<Record<string, 
 
 /**
  * Serves each instance its configuration, also while the control plane is down. Values are stored in one file
- * that only the agent's owner can read, never in images, arguments, environments or logs.
+ * that only the agent's owner can read.
  */
 export class Configurations {
   readonly #file: string
@@ -42,7 +42,8 @@ export class Configurations {
   async grant(app: string, spec: InstanceSpec): Promise<Readonly<Record<string, string>>> {
     const told = toldTo(app, spec)
     if (!told) return {}
-    const token = randomBytes(24).toString("base64url")
+    // A repeated start must not lock out an instance that is already running.
+    const token = this.#stored.grants[spec.id]?.token ?? randomBytes(24).toString("base64url")
     const grant: Grant = { token, ...told }
     await this.#save({ ...this.#stored, grants: { ...this.#stored.grants, [spec.id]: grant } })
     return {

@@ -1,6 +1,6 @@
 import type { InstanceId } from "../core/model/ids.ts"
 import type { RunningInstance } from "../ports/compute.ts"
-import { logPath } from "./jobs.ts"
+import { logPath } from "./job-records.ts"
 import { failingLine, noOutput } from "./log-file.ts"
 
 /** Why instances ended, with the line of their log that names the failure. Each log is read once. */

@@ -20,7 +20,8 @@ import { processBuilder } from "../providers/builder/index.ts"
 import { systemClock } from "../providers/clock/system.ts"
 import { artifactFolder, discard } from "./artifacts.ts"
 import { confinedUser, processSandbox, unusedUser } from "./confine.ts"
-import { Jobs, logPath } from "./jobs.ts"
+import { logPath } from "./job-records.ts"
+import { Jobs } from "./jobs.ts"
 
 const commit = "a".repeat(40)
 const path = `${dirname(process.execPath)}:/usr/bin:/bin`
@@ -105,6 +106,32 @@ describe("builds and tests", () => {
     readdirSync(
       join(tmpdir(), `immunity-work-${createHash("sha256").update(dir).digest("hex").slice(0, 16)}`),
     )
+
+  it("passes variables and configuration to a test, and masks its secrets in the log", async () => {
+    const built = await end(await start(undefined))
+    if (built.kind !== "built") throw new Error("the build failed")
+    const id = "papi-test-variables"
+    await jobs.run(
+      "papi",
+      {
+        kind: "test",
+        id,
+        server: "local",
+        timeout: 30_000,
+        digest: built.digest,
+        route: "papi/prod",
+        release: commit,
+        region: "prod",
+        command: 'echo "$A $B $TOKEN"; test "$TOKEN" = correct-horse',
+        env: { A: "file", B: "file" },
+        configuration: { version: 1, values: { B: { plain: "config" }, TOKEN: { plain: "correct-horse" } } },
+        secrets: ["TOKEN"],
+      },
+      undefined,
+    )
+    expect(await end(id)).toEqual({ kind: "passed" })
+    expect(readFileSync(logPath(dir, id), "utf8")).toMatch(/^file config (?!correct-horse)/)
+  })
 
   it("installs packages again when their lock file changes, and only then", async () => {
     const install =

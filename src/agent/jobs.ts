@@ -19,7 +19,8 @@ import { discard } from "./artifacts.ts"
 import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts"
 import { findBrowser, installBrowser } from "./browser/find-browser.ts"
 import { runBuild } from "./build-job.ts"
-import { readJson, writeAtomically } from "./files.ts"
+import { configVariables, secretValues } from "./config-variables.ts"
+import { JobRecords, logPath } from "./job-records.ts"
 import { failingLine, LogFile } from "./log-file.ts"
 import { PackageCache } from "./package-cache.ts"
 import { chownToConfinedUser } from "./workspace-owner.ts"
@@ -39,7 +40,8 @@ export type JobParts = {
 /** Called with each built artifact before its job's result is visible. */
 type Built = (app: AppName, digest: Digest) => Promise<void>
 
-const kept = 200
+type ConfinedJob = Exclude<JobSpec, { kind: "task" }>
+
 const atOnce = 2
 const browserRetryMs = 30_000
 const mostSource = 1024 ** 3
@@ -49,7 +51,7 @@ export class Jobs {
   readonly #parts: JobParts
   readonly #built: Built
   readonly #ended: () => void
-  readonly #jobs = new Map<string, AgentJob>()
+  readonly #records: JobRecords<AgentJob>
   readonly #queue: (() => Promise<void>)[] = []
   readonly #packages: PackageCache
   readonly #stop = new AbortController()
@@ -64,6 +66,7 @@ export class Jobs {
 
   private constructor(parts: JobParts, built: Built, ended: () => void) {
     this.#parts = parts
+    this.#records = new JobRecords(parts.dir, "jobs")
     this.#built = built
     this.#ended = ended
     this.#packages = new PackageCache(join(parts.dir, "packages"), parts.artifacts)
@@ -80,23 +83,19 @@ export class Jobs {
     ended: () => void = () => undefined,
   ): Promise<Jobs> {
     const jobs = new Jobs(parts, built, ended)
-    await mkdir(join(parts.dir, "jobs"), { recursive: true })
+    await jobs.#records.load()
     await mkdir(join(parts.dir, "sources"), { recursive: true })
     await mkdir(join(parts.dir, "packages"), { recursive: true, mode: 0o700 })
     await forgetOldSources(join(parts.dir, "sources"), parts.clock.now())
     await discard(jobs.#work)
     await mkdir(jobs.#work, { mode: 0o711 })
-    for (const name of (await readdir(join(parts.dir, "jobs"))).filter((file) => file.endsWith(".json"))) {
-      const job = (await readJson(join(parts.dir, "jobs", name))) as AgentJob
-      if (job.state === "ended") jobs.#jobs.set(job.id, job)
-      else await jobs.#end(job, { kind: "failed", because: "its agent was restarted while it ran" })
-    }
-    await jobs.#forgetOldest()
+    for (const job of jobs.list().filter(({ state }) => state === "running"))
+      await jobs.#end(job, { kind: "failed", because: "its agent was restarted while it ran" })
     return jobs
   }
 
   list(): readonly AgentJob[] {
-    return [...this.#jobs.values()]
+    return this.#records.list()
   }
 
   async stop(): Promise<void> {
@@ -129,8 +128,8 @@ export class Jobs {
   }
 
   /** Starts a new job; a known name does nothing. Returns the reason if the job cannot start yet. */
-  async run(app: string, spec: JobSpec, url: string | undefined): Promise<string | undefined> {
-    if (this.#jobs.has(spec.id)) return undefined
+  async run(app: string, spec: ConfinedJob, url: string | undefined): Promise<string | undefined> {
+    if (this.#records.get(spec.id)) return undefined
     const problem = "browser" in spec ? this.#browserProblem(spec.id) : undefined
     if (problem !== undefined) return `the browser check cannot run: ${problem}; ${installBrowser}`
     const job: AgentJob = {
@@ -140,9 +139,9 @@ export class Jobs {
       startedAt: this.#parts.clock.now(),
       outcome: undefined,
     }
-    this.#jobs.set(spec.id, job)
+    this.#records.setUnsaved(job)
     // Without a record, a browser check that a restart interrupts runs again instead of failing.
-    if (!("browser" in spec)) await this.#save(job)
+    if (!("browser" in spec)) await this.#records.save(job)
     this.#queue.push(() => this.#carryOut(job, spec, url))
     this.#next()
     return undefined
@@ -167,12 +166,11 @@ export class Jobs {
     }
   }
 
-  async #carryOut(job: AgentJob, spec: JobSpec, url: string | undefined): Promise<void> {
-    const log = new LogFile(logPath(this.#parts.dir, job.id))
+  async #carryOut(job: AgentJob, spec: ConfinedJob, url: string | undefined): Promise<void> {
+    const log = new LogFile(logPath(this.#parts.dir, job.id), secretValues(spec))
     const workspace = join(this.#work, job.id)
     const about = {
-      release:
-        spec.kind === "build" ? spec.commit : spec.kind === "task" ? spec.instance.release : spec.release,
+      release: spec.kind === "build" ? spec.commit : spec.release,
       app: job.app,
       ...(spec.kind === "test" ? { region: spec.region } : {}),
       job: job.id,
@@ -187,7 +185,7 @@ export class Jobs {
       const { because } = outcome
       this.#parts.log?.warn(about, `the browser check will be retried: ${because}`)
       this.#browserFailures.set(job.id, { because, retryAt: this.#parts.clock.now() + browserRetryMs })
-      this.#jobs.delete(job.id)
+      this.#records.deleteUnsaved(job.id)
       return this.#ended()
     }
     if (outcome.kind === "built") await this.#built(job.app, outcome.digest)
@@ -198,12 +196,11 @@ export class Jobs {
 
   async #outcomeOf(
     app: AppName,
-    spec: JobSpec,
+    spec: ConfinedJob,
     workspace: string,
     url: string | undefined,
     log: LogFile,
   ): Promise<JobOutcome | BrowserOutcome> {
-    if (spec.kind === "task") return { kind: "failed", because: "this agent cannot run tasks" }
     if ("browser" in spec) {
       const { sandbox, path } = this.#parts
       return runBrowserCheck(
@@ -256,6 +253,8 @@ export class Jobs {
     await mkdir(home)
     await chownToConfinedUser(home)
     const env = {
+      ...spec.env,
+      ...configVariables(spec.configuration),
       PATH: this.#parts.path,
       HOME: home,
       TMPDIR: home,
@@ -281,26 +280,9 @@ export class Jobs {
   }
 
   async #end(job: AgentJob, outcome: JobOutcome): Promise<void> {
-    const ended: AgentJob = { ...job, state: "ended", outcome }
-    await this.#save(ended)
-    this.#jobs.set(job.id, ended)
+    await this.#records.save({ ...job, state: "ended", outcome })
     this.#ended()
-    await this.#forgetOldest()
-  }
-
-  /** Removes the records and logs of the oldest finished jobs. */
-  async #forgetOldest(): Promise<void> {
-    const ended = [...this.#jobs.values()].filter((job) => job.state === "ended")
-    const oldest = ended.sort((a, b) => a.startedAt - b.startedAt).slice(0, Math.max(0, ended.length - kept))
-    for (const { id } of oldest) {
-      this.#jobs.delete(id)
-      await rm(join(this.#parts.dir, "jobs", `${checked(id)}.json`), { force: true })
-      await rm(logPath(this.#parts.dir, id), { force: true })
-    }
-  }
-
-  #save(job: AgentJob): Promise<void> {
-    return writeAtomically(join(this.#parts.dir, "jobs", `${checked(job.id)}.json`), JSON.stringify(job))
+    await this.#records.prune()
   }
 
   /** Each application has its own file, for two may have the same commit. */
@@ -308,15 +290,6 @@ export class Jobs {
     if (!/^[0-9a-f]{40,64}$/.test(commit)) throw new Error(`${commit} is not a commit id`)
     return join(this.#parts.dir, "sources", `${app}-${commit}.tar`)
   }
-}
-
-/** The path of the log of a job or an instance. */
-export const logPath = (dir: string, id: string): string => join(dir, "logs", `${checked(id)}.log`)
-
-function checked(id: string): string {
-  if (!/^[a-z0-9][a-zA-Z0-9._-]{0,150}$/.test(id))
-    throw new Error(`${id} is not a name of a job or an instance`)
-  return id
 }
 
 const withLastLine = async (because: string, log: string): Promise<string> =>

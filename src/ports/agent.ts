@@ -29,6 +29,8 @@ export type AgentJob = {
   readonly state: "running" | "ended"
   readonly startedAt: Instant
   readonly outcome: JobOutcome | undefined
+  /** The exit code of a task; absent if it was killed or never started. */
+  readonly exitCode?: number | undefined
 }
 
 /** The state of one server for the requested applications, at one moment. */

@@ -19,6 +19,14 @@ export type RunningInstance = {
   readonly differences: readonly Difference[]
 }
 
+/** An instance or a task, as the agent passes it to a provider. */
+export type ComputeSpec = InstanceSpec & {
+  /** Overrides `run.env`. A provider keeps these values out of its records, arguments, labels and logs. */
+  readonly secretEnv?: Readonly<Record<string, string>> | undefined
+  /** It runs to completion: it must receive no traffic, and its exit code must survive an agent restart. */
+  readonly task?: true | undefined
+}
+
 /** The server lacks room for an instance now; a later try may succeed. */
 export class NoRoom extends Error {}
 
@@ -34,10 +42,13 @@ export interface Compute {
   readonly handsConfigurationOver?: true
   /** Resumes logs by their length, so nothing else may shorten one. Absent: logs are shortened. */
   readonly continuesLogs?: true
+  /** Instances run on the agent's own machine, so they do not survive its reboot. */
+  readonly runsLocally?: true
   /** Throws `NoRoom` when the instance could start with more room. */
-  start(spec: InstanceSpec, by: Fence, signal: AbortSignal): Promise<void>
+  start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void>
   /**
    * Asks the instance to end, forces it after `grace`, and resolves when it is gone; unknown ids are gone.
+   * For an instance that has already exited, it waits for the rest of its log.
    */
   stop(id: InstanceId, grace: Duration, signal: AbortSignal): Promise<void>
   list(signal: AbortSignal): Promise<readonly RunningInstance[]>

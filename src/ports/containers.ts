@@ -23,6 +23,8 @@ export type ContainerOrder = {
   readonly image: Digest
   readonly command: readonly string[]
   readonly env: Readonly<Record<string, string>>
+  /** Further variables, which only the engine stores. */
+  readonly secretEnv?: Readonly<Record<string, string>> | undefined
   /** The port inside; published at one address of the machine, on a port that the engine chooses. */
   readonly port: number
   /** The port for metrics, published at the port after that of `port`. Absent: orders of earlier versions. */

@@ -21,9 +21,12 @@ const soon = () => AbortSignal.timeout(600_000)
 
 /**
  * A real container engine for one test file, with a built image of the server of the contract. Builds go to a
- * registry where one is given.
+ * registry where one is given; `programs` of this machine are added to the base image.
  */
-export async function realEngine(to?: { readonly repository: string; readonly login: string }) {
+export async function realEngine(
+  to?: { readonly repository: string; readonly login: string },
+  programs: readonly string[] = [],
+) {
   const dir = temporaryFolder("immunity-engine")
   const engine = await startEngine(join(dir, "podman"))
   if ("impossible" in engine) {
@@ -36,7 +39,7 @@ export async function realEngine(to?: { readonly repository: string; readonly lo
   const handed = join(dir, "handed")
   const data = join(dir, "data")
   const containers = dockerEngine({ socket, owner: key, configurations: handed, data })
-  const base = await buildBaseImage(socket)
+  const base = await buildBaseImage(socket, programs)
   const images = join(dir, "images")
   const artifacts = artifactFolder(join(dir, "artifacts"))
   const parts = { sandbox: processSandbox, path: process.env.PATH ?? "", containers, artifacts }

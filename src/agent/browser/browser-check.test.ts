@@ -34,7 +34,11 @@ beforeAll(async () => {
 afterAll(() => jobs.stop())
 afterEach(() => vi.unstubAllEnvs())
 
-const job = (id: string, pages: readonly string[], baseline?: string): JobSpec => ({
+const job = (
+  id: string,
+  pages: readonly string[],
+  baseline?: string,
+): Extract<JobSpec, { kind: "test" }> => ({
   kind: "test",
   id,
   server: "local",

@@ -1,7 +1,11 @@
 import { closeSync, ftruncateSync, openSync, readdirSync, rmSync, writeSync } from "node:fs"
 import { mkdir } from "node:fs/promises"
 import { join } from "node:path"
+import type { Clock } from "../../ports/clock.ts"
 import type { Containers } from "../../ports/containers.ts"
+
+/** How long the last output of an ended instance may take, in ms. */
+const longestOutput = 3_000
 
 type Copying = { readonly ending: AbortController; readonly done: Promise<void> }
 
@@ -29,9 +33,11 @@ export class ContainerLogs {
     this.#followed.set(instance, { ending, done })
   }
 
-  /** Resolves when the output of an ended instance is copied, or its stream broke. */
-  async copied(instance: string): Promise<void> {
-    await this.#followed.get(instance)?.done
+  /** Resolves when the output of an ended instance is copied, its stream broke, or the wait timed out. */
+  async copied(instance: string, clock: Clock): Promise<void> {
+    const waiting = new AbortController()
+    await Promise.race([this.#followed.get(instance)?.done, clock.sleep(longestOutput, waiting.signal)])
+    waiting.abort()
   }
 
   leave(instance: string): void {

@@ -10,7 +10,7 @@ export class ContainerOrders {
     this.#folder = join(dir, "containers")
   }
 
-  async remember(id: string, order: ContainerOrder): Promise<void> {
+  async remember(id: string, { secretEnv: _, ...order }: ContainerOrder): Promise<void> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 })
     const temporary = `${this.#file(id)}.new`
     const handle = await open(temporary, "w", 0o600)

@@ -1,9 +1,8 @@
 import { toldTo } from "../../core/model/configuration-payload.ts"
 import type { Digest } from "../../core/model/ids.ts"
-import type { InstanceSpec } from "../../core/state/effects.ts"
 import type { Difference, Exit } from "../../core/state/events.ts"
 import type { Clock } from "../../ports/clock.ts"
-import type { Compute, RunningInstance } from "../../ports/compute.ts"
+import type { Compute, ComputeSpec, RunningInstance } from "../../ports/compute.ts"
 import {
   type Container,
   type ContainerOrder,
@@ -16,6 +15,7 @@ import {
 import type { Fence } from "../../ports/router.ts"
 import { ConfigurationMounts, configurationFile } from "./configuration-mounts.ts"
 import { wordsOf } from "./container-command.ts"
+import { containerEnvironment } from "./container-environment.ts"
 import { ContainerListCache } from "./container-list-cache.ts"
 import { ContainerLogs } from "./container-logs.ts"
 import { ContainerOrders } from "./container-orders.ts"
@@ -58,6 +58,7 @@ type LastComparison = { at: number; found: readonly Difference[]; comparing?: Pr
 class DockerCompute implements Compute {
   readonly #parts: DockerComputeParts
   readonly handsConfigurationOver = true
+  readonly runsLocally = true
   readonly #orders: ContainerOrders
   readonly #configurations: ConfigurationMounts
   readonly #data: DataFolders
@@ -77,12 +78,12 @@ class DockerCompute implements Compute {
     this.#containerList = new ContainerListCache(parts.containers, parts.clock)
   }
 
-  async start(spec: InstanceSpec, by: Fence, signal: AbortSignal): Promise<void> {
+  async start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
     refusePodFields(spec.run)
     await this.#containerList.change(() => this.#start(spec, by, signal))
   }
 
-  async #start(spec: InstanceSpec, by: Fence, signal: AbortSignal): Promise<void> {
+  async #start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
     const { containers, objection } = this.#parts
     const found = containers.find(this.#name(spec.id), signal)
     const objected = objection(spec.digest, signal)
@@ -105,7 +106,7 @@ class DockerCompute implements Compute {
     }
   }
 
-  async #create(spec: InstanceSpec, by: Fence, signal: AbortSignal): Promise<string> {
+  async #create(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<string> {
     const name = this.#name(spec.id)
     const told = toldTo(by.app, spec)
     const configuration = told && (await this.#configurations.put(name, told))
@@ -116,7 +117,7 @@ class DockerCompute implements Compute {
     return this.#parts.containers.create(order, signal)
   }
 
-  async #dataOf(spec: InstanceSpec, { app }: Fence, signal: AbortSignal) {
+  async #dataOf(spec: ComputeSpec, { app }: Fence, signal: AbortSignal) {
     const { digest, region, run } = spec
     if (run.data === undefined || run.data.length === 0) return undefined
     const { containers } = this.#parts
@@ -129,9 +130,12 @@ class DockerCompute implements Compute {
 
   async stop(id: string, grace: number, signal: AbortSignal): Promise<void> {
     const container = await this.#parts.containers.find(this.#name(id), signal)
-    if (!container || container.state === "ended") return
-    this.#ordered.add(id)
-    await this.#containerList.change(() => this.#parts.containers.stop(container.id, grace, signal))
+    if (!container) return
+    if (container.state !== "ended") {
+      this.#ordered.add(id)
+      await this.#containerList.change(() => this.#parts.containers.stop(container.id, grace, signal))
+    }
+    await this.#logs.copied(id, this.#parts.clock)
   }
 
   async list(signal: AbortSignal): Promise<readonly RunningInstance[]> {
@@ -262,7 +266,7 @@ class DockerCompute implements Compute {
 
 const orderOf = (
   name: string,
-  spec: InstanceSpec,
+  spec: ComputeSpec,
   by: Fence,
   configuration: Digest | undefined,
   data: readonly KeptFolder[] | undefined,
@@ -270,20 +274,7 @@ const orderOf = (
   name,
   image: spec.digest,
   command: wordsOf(spec.run.start),
-  env: {
-    METRICS_PORT: String(metricsInside),
-    ...spec.run.env,
-    HOST: "0.0.0.0",
-    PORT: String(portInside),
-    HOME: "/tmp",
-    TMPDIR: "/tmp",
-    IMMUNITY_RELEASE: spec.release,
-    IMMUNITY_REGION: spec.region,
-    IMMUNITY_INSTANCE: spec.id,
-    ...(configuration === undefined
-      ? {}
-      : { IMMUNITY_CONFIGURATION_FILE: `${handedAt}/${configurationFile}` }),
-  },
+  ...containerEnvironment(spec, metricsInside, configuration !== undefined),
   port: portInside,
   metricsPort: metricsInside,
   memory: spec.run.memory ?? defaultMemory,

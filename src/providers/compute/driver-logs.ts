@@ -15,21 +15,26 @@ export class DriverLogs {
     this.#folder = folder
   }
 
-  /** `ask` gets the number of known bytes for each instance. */
+  /** `ask` gets the number of known bytes for each instance. Returns whether there was new output. */
   async read(
     ids: readonly string[],
     ask: (from: Readonly<Record<string, number>>) => Promise<Answer<"logs">>,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const from = Object.fromEntries(
       ids.map((id) => [id, this.#known(id)] as const).filter(([, known]) => known < mostBytes),
     )
-    if (Object.keys(from).length === 0) return
+    if (Object.keys(from).length === 0) return false
     const { logs } = await ask(from)
     mkdirSync(this.#folder, { recursive: true })
     for (const id of Object.keys(from)) {
-      const more = Buffer.from(logs[id] ?? "", "base64").subarray(0, mostBytes - (from[id] ?? 0))
+      const offset = from[id] ?? 0
+      const more = Buffer.from(logs[id] ?? "", "base64").subarray(
+        this.#known(id) - offset,
+        mostBytes - offset,
+      )
       if (more.length > 0) appendFileSync(this.#file(id), more, { mode: 0o600 })
     }
+    return Object.keys(from).some((id) => this.#known(id) !== from[id])
   }
 
   #known(id: string): number {

@@ -1,7 +1,9 @@
 import { type ChildProcess, spawn } from "node:child_process"
 
 /** Waits for permission on a pipe, and exits if the agent dies first, so that no unrecorded instance runs. */
-const gate = 'read -r go <&3 || exit 75; umask "$2"; exec 3<&- sh -c "$1"'
+const gate = 'read -r IMMUNITY_GO <&3 || exit 75; umask "$2"; exec 3<&-'
+const run = 'exec sh -c "$1"'
+const runAndRecordExit = 'sh -c "$1" 4>&-; code=$?; echo $code >&4; exit $code'
 
 export type Launched = { readonly child: ChildProcess; readonly pid: number; readonly go: () => void }
 
@@ -11,6 +13,8 @@ export async function launch(order: {
   readonly cwd: string
   readonly env: Readonly<Record<string, string>>
   readonly log: number
+  /** A file that receives the exit code, which otherwise only the parent process learns. */
+  readonly exitFile?: number | undefined
   /** The command prefix for another user and limits. */
   readonly before: readonly string[]
   /** Whether the group may write files that the instance creates. */
@@ -20,7 +24,7 @@ export async function launch(order: {
     ...order.before,
     "sh",
     "-c",
-    gate,
+    `${gate}; ${order.exitFile === undefined ? run : runAndRecordExit}`,
     "immunity",
     order.command,
     order.shares ? "002" : "022",
@@ -28,7 +32,7 @@ export async function launch(order: {
   const child = spawn(file, args, {
     cwd: order.cwd,
     detached: true,
-    stdio: ["ignore", order.log, order.log, "pipe"],
+    stdio: ["ignore", order.log, order.log, "pipe", order.exitFile ?? "ignore"],
     env: order.env,
   })
   const pid = await new Promise<number>((resolve, reject) => {

@@ -3,11 +3,10 @@ import { chmod, chown, lstat, mkdir, open, readdir, readFile, rename, rm } from 
 import { constants } from "node:os"
 import { join } from "node:path"
 import type { AppName } from "../../core/model/ids.ts"
-import type { InstanceSpec } from "../../core/state/effects.ts"
 import type { Difference, Exit } from "../../core/state/events.ts"
 import type { Artifacts } from "../../ports/artifacts.ts"
 import type { Clock } from "../../ports/clock.ts"
-import type { Compute, RunningInstance } from "../../ports/compute.ts"
+import type { Compute, ComputeSpec, RunningInstance } from "../../ports/compute.ts"
 import { nameOf, onDisk } from "../../ports/file-names.ts"
 import type { Fence } from "../../ports/router.ts"
 import { type Accounts, instanceAccounts } from "./accounts.ts"
@@ -23,7 +22,7 @@ import { RunningDrift, type Settled, settledAs } from "./running-drift.ts"
 
 /** The stored record of an instance, from which a new agent finds it again. */
 type Record = {
-  readonly spec: InstanceSpec
+  readonly spec: Omit<ComputeSpec, "secretEnv">
   readonly port: number
   readonly pid: number
   /** The instance's own user id, where it has one. */
@@ -64,6 +63,7 @@ type Looked = {
 }
 
 class ProcessCompute implements Compute {
+  readonly runsLocally = true
   readonly #parts: ProcessComputeParts
   readonly #known = new Map<string, Record>()
   readonly #files: FileChecks
@@ -84,7 +84,7 @@ class ProcessCompute implements Compute {
     this.#data = new DataFolders(join(parts.dir, "data"))
   }
 
-  async start(spec: InstanceSpec, { app }: Fence): Promise<void> {
+  async start(spec: ComputeSpec, { app }: Fence): Promise<void> {
     refusePodFields(spec.run)
     await this.#load()
     if (this.#known.has(spec.id)) return
@@ -98,7 +98,7 @@ class ProcessCompute implements Compute {
     }
   }
 
-  async #startIn(home: string, spec: InstanceSpec, app: AppName): Promise<void> {
+  async #startIn(home: string, { secretEnv, ...spec }: ComputeSpec, app: AppName): Promise<void> {
     await mkdir(join(home, "tmp"), { recursive: true })
     await mkdir(join(this.#parts.dir, "logs"), { recursive: true })
     await this.#parts.artifacts.copy(spec.digest, join(home, "app"))
@@ -120,16 +120,19 @@ class ProcessCompute implements Compute {
       this.#taken((record) => record.port),
     )
     const log = openSync(join(this.#parts.dir, "logs", `${spec.id}.log`), "a", 0o600)
+    const exitFile = spec.task && openSync(join(home, "exit-code"), "w", 0o600)
     try {
       const { child, pid, go } = await launch({
         command: spec.run.start,
         cwd: join(home, "app"),
         log,
+        exitFile,
         before: uid === undefined ? [] : (this.#accounts?.become(uid, group) ?? []),
         shares: group !== undefined,
         env: {
           METRICS_PORT: String(port + 1),
           ...spec.run.env,
+          ...secretEnv,
           PATH: this.#parts.path,
           HOME: join(home, "tmp"),
           TMPDIR: join(home, "tmp"),
@@ -153,6 +156,7 @@ class ProcessCompute implements Compute {
       child.unref()
     } finally {
       closeSync(log)
+      if (exitFile !== undefined) closeSync(exitFile)
     }
   }
 
@@ -204,9 +208,7 @@ class ProcessCompute implements Compute {
     if (!running && !record.exit) {
       // The kernel shows the end of a process slightly before its parent receives the exit code.
       await Promise.race([this.#exits.get(spec.id), this.#parts.clock.sleep(1_000)])
-      // An earlier agent started the process, and only a parent receives the exit code.
-      const because = "ended; its agent was restarted since it began, so its exit code is not known"
-      await this.#ended(spec.id, { code: undefined, signal: undefined, because })
+      await this.#ended(spec.id, await this.#recordedExit(spec.id))
     }
     return {
       id: spec.id,
@@ -216,8 +218,16 @@ class ProcessCompute implements Compute {
       exit: this.#known.get(spec.id)?.exit,
       memory: running ? usage?.memory : undefined,
       cpuSeconds: running ? usage?.cpuSeconds : undefined,
-      differences: running ? await this.#differences(record) : [],
+      differences: running && !spec.task ? await this.#differences(record) : [],
     }
+  }
+
+  /** The exit of a process that an earlier agent started; only tasks record their exit code. */
+  async #recordedExit(id: string): Promise<Exit> {
+    const code = await readFile(join(this.#home(id), "exit-code"), "utf8").catch(() => "")
+    if (/^\d+\n$/.test(code)) return exitOf(Number(code), null)
+    const because = "ended; its agent was restarted since it began, so its exit code is not known"
+    return { code: undefined, signal: undefined, because }
   }
 
   async #differences(record: Record): Promise<readonly Difference[]> {

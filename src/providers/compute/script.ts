@@ -2,10 +2,9 @@ import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import type { Capacity } from "../../core/model/capacity.ts"
 import type { Digest } from "../../core/model/ids.ts"
-import type { InstanceSpec } from "../../core/state/effects.ts"
 import type { Exit } from "../../core/state/events.ts"
 import type { Clock } from "../../ports/clock.ts"
-import { type Compute, NoRoom, type RunningInstance } from "../../ports/compute.ts"
+import { type Compute, type ComputeSpec, NoRoom, type RunningInstance } from "../../ports/compute.ts"
 import type { Fence } from "../../ports/router.ts"
 import { callDriver, type Driver, DriverRefusal } from "./driver-call.ts"
 import { DriverLogs } from "./driver-logs.ts"
@@ -43,7 +42,7 @@ class ScriptCompute implements Compute {
   #look: { readonly at: number; readonly found: Promise<Answer<"list">> } | undefined
   #last: Answer<"list"> | undefined
   #logsAt = Number.NEGATIVE_INFINITY
-  #reading: Promise<void> | undefined
+  #reading: Promise<unknown> | undefined
   #verbs: readonly string[] | undefined
   #room: Capacity = {}
   #roomAt = Number.NEGATIVE_INFINITY
@@ -56,7 +55,7 @@ class ScriptCompute implements Compute {
     this.#logs = new DriverLogs(join(parts.dir, "logs"))
   }
 
-  async start(spec: InstanceSpec, by: Fence, signal: AbortSignal): Promise<void> {
+  async start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
     refusePodFields(spec.run)
     const { start, env, memory, cpus, health, data = [] } = spec.run
     if (data.length > 0)
@@ -75,6 +74,7 @@ class ScriptCompute implements Compute {
       command: start,
       env: {
         ...env,
+        ...spec.secretEnv,
         IMMUNITY_RELEASE: spec.release,
         IMMUNITY_REGION: spec.region,
         IMMUNITY_INSTANCE: spec.id,
@@ -83,6 +83,7 @@ class ScriptCompute implements Compute {
       memory,
       cpus,
       health: health.path,
+      task: spec.task,
       by: { app, epoch, generation },
     }
     await this.#change(() => callDriver(this.#parts.driver, "start", order, signal)).catch(
@@ -98,7 +99,8 @@ class ScriptCompute implements Compute {
     const order = { id: checked(id), graceMs: grace }
     await this.#change(() => callDriver(this.#parts.driver, "stop", order, signal, grace))
     // Reads the last output now, for the driver may drop it after the end.
-    await this.#readLogs([id]).catch(() => undefined)
+    let hasMore = true
+    while (hasMore && !signal.aborted) hasMore = await this.#readLogs([id]).catch(() => false)
   }
 
   async list(): Promise<readonly RunningInstance[]> {
@@ -167,16 +169,16 @@ class ScriptCompute implements Compute {
   }
 
   /** One read at a time, since each begins where the last one ended. */
-  async #readLogs(ids: readonly string[]): Promise<void> {
+  async #readLogs(ids: readonly string[]): Promise<boolean> {
     const before = this.#reading
     const mine = (async () => {
       await before?.catch(() => undefined)
-      await this.#logs.read(ids, (from) =>
+      return this.#logs.read(ids, (from) =>
         callDriver(this.#parts.driver, "logs", { from }, AbortSignal.timeout(60_000)),
       )
     })()
     this.#reading = mine
-    await mine
+    return mine
   }
 }
 

@@ -6,6 +6,11 @@ import { type ContainerOrder, userInside } from "../../ports/containers.ts"
 const MiB = 1024 ** 2
 const plain = (maxLength: number) => Type.String({ maxLength, pattern: "^[^\\u0000]*$" })
 const name = (maxLength: number) => Type.String({ maxLength, pattern: "^[a-z0-9][a-z0-9_.-]*$" })
+/** Variables for the dynamic loader are excluded: they would change the program that was built and tested. */
+const variables = (maxLength: number) =>
+  Type.Record(Type.String({ pattern: "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$" }), plain(maxLength), {
+    additionalProperties: false,
+  })
 
 /** The complete list of allowed fields. An order with any other field is refused. */
 const Order = Type.Object(
@@ -13,10 +18,8 @@ const Order = Type.Object(
     name: Type.String({ pattern: "^immunity-[0-9a-f]{12}-[a-z0-9][a-z0-9-]{0,150}$" }),
     image: Type.String({ pattern: "^sha256:[0-9a-f]{64}$" }),
     command: Type.Array(plain(20_000), { minItems: 1, maxItems: 100 }),
-    // Variables for the dynamic loader are excluded: they would change the program that was built and tested.
-    env: Type.Record(Type.String({ pattern: "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$" }), plain(20_000), {
-      additionalProperties: false,
-    }),
+    env: variables(20_000),
+    secretEnv: Type.Optional(variables(40_000)),
     port: Type.Integer({ minimum: 1_024, maximum: 65_535 }),
     metricsPort: Type.Optional(Type.Integer({ minimum: 1_024, maximum: 65_535 })),
     memory: Type.Integer({ minimum: 16 * MiB, maximum: 1_024 * 1_024 * MiB }),
@@ -107,7 +110,7 @@ export const bodyOf = (
   // Podman before 5.5.1 ignores an empty entrypoint and uses the image's.
   Entrypoint: order.command.slice(0, 1),
   Cmd: order.command.slice(1),
-  Env: Object.entries(order.env).map(([name, value]) => `${name}=${value}`),
+  Env: Object.entries({ ...order.env, ...order.secretEnv }).map(([name, value]) => `${name}=${value}`),
   User: user,
   Labels: {
     ...Object.fromEntries(

@@ -1,9 +1,8 @@
 import { toldTo } from "../../../core/model/configuration-payload.ts"
 import type { Digest } from "../../../core/model/ids.ts"
-import type { InstanceSpec } from "../../../core/state/effects.ts"
 import type { Clock } from "../../../ports/clock.ts"
 import { agentLabel, type ClusterApi, ClusterRefused } from "../../../ports/cluster-api.ts"
-import { type Compute, NoRoom, type RunningInstance } from "../../../ports/compute.ts"
+import { type Compute, type ComputeSpec, NoRoom, type RunningInstance } from "../../../ports/compute.ts"
 import { applicationContainer } from "../../../ports/pod-fields.ts"
 import type { Fence } from "../../../ports/router.ts"
 import { configurationFile } from "../configuration-mounts.ts"
@@ -16,8 +15,6 @@ import { readAs } from "./read-as.ts"
 
 /** How long an order waits for its pod, in ms; below the time in which the control plane expects an answer. */
 const longestWait = 3_500
-/** How long the last output of an ended instance may take, in ms. */
-const longestOutput = 3_000
 /** A pod that never ran is removed when its order was not repeated for so long, in ms. */
 const abandonedAfter = 60_000
 
@@ -64,7 +61,7 @@ class KubernetesCompute implements Compute {
     })
   }
 
-  async start(spec: InstanceSpec, by: Fence, signal: AbortSignal): Promise<void> {
+  async start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
     const { data = [], pod } = spec.run
     if (data.length > 0)
       throw new Error(
@@ -97,12 +94,12 @@ class KubernetesCompute implements Compute {
     throw new NoRoom(state.because)
   }
 
-  async #create(spec: InstanceSpec, by: Fence, signal: AbortSignal): Promise<void> {
+  async #create(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
     const { api, key, imageAt } = this.#parts
     const image = await imageAt(spec.digest, signal)
     const told = toldTo(by.app, spec)
     const isConfigured = told !== undefined
-    if (isConfigured) await this.#hand(spec.id, `${JSON.stringify(told)}\n`, signal)
+    if (isConfigured) await this.#hand(spec, `${JSON.stringify(told)}\n`, signal)
     const body = podOf({ spec, by, image, key, isConfigured })
     try {
       this.#pods.put(
@@ -127,14 +124,14 @@ class KubernetesCompute implements Compute {
   }
 
   /** A Secret for this pod alone: variables and annotations could be read by everybody who lists pods. */
-  async #hand(id: string, configuration: string, signal: AbortSignal): Promise<void> {
+  async #hand({ id, secretEnv }: ComputeSpec, configuration: string, signal: AbortSignal): Promise<void> {
     await this.#delete(`secrets/${id}`, signal)
     const body = {
       apiVersion: "v1",
       kind: "Secret",
       metadata: { name: id, labels: { [agentLabel]: this.#parts.key } },
       immutable: true,
-      stringData: { [configurationFile]: configuration },
+      stringData: { ...secretEnv, [configurationFile]: configuration },
     }
     await this.#parts.api.ask({ method: "POST", path: "secrets", body, signal })
   }
@@ -143,7 +140,8 @@ class KubernetesCompute implements Compute {
     await this.#pods.all(signal)
     const pod = this.#pods.get(checked(id))
     const before = pod && this.#stateOf(id)
-    if (!before || (before.kind === "ended" && before.isGone)) return
+    if (!before) return
+    if (before.kind === "ended" && before.isGone) return this.#logs.copied(id, this.#parts.clock)
     await this.#claim.check(undefined, signal)
     this.#ordered.add(id)
     const gracePeriodSeconds = farewellSeconds + Math.ceil(grace / 1_000)
@@ -158,8 +156,7 @@ class KubernetesCompute implements Compute {
       Number.POSITIVE_INFINITY,
       signal,
     )
-    const { clock } = this.#parts
-    await Promise.race([this.#logs.copied(id), clock.sleep(longestOutput, signal)])
+    await this.#logs.copied(id, this.#parts.clock)
   }
 
   async list(signal: AbortSignal): Promise<readonly RunningInstance[]> {
@@ -182,6 +179,8 @@ class KubernetesCompute implements Compute {
     const signal = AbortSignal.timeout(30_000)
     await this.#pods.all(signal)
     if (this.#pods.get(checked(id))) await this.#remove(id, signal)
+    // The Secret is created first, and the cluster may then have rejected the pod.
+    else if (this.#orderedAt.has(id)) await this.#delete(`secrets/${id}`, signal)
     this.#logs.leave(id)
     this.#ordered.delete(id)
     this.#orderedAt.delete(id)

@@ -1,11 +1,11 @@
 import type { HealthPolicy } from "../../../core/model/policy.ts"
-import type { InstanceSpec } from "../../../core/state/effects.ts"
 import { agentLabel } from "../../../ports/cluster-api.ts"
+import type { ComputeSpec } from "../../../ports/compute.ts"
 import { handedAt, portInside, userInside } from "../../../ports/containers.ts"
 import { applicationContainer, PodFields } from "../../../ports/pod-fields.ts"
 import type { Fence } from "../../../ports/router.ts"
-import { configurationFile } from "../configuration-mounts.ts"
 import { wordsOf } from "../container-command.ts"
+import { containerEnvironment } from "../container-environment.ts"
 import { imageAnnotation } from "./pod.ts"
 import { laidOver } from "./pod-overlay.ts"
 import { readAs } from "./read-as.ts"
@@ -27,7 +27,7 @@ const leastCpus = 0.05
  * never restarted: a crash is evidence, and an id that ended never runs again.
  */
 export function podOf(order: {
-  readonly spec: InstanceSpec
+  readonly spec: ComputeSpec
   readonly by: Fence
   readonly image: string
   readonly key: string
@@ -37,18 +37,7 @@ export function podOf(order: {
   const { run } = spec
   const limits = { memory: String(run.memory ?? defaultMemory), cpu: String(run.cpus ?? defaultCpus) }
   const requests = { memory: String(run.memory ?? leastMemory), cpu: String(run.cpus ?? leastCpus) }
-  const env: Readonly<Record<string, string>> = {
-    METRICS_PORT: String(portInside + 1),
-    ...run.env,
-    HOST: "0.0.0.0",
-    PORT: String(portInside),
-    HOME: "/tmp",
-    TMPDIR: "/tmp",
-    IMMUNITY_RELEASE: spec.release,
-    IMMUNITY_REGION: spec.region,
-    IMMUNITY_INSTANCE: spec.id,
-    ...(isConfigured ? { IMMUNITY_CONFIGURATION_FILE: `${handedAt}/${configurationFile}` } : {}),
-  }
+  const { env, secretEnv } = containerEnvironment(spec, portInside + 1, isConfigured)
   const pool = {
     [agentLabel]: key,
     "immunity.app": label(by.app),
@@ -59,9 +48,15 @@ export function podOf(order: {
     name: applicationContainer,
     image,
     command: wordsOf(run.start).map(verbatim),
-    env: Object.entries(env).map(([name, value]) => ({ name, value: verbatim(value) })),
+    env: [
+      ...Object.entries(env).map(([name, value]) => ({ name, value: verbatim(value) })),
+      ...Object.keys(secretEnv).map((name) => ({
+        name,
+        valueFrom: { secretKeyRef: { name: spec.id, key: name } },
+      })),
+    ],
     ports: [{ name: "http", containerPort: portInside }],
-    ...(run.health.runs ? {} : { readinessProbe: readiness(run.health) }),
+    ...(run.health.runs || spec.task ? {} : { readinessProbe: readiness(run.health) }),
     resources: { limits, requests },
     securityContext: {
       allowPrivilegeEscalation: false,

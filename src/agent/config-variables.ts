@@ -1,0 +1,27 @@
+import type { InstanceSpec, JobVariables } from "../core/state/effects.ts"
+
+const variableName = /^[A-Za-z_][A-Za-z0-9_]{0,200}$/
+const reserved = /^(PORT|PATH|HOME|TMPDIR|IMMUNITY_.*|LD_.*)$/
+
+/** Configuration as environment variables, without reserved names and keys that are not variable names. */
+export function configVariables(
+  configuration: InstanceSpec["configuration"],
+): Readonly<Record<string, string>> {
+  const variables = Object.entries(configuration?.values ?? {}).flatMap(([key, value]) => {
+    if (!("plain" in value) || !variableName.test(key) || reserved.test(key)) return []
+    // Node's own error would quote the value.
+    if (value.plain.includes("\0"))
+      throw new Error(
+        `the configuration key ${key} contains a NUL character, which an environment variable cannot hold; set it to a Base64-encoded value`,
+      )
+    return [[key, value.plain] as const]
+  })
+  return Object.fromEntries(variables)
+}
+
+/** The values to mask in a job's log. */
+export const secretValues = ({ configuration, secrets = [] }: JobVariables): readonly string[] =>
+  secrets.flatMap((key) => {
+    const value = configuration?.values[key]
+    return value && "plain" in value ? [value.plain] : []
+  })

@@ -1,0 +1,72 @@
+import { mkdir, readdir, rm } from "node:fs/promises"
+import { join } from "node:path"
+import type { JobId } from "../core/model/ids.ts"
+import type { AgentJob } from "../ports/agent.ts"
+import { readJson, writeAtomically } from "./files.ts"
+import { forgetGenerations } from "./log-generations.ts"
+
+const retained = 200
+
+/** Job records in a subfolder of the agent's folder. The newest finished ones are retained with their logs. */
+export class JobRecords<Job extends AgentJob> {
+  readonly #dir: string
+  readonly #folder: string
+  readonly #jobs = new Map<JobId, Job>()
+
+  constructor(dir: string, subfolder: string) {
+    this.#dir = dir
+    this.#folder = join(dir, subfolder)
+  }
+
+  async load(): Promise<void> {
+    await mkdir(this.#folder, { recursive: true, mode: 0o700 })
+    for (const name of (await readdir(this.#folder)).filter((file) => file.endsWith(".json")))
+      this.setUnsaved((await readJson(join(this.#folder, name))) as Job)
+    await this.prune()
+  }
+
+  get(id: JobId): Job | undefined {
+    return this.#jobs.get(id)
+  }
+
+  list(): readonly Job[] {
+    return [...this.#jobs.values()]
+  }
+
+  setUnsaved(job: Job): void {
+    this.#jobs.set(job.id, job)
+  }
+
+  deleteUnsaved(id: JobId): void {
+    this.#jobs.delete(id)
+  }
+
+  /** The record is on disk before it is visible. */
+  async save(job: Job): Promise<void> {
+    await writeAtomically(this.#file(job.id), JSON.stringify(job))
+    this.#jobs.set(job.id, job)
+  }
+
+  async prune(): Promise<void> {
+    const ended = this.list().filter((job) => job.state === "ended")
+    for (const { id } of ended.sort((a, b) => a.startedAt - b.startedAt).slice(0, -retained)) {
+      this.#jobs.delete(id)
+      await rm(this.#file(id), { force: true })
+      forgetGenerations(logPath(this.#dir, id))
+      await rm(logPath(this.#dir, id), { force: true })
+    }
+  }
+
+  #file(id: JobId): string {
+    return join(this.#folder, `${checked(id)}.json`)
+  }
+}
+
+/** The path of the log of a job or an instance. */
+export const logPath = (dir: string, id: string): string => join(dir, "logs", `${checked(id)}.log`)
+
+function checked(id: string): string {
+  if (!/^[a-z0-9][a-zA-Z0-9._-]{0,150}$/.test(id))
+    throw new Error(`${id} is not a name of a job or an instance`)
+  return id
+}

@@ -1,0 +1,217 @@
+import type { JobId } from "../core/model/ids.ts"
+import type { Duration } from "../core/model/time.ts"
+import type { JobSpec } from "../core/state/effects.ts"
+import type { Exit } from "../core/state/events.ts"
+import type { JobOutcome } from "../core/state/input.ts"
+import type { AgentJob } from "../ports/agent.ts"
+import { bootId } from "../ports/boot-id.ts"
+import type { Clock } from "../ports/clock.ts"
+import { type Compute, type ComputeSpec, NoRoom } from "../ports/compute.ts"
+import type { Log } from "../ports/log.ts"
+import type { Fence } from "../ports/router.ts"
+import { JobRecords, logPath } from "./job-records.ts"
+import { failingLine, noOutput } from "./log-file.ts"
+import { memoryExceeded } from "./memory-limit.ts"
+
+const pollInterval: Duration = 100
+const retryInterval: Duration = 1_000
+const stopGrace: Duration = 2_000
+const providerTimeout: Duration = 120_000
+
+type TaskParts = {
+  readonly dir: string
+  readonly clock: Clock
+  readonly compute: Pick<Compute, "list" | "stop" | "runsLocally">
+  readonly log?: Log | undefined
+  /** Starts the task with the environment and configuration of an instance; safe to repeat. */
+  readonly start: (fence: Fence, spec: ComputeSpec, signal: AbortSignal) => Promise<void>
+  readonly wasStarted: (id: JobId) => boolean
+  /** Removes everything that `start` created, except the log. */
+  readonly remove: (id: JobId) => Promise<void>
+  readonly ended: () => void
+}
+
+type TaskRecord = AgentJob & {
+  readonly timeout: Duration
+  readonly memoryLimit: number | undefined
+  readonly bootId: string | undefined
+  /** Saved before the task is killed, since it may then exit with code 0. */
+  readonly failure?: string
+  readonly removed?: true
+}
+
+/** The state of an unfinished task that is not stored; its request holds secrets. */
+type Progress = {
+  request?: { readonly fence: Fence; readonly spec: ComputeSpec }
+  /** `started`: the provider's list may lag behind. `listed`: a task that is missing from it is lost. */
+  phase: "pending" | "started" | "listed"
+  waitingFor?: string
+  cancelled?: string
+}
+
+/** Runs commands to completion in disposable instances: each at most once, also across agent restarts. */
+export class Tasks {
+  readonly #parts: TaskParts
+  readonly #records: JobRecords<TaskRecord>
+  readonly #active = new Map<JobId, { readonly progress: Progress; readonly done: Promise<void> }>()
+  readonly #closing = new AbortController()
+  readonly #bootId = bootId()
+
+  private constructor(parts: TaskParts) {
+    this.#parts = parts
+    this.#records = new JobRecords(parts.dir, "tasks")
+  }
+
+  static async open(parts: TaskParts): Promise<Tasks> {
+    const tasks = new Tasks(parts)
+    await tasks.#records.load()
+    for (const { id, removed } of tasks.#records.list())
+      if (!removed) tasks.#activate(id, { phase: parts.wasStarted(id) ? "listed" : "pending" })
+    return tasks
+  }
+
+  has(id: string): boolean {
+    return this.#records.get(id) !== undefined
+  }
+
+  /** Omits a task whose start was interrupted by a restart, so that the control plane requests it again. */
+  list(): readonly AgentJob[] {
+    return this.#records.list().flatMap(({ id, app, state, startedAt, outcome, exitCode }) => {
+      const progress = this.#active.get(id)?.progress
+      const needsRequest = state === "running" && progress?.phase === "pending" && !progress.request
+      return needsRequest ? [] : [{ id, app, state, startedAt, outcome, exitCode }]
+    })
+  }
+
+  /** Resolves once the task is recorded, or with the reason to refuse it. Calls for one id must not overlap. */
+  async run(
+    fence: Fence,
+    { id, instance, timeout }: Extract<JobSpec, { kind: "task" }>,
+  ): Promise<string | undefined> {
+    if (instance.id !== id) return `instance.id is ${instance.id}; it must equal the task's id, ${id}`
+    const request = { fence, spec: { ...instance, task: true } } as const
+    const known = this.#records.get(id)
+    if (known) {
+      if (known.app !== fence.app) return `${id} belongs to another application`
+      const active = this.#active.get(id)
+      if (active) active.progress.request = request
+      return undefined
+    }
+    if (this.#parts.wasStarted(id)) return `the id ${id} has already been used; run the task under a new id`
+    await this.#records.save({
+      id,
+      app: fence.app,
+      state: "running",
+      startedAt: this.#parts.clock.now(),
+      outcome: undefined,
+      timeout,
+      memoryLimit: instance.run.memory,
+      bootId: this.#bootId,
+    })
+    this.#activate(id, { phase: "pending", request })
+    return undefined
+  }
+
+  /** Kills every running task and reports it as failed. */
+  async cancelAll(reason: string): Promise<void> {
+    for (const { progress } of this.#active.values()) progress.cancelled = reason
+    await this.#settled()
+  }
+
+  /** Tasks keep running, and the next agent resumes watching them. */
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await this.#settled()
+  }
+
+  #settled(): Promise<unknown> {
+    return Promise.all([...this.#active.values()].map(({ done }) => done))
+  }
+
+  #activate(id: JobId, progress: Progress): void {
+    const done = this.#supervise(id, progress).finally(() => this.#active.delete(id))
+    this.#active.set(id, { progress, done })
+  }
+
+  async #supervise(id: JobId, progress: Progress): Promise<void> {
+    const { clock, log } = this.#parts
+    const closing = this.#closing.signal
+    let lastError: string | undefined
+    while (!closing.aborted) {
+      const task = this.#records.get(id)
+      if (!task || task.removed) return
+      try {
+        await this.#advance(task, progress, AbortSignal.any([closing, AbortSignal.timeout(providerTimeout)]))
+      } catch (error) {
+        if (!closing.aborted && lastError !== String(error))
+          log?.warn({ app: task.app, job: id }, `the task could not be checked, retrying: ${error}`)
+        lastError = String(error)
+        await clock.sleep(retryInterval, closing)
+      }
+    }
+  }
+
+  /** Performs the next step; each is safe to repeat after an error or a crash. */
+  async #advance(task: TaskRecord, progress: Progress, signal: AbortSignal): Promise<void> {
+    const { compute, clock } = this.#parts
+    if (task.state === "ended") {
+      await this.#parts.remove(task.id)
+      await this.#records.save({ ...task, removed: true })
+      return this.#records.prune()
+    }
+    if (task.failure !== undefined) return this.#finish(task, undefined, signal)
+    const fail = (failure: string): Promise<void> => this.#records.save({ ...task, failure })
+    // An engine may report exit code 0 for a container that a reboot interrupted.
+    if (compute.runsLocally && task.bootId !== this.#bootId) return fail("interrupted by a server reboot")
+    const running = (await compute.list(signal)).find(({ id }) => id === task.id)
+    if (running) progress.phase = "listed"
+    else if (progress.phase === "listed")
+      return fail("its instance disappeared before it reported an exit code")
+    if (running?.state === "ended") return this.#finish(task, running.exit, signal)
+    const failure =
+      progress.cancelled ??
+      memoryExceeded(running?.memory, task.memoryLimit) ??
+      this.#timeoutFailure(task, progress) ??
+      (await this.#startPending(progress, signal))
+    return failure === undefined ? clock.sleep(pollInterval, signal) : fail(failure)
+  }
+
+  #timeoutFailure({ startedAt, timeout }: TaskRecord, { phase, waitingFor }: Progress): string | undefined {
+    if (this.#parts.clock.now() < startedAt + timeout) return undefined
+    return phase === "pending"
+      ? `did not start within ${timeout / 1_000}s${waitingFor ? ` (${waitingFor})` : ""}`
+      : `timed out after ${timeout / 1_000}s and was killed`
+  }
+
+  /** Returns the reason if the task can never start. */
+  async #startPending(progress: Progress, signal: AbortSignal): Promise<string | undefined> {
+    if (progress.phase !== "pending" || !progress.request) return undefined
+    try {
+      await this.#parts.start(progress.request.fence, progress.request.spec, signal)
+      progress.phase = "started"
+    } catch (error) {
+      signal.throwIfAborted()
+      if (!(error instanceof NoRoom))
+        return `could not start: ${error instanceof Error ? error.message : error}`
+      progress.waitingFor = error.message
+      await this.#parts.clock.sleep(retryInterval, signal)
+    }
+    return undefined
+  }
+
+  /** The outcome becomes visible only after every process has exited, so a retry cannot overlap this run. */
+  async #finish(task: TaskRecord, exit: Exit | undefined, signal: AbortSignal): Promise<void> {
+    const { compute, dir, log } = this.#parts
+    await compute.stop(task.id, stopGrace, signal)
+    const exitCode = exit?.lost ? undefined : exit?.code
+    const line = await failingLine(logPath(dir, task.id))
+    const reason = task.failure ?? exit?.because ?? "ended with an unknown exit code"
+    const because = line === noOutput ? reason : `${reason}: ${line}`
+    const outcome: JobOutcome = exitCode === 0 ? { kind: "passed" } : { kind: "failed", because }
+    await this.#records.save({ ...task, state: "ended", outcome, exitCode })
+    const fields = { app: task.app, job: task.id }
+    if (exitCode === 0) log?.info(fields, "the task succeeded")
+    else log?.warn(fields, `the task failed: ${reason}`)
+    this.#parts.ended()
+  }
+}

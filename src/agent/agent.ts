@@ -73,6 +73,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
   const logs = new LogRetention(join(dir, "logs"), (id) => allJobs().some((job) => job.id === id))
   const underWay = new Map<string, Promise<unknown>>()
   const starting = new Set<string>()
+  const stopping = new Set<string>()
   let places: Promise<unknown> = Promise.resolve()
   let isEnding = false
 
@@ -160,6 +161,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       memory: running.memory,
       cpuSeconds: running.cpuSeconds,
       differences: running.differences,
+      ...warningsField(running.warnings),
     }
     if (running.state === "ended" || !known) {
       // An instance that serves may be on its way out, so users are sent elsewhere without delay.
@@ -167,7 +169,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       probes.get(running.id)?.stop()
       const wasWatched = probes.delete(running.id)
       const because = outOfMemory.get(running.id) ?? exitReasons.of(running)
-      if (wasWatched && known)
+      if (wasWatched && known && !stopping.has(running.id))
         parts.log?.warn(
           lineOf(known.app, known.spec),
           `an instance ended by itself: ${because ?? running.exit?.because}`,
@@ -233,6 +235,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       capacity: limitedTo(parts.mostInstances, running, told ?? machineCapacity()),
       version: parts.version,
       pid: process.pid,
+      ...warningsField(compute.warnings?.()),
     }
   }
 
@@ -359,12 +362,14 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
             return refused(`${id} belongs to another application`)
           if (!(await releasedThere(id, signal)))
             return refused(`${id} is not released by the router; users may still be on it`)
-          probes.get(id)?.stop()
-          probes.delete(id)
+          stopping.add(id)
           const known = agentState.spec(id)
           await compute.stop(id, grace, AbortSignal.timeout(grace + 10_000))
           if (known) parts.log?.info(lineOf(known.app, known.spec), "an instance was stopped")
           await remove(id)
+          probes.get(id)?.stop()
+          probes.delete(id)
+          stopping.delete(id)
           outOfMemory.delete(id)
           return { kind: "done" }
         }),
@@ -412,6 +417,9 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     },
   }
 }
+
+const warningsField = (warnings: readonly string[] = []): Pick<Observed, "warnings"> =>
+  warnings.length > 0 ? { warnings } : {}
 
 /** The fields of a log line about an instance. */
 const lineOf = (app: string, { release, region, id }: Pick<InstanceSpec, "release" | "region" | "id">) => ({

@@ -1,30 +1,33 @@
 import { createHash } from "node:crypto"
-import { createReadStream } from "node:fs"
-import {
-  chmod,
-  copyFile,
-  lstat,
-  mkdir,
-  readdir,
-  readFile,
-  readlink,
-  rename,
-  rm,
-  stat,
-  symlink,
-} from "node:fs/promises"
+import { chmodSync, lstatSync, mkdirSync, symlinkSync } from "node:fs"
+import { mkdir, readdir, readFile, readlink, rename, rm, stat } from "node:fs/promises"
 import { dirname, join, normalize, relative, resolve, sep } from "node:path"
 import type { Digest } from "../core/model/ids.ts"
 import type { Instant } from "../core/model/time.ts"
-import type { Artifacts, ArtifactTransfer, ManifestEntry } from "../ports/artifacts.ts"
+import type { Artifacts, ArtifactTransfer, ManifestEntry, SharedCopies } from "../ports/artifacts.ts"
+import { sha256 } from "../ports/file-hash.ts"
 import { nameOf, onDisk } from "../ports/file-names.ts"
+import { discard, isWithin, yielder } from "../ports/file-trees.ts"
 import { writeAtomically } from "./files.ts"
+import {
+  copyPrivately,
+  largeFile,
+  type PlaceFile,
+  removeUnused,
+  shareThrough,
+  unshare,
+} from "./shared-files.ts"
 import { packed, unpackInto } from "./tar.ts"
 
+export { discard }
+
+/** An application's own small files stay private, so that an edit on one instance does not reach the others. */
+const dependency = /(^|\/)(node_modules|site-packages|vendor|\.packages|\.?venv)\//
 const mostFiles = 200_000
 const mostBytes = 2 * 1024 ** 3
 
 export type ArtifactFolder = Artifacts &
+  SharedCopies &
   ArtifactTransfer & {
     /** The read-only folder of an artifact's files; its manifest lies beside it as `<digest>.json`. */
     readonly at: (digest: Digest) => Promise<string>
@@ -36,6 +39,8 @@ export type ArtifactFolder = Artifacts &
 export function artifactFolder(dir: string): ArtifactFolder {
   const tree = (digest: Digest) => join(dir, hex(digest))
   const manifestFile = (digest: Digest) => `${tree(digest)}.json`
+  const storedIndex = join(dir, "shared", "stored")
+  const instancesIndex = join(dir, "shared", "instances")
   const manifest = async (digest: Digest): Promise<readonly ManifestEntry[]> => {
     try {
       return JSON.parse(await readFile(manifestFile(digest), "utf8")) as readonly ManifestEntry[]
@@ -49,8 +54,8 @@ export function artifactFolder(dir: string): ArtifactFolder {
     const digest: Digest = `sha256:${createHash("sha256").update(text).digest("hex")}`
     const bytes = bytesOf(entries)
     await mkdir(dir, { recursive: true })
-    const incoming = `${tree(digest)}.new-${process.pid}`
-    await copyTree(folder, incoming, entries)
+    const incoming = `${tree(digest)}.new-${process.pid}-${arrivals++}`
+    await copyTree(folder, incoming, entries, shareThrough(storedIndex, { verify: true }))
     await oneByOne(async () => {
       await rename(incoming, tree(digest)).catch(async (error: NodeJS.ErrnoException) => {
         await discard(incoming)
@@ -74,8 +79,23 @@ export function artifactFolder(dir: string): ArtifactFolder {
     manifest,
     add,
     async copy(digest, folder) {
-      await copyTree(tree(digest), folder, await manifest(digest))
+      await copyTree(tree(digest), folder, await manifest(digest), copyPrivately)
     },
+    async copyShared(digest, folder, group, except) {
+      const entries = await manifest(digest)
+      const share = shareThrough(join(instancesIndex, group), { verify: false })
+      await copyTree(tree(digest), folder, entries, (entry, from, to) => {
+        const isShared =
+          (entry.size >= largeFile || dependency.test(entry.path)) && !isWithin(entry.path, except)
+        return (isShared ? share : copyPrivately)(entry, from, to)
+      })
+    },
+    async unshare(digest, group, paths) {
+      for (const entry of await manifest(digest))
+        if (entry.kind === "file" && paths.includes(entry.path.toWellFormed()))
+          unshare(join(instancesIndex, group), entry)
+    },
+    pruneShared: () => removeUnused(instancesIndex),
     async at(digest) {
       await manifest(digest)
       return tree(digest)
@@ -117,6 +137,7 @@ export function artifactFolder(dir: string): ArtifactFolder {
         return bytesOf(known)
       })
       await discard(going)
+      if (bytes !== undefined) await removeUnused(storedIndex)
       return bytes
     },
   }
@@ -125,15 +146,16 @@ export function artifactFolder(dir: string): ArtifactFolder {
 const bytesOf = (entries: readonly ManifestEntry[]): number =>
   entries.reduce((sum, entry) => sum + (entry.kind === "file" ? entry.size : 0), 0)
 
-/** The number and the total size of the artifacts in a folder. Changes nothing. */
+/** The number and the total size of the artifacts in a folder; shared files count once. */
 export async function sizeOfArtifacts(
   dir: string,
 ): Promise<{ readonly count: number; readonly bytes: number }> {
   const manifests = (await readdir(dir)).filter((name) => /^[0-9a-f]{64}\.json$/.test(name))
-  let bytes = 0
+  const distinct = new Map<string, ManifestEntry>()
   for (const name of manifests)
-    bytes += bytesOf(JSON.parse(await readFile(join(dir, name), "utf8")) as readonly ManifestEntry[])
-  return { count: manifests.length, bytes }
+    for (const entry of JSON.parse(await readFile(join(dir, name), "utf8")) as readonly ManifestEntry[])
+      distinct.set(JSON.stringify(entry), entry)
+  return { count: manifests.length, bytes: bytesOf([...distinct.values()]) }
 }
 
 let arrivals = 0
@@ -147,9 +169,11 @@ const hex = (digest: Digest): string => {
 async function describe(root: string): Promise<readonly ManifestEntry[]> {
   const entries: ManifestEntry[] = []
   let bytes = 0
+  const pause = yielder()
   for (const path of await walk(root)) {
+    await pause()
     const full = join(root, path)
-    const stat = await lstat(onDisk(full))
+    const stat = lstatSync(onDisk(full))
     if (stat.isSymbolicLink()) {
       const target = nameOf(await readlink(onDisk(full), { encoding: "buffer" }))
       const points = relative(root, resolve(dirname(full), target))
@@ -164,7 +188,7 @@ async function describe(root: string): Promise<readonly ManifestEntry[]> {
     if (entries.length >= mostFiles) throw new Error(`more than ${mostFiles} files; build only what runs`)
     if (bytes > mostBytes) throw new Error("larger than 2 GiB; build only what runs")
     const mode = stat.mode & 0o111 ? 0o555 : 0o444
-    entries.push({ path, kind: "file", mode, size: stat.size, sha256: await sha256(full) })
+    entries.push({ path, kind: "file", mode, size: stat.size, sha256: await sha256(onDisk(full), stat.size) })
   }
   return entries
 }
@@ -184,41 +208,26 @@ export async function walk(root: string): Promise<readonly string[]> {
   return found.sort()
 }
 
-async function sha256(path: string): Promise<string> {
-  const hash = createHash("sha256")
-  for await (const chunk of createReadStream(onDisk(path))) hash.update(chunk as Uint8Array)
-  return hash.digest("hex")
-}
-
-async function copyTree(from: string, to: string, entries: readonly ManifestEntry[]): Promise<void> {
+async function copyTree(
+  from: string,
+  to: string,
+  entries: readonly ManifestEntry[],
+  place: PlaceFile,
+): Promise<void> {
   await mkdir(to, { recursive: true })
   const folders = new Set<string>([to])
+  const pause = yielder()
   for (const entry of entries) {
     const target = join(to, normalize(entry.path))
     let folder = dirname(target)
-    await mkdir(onDisk(folder), { recursive: true })
+    if (!folders.has(folder)) mkdirSync(onDisk(folder), { recursive: true })
     while (!folders.has(folder)) {
       folders.add(folder)
       folder = dirname(folder)
     }
-    if (entry.kind === "link") await symlink(onDisk(entry.target), onDisk(target))
-    else {
-      await copyFile(onDisk(join(from, entry.path)), onDisk(target))
-      await chmod(onDisk(target), entry.mode)
-    }
+    if (entry.kind === "link") symlinkSync(onDisk(entry.target), onDisk(target))
+    else await place(entry, onDisk(join(from, entry.path)), onDisk(target))
+    await pause()
   }
-  for (const folder of folders) await chmod(onDisk(folder), 0o555)
-}
-
-/** Removes a tree whose folders are read-only. */
-export async function discard(folder: string): Promise<void> {
-  const open = async (path: string): Promise<void> => {
-    const stat = await lstat(onDisk(path)).catch(() => undefined)
-    if (!stat?.isDirectory()) return
-    await chmod(onDisk(path), 0o700)
-    for (const name of await readdir(onDisk(path), { encoding: "buffer" }))
-      await open(join(path, nameOf(name)))
-  }
-  await open(folder).catch(() => undefined)
-  await rm(folder, { recursive: true, force: true })
+  for (const folder of folders) chmodSync(onDisk(folder), 0o555)
 }

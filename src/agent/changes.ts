@@ -41,8 +41,8 @@ function essence({ instances, jobs, router, routerProblem }: Observed): Readonly
   const found = new Map<AppName, string>()
   const add = (app: AppName, what: unknown): void =>
     void found.set(app, `${found.get(app) ?? ""}${JSON.stringify(what)}`)
-  for (const { app, id, state, address, exit, differences } of instances)
-    add(app, [id, state, address, exit, differences])
+  for (const { app, id, state, address, exit, differences, warnings } of instances)
+    add(app, [id, state, address, exit, differences, warnings])
   for (const { app, id, state, outcome } of jobs) add(app, [id, state, outcome])
   for (const [app, { epoch, routes }] of Object.entries(router?.apps ?? {}))
     add(app, [epoch, routes, routerProblem])

@@ -46,7 +46,7 @@ describe("pruning a server", () => {
     expect(await keep("papi", serving)).toEqual({ kind: "done", removed: 1, bytes: 5, left: 0 })
     expect([await artifacts.has(old), await artifacts.has(serving)]).toEqual([false, true])
     expect(readdirSync(join(dir, "artifacts")).sort()).toEqual(
-      [serving.slice(7), `${serving.slice(7)}.json`].sort(),
+      [serving.slice(7), `${serving.slice(7)}.json`, "shared"].sort(),
     )
     // A repeated order changes nothing, also after a restart of the agent.
     agentState = await AgentState.open(dir)

@@ -105,8 +105,8 @@ for (const provider of ["process", "script", "docker"] as const)
     }
 
     it("runs shell syntax once, and keeps configuration out of the environment by default", async () => {
-      const start = `test -n "$PORT" && A=one node -p 'process.env.A + " " + process.env.KEY'`
-      await Promise.all([run({ start }), run({ start })])
+      const start = `echo "$PORT" >cache/port && A=one node -p 'process.env.A + " " + process.env.KEY'`
+      await Promise.all([1, 2].map(() => run({ start, writable: ["cache"] })))
       expect(await finished()).toMatchObject({ outcome: { kind: "passed" }, exitCode: 0 })
       await run({ start })
       expect(await log()).toBe("one undefined\n")

@@ -143,6 +143,7 @@ async function providersFor(choice: ComputeChoice, dir: string, path: string, ho
             clock,
             key,
             imageAt: addressesIn(provenances, registry),
+            workingFolderOf: async (digest, signal) => (await images.image(digest, signal))?.workingFolder,
             podFields: choice.podFields ?? false,
           })
         : dockerCompute({ dir, configurations: handed, data, containers, clock, key, objection }),

@@ -12,6 +12,7 @@ import type { Store, StoreHealth } from "../store/store.ts"
 import { storeAt, type Where } from "./backup.ts"
 import { browserFinding } from "./doctor-browser.ts"
 import type { Finding } from "./doctor-finding.ts"
+import { instanceFindings } from "./doctor-instances.ts"
 import { units } from "./doctor-units.ts"
 import { foldersIn } from "./folders.ts"
 import { secretNames } from "./secret-files.ts"
@@ -29,6 +30,7 @@ export async function doctor(where: Where & { readonly server?: string; readonly
     await browserFinding(),
     ...(await units()),
     ...(await folder(where)),
+    ...(await instanceFindings(where.dir)),
     ...(await server(where.server)),
   ]
   if (where.json) process.stdout.write(`${JSON.stringify(findings)}\n`)

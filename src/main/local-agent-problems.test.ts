@@ -9,7 +9,7 @@ it("a control plane says once why its machine can run nothing, and when it can",
   const observe = async () => {
     const problem = answers.shift()
     if (problem !== undefined) throw new Error(problem)
-    return {} as Observed
+    return { warnings: ["Instances run as root"] } as unknown as Observed
   }
   const said: string[] = []
   const clock = { now: () => 0, mono: () => 0, sleep: async () => undefined }
@@ -23,6 +23,7 @@ it("a control plane says once why its machine can run nothing, and when it can",
     expect.stringContaining(
       "nothing can be built or started on this machine: the agent refused: no container engine",
     ),
+    "warning: Instances run as root",
     "instances can be started on this machine now",
   ])
   expect(answers).toEqual([])

@@ -8,7 +8,7 @@ const begins = 20_000
 
 /**
  * Reports why nothing can be built or started on this machine, such as a missing container engine, and later
- * that it can. Ends with the agent's first answer.
+ * that it can. Ends with the agent's first response, whose warnings it reports too.
  */
 export async function reportLocalAgentProblems(
   agent: Pick<Agent, "observe">,
@@ -21,7 +21,10 @@ export async function reportLocalAgentProblems(
   while (!signal.aborted) {
     const asked = AbortSignal.any([signal, AbortSignal.timeout(patience)])
     const problem = await agent.observe([], asked).then(
-      () => undefined,
+      ({ warnings = [] }) => {
+        for (const warning of warnings) say(`warning: ${warning}`)
+        return undefined
+      },
       (error: unknown) =>
         asked.aborted
           ? `no agent answers within ${patience / 1_000} s`

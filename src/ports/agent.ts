@@ -21,6 +21,8 @@ export type AgentInstance = {
   readonly differences: readonly Difference[]
   /** The text of the last failed probe. */
   readonly probe: string | undefined
+  /** Problems that do not stop it, each a sentence with the fix. */
+  readonly warnings?: readonly string[] | undefined
 }
 
 export type AgentJob = {
@@ -50,6 +52,8 @@ export type Observed = {
   readonly version?: string | undefined
   /** The agent's process. */
   readonly pid?: number | undefined
+  /** Problems of the server that do not stop instances, each a sentence with the fix. */
+  readonly warnings?: readonly string[] | undefined
 }
 
 /** The applications that changed on a server since the last question. */

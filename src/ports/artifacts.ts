@@ -23,6 +23,16 @@ export interface Artifacts {
   copy(digest: Digest, folder: string): Promise<void>
 }
 
+/** Copies of artifacts for instances. Within a `group`, they share unchanged dependencies and large files. */
+export interface SharedCopies {
+  /** Like `Artifacts.copy`. Files in the folders of `except` are always private. */
+  copyShared(digest: Digest, folder: string, group: string, except: readonly string[]): Promise<void>
+  /** Keeps modified files out of later copies. */
+  unshare(digest: Digest, group: string, paths: readonly string[]): Promise<void>
+  /** Frees the shared files that no copy uses any more. */
+  pruneShared(): Promise<void>
+}
+
 /** The parts left out of a lean tar could not be fetched; the whole tar may be sent. */
 export class NotFetched extends Error {}
 

@@ -17,6 +17,8 @@ export type RunningInstance = {
   readonly cpuSeconds?: number | undefined
   /** Differences between the instance and its artifact. */
   readonly differences: readonly Difference[]
+  /** Problems that do not stop it, each a sentence with the fix. */
+  readonly warnings?: readonly string[] | undefined
 }
 
 /** An instance or a task, as the agent passes it to a provider. */
@@ -52,6 +54,8 @@ export interface Compute {
    */
   stop(id: InstanceId, grace: Duration, signal: AbortSignal): Promise<void>
   list(signal: AbortSignal): Promise<readonly RunningInstance[]>
+  /** Problems of this server that do not stop instances, each with the fix; known after the first `list`. */
+  warnings?(): readonly string[]
   /** The room for instances; absent: that of the whole machine. */
   capacity?(signal: AbortSignal): Promise<Capacity>
   /** Removes the files of an ended instance, except its log. */

@@ -103,7 +103,13 @@ const verbs = {
 
 async function startIn(order) {
   fs.mkdirSync(of(order.id, "tmp"), { recursive: true, mode: 0o700 })
-  copyTree(order.artifact, of(order.id, "app"))
+  const { writable = [] } = order
+  for (const folder of writable) fs.mkdirSync(of(order.id, "app", folder), { recursive: true })
+  copyTree(
+    order.artifact,
+    of(order.id, "app"),
+    writable.map((folder) => of(order.id, "app", folder)),
+  )
   const port = await reservePort()
   const log = fs.openSync(of(order.id, "log"), "a", 0o600)
   // The gate: no instance runs that is not on record. The outer shell stays to see how the inner one ended; being
@@ -131,22 +137,26 @@ async function startIn(order) {
     address: `${order.host ?? "127.0.0.1"}:${port}`,
     startedAt: new Date().toISOString(),
     manifest: order.manifest,
+    writable,
   }
   write(of(order.id, "record.json"), record)
   child.stdin.end("go\n")
   child.unref()
 }
 
-/** Its own, read-only. */
-function copyTree(from, to) {
-  fs.mkdirSync(to)
+const isWithin = (path, folders) => folders.some((folder) => `${path}/`.startsWith(`${folder}/`))
+
+/** A private copy, read-only except for the `writable` folders. */
+function copyTree(from, to, writable) {
+  fs.mkdirSync(to, { recursive: true })
   for (const entry of fs.readdirSync(from, { withFileTypes: true })) {
     const [source, target] = [join(from, entry.name), join(to, entry.name)]
-    if (entry.isDirectory()) copyTree(source, target)
+    if (entry.isDirectory()) copyTree(source, target, writable)
     else if (entry.isSymbolicLink()) fs.symlinkSync(fs.readlinkSync(source), target)
     else fs.copyFileSync(source, target)
+    if (entry.isFile() && isWithin(target, writable)) fs.chmodSync(target, fs.statSync(source).mode | 0o200)
   }
-  fs.chmodSync(to, 0o555)
+  if (!isWithin(to, writable)) fs.chmodSync(to, 0o555)
 }
 
 /** A file for each port that is taken: two drivers that run at the same moment never choose the same one. */
@@ -243,16 +253,18 @@ function exitOf({ id }) {
 }
 
 /** A file is read again only when the kernel says that it was touched since it was last found right. */
-function differencesOf({ id, manifest }) {
+function differencesOf({ id, manifest, writable = [] }) {
   const expected = new Map(JSON.parse(fs.readFileSync(manifest, "utf8")).map((entry) => [entry.path, entry]))
   const right = fs.existsSync(of(id, "right.json"))
     ? JSON.parse(fs.readFileSync(of(id, "right.json"), "utf8"))
     : {}
   const found = []
   const present = new Set(filesIn(of(id, "app")))
-  for (const path of present) if (!expected.has(path)) found.push({ path, what: "added" })
+  for (const path of present)
+    if (!expected.has(path) && !isWithin(path, writable)) found.push({ path, what: "added" })
   let learnt = false
   for (const [path, entry] of expected) {
+    if (isWithin(path, writable)) continue
     if (!present.has(path)) {
       found.push({ path, what: "removed" })
       continue

@@ -46,7 +46,7 @@ describe("telling a server what it keeps", () => {
     return told.length
   }
 
-  it("happens once, and again when the list has changed, an hour later at the earliest", async () => {
+  it("happens once, and again when the list has changed, a minute later at the earliest", async () => {
     expect(await turn()).toBe(1)
     expect(said).toEqual(["artifacts of old releases were removed"])
     now += hour
@@ -56,7 +56,7 @@ describe("telling a server what it keeps", () => {
     more.allTheWay()
     expect(await turn(more.state)).toBe(2)
     expect(told[1]).not.toEqual(told[0])
-    now += hour - 1
+    now += minute - 1
     expect(await turn()).toBe(2)
     now += 1
     expect(await turn()).toBe(3)
@@ -83,10 +83,10 @@ describe("telling a server what it keeps", () => {
     expect(await turn(more.state)).toBe(1)
   })
 
-  it("is repeated after an hour while something was left", async () => {
+  it("is repeated after ten minutes while something was left", async () => {
     answer = async () => done(1)
     expect(await turn()).toBe(1)
-    now += hour
+    now += 10 * minute
     expect(await turn()).toBe(2)
   })
 

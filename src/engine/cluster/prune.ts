@@ -9,6 +9,8 @@ import { backOff } from "../back-off.ts"
 import { type Dependencies, sentence } from "../dependencies.ts"
 
 const every: Duration = 3_600_000
+/** Agents keep new artifacts for this long. */
+const retryLeft: Duration = 600_000
 const firstAgain: Duration = 60_000
 /** Deleting the files of many releases takes long. */
 const patience: Duration = 120_000
@@ -22,7 +24,7 @@ type Told = {
 }
 
 /**
- * Tells servers which artifacts to keep, so that they delete the others: after a change, at most hourly.
+ * Tells servers which artifacts to keep, so that they delete the others: after a change, at most every minute.
  * After a start, applications follow one another over an hour.
  */
 export class Pruning {
@@ -86,7 +88,8 @@ export class Pruning {
       if (pruned.kind === "refused") return failed(pruned.because)
       const { removed, bytes, left } = pruned
       const done = left === 0 ? keep.toString() : undefined
-      told.set(server, { done, again: clock.mono() + every, failures: 0 })
+      const pause = keep === "nothing" ? every : left === 0 ? firstAgain : retryLeft
+      told.set(server, { done, again: clock.mono() + pause, failures: 0 })
       if (removed > 0)
         log.info({ app, server, removed, bytes, left }, "artifacts of old releases were removed")
     } catch (error) {

@@ -1,24 +1,38 @@
-import { spawn } from "node:child_process"
+import { execSync, spawn } from "node:child_process"
 import { once } from "node:events"
+import { mkdirSync } from "node:fs"
+import { join } from "node:path"
 import { expect, it } from "vitest"
-import { instanceAccounts } from "./accounts.ts"
+import { testFolder } from "../../testing/folders.ts"
+import { become, freeAccountId, isolationIn } from "./accounts.ts"
 
-const accounts = instanceAccounts("/tmp")
+const { hasAccounts } = isolationIn("/tmp")
 
-it.skipIf(!accounts)(
+it.skipIf(!hasAccounts)(
   "an instance gets a user whom nobody runs as, also not an instance of another agent",
   async () => {
-    if (!accounts) throw new Error("skipped")
-    const [mine, theirs] = [accounts.free(new Set()), accounts.free(new Set())]
-    const [file = "", ...args] = accounts.become(theirs)
+    const [mine, theirs] = [freeAccountId(new Set()), freeAccountId(new Set())]
+    const [file = "", ...args] = become({ uid: theirs, gid: theirs })
     const other = spawn(file, [...args, "sleep", "60"], { stdio: "ignore" })
     try {
-      await expect.poll(() => given(accounts.free), { timeout: 30_000 }).not.toContain(theirs)
-      expect(given(accounts.free)).toContain(mine)
+      await expect.poll(() => given(freeAccountId), { timeout: 30_000 }).not.toContain(theirs)
+      expect(given(freeAccountId)).toContain(mine)
     } finally {
       other.kill("SIGKILL")
       await once(other, "exit")
     }
+  },
+)
+
+it.skipIf(!hasAccounts)(
+  "warns that instances run as root below a closed folder, with a fix that works",
+  () => {
+    const folder = join(testFolder(), "Ana's data")
+    mkdirSync(folder, { mode: 0o700 })
+    const { warning = "" } = isolationIn(folder)
+    expect(warning).toContain("Instances run as root")
+    execSync(warning.split("`")[1] ?? "false")
+    expect(isolationIn(folder)).toEqual({ hasAccounts: true })
   },
 )
 

@@ -1,40 +1,58 @@
 import { spawnSync } from "node:child_process"
-import { usersPresent } from "./machine-inspection.ts"
+import { realpathSync, statSync } from "node:fs"
+import { dirname } from "node:path"
+import { idsInUse } from "./machine-inspection.ts"
 
 /** Distributions agree that ids from 60578 to 61183 are unassigned. */
 const first = 60_600
 const count = 500
 
-/**
- * A separate user for each instance, so that it cannot signal, trace or read others. Undefined without root
- * or setpriv, or if such a user cannot enter `folder` or run Node.
- */
-export function instanceAccounts(folder: string): Accounts | undefined {
-  if (process.getuid?.() !== 0) return undefined
-  const [file = "", ...args] = become(first)
-  const look = "fs.accessSync(process.argv[1], fs.constants.X_OK)"
-  const tried = spawnSync(file, [...args, process.execPath, "-e", look, folder], {
+/** The group is unique to the instance. So is the user, unless the instance shares its region's data folders. */
+export type Account = { readonly uid: number; readonly gid: number }
+
+/** `warning`: the agent is root but cannot switch users, with the fix. */
+export type Isolation = { readonly hasAccounts: boolean; readonly warning?: string }
+
+/** Whether instances below `folder` can run as separate users, so that they cannot signal, trace or read others. */
+export function isolationIn(folder: string): Isolation {
+  if (process.getuid?.() !== 0) return { hasAccounts: false }
+  const [file = "", ...args] = become({ uid: first, gid: first })
+  const check = "fs.accessSync(process.argv[1], fs.constants.X_OK)"
+  const { status, error } = spawnSync(file, [...args, process.execPath, "-e", check, folder], {
     timeout: 10_000,
     stdio: "ignore",
     env: {},
   })
-  return tried.status === 0 ? { free, become } : undefined
+  if (status === 0) return { hasAccounts: true }
+  const closed = [...new Set([folder, process.execPath].flatMap((path) => closedAbove(realpathSync(path))))]
+  const cause =
+    (error as NodeJS.ErrnoException | undefined)?.code === "ENOENT"
+      ? "setpriv is not installed. Install util-linux"
+      : closed.length > 0
+        ? `other users cannot enter ${closed.join(", ")}. Run \`chmod o+x ${closed.map(quoted).join(" ")}\``
+        : "setpriv could not run Node as another user. Give the agent CAP_SETUID, CAP_SETGID and CAP_SETPCAP"
+  return {
+    hasAccounts: false,
+    warning: `Instances run as root because ${cause}, then restart the agent and deploy again.`,
+  }
 }
 
-export type Accounts = {
-  /**
-   * A user that is neither in `taken` nor runs any process on this machine, such as another agent's instance.
-   */
-  readonly free: (taken: ReadonlySet<number>) => number
-  /** The command prefix that switches to this user for good; `group`: an additional group. */
-  readonly become: (uid: number, group?: number) => readonly string[]
+function closedAbove(path: string): readonly string[] {
+  const above = dirname(path) === path ? [] : closedAbove(dirname(path))
+  return statSync(path).mode & 0o001 ? above : [...above, path]
 }
+
+const quoted = (path: string): string =>
+  /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`
+
+export const isInstanceAccount = (id: number): boolean => id >= first && id < first + count
 
 // Agents on one machine start at different ids.
 let next = process.pid % count
 
-function free(taken: ReadonlySet<number>): number {
-  const present = usersPresent()
+/** An id that is neither in `taken` nor used by any process on this machine, such as another agent's instance. */
+export function freeAccountId(taken: ReadonlySet<number>): number {
+  const present = idsInUse()
   for (let tries = 0; tries < count; tries++) {
     const uid = first + (next++ % count)
     if (!taken.has(uid) && !present.has(uid)) return uid
@@ -42,11 +60,12 @@ function free(taken: ReadonlySet<number>): number {
   throw new Error(`${count} instances run on this server; there is no user left for another`)
 }
 
-const become = (uid: number, group?: number): readonly string[] => [
+/** The command prefix that switches to an account for good. */
+export const become = ({ uid, gid }: Account): readonly string[] => [
   "setpriv",
   `--reuid=${uid}`,
-  `--regid=${uid}`,
-  group === undefined ? "--clear-groups" : `--groups=${group}`,
+  `--regid=${gid}`,
+  uid === gid ? "--clear-groups" : `--groups=${uid}`,
   "--no-new-privs",
   "--bounding-set=-all",
 ]

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process"
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest"
 import { anotherEngine, computeOn, realEngine } from "../../../test/support/engine.ts"
@@ -81,8 +81,27 @@ describe.skipIf(!engine)("data folders of containers", () => {
     expect(await ask("papi-prod-3", "/data/three")).toBe("shipped one two three ")
     expect(await ask("papi-prod-3", "/uploads")).toBe("picture ")
     expect(readFileSync(join(engine.data, "papi/prod/public__uploads/notes.txt"), "utf8")).toBe("picture ")
+    expect((await found("papi-prod-3"))?.warnings).toEqual([
+      expect.stringContaining("hides this release's data/notes.txt"),
+    ])
     await start("papi-sandbox-1", next, folders, "sandbox")
     expect(await ask("papi-sandbox-1", "/data/own")).toBe("newer own ")
+  })
+
+  it("can be combined with writable folders, which are private copies of the image's", async () => {
+    const restored = join(engine.data, "papi/own/public__uploads/notes.txt")
+    for (const id of ["papi-own-1", "papi-own-2"]) {
+      const spec = {
+        ...specOf(id, next, { writable: ["data", "public"], data: ["public/uploads"] }),
+        region: "own",
+      }
+      await compute.start(spec, { app: "papi", epoch: 3, generation: 1 }, signal)
+      expect([await ask(id, "/data/a"), await ask(id, "/public/b")]).toEqual(["newer a ", "b "])
+      if (id === "papi-own-1") writeFileSync(restored, "restored ", { mode: 0o600 })
+      else expect(await ask(id, "/uploads/c")).toBe("restored c ")
+      await compute.forget(id)
+    }
+    expect(readdirSync(join(engine.data, "writable.tmp"))).toEqual([])
   })
 
   it("are no difference, and neither is what is written there; all else stays read-only", async () => {

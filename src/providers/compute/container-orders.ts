@@ -2,6 +2,8 @@ import { mkdir, open, readFile, rename, rm } from "node:fs/promises"
 import { join } from "node:path"
 import type { ContainerOrder } from "../../ports/containers.ts"
 
+type StoredOrder = ContainerOrder & { readonly warnings?: readonly string[] }
+
 /** The order for each container, on the agent's own disk, where the engine cannot change it. */
 export class ContainerOrders {
   readonly #folder: string
@@ -10,7 +12,7 @@ export class ContainerOrders {
     this.#folder = join(dir, "containers")
   }
 
-  async remember(id: string, { secretEnv: _, ...order }: ContainerOrder): Promise<void> {
+  async remember(id: string, { secretEnv: _, ...order }: StoredOrder): Promise<void> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 })
     const temporary = `${this.#file(id)}.new`
     const handle = await open(temporary, "w", 0o600)
@@ -24,9 +26,9 @@ export class ContainerOrders {
   }
 
   /** Undefined when this agent ordered no such container. */
-  async read(id: string): Promise<ContainerOrder | undefined> {
+  async read(id: string): Promise<StoredOrder | undefined> {
     const text = await readFile(this.#file(id), "utf8").catch(() => undefined)
-    return text === undefined ? undefined : (JSON.parse(text) as ContainerOrder)
+    return text === undefined ? undefined : (JSON.parse(text) as StoredOrder)
   }
 
   async forget(id: string): Promise<void> {

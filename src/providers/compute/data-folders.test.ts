@@ -21,9 +21,13 @@ describe.runIf(process.getuid?.() === 0)("a server that changes how it runs inst
     return folders.prepare("papi", "prod", ["data"], copy, true)
   }
   const forContainers = () =>
-    folders.open("papi", "prod", ["data"], "/app", async (_, into) => {
-      mkdirSync(into)
-      writeFileSync(join(into, "notes.txt"), "")
+    folders.open("papi", "prod", ["data"], {
+      id: "one",
+      workingFolder: "/app",
+      copyOut: async (_, into) => {
+        mkdirSync(into)
+        writeFileSync(join(into, "notes.txt"), "")
+      },
     })
   const follow = async (refused: Promise<unknown>) => {
     const said = await refused.then(String, (error: Error) => error.message)
@@ -36,16 +40,16 @@ describe.runIf(process.getuid?.() === 0)("a server that changes how it runs inst
   }
 
   it("is told the command that opens a folder of containers to processes, and back", async () => {
-    expect(await forContainers()).toEqual([{ kept: "papi/prod/data", at: "/app/data" }])
+    expect((await forContainers()).mounts).toEqual([{ kept: "papi/prod/data", at: "/app/data" }])
     expect([seen("data"), seen("data/notes.txt")]).toEqual([
       [60_600, 60_600, "777"],
       [60_600, 60_600, "666"],
     ])
     await follow(forProcesses())
-    const group = await forProcesses()
+    const { owner: group } = await forProcesses()
     expect([seen("data"), seen("data/notes.txt")]).toEqual([
-      [0, group, "2770"],
-      [0, group, "660"],
+      [group, group, "2770"],
+      [group, group, "660"],
     ])
     await follow(forContainers())
     await forContainers()

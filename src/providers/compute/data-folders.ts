@@ -1,31 +1,54 @@
-import type { Stats } from "node:fs"
-import { chmod, cp, lchown, lstat, mkdir, readdir, rename, rm, stat, symlink } from "node:fs/promises"
-import { dirname, join, posix } from "node:path"
+import { fchmodSync, fchownSync, type Stats } from "node:fs"
+import { chmod, cp, lchown, lstat, mkdir, readdir, rename, rm, stat } from "node:fs/promises"
+import { join, posix } from "node:path"
+import { setTimeout } from "node:timers/promises"
 import type { AppName, RegionName } from "../../core/model/ids.ts"
 import { type KeptFolder, userInside } from "../../ports/containers.ts"
+import { discard, isWithin } from "../../ports/file-trees.ts"
+import { type Repair, repairTree } from "./data-ownership.ts"
+import { hiddenOutput, recordSeed } from "./hidden-output.ts"
+import { placeIn, replaceWithLink } from "./instance-folders.ts"
 
-/** Group ids that distributions leave free, above the users of instances. */
+/** How long a start waits for the routine ownership check of a large folder, which then continues behind it. */
+const longestRepairMs = 1_000
+
+/** Ids that distributions leave free, above those of instances; each is a region's user and group. */
 const first = 61_101
 const count = 83
+
+/** Holds containers' `run.writable` folders; no application has a dot in its name. */
+const writableRoot = "writable.tmp"
+
+/** `copyOut` copies a folder of the image to a new path, or does nothing if the image lacks it. */
+type ImageFiles = {
+  readonly id: string
+  readonly workingFolder: string
+  readonly copyOut: (at: string, into: string) => Promise<unknown>
+}
 
 /** A group of processes, or the user with which an engine runs containers. */
 type Writers = { readonly group: number | undefined } | "containers"
 
 /**
  * An application's folders that outlive its instances; all instances of a region on this server share them,
- * with write access through a common group.
+ * and run as the user that owns them.
  */
 export class DataFolders {
   readonly #root: string
   /** One start at a time: two that create the same folder would each write to their own copy. */
   #turn: Promise<unknown> = Promise.resolve()
 
+  readonly #repairs = new Map<string, Promise<void>>()
+  /** The warnings for the last image of each folder, since copying files out of an image is slow. */
+  readonly #checked = new Map<string, { readonly image: string; readonly warnings: readonly string[] }>()
+
   constructor(root: string) {
     this.#root = root
   }
 
   /**
-   * Links the data folders into an instance's copy of the artifact; returns the group that may write there.
+   * Links the data folders into an instance's copy of the artifact; `owner` is the user and group to run as.
+   * `otherWriters`: users of running instances, which keep access to their files through the group.
    */
   prepare(
     app: AppName,
@@ -33,7 +56,8 @@ export class DataFolders {
     folders: readonly string[],
     into: string,
     hasGroups: boolean,
-  ): Promise<number | undefined> {
+    otherWriters: ReadonlySet<number> = new Set(),
+  ): Promise<{ readonly owner: number | undefined; readonly warnings: readonly string[] }> {
     return this.#inTurn(async () => {
       const home = join(this.#root, app, region)
       await mkdir(home, { recursive: true, mode: 0o711 })
@@ -41,44 +65,101 @@ export class DataFolders {
       const { mode } = await stat(home)
       if ((mode & 0o011) !== 0o011) await chmod(home, (mode & 0o777) | 0o011)
       const group = hasGroups ? await this.#groupOf(home) : undefined
-      for (const folder of folders) {
+      const warnings: string[] = []
+      for (const [at, folder] of folders.entries()) {
         const kept = join(home, nameOf(folder))
-        const place = join(into, folder)
-        await keep(kept, { group }, async (fresh) => {
-          if (await isThere(place)) await cp(place, fresh, { recursive: true })
-        })
-        await rm(place, { recursive: true, force: true })
-        await mkdir(dirname(place), { recursive: true })
-        await symlink(kept, place)
+        // The folder around it is a link by now, and holds it.
+        const isNested = isWithin(folder, folders.slice(0, at))
+        if (!isNested) {
+          const place = placeIn(into, folder, "run.data")
+          await keep(kept, { group }, async (fresh) => {
+            if (await isThere(place)) await cp(place, fresh, { recursive: true })
+            await recordSeed(kept, place)
+          })
+          warnings.push(...(await hiddenOutput(folder, kept, place)))
+          await replaceWithLink(place, kept)
+        }
+        if (group !== undefined) await this.#repair(kept, ownedBy(group, otherWriters))
       }
-      return group
+      return { owner: group, warnings }
     })
   }
 
   /**
-   * The data folders for a container, as mounts below `workingFolder`. `ship` copies the image's folder to a
-   * new path, or does nothing.
+   * The data folders for a container, as mounts below the image's working folder.
    */
   open(
     app: AppName,
     region: RegionName,
     folders: readonly string[],
-    workingFolder: string,
-    ship: (at: string, into: string) => Promise<unknown>,
-  ): Promise<readonly KeptFolder[]> {
+    image: ImageFiles,
+  ): Promise<{ readonly mounts: readonly KeptFolder[]; readonly warnings: readonly string[] }> {
     return this.#inTurn(async () => {
       const home = join(this.#root, app, region)
       await mkdir(home, { recursive: true, mode: 0o711 })
       // The container's user does not exist on this machine, so this folder keeps other users out.
       await chmod(home, 0o700)
-      const opened: KeptFolder[] = []
+      const mounts: KeptFolder[] = []
+      const warnings: string[] = []
       for (const folder of folders) {
-        const at = posix.join("/", workingFolder, folder)
-        await keep(join(home, nameOf(folder)), "containers", (fresh) => ship(at, fresh))
-        opened.push({ kept: posix.join(app, region, nameOf(folder)), at })
+        const at = posix.join("/", image.workingFolder, folder)
+        const kept = join(home, nameOf(folder))
+        await keep(kept, "containers", async (fresh) => {
+          await image.copyOut(at, fresh)
+          await recordSeed(kept, fresh)
+          this.#checked.set(kept, { image: image.id, warnings: [] })
+        })
+        if (this.#checked.get(kept)?.image !== image.id) {
+          const shipped = `${kept}+shipped`
+          await discard(shipped)
+          await image.copyOut(at, shipped)
+          this.#checked.set(kept, { image: image.id, warnings: await hiddenOutput(folder, kept, shipped) })
+          await discard(shipped)
+        }
+        await this.#repair(kept, openToContainers)
+        warnings.push(...(this.#checked.get(kept)?.warnings ?? []))
+        mounts.push({ kept: posix.join(app, region, nameOf(folder)), at })
       }
-      return opened
+      return { mounts, warnings }
     })
+  }
+
+  /** Private copies of an image's folders for one container, as mounts. */
+  openWritable(
+    instance: string,
+    folders: readonly string[],
+    image: ImageFiles,
+  ): Promise<readonly KeptFolder[]> {
+    return this.#inTurn(async () => {
+      const mounts = folders.map((folder, index) => ({
+        kept: posix.join(writableRoot, instance, String(index)),
+        at: posix.join("/", image.workingFolder, folder),
+      }))
+      await mkdir(this.#root, { recursive: true, mode: 0o711 })
+      for (const { kept, at } of mounts) {
+        await mkdir(join(this.#root, writableRoot, instance), { recursive: true, mode: 0o700 })
+        await keep(join(this.#root, kept), "containers", (fresh) => image.copyOut(at, fresh))
+      }
+      return mounts
+    })
+  }
+
+  async removeWritable(instance: string): Promise<void> {
+    await discard(join(this.#root, writableRoot, instance)).catch((error: NodeJS.ErrnoException) => {
+      // Only root can empty folders that the container's user created; that must not block the rollout.
+      if (error.code !== "EACCES" && error.code !== "EPERM") throw error
+    })
+  }
+
+  /** The top folder is repaired last, so a first repair is awaited in full even after an interruption. */
+  async #repair(folder: string, repair: Repair): Promise<void> {
+    const top = await lstat(folder).catch(() => undefined)
+    if (!top || this.#repairs.has(folder)) return
+    const done = repairTree(folder, repair).finally(() => this.#repairs.delete(folder))
+    this.#repairs.set(folder, done)
+    await (repair.isNeeded(top)
+      ? done
+      : Promise.race([done, setTimeout(longestRepairMs, undefined, { ref: false })]))
   }
 
   #inTurn<T>(act: () => Promise<T>): Promise<T> {
@@ -103,6 +184,24 @@ export class DataFolders {
   }
 }
 
+const ownedBy = (owner: number, otherWriters: ReadonlySet<number>): Repair => ({
+  isNeeded: ({ uid }) => uid !== owner,
+  apply(file, { uid, gid, mode }) {
+    const isInUse = otherWriters.has(uid)
+    if (isInUse) fchmodSync(file, mode | ((mode & 0o700) >> 3))
+    fchownSync(file, owner, isInUse ? owner : gid)
+  },
+})
+
+/** For files that an operator has copied in. An engine may map the container's user to any id of this machine. */
+const openToContainers: Repair = {
+  isNeeded: ({ uid, mode }) => uid === process.getuid?.() && (mode & 0o006) !== 0o006,
+  apply(file, found) {
+    if (found.uid === 0) fchownSync(file, userInside, userInside)
+    fchmodSync(file, (found.mode & 0o777) | (found.isDirectory() ? 0o777 : 0o666))
+  },
+}
+
 const nameOf = (folder: string): string => folder.replaceAll("/", "__")
 
 /** Creates a data folder with `ship`'s content where it is missing, completely or not at all. */
@@ -114,7 +213,7 @@ async function keep(
   const found = await lstat(kept).catch(() => undefined)
   if (found) return refuseOthers(kept, found, writers)
   const fresh = `${kept}.new`
-  await rm(fresh, { recursive: true, force: true })
+  await discard(fresh)
   await ship(fresh)
   if (!(await isThere(fresh))) await mkdir(fresh)
   await open(fresh, writers)
@@ -153,7 +252,7 @@ async function open(path: string, writers: Writers): Promise<void> {
     if (process.getuid?.() === 0) await lchown(path, userInside, userInside)
     await chmod(path, found.isDirectory() ? 0o777 : mode | 0o666)
   } else {
-    if (writers.group !== undefined) await lchown(path, 0, writers.group)
+    if (writers.group !== undefined) await lchown(path, writers.group, writers.group)
     await chmod(path, found.isDirectory() ? 0o2770 : mode | 0o660)
   }
   if (found.isDirectory()) for (const name of await readdir(path)) await open(join(path, name), writers)

@@ -20,6 +20,7 @@ import { ContainerListCache } from "./container-list-cache.ts"
 import { ContainerLogs } from "./container-logs.ts"
 import { ContainerOrders } from "./container-orders.ts"
 import { DataFolders } from "./data-folders.ts"
+import { writableFolders } from "./instance-folders.ts"
 import { type Namespaces, type Process, processesByNamespace } from "./namespaces.ts"
 import { refusePodFields } from "./no-pod-fields.ts"
 
@@ -65,6 +66,7 @@ class DockerCompute implements Compute {
   readonly #logs: ContainerLogs
   readonly #ordered = new Set<string>()
   readonly #containerList: ContainerListCache
+  readonly #warnings = new Map<string, readonly string[]>()
   readonly #looked = new Map<string, LastComparison>()
   /** The first process of each running container, and when it was last found in /proc. */
   readonly #seen = new Map<string, { readonly pid: number; readonly at: number }>()
@@ -110,22 +112,32 @@ class DockerCompute implements Compute {
     const name = this.#name(spec.id)
     const told = toldTo(by.app, spec)
     const configuration = told && (await this.#configurations.put(name, told))
-    const order = orderOf(name, spec, by, configuration, await this.#dataOf(spec, by, signal))
+    const { mounts, warnings = [] } = await this.#foldersOf(spec, by, signal)
+    const order = orderOf(name, spec, by, configuration, mounts)
     // Stored before the container exists, so that every running container has a known order, also after a
     // crash.
-    await this.#orders.remember(spec.id, order)
+    await this.#orders.remember(spec.id, { ...order, warnings })
+    this.#warnings.set(spec.id, warnings)
     return this.#parts.containers.create(order, signal)
   }
 
-  async #dataOf(spec: ComputeSpec, { app }: Fence, signal: AbortSignal) {
+  async #foldersOf(
+    spec: ComputeSpec,
+    { app }: Fence,
+    signal: AbortSignal,
+  ): Promise<{ readonly mounts?: readonly KeptFolder[]; readonly warnings?: readonly string[] }> {
     const { digest, region, run } = spec
-    if (run.data === undefined || run.data.length === 0) return undefined
+    const [data, writable] = [run.data ?? [], writableFolders(run)]
+    if (data.length + writable.length === 0) return {}
     const { containers } = this.#parts
     const image = await containers.image(digest, signal)
     if (!image) throw new Error(`there is no image ${digest} on this server any more`)
-    return this.#data.open(app, region, run.data, image.workingFolder, (at, into) =>
-      containers.copyOut(digest, at, into, signal),
-    )
+    const files = {
+      ...image,
+      copyOut: (at: string, into: string) => containers.copyOut(digest, at, into, signal),
+    }
+    const { mounts, warnings } = await this.#data.open(app, region, data, files)
+    return { mounts: [...mounts, ...(await this.#data.openWritable(spec.id, writable, files))], warnings }
   }
 
   async stop(id: string, grace: number, signal: AbortSignal): Promise<void> {
@@ -168,7 +180,9 @@ class DockerCompute implements Compute {
     const container = await this.#parts.containers.find(this.#name(id), signal)
     if (container) await this.#containerList.change(() => this.#parts.containers.remove(container.id, signal))
     await this.#configurations.remove(this.#name(id))
+    await this.#data.removeWritable(id)
     await this.#orders.forget(id)
+    this.#warnings.delete(id)
     this.#logs.leave(id)
     this.#ordered.delete(id)
     this.#looked.delete(id)
@@ -189,6 +203,7 @@ class DockerCompute implements Compute {
       memory: total("memory"),
       cpuSeconds: total("cpuSeconds"),
       differences: running ? this.#differences(id, container, processes) : [],
+      warnings: this.#warnings.get(id),
     }
   }
 
@@ -237,6 +252,7 @@ class DockerCompute implements Compute {
   ): Promise<readonly Difference[]> {
     const order = await this.#orders.read(id)
     if (!order) return [{ path: "its order: this agent has none on record", what: "removed" }]
+    this.#warnings.set(id, order.warnings ?? [])
     const strangers = processes.filter(({ entered }) => entered)
     const told = await this.#configurations.digest(order.name)
     return [

@@ -4,7 +4,7 @@ import type { FileDrift } from "./file-drift.ts"
 
 /** All checks together use one part in so many of a core's time, regardless of the number of files. */
 const share = 50
-/** The first check reads all files once, and uses half of a core's time until its end. */
+/** Reading files, as the first check does, uses half of a core's time. */
 const firstShare = 2
 const every = 1_000
 /** How long an answer waits for a check that it started, in ms: most trees are small. */
@@ -13,7 +13,7 @@ const patience = 100
 const quick = 20
 
 type Checked = {
-  readonly files: Pick<FileDrift, "differences">
+  readonly files: Pick<FileDrift, "differences"> & { readonly readMs?: number }
   readonly ending: AbortController
   found: readonly Difference[]
   /** The start of the last check, on the monotonic clock. */
@@ -83,6 +83,7 @@ export class FileChecks {
     if (!signal.aborted) one.found = await one.files.differences(signal).catch(() => one.found)
     one.waiting = undefined
     one.took = this.#clock.mono() - began
-    return one.took * ((one.times++ === 0 ? firstShare : share) - 1)
+    const reading = one.times++ === 0 ? one.took : Math.min(one.took, one.files.readMs ?? 0)
+    return reading * (firstShare - 1) + (one.took - reading) * (share - 1)
   }
 }

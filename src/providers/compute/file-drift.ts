@@ -1,44 +1,51 @@
-import { createHash } from "node:crypto"
-import { createReadStream, lstatSync, readdirSync, readFileSync, readlinkSync } from "node:fs"
+import { lstatSync, readdirSync, readlinkSync } from "node:fs"
 import { join } from "node:path"
 import { setImmediate as othersFirst } from "node:timers/promises"
 import type { Difference } from "../../core/state/events.ts"
 import type { ManifestEntry } from "../../ports/artifacts.ts"
+import { sha256 } from "../../ports/file-hash.ts"
 import { nameOf, onDisk } from "../../ports/file-names.ts"
+import { isWithin } from "../../ports/file-trees.ts"
 
 const mostDifferences = 20
 /** The longest time in milliseconds for which synchronous reads may block the process. */
 const atOnce = 5
-/** Files up to this many bytes are read synchronously. */
-const readInPlace = 262_144
 
 /**
  * Compares an instance's files with its artifact. Reads a file again only when its status-change time, inode
  * or size changed, since no user can set that time back.
  */
 export class FileDrift {
+  /** The time that the last check spent reading intact files. Adding a hard link makes it read a file again. */
+  readMs = 0
   readonly #root: string
   readonly #expected: ReadonlyMap<string, ManifestEntry>
   readonly #right = new Map<string, string>()
   readonly #written: ReadonlySet<string>
+  readonly #verified: Map<bigint, string>
   #since = 0
 
-  /** `written`: folders that do not belong to the release. */
-  constructor(root: string, manifest: readonly ManifestEntry[], written: readonly string[] = []) {
+  /** `written`: folders that do not belong to the release. `verified`: shared, so that hard links are read once. */
+  constructor(
+    root: string,
+    manifest: readonly ManifestEntry[],
+    written: readonly string[] = [],
+    verified = new Map<bigint, string>(),
+  ) {
+    this.#verified = verified
     this.#root = root
     this.#written = new Set(written)
-    const isWritten = (path: string) => written.some((folder) => path.startsWith(`${folder}/`))
     this.#expected = new Map(
-      manifest.filter(({ path }) => !isWritten(path)).map((entry) => [entry.path, entry]),
+      manifest.filter(({ path }) => !isWithin(path, written)).map((entry) => [entry.path, entry]),
     )
   }
 
   /** Throws when the folder is removed meanwhile, or at the signal. */
   async differences(signal: AbortSignal): Promise<readonly Difference[]> {
+    this.readMs = 0
     const found: Difference[] = []
     const present = new Set<string>()
     for await (const path of this.#walk("", signal)) {
-      if (this.#written.has(path)) continue
       present.add(path)
       if (!this.#expected.has(path)) found.push({ path, what: "added" })
     }
@@ -56,19 +63,26 @@ export class FileDrift {
     const stat = lstatSync(full, { bigint: true })
     const mark = `${stat.ino}/${stat.size}/${stat.ctimeNs}/${stat.mode}`
     if (this.#right.get(path) === mark) return true
+    const sharedMark = entry.kind === "file" && stat.nlink > 1n ? `${mark}/${entry.sha256}` : undefined
+    if (sharedMark !== undefined && this.#verified.get(stat.ino) === sharedMark) return true
+    const began = performance.now()
     const same =
       entry.kind === "link"
         ? stat.isSymbolicLink() && nameOf(readlinkSync(full, { encoding: "buffer" })) === entry.target
         : stat.isFile() &&
           stat.size === BigInt(entry.size) &&
           (await sha256(full, entry.size)) === entry.sha256
-    if (same) this.#right.set(path, mark)
-    return same
+    if (!same) return false
+    if (sharedMark === undefined) this.#right.set(path, mark)
+    else this.#verified.set(stat.ino, sharedMark)
+    this.readMs += performance.now() - began
+    return true
   }
 
   async *#walk(folder: string, signal: AbortSignal): AsyncGenerator<string> {
     for (const entry of entriesOf(join(this.#root, folder))) {
       const path = folder === "" ? entry.name : `${folder}/${entry.name}`
+      if (this.#written.has(path)) continue
       if (entry.isDirectory()) yield* this.#walk(path, signal)
       else yield path
     }
@@ -91,11 +105,4 @@ function entriesOf(folder: string): readonly { readonly name: string; isDirector
     name: nameOf(entry.name),
     isDirectory: () => entry.isDirectory(),
   }))
-}
-
-async function sha256(path: string | Buffer, size: number): Promise<string> {
-  const hash = createHash("sha256")
-  if (size <= readInPlace) return hash.update(readFileSync(path)).digest("hex")
-  for await (const chunk of createReadStream(path)) hash.update(chunk as Uint8Array)
-  return hash.digest("hex")
 }

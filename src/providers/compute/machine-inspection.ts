@@ -1,35 +1,53 @@
 import { createHash } from "node:crypto"
-import { lstatSync, readdirSync, readFileSync } from "node:fs"
+import { lstatSync, readdirSync, readFileSync, readlinkSync } from "node:fs"
 import { join } from "node:path"
 import { livingAt, pids } from "./proc.ts"
 
 /** Folders that any user can write to; all others are closed to an instance's user. */
 const commonPlaces = ["/tmp", "/var/tmp", "/dev/shm"]
+/** `::1`, as /proc/net/tcp6 prints it. */
+const ipv6Loopback = "00000000000000000000000001000000:"
 
 export type FoundProcess = {
   readonly pid: number
+  readonly parent: number
   readonly session: number
   readonly name: string
 }
 
-/** Processes, sockets and files of instances' users. Empty without /proc. */
+type Listener = { readonly address: string; readonly inode: string; readonly isLoopback: boolean }
+
+/** Processes, sockets and files of instances. Empty without /proc. */
 export type MachineInspection = {
+  /** By primary group, which is unique to an instance. */
   readonly processes: ReadonlyMap<number, readonly FoundProcess[]>
-  /** `address:port` of listening sockets, by user. */
-  readonly listening: ReadonlyMap<number, readonly string[]>
-  /** Files and folders in shared places, by user, with their status-change times. */
+  /** Listening sockets by user; `address` includes the port. */
+  readonly listening: ReadonlyMap<number, readonly Listener[]>
+  /** Files and folders in shared places, by group, with their status-change times. */
   readonly written: ReadonlyMap<number, readonly { readonly path: string; readonly at: number }[]>
 }
 
-/** Inspects the machine once for all instances; `among`: the users of interest. */
+/** Inspects the machine once for all instances; `among`: the users and groups of interest. */
 export function inspectMachine(among: ReadonlySet<number>): MachineInspection {
   return { processes: processesOf(among), listening: listeningOf(among), written: writtenBy(among) }
 }
 
-/** Users with a running process on this machine. Empty without /proc. */
-export function usersPresent(): ReadonlySet<number> {
-  return new Set(pids().flatMap((pid) => userOf(pid) ?? []))
+/** Users and groups with a running process on this machine. Empty without /proc. */
+export function idsInUse(): ReadonlySet<number> {
+  const owners = pids().flatMap((pid) => quietly(() => lstatSync(`/proc/${pid}`)) ?? [])
+  return new Set(owners.flatMap(({ uid, gid }) => [uid, gid]))
 }
+
+/** The inodes of the sockets that a process has open. */
+export function socketsOf(pid: number): ReadonlySet<string> {
+  const links = (quietly(() => readdirSync(`/proc/${pid}/fd`)) ?? []).map(
+    (name) => quietly(() => readlinkSync(`/proc/${pid}/fd/${name}`)) ?? "",
+  )
+  return new Set(links.flatMap((link) => /^socket:\[(\d+)\]$/.exec(link)?.[1] ?? []))
+}
+
+export const workingFolderOf = (pid: number): string | undefined =>
+  quietly(() => readlinkSync(`/proc/${pid}/cwd`))
 
 /**
  * The variables that a process was started with, each with a hash of its value; empty when they cannot be
@@ -49,26 +67,32 @@ export function environmentOf(pid: number): Readonly<Record<string, string>> {
 function processesOf(among: ReadonlySet<number>): MachineInspection["processes"] {
   const found = new Map<number, FoundProcess[]>()
   for (const pid of pids()) {
-    const uid = userOf(pid)
-    if (uid === undefined || !among.has(uid)) continue
+    const gid = groupOf(pid)
+    if (gid === undefined || !among.has(gid)) continue
     const living = livingAt(pid)
-    if (living) add(found, uid, { pid, session: living.session, name: plain(living.name) })
+    if (living)
+      add(found, gid, { pid, parent: living.parent, session: living.session, name: plain(living.name) })
   }
   return found
 }
 
-const userOf = (pid: number): number | undefined => quietly(() => lstatSync(`/proc/${pid}`).uid)
+export const groupOf = (pid: number): number | undefined => quietly(() => lstatSync(`/proc/${pid}`).gid)
 
 function listeningOf(among: ReadonlySet<number>): MachineInspection["listening"] {
-  const found = new Map<number, string[]>()
+  const found = new Map<number, Listener[]>()
   for (const table of ["/proc/net/tcp", "/proc/net/tcp6"]) {
     const lines = (quietly(() => readFileSync(table, "utf8")) ?? "").split("\n").slice(1)
     for (const line of lines) {
-      const [, local = "", , state, , , , user] = line.trim().split(/\s+/)
+      const [, local = "", , state, , , , user, , inode = ""] = line.trim().split(/\s+/)
       const uid = Number(user)
       // State 0A is LISTEN.
       if (state !== "0A" || !among.has(uid)) continue
-      add(found, uid, placeOf(local))
+      const address = placeOf(local)
+      add(found, uid, {
+        address,
+        inode,
+        isLoopback: address.startsWith("127.") || local.startsWith(ipv6Loopback),
+      })
     }
   }
   return found
@@ -91,8 +115,8 @@ function writtenBy(among: ReadonlySet<number>): MachineInspection["written"] {
   for (const place of commonPlaces) {
     for (const name of quietly(() => readdirSync(place)) ?? []) {
       const stat = quietly(() => lstatSync(join(place, name)))
-      if (stat && among.has(stat.uid))
-        add(found, stat.uid, { path: join(place, plain(name)), at: stat.ctimeMs })
+      if (stat && among.has(stat.gid))
+        add(found, stat.gid, { path: join(place, plain(name)), at: stat.ctimeMs })
     }
   }
   return found

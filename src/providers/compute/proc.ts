@@ -68,19 +68,14 @@ function pageBytes(): number {
   return knownPageBytes
 }
 
-/** Running processes that were started with this HOME, even if they detached themselves since. */
-export function processesAtHome(home: string): readonly number[] {
-  const mark = `HOME=${home}`
-  return pids().filter((pid) => {
-    try {
-      const fields = statOf(pid)
-      if (!fields || isDead(fields)) return false
-      return readFileSync(`/proc/${pid}/environ`, "utf8").split("\0").includes(mark)
-    } catch {
-      // The process belongs to another user, or has ended.
-      return false
-    }
-  })
+/** Whether a process was started with this HOME. A process that sets its title overwrites the evidence. */
+export function hasHome(pid: number, home: string): boolean {
+  try {
+    return readFileSync(`/proc/${pid}/environ`, "utf8").split("\0").includes(`HOME=${home}`)
+  } catch {
+    // The process belongs to another user, or has ended.
+    return false
+  }
 }
 
 /** The pids of all processes on this machine. Empty without /proc. */

@@ -144,6 +144,22 @@ describe("instances as processes", () => {
     expect(processesIn(join(dir, "agent", "run", "prod-1"))).toEqual([])
   })
 
+  it("waits for a worker whose environment no longer identifies it, then kills it and its detached child", async () => {
+    const worker = `const { pid } = child_process.spawn("sleep", ["600"], { detached: true });
+      process.on("SIGTERM", () => console.log("draining")); console.log(process.pid, pid)`
+    const log = (): string => readFileSync(join(dir, "agent", "logs", "prod-1.log"), "utf8")
+    // Setting a process title erases the environment in the same way.
+    await compute.start(spec("prod-1", `env -u HOME node -e '${worker}'; true`), by, signal)
+    const pids = (await until("the worker", async () => log() || undefined)).split(" ").map(Number)
+    const grace = new AbortController()
+    const stopped = compute.stop("prod-1", 600_000, grace.signal)
+    await until("the signal", async () => log().includes("draining"))
+    expect([(await look("prod-1")).state, ...pids.map(lives)]).toEqual(["running", true, true])
+    grace.abort()
+    await stopped
+    expect(pids.map(lives)).toEqual([false, false])
+  })
+
   it("a crash is told with its exit code, and a daemon it left behind is ended", async () => {
     await compute.start(spec("prod-1"), by, signal)
     const daemon = Number(await ask("prod-1", "/fork"))

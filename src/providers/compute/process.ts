@@ -1,33 +1,37 @@
 import { closeSync, openSync } from "node:fs"
-import { chmod, chown, lstat, mkdir, open, readdir, readFile, rename, rm } from "node:fs/promises"
+import { chmod, chown, mkdir, open, readdir, readFile, rename } from "node:fs/promises"
 import { constants } from "node:os"
 import { join } from "node:path"
 import type { AppName } from "../../core/model/ids.ts"
 import type { Difference, Exit } from "../../core/state/events.ts"
-import type { Artifacts } from "../../ports/artifacts.ts"
+import type { Artifacts, SharedCopies } from "../../ports/artifacts.ts"
 import type { Clock } from "../../ports/clock.ts"
 import type { Compute, ComputeSpec, RunningInstance } from "../../ports/compute.ts"
-import { nameOf, onDisk } from "../../ports/file-names.ts"
+import { discard } from "../../ports/file-trees.ts"
 import type { Fence } from "../../ports/router.ts"
-import { type Accounts, instanceAccounts } from "./accounts.ts"
+import { type Account, become, freeAccountId, type Isolation, isolationIn } from "./accounts.ts"
 import { DataFolders } from "./data-folders.ts"
 import { FileChecks } from "./file-checks.ts"
 import { FileDrift } from "./file-drift.ts"
+import { makeWritable, writableFolders } from "./instance-folders.ts"
+import { InstanceProcesses, isAlive, type Leader, pidScope } from "./instance-processes.ts"
 import { launch } from "./launch.ts"
 import { inspectMachine, type MachineInspection } from "./machine-inspection.ts"
 import { refusePodFields } from "./no-pod-fields.ts"
 import { PortRange } from "./port-range.ts"
-import { processesAtHome, startOf, type Usage, usageByGroup } from "./proc.ts"
+import { startOf, type Usage, usageByGroup } from "./proc.ts"
 import { RunningDrift, type Settled, settledAs } from "./running-drift.ts"
 
 /** The stored record of an instance, from which a new agent finds it again. */
-type Record = {
+type Record = Leader & {
   readonly spec: Omit<ComputeSpec, "secretEnv">
   readonly port: number
-  readonly pid: number
-  /** The instance's own user id, where it has one. */
+  /** The id of the instance's own group, where it has one, and of its user unless there is a `dataOwner`. */
   readonly uid?: number | undefined
-  readonly start: string | undefined
+  readonly dataOwner?: number | undefined
+  /** The instances with which it shares files. */
+  readonly sharing?: string | undefined
+  readonly warnings?: readonly string[] | undefined
   readonly startedAt: number
   readonly exit: Exit | undefined
   /** The instance's state after its first minute. */
@@ -41,7 +45,7 @@ const aMinute = 60_000
 export type ProcessComputeParts = {
   /** Holds `run/<instance>/` and `logs/<instance>.log`. */
   readonly dir: string
-  readonly artifacts: Artifacts
+  readonly artifacts: Artifacts & SharedCopies
   readonly clock: Clock
   /** The PATH of instances. */
   readonly path: string
@@ -60,6 +64,8 @@ type Looked = {
   readonly running: RunningDrift
   at: number
   found: readonly Difference[]
+  /** The modified files that later copies no longer share. */
+  unshared?: string
 }
 
 class ProcessCompute implements Compute {
@@ -72,10 +78,14 @@ class ProcessCompute implements Compute {
   #around: { readonly at: number; readonly found: MachineInspection } | undefined
   #usage: { readonly at: number; readonly found: ReadonlyMap<number, Usage> } | undefined
   /** The ends of instances that are child processes of this one. */
-  readonly #exits = new Map<string, Promise<void>>()
-  readonly #stopping = new Set<string>()
+  readonly #exits = new Map<string, Promise<Exit>>()
+  /** The processes of instances that are being stopped. */
+  readonly #stopping = new Map<string, InstanceProcesses>()
+  /** Shared files that were found intact, by sharing group. */
+  readonly #verified = new Map<string | undefined, Map<bigint, string>>()
+  #pruneTimer: NodeJS.Timeout | undefined
   #loaded: Promise<void> | undefined
-  #accounts: Accounts | undefined
+  #isolation: Isolation = { hasAccounts: false }
   readonly #ports = new PortRange(20_000, 10_000)
 
   constructor(parts: ProcessComputeParts) {
@@ -98,23 +108,35 @@ class ProcessCompute implements Compute {
     }
   }
 
-  async #startIn(home: string, { secretEnv, ...spec }: ComputeSpec, app: AppName): Promise<void> {
+  async #prepare(
+    home: string,
+    { digest, region, run }: ComputeSpec,
+    app: AppName,
+  ): Promise<Pick<Record, "uid" | "dataOwner" | "sharing" | "warnings">> {
+    const { hasAccounts } = this.#isolation
+    const { data = [], writable = [] } = run
+    const [root, sharing] = [join(home, "app"), `${app}+${region}`]
     await mkdir(join(home, "tmp"), { recursive: true })
-    await mkdir(join(this.#parts.dir, "logs"), { recursive: true })
-    await this.#parts.artifacts.copy(spec.digest, join(home, "app"))
-    const uid = this.#accounts?.free(this.#taken((record) => record.uid))
-    if (uid !== undefined) {
-      await chown(join(home, "tmp"), uid, uid)
-      // The instance's user can traverse this folder to the application; other instances cannot.
-      await chown(home, 0, uid)
-      await chmod(home, 0o710)
+    if (hasAccounts) await chmod(home, 0o710)
+    await this.#parts.artifacts.copyShared(digest, root, sharing, [...data, ...writable])
+    const taken = this.#taken((record) => record.uid)
+    const shared =
+      data.length === 0 ? undefined : await this.#data.prepare(app, region, data, root, hasAccounts, taken)
+    const ids = { uid: hasAccounts ? freeAccountId(taken) : undefined, dataOwner: shared?.owner }
+    const account = accountOf(ids)
+    for (const folder of writableFolders(run)) await makeWritable(root, folder, account)
+    if (account) {
+      await chown(join(home, "tmp"), account.uid, account.gid)
+      // The instance's group can traverse this folder to the application; other instances cannot.
+      await chown(home, 0, account.gid)
     }
-    const { data = [] } = spec.run
-    const hasGroups = uid !== undefined
-    const group =
-      data.length === 0
-        ? undefined
-        : await this.#data.prepare(app, spec.region, data, join(home, "app"), hasGroups)
+    return { ...ids, sharing, warnings: shared?.warnings }
+  }
+
+  async #startIn(home: string, { secretEnv, ...spec }: ComputeSpec, app: AppName): Promise<void> {
+    await mkdir(join(this.#parts.dir, "logs"), { recursive: true })
+    const prepared = await this.#prepare(home, spec, app)
+    const account = accountOf(prepared)
     const port = await this.#ports.free(
       this.#host,
       this.#taken((record) => record.port),
@@ -127,8 +149,8 @@ class ProcessCompute implements Compute {
         cwd: join(home, "app"),
         log,
         exitFile,
-        before: uid === undefined ? [] : (this.#accounts?.become(uid, group) ?? []),
-        shares: group !== undefined,
+        before: account ? become(account) : [],
+        shares: prepared.dataOwner !== undefined,
         env: {
           METRICS_PORT: String(port + 1),
           ...spec.run.env,
@@ -143,14 +165,24 @@ class ProcessCompute implements Compute {
           IMMUNITY_INSTANCE: spec.id,
         },
       })
+      const exited = new Promise<Exit>((resolve) =>
+        child.once("exit", (code, signal) => resolve(exitOf(code, signal))),
+      )
       this.#exits.set(
         spec.id,
-        new Promise((resolve) =>
-          child.once("exit", (code, signal) => resolve(this.#ended(spec.id, exitOf(code, signal)))),
-        ),
+        exited.then((exit) => this.#ended(spec.id, exit).then(() => exit)),
       )
       const startedAt = this.#parts.clock.now()
-      await this.#remember({ spec, port, pid, uid, start: startOf(pid), startedAt, exit: undefined })
+      await this.#remember({
+        spec,
+        port,
+        pid,
+        ...prepared,
+        start: startOf(pid),
+        scope: pidScope(),
+        startedAt,
+        exit: undefined,
+      })
       go()
       this.#usage = undefined
       child.unref()
@@ -164,17 +196,27 @@ class ProcessCompute implements Compute {
     await this.#load()
     const record = this.#known.get(id)
     if (!record) return
-    const home = this.#home(id)
-    this.#stopping.add(id)
-    if (alive(record)) send(-record.pid, "SIGTERM")
-    const deadline = this.#parts.clock.mono() + grace
-    const runs = () => alive(record) || processesAtHome(join(home, "tmp")).length > 0
-    while (runs() && this.#parts.clock.mono() < deadline && !signal.aborted) await this.#parts.clock.sleep(50)
-    if (alive(record)) send(-record.pid, "SIGKILL")
-    while (alive(record)) await this.#parts.clock.sleep(20)
-    await Promise.race([this.#exits.get(id), this.#parts.clock.sleep(1_000)])
+    const { clock } = this.#parts
+    const processes = this.#stopping.get(id) ?? this.#processesOf(record)
+    this.#stopping.set(id, processes)
+    processes.terminate()
+    const deadline = clock.mono() + grace
+    const runs = (): boolean => isAlive(record) || processes.find().length > 0
+    while (runs() && clock.mono() < deadline && !signal.aborted) await clock.sleep(50)
+    while (processes.kill()) await clock.sleep(20)
+    const exit = await Promise.race([this.#exits.get(id), clock.sleep(1_000)])
     this.#stopping.delete(id)
-    await this.#ended(id, { code: undefined, signal: "SIGTERM", because: "ended as ordered" })
+    await this.#ended(id, exit ?? { code: undefined, signal: "SIGTERM", because: "ended as ordered" })
+  }
+
+  /** Once an exit is recorded, the session is empty and its id may be reused. */
+  #processesOf(record: Record): InstanceProcesses {
+    const leader = record.exit ? { ...record, scope: undefined } : record
+    return new InstanceProcesses(leader, this.#home(record.spec.id), record.uid)
+  }
+
+  warnings(): readonly string[] {
+    return this.#isolation.warning === undefined ? [] : [this.#isolation.warning]
   }
 
   async list(): Promise<readonly RunningInstance[]> {
@@ -195,16 +237,22 @@ class ProcessCompute implements Compute {
   }
 
   async forget(id: string): Promise<void> {
+    this.#verified.get(this.#known.get(id)?.sharing)?.clear()
     this.#known.delete(id)
     this.#drift.delete(id)
     this.#files.forget(id)
     this.#exits.delete(id)
     await discard(this.#home(id))
+    // Delayed, so that a replacement, or the instances that follow a release command, can reuse the files.
+    this.#pruneTimer ??= setTimeout(() => {
+      this.#pruneTimer = undefined
+      this.#parts.artifacts.pruneShared().catch(() => undefined)
+    }, aMinute).unref()
   }
 
   async #describe(record: Record, usage: Usage | undefined): Promise<RunningInstance> {
     const { spec } = record
-    const running = record.exit === undefined && alive(record)
+    const running = record.exit === undefined && (this.#stopping.has(spec.id) || isAlive(record))
     if (!running && !record.exit) {
       // The kernel shows the end of a process slightly before its parent receives the exit code.
       await Promise.race([this.#exits.get(spec.id), this.#parts.clock.sleep(1_000)])
@@ -219,6 +267,7 @@ class ProcessCompute implements Compute {
       memory: running ? usage?.memory : undefined,
       cpuSeconds: running ? usage?.cpuSeconds : undefined,
       differences: running && !spec.task ? await this.#differences(record) : [],
+      warnings: record.warnings,
     }
   }
 
@@ -232,8 +281,8 @@ class ProcessCompute implements Compute {
 
   async #differences(record: Record): Promise<readonly Difference[]> {
     const { id, digest, run } = record.spec
-    const known = this.#drift.get(id) ?? {
-      running: new RunningDrift(),
+    const known: Looked = this.#drift.get(id) ?? {
+      running: new RunningDrift(new InstanceProcesses(record, this.#home(id))),
       at: Number.NEGATIVE_INFINITY,
       found: [],
     }
@@ -242,23 +291,36 @@ class ProcessCompute implements Compute {
       known.at = this.#parts.clock.mono()
       known.found = await this.#sinceSettled(record, known.running).catch(() => known.found)
     }
-    const files = await this.#files.differences(
-      id,
-      async () =>
-        new FileDrift(join(this.#home(id), "app"), await this.#parts.artifacts.manifest(digest), run.data),
-    )
+    const { artifacts } = this.#parts
+    const files = await this.#files.differences(id, async () => {
+      const verified = this.#verified.get(record.sharing) ?? new Map<bigint, string>()
+      this.#verified.set(record.sharing, verified)
+      const written = [...(run.data ?? []), ...(run.writable ?? [])]
+      return new FileDrift(join(this.#home(id), "app"), await artifacts.manifest(digest), written, verified)
+    })
+    const changed = files.flatMap(({ path, what }) => (what === "changed" ? [path] : []))
+    if (record.sharing !== undefined && changed.join() !== (known.unshared ?? "")) {
+      await artifacts.unshare(digest, record.sharing, changed).catch(() => undefined)
+      known.unshared = changed.join()
+    }
     return [...files, ...known.found]
   }
 
   /** Without a user of its own, an instance cannot be told apart from other processes. */
   async #sinceSettled(record: Record, drift: RunningDrift): Promise<readonly Difference[]> {
-    const { pid, uid, startedAt, spec } = record
-    if (uid === undefined) return []
+    const { pid, port, startedAt } = record
+    const account = accountOf(record)
+    if (!account) return []
     const { clock, settling = aMinute } = this.#parts
     if (!this.#around || clock.mono() - this.#around.at >= driftEvery)
-      this.#around = { at: clock.mono(), found: inspectMachine(this.#taken((known) => known.uid)) }
+      this.#around = {
+        at: clock.mono(),
+        found: inspectMachine(
+          new Set([...this.#taken(({ uid }) => uid), ...this.#taken(({ dataOwner }) => dataOwner)]),
+        ),
+      }
     const { found } = this.#around
-    const running = { pid, uid, startedAt, home: join(this.#home(spec.id), "tmp") }
+    const running = { pid, port, startedAt, ...account }
     const hasSettled = clock.now() >= startedAt + settling
     const settled = (hasSettled && record.settled) || settledAs(running, found)
     if (hasSettled && !record.settled) await this.#remember({ ...record, settled })
@@ -268,11 +330,9 @@ class ProcessCompute implements Compute {
   /** Ends all processes that the instance left behind, too. */
   async #ended(id: string, exit: Exit): Promise<void> {
     const record = this.#known.get(id)
-    if (!record) return
     // On a regular stop, a shell ends before its child processes, which still have their grace period.
-    if (!this.#stopping.has(id))
-      for (const pid of processesAtHome(join(this.#home(id), "tmp"))) send(pid, "SIGKILL")
-    if (record.exit) return
+    if (!record || record.exit || this.#stopping.has(id)) return
+    this.#processesOf(record).kill()
     // The folder may be removed already; the exit is known in memory all the same.
     await this.#remember({ ...record, exit }).catch(() => undefined)
   }
@@ -299,7 +359,7 @@ class ProcessCompute implements Compute {
   async #findAgain(): Promise<void> {
     const folder = join(this.#parts.dir, "run")
     await mkdir(folder, { recursive: true, mode: 0o711 })
-    this.#accounts = instanceAccounts(folder)
+    this.#isolation = isolationIn(folder)
     const names = await readdir(folder)
     for (const name of names) {
       const text = await readFile(join(this.#home(name), "instance.json"), "utf8").catch(() => undefined)
@@ -336,28 +396,5 @@ function exitOf(code: number | null, signal: NodeJS.Signals | null): Exit {
   return { code: code ?? undefined, signal: undefined, because: `ended with exit code ${code}` }
 }
 
-/** The pid alone may belong to another process by now. */
-const alive = (record: Record): boolean => record.start !== undefined && startOf(record.pid) === record.start
-
-/** A negative pid addresses the whole process group. */
-function send(pid: number, signal: NodeJS.Signals): void {
-  if (Math.abs(pid) <= 1) return
-  try {
-    process.kill(pid, signal)
-  } catch {
-    // The process has already ended.
-  }
-}
-
-/** Removes a tree whose folders are read-only. */
-async function discard(folder: string): Promise<void> {
-  const open = async (path: string): Promise<void> => {
-    const found = await lstat(onDisk(path)).catch(() => undefined)
-    if (!found?.isDirectory()) return
-    await chmod(onDisk(path), 0o700)
-    for (const name of await readdir(onDisk(path), { encoding: "buffer" }))
-      await open(join(path, nameOf(name)))
-  }
-  await open(folder).catch(() => undefined)
-  await rm(folder, { recursive: true, force: true })
-}
+const accountOf = ({ uid, dataOwner }: Pick<Record, "uid" | "dataOwner">): Account | undefined =>
+  uid === undefined ? undefined : { uid: dataOwner ?? uid, gid: uid }

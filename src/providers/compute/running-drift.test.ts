@@ -20,6 +20,8 @@ const { writeFileSync } = require("node:fs")
 const { spawn } = require("node:child_process")
 createServer((request, response) => {
   if (request.url === "/child") spawn("sleep", ["60"], { detached: true })
+  if (request.url === "/helper")
+    spawn(process.execPath, ["-e", "net.createServer().listen(0, '127.0.0.1')"], { detached: true, env: {} })
   if (request.url === "/debug") require("node:inspector").open(0, "127.0.0.1")
   if (request.url === "/write") writeFileSync("/tmp/immunity-state-of-" + process.env.IMMUNITY_INSTANCE, "kept")
   if (request.url === "/own") writeFileSync(process.env.TMPDIR + "/own", "kept")
@@ -53,7 +55,7 @@ describe.skipIf(!canBe)(
         settling: 1_500,
       })
       await compute.start(
-        specOf(id, digest, { env: { GREETING: "hello" } }),
+        specOf(id, digest, { env: { GREETING: "hello" }, data: ["data"] }),
         { app: "papi", epoch: 1, generation: 1 },
         signal,
       )
@@ -92,8 +94,9 @@ describe.skipIf(!canBe)(
         )
       })
 
-    it("children of the process, detached or not, and files in its own folder are no finding", async () => {
+    it("children of the process, detached or not, their loopback ports, and files in its own folder are no finding", async () => {
       await ask("/child")
+      await ask("/helper")
       await ask("/own")
       for (let looks = 0; looks < 5; looks++) {
         await new Promise((resolve) => setTimeout(resolve, 600))

@@ -84,6 +84,7 @@ class ScriptCompute implements Compute {
       cpus,
       health: health.path,
       task: spec.task,
+      writable: spec.run.writable,
       by: { app, epoch, generation },
     }
     await this.#change(() => callDriver(this.#parts.driver, "start", order, signal)).catch(

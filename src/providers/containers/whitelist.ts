@@ -40,7 +40,7 @@ const Order = Type.Object(
           },
           { additionalProperties: false },
         ),
-        { maxItems: 20 },
+        { maxItems: 40 },
       ),
     ),
     about: Type.Object(

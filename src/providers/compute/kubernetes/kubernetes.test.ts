@@ -18,7 +18,9 @@ const folder = mkdtempSync(join(tmpdir(), "immunity-registry-"))
 // Where all tests are skipped, nothing is closed afterwards, so the others start only beside a cluster.
 const cluster = await realCluster()
 const registry = cluster && (await realRegistry(folder))
-const engine = registry && (await realEngine({ repository: `${registry.host}/team/images`, login }))
+const engine =
+  registry &&
+  (await realEngine({ repository: `${registry.host}/team/images`, login }, ["/usr/bin/sh", "/usr/bin/cp"]))
 if (!engine) {
   cluster?.close()
   await registry?.stop()
@@ -81,7 +83,17 @@ describe.skipIf(!engine)("with a real cluster", () => {
     ending: AbortSignal,
     key = "abcdefabcdef",
     podFields = false,
-  ): Compute => kubernetesCompute({ dir, api, clock: systemClock, key, ending, imageAt, podFields })
+  ): Compute =>
+    kubernetesCompute({
+      dir,
+      api,
+      clock: systemClock,
+      key,
+      ending,
+      imageAt,
+      podFields,
+      workingFolderOf: async () => "/app",
+    })
   let count = 0
 
   computeContract("pods", async () => {
@@ -134,6 +146,29 @@ describe.skipIf(!engine)("with a real cluster", () => {
         const address = (await only(id))?.address
         return address && (await fetch(`http://${address}/`)).ok ? address : undefined
       })
+
+    it("runs a task with secret variables that are not in its pod, and with seeded writable folders", async () => {
+      const built = await engine.build({
+        page: "seed\n",
+        Dockerfile: `FROM ${engine.base}\nWORKDIR /app\nCOPY page cache/page\n`,
+      })
+      if (built.kind === "failed") throw new Error(built.because)
+      const [id, secret] = ["papi-prod-release-r1", "hunter2 $(PORT)\nsecond line\n"]
+      const start = `printf %s "$KEY" >>cache/page && cp cache/page new/page && node -p 'fs.readFileSync("new/page", "utf8")'`
+      const task = {
+        ...specOf(id, built.digest, { start, env: { KEY: "file" }, writable: ["cache", "new"] }),
+        configuration: { version: 1, values: { KEY: { plain: secret } } },
+        secretEnv: { KEY: secret },
+        task: true,
+      } as const
+      await compute.start(task, by, signal)
+      const exit = await until("the task to exit", async () => (await only(id))?.exit)
+      await compute.stop(id, 0, signal)
+      expect([exit.code, readFileSync(`${dir}/logs/${id}.log`, "utf8")]).toEqual([0, `seed\n${secret}\n`])
+      expect(JSON.stringify(await admin.ask({ method: "GET", path: `pods/${id}`, signal }))).not.toContain(
+        "hunter2",
+      )
+    })
 
     it("goes on by the last list while the API server is away, and then learns what happened", async () => {
       await compute.start(spec("papi-prod-1"), by, signal)

@@ -1,3 +1,4 @@
+import { posix } from "node:path"
 import { toldTo } from "../../../core/model/configuration-payload.ts"
 import type { Digest } from "../../../core/model/ids.ts"
 import type { Clock } from "../../../ports/clock.ts"
@@ -7,6 +8,7 @@ import { applicationContainer } from "../../../ports/pod-fields.ts"
 import type { Fence } from "../../../ports/router.ts"
 import { configurationFile } from "../configuration-mounts.ts"
 import { ContainerLogs } from "../container-logs.ts"
+import { writableFolders } from "../instance-folders.ts"
 import { NamespaceClaim } from "./claim.ts"
 import { differencesOf, isCutOff, Pod, type PodState, stateOf } from "./pod.ts"
 import { PodCache } from "./pod-cache.ts"
@@ -27,6 +29,8 @@ export type KubernetesComputeParts = {
   readonly key: string
   /** The address of an image in a registry, with its digest. Throws when no registry has it. */
   readonly imageAt: (digest: Digest, signal: AbortSignal) => Promise<string>
+  /** The folder in which the commands of an image start. */
+  readonly workingFolderOf?: (digest: Digest, signal: AbortSignal) => Promise<string | undefined>
   /** Whether commits may choose fields of their pods, and so use what the namespace has. */
   readonly podFields: boolean
   /** Ends the watch; absent: it lasts as long as the process. */
@@ -97,10 +101,11 @@ class KubernetesCompute implements Compute {
   async #create(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
     const { api, key, imageAt } = this.#parts
     const image = await imageAt(spec.digest, signal)
+    const writable = await this.#writablePaths(spec, signal)
     const told = toldTo(by.app, spec)
     const isConfigured = told !== undefined
     if (isConfigured) await this.#hand(spec, `${JSON.stringify(told)}\n`, signal)
-    const body = podOf({ spec, by, image, key, isConfigured })
+    const body = podOf({ spec, by, image, key, isConfigured, writable })
     try {
       this.#pods.put(
         readAs(Pod, await api.ask({ method: "POST", path: "pods", body, signal }), "the new pod"),
@@ -112,6 +117,17 @@ class KubernetesCompute implements Compute {
       if (error.status !== 409) throw error
       await this.#adopt(spec.id, signal)
     }
+  }
+
+  async #writablePaths({ digest, run }: ComputeSpec, signal: AbortSignal): Promise<readonly string[]> {
+    const folders = writableFolders(run)
+    if (folders.length === 0) return []
+    const base = await this.#parts.workingFolderOf?.(digest, signal)
+    if (base === undefined)
+      throw new Error(
+        `run.writable: ${folders.join(", ")} cannot be mounted because this server no longer has the image ${digest}; build its commit again`,
+      )
+    return folders.map((folder) => posix.join("/", base, folder))
   }
 
   /** A pod that exists already is ours when the answer to its creation was lost. */
@@ -141,7 +157,12 @@ class KubernetesCompute implements Compute {
     const pod = this.#pods.get(checked(id))
     const before = pod && this.#stateOf(id)
     if (!before) return
-    if (before.kind === "ended" && before.isGone) return this.#logs.copied(id, this.#parts.clock)
+    if (before.kind === "ended" && before.isGone) {
+      // A stream that was opened while init containers ran has failed, and is opened again.
+      await this.#logs.copied(id, this.#parts.clock)
+      this.#logs.follow(id, id)
+      return this.#logs.copied(id, this.#parts.clock)
+    }
     await this.#claim.check(undefined, signal)
     this.#ordered.add(id)
     const gracePeriodSeconds = farewellSeconds + Math.ceil(grace / 1_000)

@@ -16,6 +16,9 @@ const finalizer = "immunity/exit-not-read"
 /** Seconds in which an evicted instance goes on answering, while the router sends users elsewhere. */
 export const farewellSeconds = 3
 
+/** Takes pairs of a folder of the image and an empty volume. */
+const seedScript = 'while [ $# -gt 0 ]; do [ ! -d "$1" ] || cp -RP "$1/." "$2"; shift 2; done'
+
 const defaultMemory = 1024 ** 3
 const defaultCpus = 2
 /** The part of the default limits that a node must have free; given limits are reserved whole. */
@@ -32,8 +35,11 @@ export function podOf(order: {
   readonly image: string
   readonly key: string
   readonly isConfigured: boolean
+  /** The absolute paths of `run.writable`. */
+  readonly writable?: readonly string[]
 }) {
-  const { spec, by, image, key, isConfigured } = order
+  const { spec, by, image, key, isConfigured, writable = [] } = order
+  const copies = writable.map((mountPath, index) => ({ name: `writable-${index}`, mountPath }))
   const { run } = spec
   const limits = { memory: String(run.memory ?? defaultMemory), cpu: String(run.cpus ?? defaultCpus) }
   const requests = { memory: String(run.memory ?? leastMemory), cpu: String(run.cpus ?? leastCpus) }
@@ -66,10 +72,26 @@ export function podOf(order: {
     lifecycle: { preStop: { sleep: { seconds: farewellSeconds } } },
     volumeMounts: [
       { name: "tmp", mountPath: "/tmp" },
+      ...copies,
       ...(isConfigured ? [{ name: "configuration", mountPath: handedAt, readOnly: true }] : []),
     ],
   }
+  const seeding = {
+    name: "immunity-writable",
+    image,
+    command: [
+      "sh",
+      "-ec",
+      seedScript,
+      "sh",
+      ...copies.flatMap(({ name, mountPath }) => [mountPath, `/.immunity/${name}`]),
+    ].map(verbatim),
+    resources: container.resources,
+    securityContext: container.securityContext,
+    volumeMounts: copies.map(({ name }) => ({ name, mountPath: `/.immunity/${name}` })),
+  }
   const own = {
+    ...(copies.length > 0 ? { initContainers: [seeding] } : {}),
     restartPolicy: "Never",
     automountServiceAccountToken: false,
     enableServiceLinks: false,
@@ -95,6 +117,7 @@ export function podOf(order: {
     })),
     volumes: [
       { name: "tmp", emptyDir: { medium: "Memory", sizeLimit: "64Mi" } },
+      ...copies.map(({ name }) => ({ name, emptyDir: {} })),
       ...(isConfigured ? [{ name: "configuration", secret: { secretName: spec.id } }] : []),
     ],
   }

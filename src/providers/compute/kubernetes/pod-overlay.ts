@@ -15,6 +15,7 @@ type OwnPod = {
   readonly automountServiceAccountToken: boolean
   readonly tolerations: readonly object[]
   readonly volumes: readonly Entry[]
+  readonly initContainers?: readonly Pick<OwnContainer, "volumeMounts">[]
 }
 type OwnContainer = {
   readonly image: string
@@ -42,20 +43,26 @@ export function laidOver(
   const isMounted = (app?.volumeMounts ?? []).some(({ mountPath }) => /^\/tmp\/*$/.test(mountPath))
   const isOwn = ({ name }: Entry) => !(isMounted && name === "tmp")
   const withImage = (container: Container): Container => ({ image: ownApp.image, ...container })
+  const securityContext = app?.securityContext ?? {
+    ...(pod.securityContext ? {} : user),
+    ...ownApp.securityContext,
+  }
+  const ownInit = (own.initContainers ?? []).map((container) => ({
+    ...container,
+    securityContext,
+    volumeMounts: container.volumeMounts.map(renamed),
+  }))
   return {
     // An account is named to be used.
     ...(pod.serviceAccountName === undefined ? { automountServiceAccountToken } : {}),
     ...rest,
     ...pod,
     tolerations: [...(pod.tolerations ?? []), ...own.tolerations],
-    initContainers: initContainers.map(withImage),
+    initContainers: [...ownInit, ...initContainers.map(withImage)],
     containers: [
       {
         ...containerOver(ownApp, app ?? {}, named),
-        securityContext: app?.securityContext ?? {
-          ...(pod.securityContext ? {} : user),
-          ...ownApp.securityContext,
-        },
+        securityContext,
         volumeMounts: [...(app?.volumeMounts ?? []), ...ownApp.volumeMounts.filter(isOwn).map(renamed)],
       },
       ...containers.filter((container) => container !== app).map(withImage),

@@ -6,6 +6,7 @@ import type { JobSpec, JobVariables } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
 import type { Builder, BuildOrder, BuildVariables } from "../ports/builder.ts"
 import { walk } from "./artifacts.ts"
+import { configVariables } from "./config-variables.ts"
 import { failingLine, type LogFile } from "./log-file.ts"
 import type { PackageCache } from "./package-cache.ts"
 import { SecretMask } from "./secret-mask.ts"
@@ -75,10 +76,7 @@ const siteOf = (root: string, sources: readonly string[]): BuildOrder["site"] =>
 })
 
 function variablesOf({ env, configuration, secrets = [] }: JobVariables): BuildVariables {
-  const configured = Object.entries(configuration?.values ?? {}).flatMap(([key, value]) =>
-    "plain" in value ? [[key, value.plain] as const] : [],
-  )
-  const all = [...Object.entries(env ?? {}), ...configured]
+  const all = Object.entries({ ...env, ...configVariables(configuration) })
   return {
     variables: Object.fromEntries(all.filter(([key]) => !secrets.includes(key))),
     secrets: Object.fromEntries(all.filter(([key]) => secrets.includes(key))),

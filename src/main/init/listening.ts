@@ -8,7 +8,7 @@ export type Listening = {
 
 const port = "$PORT"
 /** On a server that others reach, the instance gets its address in HOST. */
-export const host = "$" + "{HOST:-127.0.0.1}"
+const host = "$" + "{HOST:-127.0.0.1}"
 
 /** Matches a variable whose name ends in PORT or HOST, as JavaScript, Python, Go, Ruby and Rust read one. */
 const variable = (name: string) =>

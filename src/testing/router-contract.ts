@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto"
 import { afterEach, beforeEach, describe, expect, it } from "vitest"
+import { maintenancePage } from "../core/lifecycle/maintenance-page.ts"
 import type { RouteSpec } from "../core/state/effects.ts"
 import { allInstances } from "../ports/counters.ts"
 import type { Router } from "../ports/router.ts"
@@ -547,6 +548,24 @@ export function routerContract(
         expect(Object.keys(told?.headers ?? {})).not.toContain("cookie")
       },
     )
+
+    ownProxy("serves the maintenance page without calling an instance, until it is removed", async () => {
+      const a = await instance("a")
+      const page = maintenancePage(`<script>%[src]|; ${"😴".repeat(280)}`)
+      await set(routeTo([pool("r1", 100, { a })]))
+      await set(routeTo([pool("r1", 100, { a })], { maintenance: page }))
+      const response = await users.get(await listener(), "/")
+      expect(response).toMatchObject({
+        status: 503,
+        headers: { "retry-after": "60", "cache-control": "no-store" },
+      })
+      expect(response.headers["content-type"]).toContain("text/html")
+      expect(response.body.trim()).toBe(page)
+      expect(page).not.toContain("<script>")
+      expect(a.asked).toEqual([])
+      await set(routeTo([pool("r1", 100, { a })]))
+      expect((await users.get(await listener(), "/")).status).toBe(200)
+    })
 
     ownProxy("tells an instance the whole way of a request, and copies whole fields", async () => {
       const [a, b] = [await instance("a"), await instance("b")]

@@ -144,6 +144,12 @@ export type RouteSpec = {
   readonly skew?: SkewSpec | undefined
   /** How long new requests may wait during a swap; without support for it, the two releases overlap. */
   readonly holdRequests?: Duration | undefined
+  /** How long a request waits while the route has no pool; without support for it, the response is a 503. */
+  readonly waitForPool?: Duration | undefined
+  /** How long streams stay open on an instance that has lost its traffic; absent: the router's limit. */
+  readonly drainStreams?: Duration | undefined
+  /** Every request gets a 503 response with this HTML page, in ASCII. */
+  readonly maintenance?: string | undefined
   readonly timeouts?: TimeoutPolicy | undefined
   readonly pools: readonly PoolSpec[]
   /** The router's own health checks; absent: every instance in the table gets requests. */

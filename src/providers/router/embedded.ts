@@ -101,6 +101,7 @@ export function toWire(route: RouteSpec): RouteWire {
     ...(holdRequests === undefined ? {} : { pauseMs: holdRequests }),
     ...(timeouts?.response === undefined ? {} : { answerMs: timeouts.response }),
     ...(timeouts?.idle === undefined ? {} : { betweenMs: timeouts.idle }),
+    ...handover(route),
     ...poolsToWire(route),
     stable: route.stable ?? null,
     ...(mirror ? { mirror: mirrorToWire(mirror) } : {}),
@@ -140,6 +141,7 @@ function fromWire(wire: RouteWire): RouteSpec {
             ...(betweenMs === undefined ? {} : { idle: betweenMs }),
           },
         }),
+    ...handover(wire),
     ...poolsFromWire(wire),
     stable: stable ?? undefined,
     mirror: mirror && mirrorFromWire(mirror),
@@ -153,6 +155,18 @@ function fromWire(wire: RouteWire): RouteSpec {
     },
   }
 }
+
+type HandoverKey = "waitForPool" | "drainStreams" | "maintenance"
+
+const handover = ({
+  waitForPool,
+  drainStreams,
+  maintenance,
+}: Pick<RouteSpec, HandoverKey>): Pick<RouteWire, HandoverKey> => ({
+  ...(waitForPool === undefined ? {} : { waitForPool }),
+  ...(drainStreams === undefined ? {} : { drainStreams }),
+  ...(maintenance === undefined ? {} : { maintenance }),
+})
 
 /** Kept pools are sent as pools of weight 0, which a router that does not know `skew` accepts and never uses. */
 function poolsToWire({ pools, skew }: RouteSpec): Pick<RouteWire, "pools" | "skew"> {

@@ -20,6 +20,9 @@ export type RouteWire = {
   readonly always?: readonly { readonly pool: string; readonly keys: readonly string[] }[]
   readonly skew?: readonly { readonly pool: string; readonly until?: number }[]
   readonly pauseMs?: number
+  readonly waitForPool?: number
+  readonly drainStreams?: number
+  readonly maintenance?: string
   readonly answerMs?: number
   readonly betweenMs?: number
   readonly pools: readonly PoolSpec[]

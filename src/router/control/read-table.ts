@@ -108,16 +108,36 @@ export function readRoute(value: unknown, where: string): RouteTable {
     ...(route.always === undefined || route.always === null
       ? {}
       : { always: readAlways(route.always, `${where}.always`) }),
-    ...(route.pauseMs === undefined ? {} : { pauseMs: number(route.pauseMs, `${where}.pauseMs`, 0, 60_000) }),
-    ...(route.answerMs === undefined
-      ? {}
-      : { answerMs: number(route.answerMs, `${where}.answerMs`, 1, longestWait) }),
-    ...(route.betweenMs === undefined
-      ? {}
-      : { betweenMs: number(route.betweenMs, `${where}.betweenMs`, 1, longestWait) }),
+    ...readDurations(route, where),
+    ...readMaintenance(route.maintenance, `${where}.maintenance`),
     ...readSkew(route.skew, `${where}.skew`),
     ...(route.expose === true ? { expose: true } : {}),
   }
+}
+
+const durationRanges = {
+  pauseMs: [0, 60_000],
+  answerMs: [1, longestWait],
+  betweenMs: [1, longestWait],
+  waitForPool: [0, longestWait],
+  drainStreams: [0, longestWait],
+} as const
+
+const readDurations = (
+  route: Readonly<Record<string, unknown>>,
+  where: string,
+): Pick<RouteTable, keyof typeof durationRanges> =>
+  Object.fromEntries(
+    Object.entries(durationRanges).flatMap(([key, [least, most]]) =>
+      route[key] === undefined ? [] : [[key, number(route[key], `${where}.${key}`, least, most)]],
+    ),
+  )
+
+function readMaintenance(page: unknown, where: string): Pick<RouteTable, "maintenance"> {
+  if (page === undefined) return {}
+  return typeof page === "string" && /^[\x20-\x7e]{1,8192}$/.test(page)
+    ? { maintenance: page }
+    : fail(where, "1 to 8192 printable ASCII characters", page)
 }
 
 function readPool(value: unknown, where: string): PoolTable {

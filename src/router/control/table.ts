@@ -75,6 +75,12 @@ export type RouteTable = {
   readonly skew?: readonly ReachablePool[]
   /** The longest hold of new requests during a swap of this route, in ms; absent: as in `TableOrder`. */
   readonly pauseMs?: number
+  /** How long a request waits while the route has no pools, in ms; absent: it gets a 503 immediately. */
+  readonly waitForPool?: number
+  /** Streams and tunnels are closed this many ms after their instance has lost its weight. */
+  readonly drainStreams?: number
+  /** Every request gets a 503 response with this HTML page. */
+  readonly maintenance?: string
   /** From the request to the head of its answer; absent: the router's limit. */
   readonly answerMs?: number
   /** Between two bytes of a body, in either direction; absent: the router's limit. */

@@ -31,12 +31,13 @@ const phrases: Readonly<Record<number, string>> = {
 /** The complete answer; without its body for HEAD. */
 export function writeErrorResponse(answer: ErrorResponse, close: boolean, isHead: boolean): string {
   const body = `${answer.message}\n`
-  const retry = answer.status === 503 ? "Retry-After: 1\r\n" : ""
+  const [type, retrySeconds] = answer.reason === "maintenance" ? ["text/html", 60] : ["text/plain", 1]
+  const retry = answer.status === 503 ? `Retry-After: ${retrySeconds}\r\n` : ""
   const allow = answer.status === 405 ? "Allow: GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS\r\n" : ""
   const pool = answer.pool === undefined ? "" : `x-immunity-pool: ${answer.pool}\r\n`
   const location = answer.location === undefined ? "" : `Location: ${answer.location}\r\n`
   return (
-    `HTTP/1.1 ${answer.status} ${phrases[answer.status] ?? "Error"}\r\nContent-Type: text/plain; charset=utf-8\r\n` +
+    `HTTP/1.1 ${answer.status} ${phrases[answer.status] ?? "Error"}\r\nContent-Type: ${type}; charset=utf-8\r\n` +
     `Cache-Control: no-store\r\nContent-Length: ${Buffer.byteLength(body)}\r\n` +
     `x-immunity-router: ${answer.reason}\r\n${location}${retry}${allow}${pool}${close ? "Connection: close\r\n" : ""}\r\n` +
     (isHead ? "" : body)

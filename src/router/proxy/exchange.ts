@@ -90,6 +90,7 @@ export class Exchange implements Receiver, Ticking {
   /** Called once the request may be sent to an instance. */
   go(): void {
     const { table } = this.#route
+    if (table.maintenance !== undefined) return this.#answerItself(503, "maintenance", table.maintenance)
     this.#assignment = new Assignment(this.#route, this.#head, this.#client.address, this.#context.userId)
     // Waiting in the queue does not count as the instance's latency.
     this.#attemptBegins()

@@ -19,6 +19,7 @@ import { evenPoints } from "./pool-selection.ts"
 import type { ProxyContext, Ticking } from "./proxy-context.ts"
 import { Route } from "./route.ts"
 import { RunningClock } from "./running-clock.ts"
+import { StreamDeadlines } from "./stream-deadlines.ts"
 
 const countersKept = 60_000
 
@@ -39,6 +40,7 @@ export class ReverseProxy {
   readonly #instances = new Map<string, Instance>()
   /** When each instance without weight starts to drain; in the future while open tabs can reach it. */
   readonly #idleSince = new Map<string, number>()
+  readonly #streams = new StreamDeadlines()
   readonly #counters = new Map<string, RouteCounters>()
   readonly #mirrors = new Map<string, Mirroring>()
   readonly #clients = new Set<ClientConnection>()
@@ -121,11 +123,12 @@ export class ReverseProxy {
       else this.#idleSince.set(id, Math.min(now, this.#idleSince.get(id) ?? now))
       if (!wanted.has(id)) instance.close()
     }
+    this.#streams.apply(tables, now)
     const named = new Set(tables.map((table) => table.route))
     for (const [name, route] of this.#routes) {
       if (named.has(name)) continue
       this.#routes.delete(name)
-      route.apply({ ...route.table, pools: [] }, (id) => this.#instance(id))
+      route.apply({ ...route.table, pools: [], waitForPool: 0 }, (id) => this.#instance(id))
       route.letGo()
     }
     for (const table of tables) this.#route(table).apply(table, (id) => this.#instance(id))
@@ -310,6 +313,9 @@ export class ReverseProxy {
     for (const [id, since] of this.#idleSince)
       for (const one of this.#instances.get(id)?.underWay ?? [])
         if (now - since > most[one.kind]) one.cut("its time to finish on a draining instance is over")
+    for (const id of this.#streams.takeDue(now))
+      for (const one of [...(this.#instances.get(id)?.underWay ?? [])])
+        if (one.kind === "stream" || one.kind === "tunnel") one.cut("its release no longer receives traffic")
   }
 
   #tick(): void {

@@ -83,7 +83,13 @@ export class Route {
 
   /** The latest end of a new request's wait; undefined: it may go at once. */
   heldUntil(now: number): number | undefined {
+    if (this.#awaitsPool) return now + (this.#table.waitForPool ?? 0)
     return now < this.#heldUntil ? this.#heldUntil : undefined
+  }
+
+  get #awaitsPool(): boolean {
+    const { pools, waitForPool, maintenance } = this.#table
+    return pools.length === 0 && Boolean(waitForPool) && maintenance === undefined
   }
 
   /** Returns false when too many requests wait already. */
@@ -99,6 +105,7 @@ export class Route {
 
   letGo(): void {
     this.#heldUntil = 0
+    if (this.#awaitsPool) return
     const waiting = [...this.#held]
     this.#held.clear()
     for (const request of waiting) request.go()

@@ -148,6 +148,8 @@ function frontendLines(
     "  http-request allow if { var(txn.next) -m found }",
     "  http-request set-var(txn.began) date(0,us)",
     ...strictRules(lua),
+    `  http-request set-var(txn.page) var(txn.row),field(${holdField(frontend) + 1},|)`,
+    '  http-request return status 503 content-type text/html lf-string "%[var(txn.page),b64dec]" hdr Retry-After 60 hdr Cache-Control no-store hdr X-Immunity-Router maintenance if { var(txn.page) -m len gt 0 }',
     // The id proves that the request is a copy; the instance only learns that it is one.
     `  http-request set-var(txn.id) req.hdr(X-Immunity-Copy) if { req.hdr(X-Immunity-Copy) -m beg ${secret}. }`,
     "  http-request del-header X-Immunity-Copy",

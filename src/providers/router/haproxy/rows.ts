@@ -39,7 +39,7 @@ export const poolRowsOf = (routing: RoutingState): string =>
 
 /**
  * A route as one value, so that one `set map` replaces it atomically: salt, stable backend, copied share,
- * each pool's end and backend, fixed users' backend, end of the hold. Unstable pools come first.
+ * each pool's end and backend, fixed users' backend, end of the hold, maintenance page. Unstable pools come first.
  */
 function rowOf(route: RouteSpec | undefined, frontend: Frontend, held = 0): string {
   const rank = (pool: string) => (pool === route?.stable ? 1 : 0)
@@ -61,6 +61,7 @@ function rowOf(route: RouteSpec | undefined, frontend: Frontend, held = 0): stri
     ...parts,
     nameIn(frontend, route?.first?.pool),
     String(held),
+    ...(route?.maintenance === undefined ? [] : [Buffer.from(route.maintenance).toString("base64")]),
   ].join("|")
 }
 

@@ -116,6 +116,7 @@ export function generate(seed: number): Scenario {
       order: "bisect",
       pick: 0,
     })
+  if (!quiet && !storm && chance.chance("swarm operations", 0.15)) happenings.push(...operationsOf(chance))
   const late = calls.duplicate || calls.delay || calls["slow-ack"] ? latest : 8_000
   const last = Math.max(
     ...apps.flatMap(({ releases }) => releases.map(({ at }) => at + 5_000)),
@@ -139,6 +140,25 @@ export function generate(seed: number): Scenario {
   }
 }
 
+/** Commands that state what should run, during the faults and after the releases have arrived. */
+const operationsOf = (chance: Chance): readonly ScenarioEvent[] =>
+  Array.from({ length: chance.between("count operations", 1, 6) }, (_, i) => ({
+    at: chance.between(`operation ${i} at`, settled, settled + 4 * troubles),
+    kind: "operator",
+    order: chance.pick(`operation ${i}`, [
+      "deploy",
+      "hotfix",
+      "retry",
+      "unlock",
+      "rollback-app",
+      "rollback-to",
+      "configure",
+      "scale",
+      "maintenance",
+    ] as const),
+    pick: chance.between(`operation ${i} pick`, 0, 1_000),
+  }))
+
 function planOf(chance: Chance, index: number): AppPlan {
   const name = ["papi", "mami", "nuki", "lilo", "suse"][index] ?? `app${index}`
   const site = (what: string): string => `${what} ${name}`
@@ -155,7 +175,8 @@ function planOf(chance: Chance, index: number): AppPlan {
   }
   return {
     name,
-    strategy: chance.pick(site("strategy"), strategies),
+    strategy: chance.chance(site("recreate"), 0.06) ? "recreate" : chance.pick(site("strategy"), strategies),
+    procfile: chance.chance(site("procfile"), 0.12),
     size: chance.between(site("size"), 1, 3),
     gate: chance.chance(site("gate"), 0.4),
     mirror: sandbox && chance.chance(site("mirror"), 0.25),

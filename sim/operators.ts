@@ -10,6 +10,8 @@ import { author } from "./source.ts"
 /** The time after which a person repeats an order with the same id at another control plane. */
 const patience = 10_000
 const tries = 4
+/** These can make their sender an author of a release, who may then not approve it. */
+const configuring: readonly OperatorOrder[] = ["configure", "deploy", "hotfix", "retry", "rollback-to"]
 
 /** Gives an order to any control plane, or always to the same one, and repeats it until it is answered. */
 export function submit(
@@ -22,6 +24,7 @@ export function submit(
   attempt = 0,
 ): void {
   cluster.asking.add(id)
+  cluster.check.intents.submitted(id, command)
   const doors = cluster.planes.filter(({ up }) => up)
   const plane = doors[(door ?? attempt) % Math.max(1, doors.length)]
   let answered = false
@@ -60,7 +63,7 @@ export function operate(cluster: Cluster, order: OperatorOrder, pick: number): v
   const state = cluster.check.log.state(app)
   const command = state && commandFor(order, state, pick)
   if (!command) return
-  const by = order === "approve-as-author" ? author : "Mira"
+  const by = order === "approve-as-author" ? author : configuring.includes(order) ? "operator-2" : "Mira"
   submit(cluster, app, command, by, `op-${cluster.timeline.now}-${order}-${pick}`)
 }
 
@@ -96,7 +99,32 @@ function commandFor(order: OperatorOrder, state: Application, pick: number): Com
     case "approve-as-author":
       return { type: "approve", rollout, reason, bound: {} }
     case "deploy":
-      return { type: "deploy", commit: state.commits[pick % Math.max(1, state.commits.length)]?.id, reason }
+    case "hotfix":
+      return {
+        type: "deploy",
+        commit: state.commits[pick % Math.max(1, state.commits.length)]?.id,
+        reason,
+        hotfix: order === "hotfix",
+      }
+    case "rollback-app":
+      return { type: "rollback-app", reason }
+    case "rollback-to":
+      return {
+        type: "rollback-app",
+        to: rollouts[pick % rollouts.length]?.release,
+        keepConfig: pick % 3 === 0,
+        reason,
+      }
+    case "configure":
+      return {
+        type: "configure",
+        changes: [{ key: "LEVEL", region: undefined, value: { plain: String(pick) } }],
+        reason,
+      }
+    case "scale":
+      return { type: "scale", region: "prod", sizes: { web: 1 + (pick % 4) }, reason }
+    case "maintenance":
+      return { type: "start-maintenance", region: "prod", reason }
     case "remove":
       return { type: "remove-app", reason }
     case "replace-instance": {
@@ -136,6 +164,8 @@ function attend(cluster: Cluster, state: Application, round: number): void {
   const reason = "looked at it"
   if (calm && isGone(state))
     give({ type: "add-app", source: { url: state.app, branch: "main" } }, "add-again")
+  if (calm && state.regions.some(({ maintenance }) => maintenance))
+    give({ type: "end-maintenance", reason }, "reopen")
   if (calm && state.paused) give({ type: "resume", rollout: undefined, reason }, "resume-app")
   for (const lock of calm ? state.locks : [])
     give({ type: "unlock", lock: lock.id, reason, preventive: "a test" }, `unlock-${lock.id}`)
@@ -145,7 +175,7 @@ function attend(cluster: Cluster, state: Application, round: number): void {
       const digest = state.releases[rollout.release]?.digest
       give({ type: "approve", rollout: number, reason, bound: { digest } }, `approve-${number}`)
     }
-    if (!calm || phase.name !== "holding") continue
+    if (!calm || phase.name !== "holding" || phase.hold.why === "maintenance") continue
     const { hold } = phase
     // Good releases go on and bad ones are rolled back; a proposal is applied where a rollback has no target.
     const good = cluster.source.natureOf(rollout.release) === "good"

@@ -17,7 +17,7 @@ export function policyOf(plan: AppPlan): Policy {
     mirror: plan.mirror ? { from: "prod", sample: 1, timeout: 1_000 } : undefined,
     compare: plan.mirror ? compare("prod") : undefined,
   })
-  const holdback = plan.size > 1 && plan.strategy !== "blue-green" ? true : undefined
+  const holdback = plan.size > 1 && !["blue-green", "recreate"].includes(plan.strategy) ? true : undefined
   const gate = plan.gate ? { expires: 3_600_000, notAuthor: true } : undefined
   const prod = region("prod", plan, {
     production: true,
@@ -47,6 +47,7 @@ export function policyOf(plan: AppPlan): Policy {
     ...(plan.rehearsals
       ? { failures: { every: plan.rehearsals.failures }, drill: { every: plan.rehearsals.drill } }
       : {}),
+    ...(plan.procfile ? procfile : {}),
     notify: [
       {
         webhook: `https://hooks.example/${secretCanary}`,
@@ -54,6 +55,15 @@ export function policyOf(plan: AppPlan): Policy {
       },
     ],
   })
+}
+
+const procfile: Partial<Policy> = {
+  releaseCommand: { command: "migrate", timeout: 60_000 },
+  processes: [
+    { name: "worker", start: "worker", size: 1 },
+    { name: "clock", start: "clock", size: 1, recreate: true },
+  ],
+  keepFor: 20_000,
 }
 
 const watched = { critical: true, tolerateRatio: 0.2 } as const

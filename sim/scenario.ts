@@ -66,6 +66,8 @@ export type AppPlan = {
   readonly rehearsals?: { readonly failures: number; readonly drill: number } | undefined
   /** `ask`: a person decides on an undecided comparison; absent: the budget of harm decides. */
   readonly undecided?: "ask" | undefined
+  /** It has a release command, a worker, a singleton scheduler and a lifetime for kept pools. */
+  readonly procfile?: boolean | undefined
   readonly releases: readonly ReleasePlan[]
 }
 
@@ -138,6 +140,12 @@ export type OperatorOrder =
   | "retry"
   | "bisect"
   | "deploy"
+  | "hotfix"
+  | "rollback-app"
+  | "rollback-to"
+  | "configure"
+  | "scale"
+  | "maintenance"
   | "replace-instance"
   /** Removes the application; the people on duty add it again after the last fault. */
   | "remove"

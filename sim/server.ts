@@ -169,7 +169,9 @@ export class Server {
     if (stale) return refused(stale)
     if (this.jobs.has(job.id)) return { kind: "done" }
     const now = this.#now()
-    const nature = this.#natureOf(job.kind === "build" ? job.commit : job.release)
+    const nature = this.#natureOf(
+      job.kind === "build" ? job.commit : job.kind === "task" ? job.instance.release : job.release,
+    )
     const outcome = outcomeOf(job, nature)
     // An artifact may be built again after its application was removed and added.
     if (outcome.kind === "built") this.pruned.delete(outcome.digest)
@@ -178,7 +180,7 @@ export class Server {
       job,
       app: fence.app,
       startedAt: now,
-      endsAt: now + 500 + this.#chance.between(`job:${job.id}`, 0, 1500),
+      endsAt: now + 500 + this.#chance.between(`job:${job.id}`, 0, job.kind === "task" ? 6_000 : 1500),
       outcome,
     })
     return { kind: "done" }

@@ -1,3 +1,4 @@
+import { commitOf } from "../src/core/model/configuration.ts"
 import type { CommitId } from "../src/core/model/ids.ts"
 import type { SeenCommit } from "../src/ports/source.ts"
 import type { AppPlan, Nature } from "./scenario.ts"
@@ -53,8 +54,9 @@ export class SourceModel {
     return commits.filter((commit) => placeOf(commit) > placeOf(head))
   }
 
-  natureOf(commit: CommitId): Nature {
-    return this.#natures.get(commit) ?? "good"
+  /** `id`: of a commit or of one of its releases. */
+  natureOf(id: string): Nature {
+    return this.#natures.get(commitOf(id)) ?? "good"
   }
 
   #pushed(app: string): readonly SeenCommit[] {

@@ -1,4 +1,5 @@
 import { standstills } from "../../src/core/lifecycle/ways-out.ts"
+import { commitOf } from "../../src/core/model/configuration.ts"
 import { type Rollout, terminal } from "../../src/core/rollout/rollout.ts"
 import { lastWeight } from "../../src/core/rollout/schedule.ts"
 import type { Append, StoredEvent } from "../../src/ports/journal.ts"
@@ -59,10 +60,11 @@ export class AppendRules {
         say("I23", `${region.name} has ${open.map(({ number }) => number).join(" and ")} under way`)
       for (const pool of new Set(Object.values(region.instances).map((instance) => instance.pool))) {
         const live = Object.values(region.instances).filter(
-          (instance) => instance.pool === pool && !instance.retired && !instance.condemned,
+          (instance) =>
+            instance.pool === pool && !instance.retired && !instance.condemned && !instance.process,
         )
-        if (live.length > region.policy.size)
-          say("I22", `${region.name} wants ${live.length} of ${region.policy.size} in pool ${pool}`)
+        const size = this.#findings.log.scaled.get(`${stream}/${region.name}`)?.at(-1) ?? region.policy.size
+        if (live.length > size) say("I22", `${region.name} wants ${live.length} of ${size} in pool ${pool}`)
       }
     }
   }
@@ -91,13 +93,20 @@ export class AppendRules {
         return
       }
       case "rollout-queued": {
+        if (event.restores) {
+          const origin = log.past(stream, event.restores)
+          if (!origin?.everSucceeded || commitOf(origin.release) !== commitOf(event.release))
+            say("I12", `rollout ${event.rollout} restores a release that never succeeded`)
+          return
+        }
         const index = state?.regions.findIndex(({ name }) => name === event.region) ?? 0
         const below = index > 0 ? state?.regions[index - 1]?.name : undefined
         const proven = [...log.pasts.values()].some(
           (past) =>
             past.app === stream &&
             past.region === below &&
-            past.release === event.release &&
+            // A retry takes the current configuration straight to the region where it failed.
+            (ordered ? commitOf(past.release) === commitOf(event.release) : past.release === event.release) &&
             past.everSucceeded &&
             !past.removed,
         )
@@ -112,6 +121,7 @@ export class AppendRules {
             past.region === event.region &&
             past.release === event.release &&
             !past.superseded &&
+            past.number >= (log.selected.get(`${stream}/${event.release}`) ?? 0) &&
             !past.removed,
         )
         // Only an order of a person may repeat a release; rejecting it at a gate is no such order.
@@ -208,6 +218,8 @@ export class AppendRules {
         const region = state?.regions.find((known) => known.name === event.region)
         const instance = region?.instances[event.instance]
         if (!region || !instance || instance.state === "ended") return
+        // Workers follow their release's traffic, singletons stop first, and scaling down is on request.
+        if (instance.process || region.policy.strategy === "recreate" || has("scaled")) return
         // An instance that ended on a lost server may be retired.
         if (state?.left?.[instance.server]?.lost !== undefined && this.#gone(event.instance)) return
         const ready = Object.values(region.instances).some(
@@ -254,7 +266,7 @@ export class AppendRules {
         if (event.step > 0 && rollout) this.#passed(rollout, event.step - 1, batch, say)
         return
       case "rollout-succeeded":
-        if (rollout) this.#baked(rollout, batch, say)
+        if (rollout && !rollout.restores) this.#baked(rollout, batch, say)
         if (rollout && this.#routed(stream, rollout) < lastWeight(rollout.schedule) * 100 - 0.01)
           say(
             "I30",
@@ -282,6 +294,7 @@ export class AppendRules {
   ): void {
     const { log } = this.#findings
     const past = log.past(stream, number)
+    if (past?.queued.restores) return
     const locks = [...(log.locks.get(stream)?.values() ?? [])]
     const isLocked = locks.some((region) => region === undefined || region === past?.region)
     if (isLocked && !past?.queued.bisects) say("I11", `rollout ${number} ${what} while locked`)
@@ -299,9 +312,12 @@ export class AppendRules {
     return (
       region?.policy.production === false &&
       serving !== undefined &&
-      (log.quarantined.has(`${stream}/${serving.release}`) ||
-        log.state(stream)?.releases[serving.release]?.withdrawn === true) &&
-      tried.everSucceeded &&
+      ([...log.quarantined].some((id) => id.startsWith(`${stream}/${commitOf(serving.release)}`)) ||
+        log.state(stream)?.releases[serving.release]?.withdrawn === true ||
+        log.state(stream)?.releases[serving.release]?.reverted === true) &&
+      [...log.pasts.values()].some(
+        (past) => past.region === name && past.release === tried.release && past.everSucceeded,
+      ) &&
       tried.number < serving.number
     )
   }
@@ -312,6 +328,7 @@ export class AppendRules {
   #baked(rollout: Rollout, batch: readonly StoredEvent[], say: (rule: string, what: string) => void): void {
     if (batch.some(({ event, by }) => event.type === "hold-ended" && by !== "immunity")) return
     if (batch.some(({ event }) => event.type === "rollout-succeeded" && event.stopgap)) return
+    if (rollout.lastLook?.decision.rule === "failing-baseline") return this.#replacesFailing(rollout, say)
     const needed = rollout.policy.regions.find(({ name }) => name === rollout.region)?.bake ?? 0
     const { phase } = rollout
     if (phase.name !== "baking" || phase.window.observed < needed)
@@ -350,6 +367,7 @@ export class AppendRules {
     if (!rollout.schedule[step]?.analysis || !policy?.compare || rollout.from === undefined) return
     if (batch.some(({ event, by }) => event.type === "hold-ended" && by !== "immunity")) return
     const look = rollout.lastLook
+    if (look?.decision.rule === "failing-baseline") return this.#replacesFailing(rollout, say)
     const { phase } = rollout
     if ("window" in phase && phase.window.observed < policy.compare.for)
       say(
@@ -374,6 +392,14 @@ export class AppendRules {
     const { minSamples } = policy.compare
     if (served < minSamples * 0.9)
       say("I27", `rollout ${rollout.number} passed with ${Math.floor(served)} of ${minSamples} requests`)
+  }
+
+  /** A window is cut short only where the baseline can really be failing. */
+  #replacesFailing({ number, from = 0, policy }: Rollout, say: (rule: string, what: string) => void): void {
+    const { source, scenario } = this.#world
+    const isGood = source.natureOf(this.#findings.log.past(policy.app, from)?.release ?? "") === "good"
+    if (isGood && !scenario.happenings.some(({ kind }) => kind.startsWith("instance-")))
+      say("I27", `rollout ${number} was expedited beside a healthy baseline`)
   }
 
   #served(rollout: Rollout): Readonly<Record<string, number>> {

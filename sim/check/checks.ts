@@ -12,6 +12,7 @@ import { secretCanary } from "../policy.ts"
 import type { World } from "../world.ts"
 import { AppendRules } from "./append-rules.ts"
 import { Findings } from "./findings.ts"
+import { IntentRules } from "./intent-rules.ts"
 import { OrderRules } from "./order-rules.ts"
 import { TimedRules, type WorldWithPlanes } from "./timed-rules.ts"
 
@@ -26,6 +27,7 @@ export class Checks extends Findings {
   mutations = 0
   /** The time of the last order. */
   mutatedAt = Number.NEGATIVE_INFINITY
+  readonly intents: IntentRules
   readonly #world: World
   readonly #appends: AppendRules
   readonly #orders: OrderRules
@@ -34,6 +36,7 @@ export class Checks extends Findings {
   constructor(world: WorldWithPlanes) {
     super(world)
     this.#world = world
+    this.intents = new IntentRules(world, this)
     this.#appends = new AppendRules(world, this)
     this.#orders = new OrderRules(world, this)
     this.#timed = new TimedRules(world, this)
@@ -55,6 +58,7 @@ export class Checks extends Findings {
     for (const event of stored) this.#world.digest.add(event.hash)
     this.#appends.appended(plane, append, stored)
     this.#timed.appended(stored)
+    this.intents.appended(append, stored)
   }
 
   /** Evidence, like events, may be added only by the holder of the application's lease. */
@@ -107,7 +111,11 @@ export class Checks extends Findings {
     this.mutations++
     this.mutatedAt = this.#world.timeline.now
     this.#orders.sent(plane, verb, fence, what)
-    if (verb === "routes") this.#orders.tableSent(plane, fence, what as readonly RouteSpec[])
+    if (verb === "routes") {
+      const routes = what as readonly RouteSpec[]
+      this.#orders.tableSent(plane, fence, routes)
+      this.intents.tableSent(fence.app, plane.engine?.version(fence.app), routes)
+    }
   }
 
   acknowledgedTable(fence: Fence, routes: unknown): void {
@@ -128,7 +136,18 @@ export class Checks extends Findings {
 
   answered(app: string, id: string, command: Command, result: Result): void {
     if (result.kind !== "done") return
-    const always = ["lock", "pause", "retry", "unlock", "replace-instance"]
+    const always = [
+      "lock",
+      "pause",
+      "retry",
+      "unlock",
+      "replace-instance",
+      "rollback-app",
+      "configure",
+      "scale",
+      "start-maintenance",
+      "end-maintenance",
+    ]
     if (always.includes(command.type) && !this.#world.store.commands.has(id))
       this.violated("I14", `${app}: ${command.type} was acknowledged and is nowhere in the log`)
     if (!command.type.startsWith("add-app")) this.doneCommands.set(id, app)

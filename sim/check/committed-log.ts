@@ -40,6 +40,10 @@ export class CommittedLog {
   readonly quarantined = new Set<string>()
   readonly built = new Set<string>()
   readonly stable = new Map<string, number | undefined>()
+  /** Every size to which a region was scaled. */
+  readonly scaled = new Map<string, readonly number[]>()
+  /** For a release that an operator selected, the number of the first rollout after that. */
+  readonly selected = new Map<string, number>()
 
   state(app: string): Application | undefined {
     return this.#states.get(app)
@@ -79,6 +83,15 @@ export class CommittedLog {
       case "build-succeeded":
         this.built.add(`${app}/${event.commit}`)
         return
+      case "scaled":
+        this.scaled.set(`${app}/${event.region}`, [
+          ...(this.scaled.get(`${app}/${event.region}`) ?? []),
+          event.size,
+        ])
+        return
+      case "release-selected":
+        this.selected.set(`${app}/${event.release}`, this.state(app)?.nextRollout ?? 0)
+        return
       case "instance-requested":
         this.requested.set(event.instance, app)
         return
@@ -114,6 +127,7 @@ export class CommittedLog {
     this.locks.delete(app)
     for (const of of [...this.quarantined]) if (of.startsWith(`${app}/`)) this.quarantined.delete(of)
     for (const of of [...this.stable.keys()]) if (of.startsWith(`${app}/`)) this.stable.delete(of)
+    for (const of of [...this.scaled.keys()]) if (of.startsWith(`${app}/`)) this.scaled.delete(of)
     for (const past of this.pasts.values()) if (past.app === app) past.removed = true
   }
 

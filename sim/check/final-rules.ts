@@ -1,4 +1,7 @@
 import { evolve } from "../../src/core/evolve.ts"
+import { keptUntil } from "../../src/core/instances/kept-pools.ts"
+import { readyCount, wantedCount } from "../../src/core/instances/pool-sizes.ts"
+import { typesOf } from "../../src/core/instances/process-types.ts"
 import {
   observe,
   observeControlBefore,
@@ -6,8 +9,10 @@ import {
   startJudge,
   verdicts,
 } from "../../src/core/judge/judge.ts"
+import { builtRelease } from "../../src/core/model/configuration.ts"
 import type { Verdict } from "../../src/core/model/verdict.ts"
 import { terminal } from "../../src/core/rollout/rollout.ts"
+import type { Application, Region } from "../../src/core/state/application.ts"
 import { emptyApplication } from "../../src/core/state/empty-application.ts"
 import type { Cluster } from "../cluster.ts"
 import { commitId } from "../source.ts"
@@ -36,6 +41,13 @@ export function pendingWork(cluster: Cluster): string | undefined {
         if (instance.retired) return `${name}: ${instance.id} is on its way out`
         if (instance.state !== "ready") return `${name}: ${instance.id} is ${instance.state}`
       }
+    if (state.releaseJob) return `${name}: ${state.releaseJob.job} has not ended`
+    if (state.regions.some(({ restore }) => restore)) return `${name}: a rollback has not begun`
+    if (state.regions.some((region) => keptUntil(state, region)))
+      return `${name}: a kept pool has not expired`
+    if (state.regions.some((region) => lacksInstances(state, region)))
+      return `${name}: an instance is missing`
+    if (state.regions.some(({ maintenance }) => maintenance)) return `${name} is in maintenance`
     if (state.drill) return `${name}: drill ${state.drill.number} is not gone`
     const wanted = new Set(state.regions.flatMap((region) => Object.keys(region.instances)))
     for (const [id, instance] of server.instances)
@@ -54,6 +66,16 @@ export function pendingWork(cluster: Cluster): string | undefined {
   if (store.outbox.some(({ dead }) => !dead)) return "notices wait to be told"
   return undefined
 }
+
+/** True during a restart backoff, when a pool has no record of the instances that it lacks. */
+const lacksInstances = (state: Application, region: Region): boolean =>
+  [region.stable ?? 0, ...region.kept]
+    .flatMap((pool) => state.rollouts[pool] ?? [])
+    .some((pool) =>
+      typesOf(pool.policy).some(
+        (type) => readyCount(region, pool, type) < (wantedCount(state, region, pool, type) ?? 0),
+      ),
+    )
 
 /** The liveness promise that is broken by a reason of `unrest`. */
 export function livenessOf(unrest: string): string {
@@ -89,6 +111,7 @@ export function checkWholeRun(cluster: Cluster): void {
     checkVerdicts(cluster, stream)
   }
   checkNotices(cluster)
+  if (pendingWork(cluster) === undefined) check.intents.atRest()
   for (const acked of check.acked)
     if (store.streams.get(acked.stream)?.[acked.version - 1]?.hash !== acked.hash)
       check.violated("I14", `${acked.stream}: acknowledged event ${acked.version} is lost`)
@@ -243,5 +266,5 @@ function checkAutomaticRollback({ check, source, scenario, store }: Cluster, pas
 
 /** After a rollback by a person, the last release may wait for a person as well. */
 const behindBad = (cluster: Cluster, app: string, last: number): boolean =>
-  cluster.check.log.state(app)?.quarantine[commitId(app, last)] !== undefined &&
+  cluster.check.log.state(app)?.quarantine[builtRelease(commitId(app, last))] !== undefined &&
   cluster.scenario.apps.some(({ releases }) => releases.some(({ irreversible }) => irreversible))

@@ -1,3 +1,4 @@
+import { commitOf } from "../../src/core/model/configuration.ts"
 import type { InstanceSpec, JobSpec, PoolSpec, RouteSpec } from "../../src/core/state/effects.ts"
 import { placesOf } from "../../src/core/state/places.ts"
 import type { Observed } from "../../src/ports/agent.ts"
@@ -5,6 +6,7 @@ import { type Lease, presenceOf } from "../../src/ports/leases.ts"
 import type { Fence } from "../../src/ports/router.ts"
 import type { ControlPlane } from "../control-plane.ts"
 import type { World } from "../world.ts"
+import { overlappingReleaseCommands, prematureStart } from "./exclusive-rules.ts"
 import type { Findings } from "./findings.ts"
 import { ObservedStates } from "./observed-states.ts"
 import { sameData } from "./same-data.ts"
@@ -149,7 +151,7 @@ export class OrderRules {
           (route) => job.kind === "test" && route.route === job.route,
         )
         if (job.kind === "test" && !preview?.pools.length) say("I10", `${job.id} has nothing to test`)
-        if (job.kind === "test" && !log.built.has(`${fence.app}/${job.release}`))
+        if (job.kind === "test" && !log.built.has(`${fence.app}/${commitOf(job.release)}`))
           say("I31", `${job.id} tests what was never built`)
         return
       }
@@ -187,8 +189,13 @@ export class OrderRules {
       const [, region = ""] = route.route.split("/")
       const itself = believed?.regions.find(({ name }) => name === region)
       const left = Object.values(itself?.instances ?? {}).find(
-        ({ pool, state, address, retired }) =>
-          pool === itself?.stable && state !== "ended" && state !== "starting" && address && !retired,
+        ({ pool, state, address, retired, process }) =>
+          !process &&
+          pool === itself?.stable &&
+          state !== "ended" &&
+          state !== "starting" &&
+          address &&
+          !retired,
       )
       if (route.pools.length === 0 && left)
         say("I2", `${route.route} goes to nobody while ${left.id} still runs`)
@@ -206,7 +213,7 @@ export class OrderRules {
           say("I10", `${pool.pool} was never queued`)
           continue
         }
-        if (!past.started || !log.built.has(`${fence.app}/${past.release}`))
+        if (!past.started || !log.built.has(`${fence.app}/${commitOf(past.release)}`))
           say("I10", `${pool.pool} never started`)
         if (past.queued.gate && !past.approved) say("I10", `${pool.pool} has no approval`)
         const raisedAtAll = pool.weight > this.#routed(fence.app, route.route, pool.pool) + 0.01
@@ -248,6 +255,7 @@ export class OrderRules {
           instance.app === app &&
           instance.spec.region === region &&
           instance.spec.id.includes(`-r${stable}-`) &&
+          !instance.spec.run.health.runs &&
           instance.differences.length === 0 &&
           !server.released.has(instance.spec.id) &&
           !log.state(app)?.regions.some((known) => known.instances[instance.spec.id]?.retired) &&
@@ -255,7 +263,7 @@ export class OrderRules {
       )
       if (idle) say("I2", `${route.route} goes to nobody while ${idle.spec.id} could serve`)
     }
-    const size = this.#world.policies.get(app)?.regions.find(({ name }) => name === region)?.size ?? 1
+    const size = Math.min(...this.#sizes(app, region))
     const others = route.pools.filter(({ instances }) => instances.length > 0).length > 1
     for (const { pool, weight, instances } of route.pools) {
       if (!others) continue
@@ -304,12 +312,15 @@ export class OrderRules {
       if (isNew && server.released.has(id)) say("I4", `${id} was released before`)
       this.#surge(fence.app, region, say)
     }
+    const conflict = this.#conflict(verb, fence.app, what)
+    if (conflict) say("I35", conflict)
     if (verb !== "routes") return
     for (const route of what as readonly RouteSpec[]) {
       for (const { id } of route.pools.flatMap((pool) => pool.instances)) {
         const instance = server.instances.get(id)
         if (
           !instance ||
+          instance.spec.run.health.runs ||
           (instance.stopped && !server.lost.has(id)) ||
           instance.readyAt > this.#world.timeline.now
         )
@@ -317,6 +328,16 @@ export class OrderRules {
         if (server.released.has(id)) say("I4", `${route.route} names ${id}, which was released`)
       }
     }
+  }
+
+  #conflict(verb: string, app: string, what: unknown): string | undefined {
+    if (verb === "run-job") return overlappingReleaseCommands(this.#world, app)
+    const spec = what as InstanceSpec
+    if (verb !== "start" || this.#world.server.instances.get(spec.id)?.startedAt !== this.#world.timeline.now)
+      return undefined
+    const { restores, bisects } =
+      this.#findings.log.past(app, Number(/-r(\d+)-/.exec(spec.id)?.[1]))?.queued ?? {}
+    return prematureStart(this.#world, app, spec, Boolean(restores ?? bisects))
   }
 
   /** A pool names only ready instances; the stable pool may name running ones if none is ready. */
@@ -344,16 +365,23 @@ export class OrderRules {
 
   #surge(app: string, region: string, say: (rule: string, text: string) => void): void {
     const { server, timeline } = this.#world
-    const size = this.#world.policies.get(app)?.regions.find(({ name }) => name === region)?.size ?? 1
+    const size = Math.max(...this.#sizes(app, region))
     const alive = [...server.instances.values()].filter(
       (instance) =>
         instance.app === app &&
         instance.spec.region === region &&
+        !instance.spec.run.health.runs &&
         !instance.stopped &&
         (instance.endedAt ?? Number.POSITIVE_INFINITY) > timeline.now,
     ).length
     // New, old and kept instances, and those of each that are draining.
     if (alive > size * 4 + 2) say("I22", `${alive} instances live in ${region}, whose size is ${size}`)
+  }
+
+  /** The declared size, and those that the region was scaled to. */
+  #sizes(app: string, region: string): readonly number[] {
+    const declared = this.#world.policies.get(app)?.regions.find(({ name }) => name === region)?.size ?? 1
+    return [declared, ...(this.#findings.log.scaled.get(`${app}/${region}`) ?? [])]
   }
 
   #routed(app: string, route: string, pool: string): number {

@@ -103,9 +103,18 @@ export class TimedRules {
       phase?.name === "rolling-back"
     const region = state?.regions.find((known) => known.name === past?.region)
     const ready = Object.values(region?.instances ?? {}).filter(
-      (instance) => instance.pool === region?.stable && instance.state === "ready" && !instance.retired,
+      (instance) =>
+        instance.pool === region?.stable &&
+        instance.state === "ready" &&
+        !instance.retired &&
+        !instance.process,
     ).length
-    if (!stillGoing || !region || ready * 2 < region.policy.size) return
+    if (
+      !stillGoing ||
+      !region ||
+      ready * 2 < (log.scaled.get(`${app}/${region.name}`)?.at(-1) ?? region.policy.size)
+    )
+      return
     const route = this.#world.server.tables[app]?.routes.find(
       (known) => known.route === `${app}/${region.name}`,
     )

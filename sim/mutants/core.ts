@@ -181,7 +181,7 @@ export const coreMutants: readonly Mutant[] = [
     ],
     "a lock does not stop a start": ["|| blockerOf(draft.state, rollout, draft.at)) return", ") return"],
     "what was quarantined meanwhile starts all the same": [
-      "if (release && blockOf(draft.state, release)) {",
+      "if (release && !rollout.restores && blockOf(draft.state, release)) {",
       "if (release && false) {",
       {
         needs: ['"secondRegion":true', '"errors"'],
@@ -247,12 +247,12 @@ export const coreMutants: readonly Mutant[] = [
       "const release = newestRelease(",
     ],
     "what failed is tried for ever": [
-      "return triedAfter(app, region, release, 0) ? undefined : release",
+      "return triedAfter(app, region, release, release.selectedAfter ?? 0) ? undefined : release",
       "return release",
       { scenario: "a person says no at the gate" },
     ],
     "what failed is tried for ever, quarantine or not": [
-      "return triedAfter(app, region, release, 0) ? undefined : release",
+      "return triedAfter(app, region, release, release.selectedAfter ?? 0) ? undefined : release",
       "return release",
       {
         also: [
@@ -324,10 +324,24 @@ export const coreMutants: readonly Mutant[] = [
       "new Set([region.stable, region.active, ...region.kept]",
       "new Set([region.stable, region.active]",
     ],
-    "one instance too many": [
-      "Math.min(wanted - good.length, roomFor(",
-      "Math.min(wanted + 1 - good.length, roomFor(",
+    "one instance too many": ["wanted - good.length,", "wanted + 1 - good.length,"],
+  }),
+  ...mutantsOf("src/core/releases/evolve-releases.ts", {
+    "intent: a selected release keeps its old rank": [
+      "    order,\n    selectedAfter:",
+      "    selectedAfter:",
+      { needs: ['"order":"hotfix"'] },
     ],
+  }),
+  ...mutantsOf("src/core/instances/process-types.ts", {
+    "intent: a release drops the scaled size": [
+      "if (!serving?.scale) return",
+      "if (serving !== null) return",
+      { needs: ['"order":"scale"'] },
+    ],
+  }),
+  ...mutantsOf("src/core/rollout/release-command.ts", {
+    "intent: release commands overlap": ["state.releaseJob || ", "", { needs: ['"procfile":true'] }],
   }),
   ...mutantsOf("src/core/evolve.ts", {
     "ids are used again": ["nextSerial: region.nextSerial + 1,", "nextSerial: region.nextSerial,"],
@@ -337,8 +351,8 @@ export const coreMutants: readonly Mutant[] = [
       { needs: ['"suse"'] },
     ],
     "a pool that was left keeps its place": [
-      "          stable: event.to,\n",
-      "          stable: region.stable,\n",
+      "stable: event.to,",
+      "stable: region.stable,",
       { needs: ['"order":"rollback"'], scenario: "a person takes a success back" },
     ],
     "what happened to a rollout that is forgotten breaks the fold": [

@@ -14,8 +14,9 @@ import { addOpen } from "./open.ts"
 import { addOrders } from "./orders.ts"
 import { line, print, printApp, printInstances, printRollout, printTimeline } from "./print.ts"
 import { addRecord } from "./record.ts"
+import { rolloutTarget } from "./rollout-target.ts"
 import { addServers } from "./servers.ts"
-import { appName, base, type Common, client, split } from "./target.ts"
+import { appName, base, type Common, client } from "./target.ts"
 import { telling } from "./telling.ts"
 
 /** Commands that read or steer a running server, through its API alone. */
@@ -39,7 +40,7 @@ export function addClientCommands(program: Command): void {
     "errors <rollout>",
     "List the errors in its logs, those that the release before did not log first",
   ).action(async (target: string, options: Common) => {
-    const { app, number } = split(target)
+    const { app, number } = await rolloutTarget(target, "show", options)
     const errors = await client(options).get<LoggedErrorView[]>(`/v1/apps/${app}/rollouts/${number}/errors`)
     print(options, errors, () => {
       for (const { message, path = "", at = "", count, isNew } of errors)
@@ -100,8 +101,8 @@ async function why(target: string | undefined, options: Common): Promise<void> {
     process.exitCode = exit.undecided
 }
 
-function rolloutOf(options: Common, target: string): Promise<RolloutView> {
-  const { app, number } = split(target)
+async function rolloutOf(options: Common, target: string): Promise<RolloutView> {
+  const { app, number } = await rolloutTarget(target, "show", options)
   return client(options).get<RolloutView>(`/v1/apps/${app}/rollouts/${number}`)
 }
 

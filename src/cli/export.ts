@@ -3,7 +3,8 @@ import type { RouteView } from "../api/contract/views.ts"
 import { exit, Stop } from "./client.ts"
 import { group } from "./groups.ts"
 import { nginxConfiguration, nginxLacks } from "./nginx.ts"
-import { appName, base, type Common, client, split } from "./target.ts"
+import { rolloutTarget } from "./rollout-target.ts"
+import { appName, base, type Common, client } from "./target.ts"
 
 /** Commands that print the current state for other programs. */
 export function addExport(program: Command): void {
@@ -11,7 +12,7 @@ export function addExport(program: Command): void {
   base(exported, "comparison <rollout>", "Print what was measured of papi#7, for: immunity judge --stream")
     .option("--stage <stage>", "mirroring, shifting or baking", "shifting")
     .action(async (target: string, options: Common & { stage: string }) => {
-      const { app, number } = split(target)
+      const { app, number } = await rolloutTarget(target, "export", options)
       const query = new URLSearchParams({ stage: options.stage })
       const lines = await client(options).get<unknown[]>(
         `/v1/apps/${app}/rollouts/${number}/comparison?${query}`,
@@ -23,7 +24,7 @@ export function addExport(program: Command): void {
     "proof <rollout>",
     "Print a rollout's measurements and verdicts, for: immunity verify",
   ).action(async (target: string, options: Common) => {
-    const { app, number } = split(target)
+    const { app, number } = await rolloutTarget(target, "export", options)
     const proof = await client(options).get(`/v1/apps/${app}/rollouts/${number}/proof`)
     process.stdout.write(`${JSON.stringify(proof)}\n`)
   })

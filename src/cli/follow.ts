@@ -1,10 +1,15 @@
 import { durationOf, durationPattern } from "../api/contract/durations.ts"
 import type { AppView, RolloutSummary, RolloutView } from "../api/contract/views.ts"
 import { exit, Stop } from "./client.ts"
+import { tailOfJob } from "./logs.ts"
 import { line, print, safe } from "./print.ts"
 import { type Common, client } from "./target.ts"
 
-const lookEvery = 500
+const lookEvery = 250
+const logTailLines = 30
+
+/** `7be2d4e.c3` → `7be2d4e`; the views name releases in their `commit` fields. */
+export const commitIn = (release: string): string => release.replace(/\..*/, "")
 
 /** Options of every command whose result can be waited for. */
 export type Order = Common & {
@@ -34,6 +39,7 @@ export async function followRollout(
     tell(options, `${app}#${number}`, view.summary)
     return ended(view.summary, ordered) !== undefined
   })
+  await printReleaseLog(options, view)
   const code = ended(view.summary, ordered) ?? exit.running
   print(options, view, () => undefined)
   process.exitCode = code
@@ -60,23 +66,35 @@ export async function followSearch(
   process.exitCode = view.search ? exit.ok : exit.undecided
 }
 
-/** Waits until a commit serves everywhere, has failed, or needs a person. */
+/** Waits until a commit serves everywhere, has failed, or needs a person. Rollouts that had ended `before` do not count. */
 export async function followCommit(
   options: Common,
   app: string,
   commit: string,
   limit: number,
+  before?: AppView,
 ): Promise<void> {
+  const past = new Set(
+    before?.rollouts.flatMap(({ number, endedAt }) => (endedAt === undefined ? [] : [number])),
+  )
+  const isOwn = (rollout: RolloutSummary): boolean =>
+    commitIn(rollout.commit) === commit && !past.has(rollout.number)
   let code: number = exit.running
   let view = await client(options).get<AppView>(`/v1/apps/${app}`)
   await until(limit, `${app} ${commit}`, async () => {
     view = await client(options).get<AppView>(`/v1/apps/${app}`)
-    const mine = view.rollouts.filter((rollout) => rollout.commit === commit)
+    const mine = view.rollouts.filter(isOwn)
     for (const rollout of mine) tell(options, `${app}#${rollout.number}`, rollout)
     const found = endOfCommit(view, commit, mine)
     if (found !== undefined) code = found
     return found !== undefined
   })
+  const failed = view.rollouts.find((rollout) => isOwn(rollout) && rollout.phase === "failed")
+  if (failed)
+    await printReleaseLog(
+      options,
+      await client(options).get<RolloutView>(`/v1/apps/${app}/rollouts/${failed.number}`),
+    )
   print(options, view, () => undefined)
   process.exitCode = code
 }
@@ -89,11 +107,29 @@ function endOfCommit(view: AppView, commit: string, rollouts: readonly RolloutSu
   const { regions } = view
   if (
     regions.length > 0 &&
-    regions.every((region) => region.serving?.commit === commit && region.active === undefined)
+    regions.every(
+      (region) => commitIn(region.serving?.commit ?? "") === commit && region.active === undefined,
+    )
   )
     return exit.ok
-  const open = rollouts.map((rollout) => ended(rollout, "deploy")).filter((code) => code !== exit.ok)
-  return open.find((code) => code === exit.badEnd) ?? open.find((code) => code === exit.undecided)
+  // A configuration change replaces a release of the same commit, so only the latest rollout of a region counts.
+  const latest = regions.flatMap(({ name }) => rollouts.find(({ region }) => region === name) ?? [])
+  const codes = latest.map((rollout) => ended(rollout, "deploy"))
+  const end = [exit.badEnd, exit.undecided].find((code) => codes.includes(code))
+  const isIdle = state === "built" && regions.every(({ active }) => active === undefined)
+  if (end !== undefined || !isIdle) return end
+  // Nothing else will follow: it was cancelled or overtaken, or its file does not name the other regions.
+  const isLive =
+    latest.length > 0 &&
+    latest.every(({ number }) => regions.some(({ serving }) => serving?.rollout === number))
+  return isLive ? exit.ok : exit.refused
+}
+
+/** Prints the end of the log of a release command that failed. */
+export async function printReleaseLog(options: Common, { releaseCommand }: RolloutView): Promise<void> {
+  if (releaseCommand?.passed !== false) return
+  const lines = await tailOfJob(releaseCommand.job, logTailLines, options)
+  process.stderr.write(lines.map((text) => `  | ${text}\n`).join(""))
 }
 
 /** The exit code for a rollout's phase; undefined while it goes on by itself. */

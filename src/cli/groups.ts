@@ -10,6 +10,7 @@ const groups = {
   export: "Routes and comparisons for other programs",
   incident: "Releases that harmed users",
   lock: "Locks, which keep anything new from starting",
+  maintenance: "Serve a 503 page instead of the application",
   metrics: "What releases are judged by",
   pools: "The old pools that are kept for a swap back",
 }

@@ -35,7 +35,7 @@ const read = (kind: string, name: string, from: number, options: Options): Promi
 const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, lookEvery))
 
 async function ofOne(name: string, options: Options): Promise<void> {
-  const kind = /-(build|test)-/.test(name) ? "job" : "instance"
+  const kind = /-(build|test|hook)-|-release-r\d+-0$/.test(name) ? "job" : "instance"
   let from = 0
   for (;;) {
     const { text, next, ended } = await read(kind, name, from, options)
@@ -44,6 +44,18 @@ async function ofOne(name: string, options: Options): Promise<void> {
     from = next
     if (ended || (stuck && !options.follow)) return
     if (stuck) await pause()
+  }
+}
+
+/** The last lines of a job's log; none if its server no longer has it. */
+export async function tailOfJob(job: string, count: number, options: Common): Promise<readonly string[]> {
+  let tail = ""
+  for (let from = 0; ; ) {
+    const chunk = await read("job", job, from, options).catch(() => undefined)
+    if (!chunk || chunk.next === from)
+      return tail === "" ? [] : logText(tail).trimEnd().split("\n").slice(-count)
+    tail = (tail + chunk.text).slice(-16_384)
+    from = chunk.next
   }
 }
 

@@ -8,12 +8,16 @@ import { restore } from "./config.ts"
 import { consent } from "./consent.ts"
 import { declare, type Own, type Run, send } from "./declared.ts"
 import { drill } from "./drill.ts"
-import { followCommit, followRollout, followSearch, type Order, patience } from "./follow.ts"
+import { commitIn, followCommit, followRollout, followSearch, type Order, patience } from "./follow.ts"
 import { sayKillSwitch } from "./kill-switch.ts"
 import { unlock } from "./locks.ts"
+import { setMaintenance } from "./maintenance.ts"
 import { preview } from "./preview.ts"
 import { line, print } from "./print.ts"
 import { remove } from "./remove.ts"
+import { followRestore, type RollbackOptions, rollbackApp } from "./rollback.ts"
+import { rolloutTarget } from "./rollout-target.ts"
+import { scale } from "./scale.ts"
 import { client, split } from "./target.ts"
 
 /** Commands of the table that do more than send: they look at the state first, or wait for how it ends. */
@@ -27,12 +31,16 @@ const own: Partial<Readonly<Record<CommandName, Run>>> = {
     target.includes("#") ? steer("resume-rollout", target, options) : resumeApp(target, options),
   deploy,
   "release-image": releaseImage,
+  "rollback-app": rollback,
+  scale,
+  "start-maintenance": (app: string, options: Order) => setMaintenance("on", app, options),
+  "end-maintenance": (app: string, options: Order) => setMaintenance("off", app, options),
   unlock,
   drill,
   "restore-configuration": restore,
   "release-pools": releasePools,
   ...Object.fromEntries(
-    (["approve", "reject", "halt", "rollback", "retry", "bisect"] as const).map((name) => [
+    (["approve", "reject", "halt", "retry", "bisect"] as const).map((name) => [
       name,
       (target: string, options: Order) => steer(name, target, options),
     ]),
@@ -60,7 +68,7 @@ type Seen = { readonly digest?: string; readonly evidence?: string }
 async function steer(name: CommandName, target: string, options: Order & Seen): Promise<void> {
   const limit = patience(options.timeout)
   const verb = name === "resume-rollout" ? "resume" : name
-  const { app, number } = split(target)
+  const { app, number } = await rolloutTarget(target, verb, options)
   const view = await client(options).get<RolloutView>(`/v1/apps/${app}/rollouts/${number}`)
   const consequences = view.consequences[verb]
   if (!consequences) {
@@ -78,14 +86,30 @@ async function steer(name: CommandName, target: string, options: Order & Seen): 
   const done = await send(options, name, { app, n: number, reason: options.reason, ...bound })
   if (options.detach || verb === "reject") return print(options, done, () => line("accepted"))
   if (name === "bisect") return followSearch(options, app, Number(number), limit)
+  if (verb === "rollback" && view.summary.phase === "succeeded") {
+    const { summary } = await client(options).get<RolloutView>(`/v1/apps/${app}/rollouts/${number}`)
+    if (summary.phase === "succeeded") return followRestore(options, app, limit)
+  }
   const next = verb === "retry" ? await newestAttempt(options, view) : Number(number)
   await followRollout(options, app, next, verb, limit)
+}
+
+function rollback(target: string, options: RollbackOptions): Promise<void> {
+  if (!target.includes("#")) return rollbackApp(target, options)
+  if (options.to !== undefined || options.keepConfig)
+    throw new Stop(
+      exit.usage,
+      `--to and --keep-config apply to an application: write ${split(target).app} instead of ${target}`,
+    )
+  return steer("rollback", target, options)
 }
 
 async function newestAttempt(options: Order, view: RolloutView): Promise<number> {
   const { rollouts } = await client(options).get<AppView>(`/v1/apps/${view.app}`)
   const { region, commit } = view.summary
-  const same = rollouts.filter((rollout) => rollout.region === region && rollout.commit === commit)
+  const same = rollouts.filter(
+    (rollout) => rollout.region === region && commitIn(rollout.commit) === commitIn(commit),
+  )
   return Math.max(...same.map((rollout) => rollout.number))
 }
 
@@ -97,7 +121,9 @@ async function deploy(
   const limit = patience(options.timeout)
   const view = await client(options).get<AppView>(`/v1/apps/${app}`)
   const chosen =
-    commit === undefined ? view.commits[0] : view.commits.find((known) => commit.startsWith(known.commit))
+    commit === undefined
+      ? view.commits[0]
+      : view.commits.find((known) => commit.startsWith(known.commit) || known.commit.startsWith(commit))
   const name = chosen?.commit ?? commit ?? "the newest commit"
   const regions = view.regions.map((region) => region.name).join(" → ") || "the regions that it names"
   const { hotfix = false, reason } = options
@@ -107,7 +133,7 @@ async function deploy(
   ])
   const done = await send(options, "deploy", { app, commit, reason, hotfix })
   if (options.detach) return print(options, done, () => line("accepted"))
-  await followCommit(options, app, name, limit)
+  await followCommit(options, app, name, limit, view)
 }
 
 async function releaseImage(
@@ -131,7 +157,9 @@ async function pause(app: string, options: Order): Promise<void> {
 }
 
 async function resumeApp(app: string, options: Order): Promise<void> {
-  const { resume } = await client(options).get<AppView>(`/v1/apps/${app}`)
+  const { resume, paused, regions } = await client(options).get<AppView>(`/v1/apps/${app}`)
+  if (!paused && !resume && regions.some(({ active }) => active?.phase === "holding"))
+    return steer("resume-rollout", app, options)
   await consent(options, `resume ${app}`, resume ?? [])
   print(options, await send(options, "resume", { app, reason: options.reason }), () => line("accepted"))
 }

@@ -2,6 +2,7 @@ import { styleText } from "node:util"
 import type {
   AppView,
   InstanceView,
+  RegionView,
   RolloutView,
   TimelineEntry,
   Tone,
@@ -44,6 +45,8 @@ export function printApp(app: AppView): void {
     const first = region.active && region.active.weight > 0 ? `${region.active.commit} (first)` : "nothing"
     const serving = region.serving ? `${region.serving.commit} ${region.ready}/${region.size}` : first
     line(`  ${region.name.padEnd(12)} ${serving.padEnd(16)} ${region.active ? region.active.sentence : ""}`)
+    if (region.processes?.some(({ name, declared }) => name !== "web" || declared !== undefined))
+      line(`  ${"".padEnd(12)} ${processSummary(region)}`)
   }
   for (const { name, strength } of app.regions)
     if (strength)
@@ -55,6 +58,15 @@ export function printApp(app: AppView): void {
   for (const lock of app.locks) line(`  lock ${lock.id} (${lock.scope}) by ${lock.by}: ${lock.because}`)
   for (const problem of app.problems) line(`  ! ${problem.part}: ${problem.problem}`)
 }
+
+/** `web 4/4 (scaled; 2 in immunity.yaml), worker 1/1` */
+export const processSummary = ({ processes = [] }: RegionView): string =>
+  processes
+    .map(
+      ({ name, ready, size, declared }) =>
+        `${name} ${ready}/${size}${declared === undefined ? "" : ` (scaled; ${declared} in immunity.yaml)`}`,
+    )
+    .join(", ")
 
 export function printRollout(view: RolloutView): void {
   const { summary } = view
@@ -77,6 +89,12 @@ export function printRollout(view: RolloutView): void {
     line(`  shares   ${migration.kind}: ${migration.paths.join(", ")}; ${migration.window}`)
     for (const promise of migration.shared) line(`  shares   ${promise}`)
     if (migration.noWayBack) line(`  no back  ${migration.noWayBack}`)
+  }
+  if (view.releaseCommand) {
+    const { job, passed } = view.releaseCommand
+    line(
+      `  release  command ${passed === undefined ? "is running" : passed ? "succeeded" : "failed"}; its output: immunity logs ${job}`,
+    )
   }
   for (const { job, name, passed, because } of view.tests)
     line(
@@ -122,6 +140,7 @@ export function printInstances(instances: readonly InstanceView[]): void {
         "the router asks nothing of it: it refuses connections or fails the router's checks",
       instance.kept && "kept for a swap back",
       instance.leaving && `leaving: ${instance.leaving}`,
+      instance.process && `process: ${instance.process}`,
       ...instance.modified.map((path) => `modified: ${path}`),
     ]
     line(

@@ -1,5 +1,7 @@
 import { orderDrill } from "./drills/drill.ts"
+import { scale } from "./instances/scale.ts"
 import { changeAutomation, reportIncident } from "./learning/orders.ts"
+import { endMaintenance, startMaintenance } from "./lifecycle/maintenance.ts"
 import { notYetGone, refusedAsRemoved, removeApp, removeRegion } from "./lifecycle/remove.ts"
 import { refusedAsBehind } from "./lifecycle/stale-journal.ts"
 import { most } from "./model/most.ts"
@@ -10,7 +12,8 @@ import { orderBisection } from "./releases/bisect.ts"
 import { configure, restoreConfiguration } from "./releases/configure.ts"
 import { deploy } from "./releases/deploy.ts"
 import { releaseImage } from "./releases/release-image.ts"
-import { approve, haltIt, reject, resume, retry, rollback, withRollout } from "./rollout/orders.ts"
+import { rollbackApp, rollbackRollout } from "./releases/restore.ts"
+import { approve, haltIt, reject, resume, retry, withRollout } from "./rollout/orders.ts"
 import { type Source, sameSource } from "./state/application.ts"
 import { type Draft, type Refusal, refuse } from "./state/draft.ts"
 import type { Command } from "./state/input.ts"
@@ -49,7 +52,15 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
     case "halt":
       return withRollout(draft, command.rollout, (rollout) => haltIt(draft, rollout, command.reason, by))
     case "rollback":
-      return withRollout(draft, command.rollout, (rollout) => rollback(draft, rollout, command.reason))
+      return withRollout(draft, command.rollout, (rollout) => rollbackRollout(draft, rollout, command.reason))
+    case "rollback-app":
+      return rollbackApp(draft, command)
+    case "scale":
+      return scale(draft, command)
+    case "start-maintenance":
+      return startMaintenance(draft, command)
+    case "end-maintenance":
+      return endMaintenance(draft, command)
     case "resume":
       return resume(draft, command.rollout, command.reason)
     case "pause":

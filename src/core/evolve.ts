@@ -3,9 +3,10 @@ import { evolveDrill } from "./drills/evolve-drill.ts"
 import { failuresAfter } from "./drills/rehearsed.ts"
 import { evolveHooks } from "./hooks/evolve-hooks.ts"
 import { metered } from "./instances/cost.ts"
+import { crashed, scaled } from "./instances/evolve-pools.ts"
 import { added, cleared, removed } from "./lifecycle/evolve-removal.ts"
 import { carriedOn } from "./lifecycle/evolve-stale-journal.ts"
-import type { RegionName, RolloutNumber } from "./model/ids.ts"
+import type { RolloutNumber } from "./model/ids.ts"
 import type { Instant } from "./model/time.ts"
 import { unreachable } from "./model/unreachable.ts"
 import { defaultAlpha } from "./model/verdict.ts"
@@ -18,14 +19,17 @@ import {
   inState,
   knownPolicy,
   onBranch,
+  releaseCommandEnded,
   released,
+  selected,
   withCommit,
 } from "./releases/evolve-releases.ts"
 import { evolveRollout } from "./rollout/evolve-rollout.ts"
 import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
-import type { Application, Instance, Region } from "./state/application.ts"
+import type { Application, Region } from "./state/application.ts"
 import type { Recorded } from "./state/events.ts"
 import { forgetOld } from "./state/forget.ts"
+import { inInstance, inRegion, inRelease } from "./state/update.ts"
 
 /** The state after an event. Total: it never refuses and decides nothing. */
 export const evolve = (app: Application, recorded: Recorded): Application =>
@@ -42,7 +46,7 @@ function happened(app: Application, recorded: Recorded): Application {
       return cleared(app, at)
     case "region-removed":
       return withoutEmpty(
-        inRegion(app, event.region, (region) => ({
+        inRegion(app, event.region, ({ restore: _, ...region }) => ({
           ...region,
           stable: undefined,
           kept: [],
@@ -147,20 +151,38 @@ function happened(app: Application, recorded: Recorded): Application {
       const { [event.release]: _, ...quarantine } = app.quarantine
       return { ...app, quarantine }
     }
-    case "answers-accepted": {
-      const release = app.releases[event.release]
-      if (!release) return app
-      const accepted = [...(release.accepted ?? []), ...event.paths]
-      return { ...app, releases: { ...app.releases, [release.id]: { ...release, accepted } } }
+    case "answers-accepted":
+      return inRelease(app, event.release, (release) => ({
+        ...release,
+        accepted: [...(release.accepted ?? []), ...event.paths],
+      }))
+    case "answers-withdrawn":
+      return inRelease(app, event.release, (release) => ({
+        ...release,
+        accepted: (release.accepted ?? []).filter((path) => !event.paths.includes(path)),
+      }))
+    case "release-selected":
+      return selected(app, event)
+    case "restore-requested":
+      return inRegion(app, event.region, (region) => ({ ...region, restore: event.restore }))
+    case "scaled":
+      return scaled(app, event)
+    case "maintenance-started":
+      return inRegion(app, event.region, (region) => ({
+        ...region,
+        maintenance: { by, at, reason: recorded.because, message: event.message },
+      }))
+    case "maintenance-ended":
+      return inRegion(app, event.region, ({ maintenance: _, ...region }) => region)
+    case "release-command-started": {
+      const { type: _, ...releaseJob } = event
+      return { ...inRollout(app, event.rollout, recorded), releaseJob }
     }
-    case "answers-withdrawn": {
-      const release = app.releases[event.release]
-      if (!release) return app
-      const accepted = (release.accepted ?? []).filter((path) => !event.paths.includes(path))
-      return { ...app, releases: { ...app.releases, [release.id]: { ...release, accepted } } }
-    }
+    case "release-command-ended":
+      return releaseCommandEnded(inRollout(app, event.rollout, recorded), event)
     case "pools-released":
       return inRegion(app, event.region, (region) => ({ ...region, kept: [] }))
+    case "rollout-expedited":
     case "contract-held":
     case "room-lacking":
     case "gate-approved":
@@ -206,6 +228,7 @@ function happened(app: Application, recorded: Recorded): Application {
             pool: event.pool,
             release: app.rollouts[event.pool]?.release ?? "",
             server: event.server,
+            ...(event.process === undefined ? {} : { process: event.process }),
             step: event.step,
             requestedAt: at,
             state: "starting",
@@ -221,7 +244,7 @@ function happened(app: Application, recorded: Recorded): Application {
     case "instance-unready":
       return inInstance(app, event, (instance) => ({ ...instance, state: "unready", unreadyAt: at }))
     case "instance-crashed":
-      return evolveDrill(crashed(app, event, recorded), recorded)
+      return evolveDrill(crashed(app, event, at), recorded)
     case "instance-modified":
       return inInstance(app, event, (instance) =>
         event.stays
@@ -312,6 +335,8 @@ function queued(
     ...(event.major ? { major: event.major } : {}),
     ...(event.bisects ? { bisects: true } : {}),
     ...(event.migrations ? { migrations: event.migrations } : {}),
+    ...(event.restores === undefined ? {} : { restores: event.restores }),
+    ...(event.scale ? { scale: event.scale } : {}),
     approval: undefined,
     crashes: 0,
     looks: 0,
@@ -322,7 +347,9 @@ function queued(
     nextRollout: event.rollout + 1,
     rollouts: { ...app.rollouts, [event.rollout]: rollout },
   }
-  return forgetOld(inRegion(next, event.region, (known) => ({ ...known, active: event.rollout })))
+  return forgetOld(
+    inRegion(next, event.region, ({ restore: _, ...known }) => ({ ...known, active: event.rollout })),
+  )
 }
 
 function inRollout(app: Application, number: RolloutNumber, recorded: Recorded): Application {
@@ -336,19 +363,19 @@ function inRollout(app: Application, number: RolloutNumber, recorded: Recorded):
   )
 }
 
-/** An irreversible release begins, so the kept pools are no way back any more. */
+/** An irreversible or singleton release begins, so the kept pools are no way back any more. */
 function started(app: Application, number: RolloutNumber, at: Instant): Application {
   const rollout = app.rollouts[number]
   if (!rollout) return app
   const counted = comparisonCounted(app, rollout, at)
-  if (!app.releases[rollout.release]?.irreversible) return counted
+  if (!app.releases[rollout.release]?.irreversible && rollout.strategy !== "recreate") return counted
   return inRegion(counted, rollout.region, (region) => ({ ...region, kept: [] }))
 }
 
 /** A rollout that is compared may accuse a good release, before its users meet it and while they do. */
 function comparisonCounted(app: Application, rollout: Rollout, at: Instant): Application {
   const { compare, mirror } = regionPolicy(rollout)
-  if (!compare || rollout.from === undefined) return app
+  if (!compare || rollout.from === undefined || rollout.restores) return app
   const expected = (rollout.alpha ?? defaultAlpha) * (mirror ? 2 : 1)
   return { ...app, falseAlarms: spend(app.falseAlarms, expected, at) }
 }
@@ -366,16 +393,13 @@ function abortStarted(
   const counted = event.automatic
     ? { ...app, automaticRollbacks: [...app.automaticRollbacks, at].slice(-50) }
     : app
-  return inRegion(counted, rollout.region, (region) =>
-    region.stable === event.rollout
-      ? {
-          ...region,
-          stable: event.to,
-          kept: region.kept.filter((pool) => pool !== event.to),
-          active: event.rollout,
-        }
-      : region,
-  )
+  return inRegion(counted, rollout.region, (region) => {
+    if (region.stable !== event.rollout) return region
+    const { restore: _, ...rest } = region
+    // Pools that a rollback skips are newer than its target.
+    const kept = region.kept.slice(event.to === undefined ? 0 : region.kept.indexOf(event.to) + 1)
+    return { ...rest, stable: event.to, kept, active: event.rollout }
+  })
 }
 
 function succeeded(app: Application, number: RolloutNumber): Application {
@@ -388,22 +412,8 @@ function succeeded(app: Application, number: RolloutNumber): Application {
     policy: regionPolicy(rollout),
     kept: [region.stable, ...region.kept]
       .filter((pool): pool is RolloutNumber => pool !== undefined && pool !== number)
-      .slice(0, rollout.policy.run.keep),
+      .slice(0, rollout.restores || rollout.strategy === "recreate" ? 0 : rollout.policy.run.keep),
   }))
-}
-
-function crashed(
-  app: Application,
-  event: Extract<Recorded["event"], { type: "instance-crashed" }>,
-  recorded: Recorded,
-): Application {
-  const ended = inInstance(app, event, (instance) => ({
-    ...instance,
-    state: "ended",
-    retired: instance.retired ?? { at: recorded.at, because: `crashed: ${event.exit.because}` },
-  }))
-  const pool = app.regions.find((region) => region.name === event.region)?.instances[event.instance]?.pool
-  return pool === undefined ? ended : inRollout(ended, pool, recorded)
 }
 
 /** A region that a person removed disappears with its last instance. */
@@ -412,23 +422,5 @@ const withoutEmpty = (app: Application): Application =>
 
 const isOver = ({ removed, instances }: Region): boolean =>
   removed === true && Object.keys(instances).length === 0
-
-const inRegion = (app: Application, name: RegionName, change: (region: Region) => Region): Application => ({
-  ...app,
-  regions: app.regions.map((region) => (region.name === name ? change(region) : region)),
-  ...(app.drill?.place.name === name ? { drill: { ...app.drill, place: change(app.drill.place) } } : {}),
-})
-
-function inInstance(
-  app: Application,
-  event: { readonly region: RegionName; readonly instance: string },
-  change: (instance: Instance) => Instance,
-): Application {
-  return inRegion(app, event.region, (region) => {
-    const instance = region.instances[event.instance]
-    if (!instance) return region
-    return { ...region, instances: { ...region.instances, [event.instance]: change(instance) } }
-  })
-}
 
 const imageOf = ({ image }: { readonly image?: string | undefined }) => (image === undefined ? {} : { image })

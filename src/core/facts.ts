@@ -12,6 +12,7 @@ import { touchesDependencies } from "./releases/major.ts"
 import { migrationsIn } from "./releases/migrations.ts"
 import { handleAnalysis } from "./rollout/analysis.ts"
 import { underway } from "./rollout/evolve-rollout.ts"
+import { abandonReleaseCommand, endReleaseCommand } from "./rollout/release-command.ts"
 import { repeatedJob } from "./rollout/test-jobs.ts"
 import { type Application, type Instance, type Region, type Source, sameSource } from "./state/application.ts"
 import type { Draft } from "./state/draft.ts"
@@ -42,6 +43,7 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       draft.answering = new Set(fact.servers.map(({ server }) => server))
       for (const region of draft.state.regions) weights(draft, region, fact.servers)
       for (const server of fact.servers) observed(draft, server)
+      abandonReleaseCommand(draft, fact.servers)
       followCertificates(draft, fact.servers)
       if (fact.letGo && !allWell(draft.state)) letGoOfLost(draft, new Set(fact.letGo))
       // Handled after the instances: one that was lost with its server has not failed.
@@ -130,7 +132,7 @@ function changedBefore({ state }: Draft): readonly string[] {
 
 /** Jobs whose end still matters; agents keep reporting old ones as well. */
 export function awaitedJobs(app: Application): ReadonlySet<JobId> {
-  const awaited = new Set<JobId>()
+  const awaited = new Set<JobId>(app.releaseJob && [app.releaseJob.job])
   for (const { state } of app.commits) if (state.name === "building") awaited.add(state.job)
   for (const { phase } of Object.values(app.rollouts)) {
     const now = underway(phase)
@@ -162,6 +164,7 @@ function jobEnded(draft: Draft, fact: Extract<Fact, { type: "job-ended" }>): und
     }
     return
   }
+  endReleaseCommand(draft, fact.job, outcome)
   drillTestEnded(draft, fact.job, outcome)
   hookAnswered(draft, fact.job, outcome)
   for (const rollout of Object.values(draft.state.rollouts)) {

@@ -4,21 +4,44 @@ import { hooksAfter } from "./hooks/hooks.ts"
 import { hasRoom } from "./instances/capacity.ts"
 import { endCostlyPools } from "./instances/cost-budget.ts"
 import { keepInstances } from "./instances/instances.ts"
+import { expireKeptPools } from "./instances/kept-pools.ts"
+import { followMaintenance } from "./lifecycle/maintenance.ts"
 import { finishRemoval } from "./lifecycle/remove.ts"
 import { bisect } from "./releases/bisect.ts"
 import { mayContract, tellOfContract } from "./releases/migrations.ts"
 import { endPreview } from "./releases/preview.ts"
 import { chooseCommit, queueRollouts } from "./releases/promotion.ts"
+import { beginRestore } from "./releases/restore.ts"
 import { blockOf } from "./releases/soundness.ts"
 import { progress, startProvisioning } from "./rollout/advance.ts"
 import { blockerOf } from "./rollout/blockers.ts"
-import { regionPolicy } from "./rollout/rollout.ts"
+import { cancelBlockedRecreate, mayRecreate } from "./rollout/recreate.ts"
+import { type Rollout, regionPolicy } from "./rollout/rollout.ts"
 import { leaveWithdrawn } from "./rollout/step-aside.ts"
+import { watchWorkers } from "./rollout/workers.ts"
 import type { Region } from "./state/application.ts"
 import type { Draft } from "./state/draft.ts"
+import { activeIn } from "./state/places.ts"
 
 /** More rounds than any real state needs; past this, a loop between rules is reported as an error. */
 const enoughRounds = 200
+
+type RegionRule = (draft: Draft, region: Region) => void
+
+const onActive =
+  (rule: (draft: Draft, rollout: Rollout, region: Region) => void): RegionRule =>
+  (draft, region) => {
+    const rollout = activeIn(draft.state, region)
+    if (rollout) rule(draft, rollout, region)
+  }
+
+const regionRules: readonly RegionRule[] = [
+  beginRestore,
+  ...[gates, followMaintenance, watchWorkers, cancelBlockedRecreate, progress].map(onActive),
+  endCostlyPools,
+  expireKeptPools,
+  keepInstances,
+]
 
 /** Applies every due rule until no event follows. Rules read only the state, so their order is irrelevant. */
 export function settle(draft: Draft): void {
@@ -33,18 +56,11 @@ export function settle(draft: Draft): void {
     chooseCommit(draft)
     leaveWithdrawn(draft)
     queueRollouts(draft)
-    for (const { name } of draft.state.regions) {
-      gates(draft, name)
-      const region = draft.region(name)
-      if (region?.active !== undefined) {
-        const rollout = draft.rollout(region.active)
-        if (rollout) progress(draft, rollout, region)
+    for (const { name } of draft.state.regions)
+      for (const rule of regionRules) {
+        const region = draft.region(name)
+        if (region) rule(draft, region)
       }
-      const after = draft.region(name)
-      if (after) endCostlyPools(draft, after)
-      const kept = draft.region(name)
-      if (kept) keepInstances(draft, kept)
-    }
     hooksAfter(draft)
     bisect(draft)
     if (draft.events.length === before) rehearse(draft)
@@ -55,11 +71,13 @@ export function settle(draft: Draft): void {
 }
 
 /** Starts a queued rollout when it is approved and nothing blocks it. */
-function gates(draft: Draft, name: Region["name"]): void {
-  const active = draft.region(name)?.active
-  const rollout = active === undefined ? undefined : draft.rollout(active)
-  if (rollout?.phase.name !== "queued") return
+function gates(draft: Draft, rollout: Rollout, region: Region): void {
+  if (rollout.phase.name !== "queued") return
   const { gate } = rollout.phase
+  if (!rollout.restores && draft.state.releases[rollout.release]?.reverted) {
+    const because = "its configuration was reverted"
+    return draft.conclude({ type: "rollout-cancelled", rollout: rollout.number, because }, because)
+  }
   const contract = tellOfContract(draft, rollout)
   if (gate && !rollout.approval) {
     if (draft.at >= gate.expiresAt) {
@@ -70,9 +88,10 @@ function gates(draft: Draft, name: Region["name"]): void {
     }
     return
   }
-  if (draft.limits.nothingNew || draft.limits.killed || blockerOf(draft.state, rollout, draft.at)) return
+  if (draft.limits.nothingNew && !rollout.restores) return
+  if (draft.limits.killed || blockerOf(draft.state, rollout, draft.at)) return
   const release = draft.state.releases[rollout.release]
-  if (release && blockOf(draft.state, release)) {
+  if (release && !rollout.restores && blockOf(draft.state, release)) {
     draft.conclude(
       { type: "rollout-cancelled", rollout: rollout.number, because: "its release is quarantined" },
       "its release failed elsewhere",
@@ -80,8 +99,8 @@ function gates(draft: Draft, name: Region["name"]): void {
     return
   }
   if (!mayContract(draft, contract)) return
-  const region = draft.region(name)
-  if (!region || !hasRoom(draft, rollout, region)) return
+  if (!(rollout.strategy === "recreate" ? mayRecreate(draft, rollout) : hasRoom(draft, rollout, region)))
+    return
   draft.conclude(
     {
       type: "rollout-started",

@@ -2,9 +2,13 @@ import { drillDeadline } from "./drills/drill.ts"
 import { hookEffects } from "./hooks/hook-effects.ts"
 import { hookTimes } from "./hooks/hooks.ts"
 import { spentAt } from "./instances/cost-budget.ts"
+import { instanceSpec, runPolicyOf } from "./instances/instance-spec.ts"
 import { replacementPause } from "./instances/instances.ts"
+import { keptUntil } from "./instances/kept-pools.ts"
+import { typeOf } from "./instances/process-types.ts"
+import { restartAt } from "./instances/restarts.ts"
 import { isLeft } from "./instances/servers.ts"
-import { valuesIn } from "./model/configuration.ts"
+import { maintenancePage } from "./lifecycle/maintenance-page.ts"
 import { freezeChanges } from "./model/freeze.ts"
 import { originOf } from "./model/origin.ts"
 import type { HealthPolicy, RunPolicy, TestPolicy } from "./model/policy.ts"
@@ -15,6 +19,7 @@ import { previewEnd } from "./releases/preview.ts"
 import { underway } from "./rollout/evolve-rollout.ts"
 import { measurements } from "./rollout/measurements.ts"
 import { reachablePools } from "./rollout/reachable-pools.ts"
+import { releaseCommandEffects } from "./rollout/release-command.ts"
 import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
 import { routedInstances, targetWeights, trafficStep } from "./rollout/traffic.ts"
 import type { Application, Instance, Region, Release } from "./state/application.ts"
@@ -28,7 +33,7 @@ import type {
   Wanted,
 } from "./state/effects.ts"
 import { poolName, previewName, routeName } from "./state/input.ts"
-import { placesOf } from "./state/places.ts"
+import { activeIn, placesOf, webInstances } from "./state/places.ts"
 
 /**
  * The effects that follow from the state alone, so that a lost order is wanted again. `known`: the effects of
@@ -51,6 +56,7 @@ const effectsOfAll = (app: Application): readonly Effect[] => [
   { kind: "set-routes", routes: routes(app) },
   ...drillTests(app),
   ...hookEffects(app),
+  ...releaseCommandEffects(app),
   ...active(app).flatMap((rollout) => [...tests(app, rollout), ...measurements(app, rollout)]),
 ]
 
@@ -82,15 +88,12 @@ function instanceEffects(app: Application, instance: Instance, place: Region): r
   const release = app.releases[instance.release]
   if (!rollout || !release) return []
   const { server, id } = instance
-  const run = place === app.drill?.place ? runInDrill(rollout.policy.run) : rollout.policy.run
-  if (!instance.retired) {
-    const { region } = rollout
-    const { version } = release.configuration
-    const values = valuesIn(release.configuration, region)
-    const configuration = version > 0 ? { configuration: { version, values } } : {}
-    const spec = { id, server, region, release: release.id, digest: release.digest, run, ...configuration }
-    return [{ kind: "start-instance", instance: spec }]
-  }
+  const run =
+    place === app.drill?.place
+      ? runInDrill(rollout.policy.run)
+      : runPolicyOf(rollout.policy, typeOf(instance))
+  if (!instance.retired)
+    return [{ kind: "start-instance", instance: instanceSpec(release, rollout.region, instance, run) }]
   if (!instance.released) return [{ kind: "release-instance", server, instance: id, drain: run.drain }]
   return [{ kind: "stop-instance", server, instance: id, grace: run.drain }]
 }
@@ -187,7 +190,10 @@ function regionRoute(app: Application, region: Region): RouteSpec | undefined {
     sticky,
     selection,
     first: first && { keys: first, pool: poolOfFirst(region, weights) },
-    ...((router ?? "embedded") === "embedded" ? skewOf(app, region, assigning) : {}),
+    ...((router ?? "embedded") === "embedded"
+      ? { ...skewOf(app, region, assigning), ...handoverOf(app, region, rollout) }
+      : {}),
+    ...(region.maintenance ? { maintenance: maintenancePage(region.maintenance.message) } : {}),
     holdRequests: policy.holdRequests,
     ...(rollout.policy.timeouts ? { timeouts: rollout.policy.timeouts } : {}),
     pools,
@@ -205,6 +211,19 @@ function assigningRollout(app: Application, region: Region, serving: Rollout): R
   const rollout = region.active === undefined ? undefined : app.rollouts[region.active]
   const routerOf = ({ policy }: Rollout) => policy.router ?? "embedded"
   return rollout && underway(rollout.phase) && routerOf(rollout) === routerOf(serving) ? rollout : serving
+}
+
+/** Most load balancers give up on a request after a minute. */
+const longestGap = 60_000
+
+function handoverOf(
+  app: Application,
+  region: Region,
+  serving: Rollout,
+): Pick<RouteSpec, "drainStreams" | "waitForPool"> {
+  const latest = activeIn(app, region) ?? serving
+  const hasGap = latest.strategy === "recreate" || serving.strategy === "recreate"
+  return { drainStreams: latest.policy.run.drain, ...(hasGap ? { waitForPool: longestGap } : {}) }
 }
 
 function skewOf(app: Application, region: Region, { policy }: Rollout): Pick<RouteSpec, "skew"> {
@@ -291,7 +310,7 @@ function previewRoute(app: Application, region: Region): RouteSpec | undefined {
   const now = rollout && underway(rollout.phase)
   if (!rollout || !now || now.name === "shifting" || now.name === "baking") return undefined
   const step = now.name === "mirroring" ? 0 : now.step
-  const instances = Object.values(region.instances).flatMap((instance) =>
+  const instances = webInstances(region).flatMap((instance) =>
     instance.pool === rollout.number &&
     instance.step >= Math.min(step, trafficStep(rollout) + 1) &&
     instance.state === "ready" &&
@@ -379,8 +398,15 @@ function wakeTimes(app: Application, now: Instant): readonly Instant[] {
     for (const window of rollout.policy.freeze) times.push(...freezeChanges(window, now))
   }
   for (const region of app.regions) {
-    const spent = spentAt(app, region, now)
-    if (spent !== undefined) times.push(spent)
+    const pools = [region.stable, region.active, ...region.kept].flatMap(
+      (pool = 0) => app.rollouts[pool] ?? [],
+    )
+    const restarts = pools.flatMap((pool) =>
+      Object.keys(pool.restarts ?? {}).map((type) => restartAt(pool, type)),
+    )
+    times.push(
+      ...[spentAt(app, region, now), keptUntil(app, region), ...restarts].filter((at) => at !== undefined),
+    )
     for (const instance of Object.values(region.instances)) {
       if (instance.retired || instance.condemned) times.push(instance.requestedAt + replacementPause)
       else if (instance.state === "starting") times.push(instance.requestedAt + region.policy.deadline)

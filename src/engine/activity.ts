@@ -21,6 +21,7 @@ const isUnderWay = (state: Application): boolean =>
   !state.ahead &&
   (state.commits.some((commit) => commit.state.name === "building") ||
     state.drill !== undefined ||
+    state.releaseJob !== undefined ||
     state.regions.some(
       (region) =>
         (region.active !== undefined && !waitsForAPerson(state, region.active)) ||

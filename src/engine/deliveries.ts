@@ -1,4 +1,5 @@
 import { evolve } from "../core/evolve.ts"
+import { builtRelease } from "../core/model/configuration.ts"
 import type { RolloutNumber } from "../core/model/ids.ts"
 import { originOf } from "../core/model/origin.ts"
 import type { Application } from "../core/state/application.ts"
@@ -31,7 +32,10 @@ function stepsOf(before: Application, after: Application, recorded: Recorded): r
     case "build-failed": {
       const building = before.commits.find(({ id }) => id === event.commit)?.state
       if (building?.name !== "building" || building.bisects) return []
-      const artifact = event.type === "build-succeeded" && { release: event.commit, digest: event.digest }
+      const artifact = event.type === "build-succeeded" && {
+        release: builtRelease(event.commit),
+        digest: event.digest,
+      }
       return [{ kind: "build-finished", build: building.job, ...(artifact && { artifact }) }]
     }
     case "rollout-started":

@@ -95,11 +95,14 @@ const isTried = (app: Application, event: Event): boolean =>
 function topicOf(event: Event): Topic | undefined {
   switch (event.type) {
     case "rollout-queued":
-      return event.gate ? "gate" : undefined
+      return event.gate ? "gate" : event.restores ? "rollback" : undefined
     case "held":
       return event.hold.why === "halted" ? "halt" : "hold"
     case "abort-started":
       return "rollback"
+    case "maintenance-started":
+    case "maintenance-ended":
+      return "hold"
     case "drill-ended":
       return event.result.kind === "failed" ? "hold" : undefined
     case "commit-refused":
@@ -143,6 +146,8 @@ function releaseIn(app: Application, event: Event): ReleaseId | undefined {
 function sentenceOf(app: Application, recorded: Recorded): string {
   const { event } = recorded
   if (event.type === "app-removed") return `app removed by ${recorded.by}: ${recorded.because}`
+  if (event.type === "rollout-queued" && event.restores)
+    return `${event.region} is being rolled back to ${shortCommit(event.release)}: ${recorded.because}`
   if (event.type === "certificate-failing") return recorded.because
   if (event.type === "commit-refused")
     return `commit ${shortCommit(event.commit)} is refused: ${event.problems[0] ?? recorded.because}`

@@ -1,3 +1,4 @@
+import { builtRelease } from "../core/model/configuration.ts"
 import type { ReleaseId } from "../core/model/ids.ts"
 import { releaseBehind } from "../core/releases/release-behind.ts"
 import type { Application } from "../core/state/application.ts"
@@ -22,7 +23,7 @@ function idsOf(state: Application, event: Event): Readonly<Record<string, unknow
 }
 
 function releaseAbout(state: Application, event: Event): ReleaseId | undefined {
-  if ("commit" in event) return event.commit
+  if ("commit" in event) return builtRelease(event.commit)
   if ("release" in event && typeof event.release === "string") return event.release
   if ("rollout" in event && event.rollout !== undefined) return releaseBehind(state, event.rollout)
   if ("instance" in event) return releaseBehind(state, event.instance)

@@ -1,5 +1,6 @@
+import type { Policy, RegionPolicy } from "../core/model/policy.ts"
 import type { Rollout } from "../core/rollout/rollout.ts"
-import { CoreWorld, papiPolicy, verdict } from "./core-world.ts"
+import { CoreWorld, comparedWith, papiPolicy, regionOf, verdict } from "./core-world.ts"
 
 const ok = verdict("ok", true)
 
@@ -58,3 +59,42 @@ export function newest(world: CoreWorld, region: string): Rollout {
 
 export const weights = (world: CoreWorld, region: string) =>
   world.state.regions.find((known) => known.name === region)?.weights
+
+/** A policy with the single production region `prod`, which has two instances and a canary step. */
+export const oneRegion = (more: Partial<Policy> = {}, region: Partial<RegionPolicy> = {}): Policy =>
+  papiPolicy({
+    regions: [
+      regionOf("prod", {
+        production: true,
+        size: 2,
+        strategy: "one-at-a-time",
+        compare: comparedWith("previous"),
+        bake: 60_000,
+        ...region,
+      }),
+    ],
+    ...more,
+  })
+
+/** Pushes a commit and promotes it through every region; returns its id. */
+export function release(world: CoreWorld, id: string, policy: Policy, changed?: readonly string[]): string {
+  const commit = world.push(id, policy, changed)
+  world.allTheWay()
+  return commit
+}
+
+/** `["web a1", "worker b2"]`: the instances of `prod` that exist, with the start of their commit ids. */
+export const running = (world: CoreWorld): readonly string[] =>
+  world
+    .instances("prod")
+    .map(({ process = "web", release: id }) => `${process} ${id.slice(0, 2)}`)
+    .sort()
+
+export function setKey(world: CoreWorld, key: string, plain: string): void {
+  world.give({ type: "configure", changes: [{ key, region: undefined, value: { plain } }], reason: "test" })
+}
+
+export function unlockAll(world: CoreWorld): void {
+  for (const { id } of world.state.locks)
+    world.give({ type: "unlock", lock: id, reason: "test", preventive: undefined })
+}

@@ -20,6 +20,8 @@ export type Faults = {
   readonly flakyTests?: ReadonlySet<string>
   /** Instances of these commits never become healthy. */
   readonly neverHealthy?: ReadonlySet<string>
+  /** Release commands keep running until the test ends them. */
+  readonly slowTasks?: boolean
   /** Hooks that say no, with their reasons. */
   readonly hooks?: ReadonlyMap<string, string>
   /** No instance can start: its artifact is missing, or there is no capacity. */
@@ -242,7 +244,8 @@ export class CoreWorld {
     switch (effect.kind) {
       case "run-job": {
         const { job } = effect
-        const { failingTests, flakyTests } = this.faults
+        const { failingTests, flakyTests, slowTasks } = this.faults
+        if (job.kind === "task" && slowTasks) return
         const fails =
           job.kind === "test" &&
           (failingTests?.has(job.release) || (flakyTests?.has(job.release) && !isRepeated(job.id)))

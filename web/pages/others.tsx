@@ -94,7 +94,8 @@ export function Servers(
           <li class="card">
             <h3>{instance.id}</h3>
             <p>
-              {instance.state} · {withSubjects(instance.commit, subjects)} · {instance.weight} % of{" "}
+              {instance.state} · {withSubjects(instance.commit, subjects)} ·{" "}
+              {instance.process ? `process ${instance.process} in` : `${instance.weight} % of`}{" "}
               {instance.region} · {instance.server}
             </p>
             <p class="quiet">

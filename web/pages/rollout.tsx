@@ -158,6 +158,15 @@ export function RolloutPage(
           </div>
         )}
       </div>
+      {rollout.releaseCommand && (
+        <section>
+          <h2>Release command</h2>
+          <p>
+            {rollout.releaseCommand.because ?? (rollout.releaseCommand.passed ? "Succeeded" : "Running")} ·
+            its output: <code>immunity logs {rollout.releaseCommand.job}</code>
+          </p>
+        </section>
+      )}
       {rollout.tests.length > 0 && (
         <section>
           <h2>Tests</h2>

@@ -1,6 +1,7 @@
 import type { Command } from "../../core/state/input.ts"
 import { applicationCommands } from "./commands/applications.ts"
 import { learningCommands } from "./commands/learning.ts"
+import { operationCommands } from "./commands/operations.ts"
 import { rolloutCommands } from "./commands/rollouts.ts"
 import { systemCommands } from "./commands/system.ts"
 import type { Definition } from "./definition.ts"
@@ -9,6 +10,7 @@ import type { Definition } from "./definition.ts"
 export const commands = {
   ...applicationCommands,
   ...rolloutCommands,
+  ...operationCommands,
   ...learningCommands,
   ...systemCommands,
 } satisfies Readonly<Record<Command["type"], Definition>>

@@ -2,6 +2,7 @@ import { Type } from "typebox"
 import { ConfigurationView } from "./configuration.ts"
 import type { Operation } from "./operation.ts"
 import { LoggedErrorView, RecordView, ReplayView } from "./record-view.ts"
+import { RollbackPlan } from "./rollback-plan.ts"
 import {
   AppSummary,
   AppView,
@@ -40,6 +41,16 @@ export const reads = {
     path: "/v1/apps/{app}/configuration",
     summary: "Its runtime configuration, without the secrets",
     answer: ConfigurationView,
+  },
+  "rollback-plan": {
+    method: "get",
+    path: "/v1/apps/{app}/rollback",
+    summary: "The commits and configuration keys that a rollback would change",
+    answer: RollbackPlan,
+    query: {
+      to: "the release; by default, the previous one",
+      keepConfig: "true keeps the current configuration",
+    },
   },
   record: {
     method: "get",

@@ -193,6 +193,10 @@ export const RolloutView = Type.Object({
       because: maybe(Type.String()),
     }),
   ),
+  /** `job` names its log; `passed` is absent while it runs. */
+  releaseCommand: maybe(
+    Type.Object({ job: Type.String(), passed: maybe(Type.Boolean()), because: maybe(Type.String()) }),
+  ),
   /** The last answer of each hook, in a sentence. */
   hooks: Type.Array(Type.String()),
   look: maybe(LookView),
@@ -224,6 +228,8 @@ export const RolloutView = Type.Object({
 export type RolloutView = Static<typeof RolloutView>
 
 export const InstanceView = Type.Object({
+  /** Its process type; absent for instances that receive traffic. */
+  process: maybe(Type.String()),
   id: Type.String(),
   region: Type.String(),
   server: Type.String(),
@@ -256,6 +262,8 @@ export const RouteView = Type.Object({
   selection: maybe(Type.String()),
   /** Users who are assigned to a pool regardless of weights; no pool: they are split like all others. */
   first: maybe(Type.Object({ keys: Type.Array(Type.String()), pool: maybe(Type.String()) })),
+  /** The page that the router serves instead of the application. */
+  maintenance: maybe(Type.String()),
   /** Milliseconds that new requests may wait for a swap. */
   holdRequests: maybe(Type.Number()),
   stable: maybe(Type.String()),
@@ -328,6 +336,24 @@ const DrillView = Type.Object({
 export type DrillView = Static<typeof DrillView>
 
 export const RegionView = Type.Object({
+  /** Each process type, including web. `declared`: its size in immunity.yaml, if it was scaled to another. */
+  processes: maybe(
+    Type.Array(
+      Type.Object({
+        name: Type.String(),
+        ready: Type.Number(),
+        size: Type.Number(),
+        declared: maybe(Type.Number()),
+      }),
+    ),
+  ),
+  /** Describes a process that keeps crashing. */
+  crashLoop: maybe(Type.String()),
+  /** The release that a rollback in progress returns to. */
+  restoring: maybe(Type.String()),
+  maintenance: maybe(
+    Type.Object({ by: Type.String(), at: Type.Number(), reason: Type.String(), message: Type.String() }),
+  ),
   name: Type.String(),
   production: Type.Boolean(),
   /** How the region protects its users and why, in one line. */

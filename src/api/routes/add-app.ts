@@ -11,20 +11,20 @@ import { ApiError, type ApiParts } from "../parts.ts"
 import { takenAddresses } from "../taken-addresses.ts"
 import { checkName, submit } from "./submit.ts"
 
-/** Adds an application under the name that is given or follows from its address. */
+/** Adds an application under the given name, or else the one in its immunity.yaml. */
 export async function addApp(
   parts: ApiParts,
   request: FastifyRequest,
   body: Static<(typeof commands)["add-app"]["body"]>,
 ): Promise<Added> {
-  const app = body.app ?? nameFrom(body.folder ?? body.url)
-  checkName(app)
   if (body.tags !== undefined && body.branch !== undefined)
     throw new ApiError("bad-request", "name a branch or tags, not both: each release comes from one of them")
   const branch = body.tags
     ? `refs/tags/${body.tags}`
     : (body.branch ?? (await parts.engine.usualBranch(body.url)))
   const source = { url: body.url, branch, ...(body.folder ? { folder: body.folder } : {}) }
+  const app = body.app ?? (await declaredName(parts, source))
+  checkName(app)
   const known = parts.engine.state(app)
   const { length } = parts.engine.apps()
   if (!known && length >= most.applications)
@@ -61,6 +61,13 @@ async function mayBeAdded(
     default:
       return unreachable(look)
   }
+}
+
+/** Falls back to the name of the folder or repository if the file cannot be read yet. */
+async function declaredName({ engine }: ApiParts, source: Source): Promise<string> {
+  const guess = nameFrom(source.folder ?? source.url)
+  const look = await engine.firstLook(guess, source)
+  return look.kind === "other-name" ? look.name : guess
 }
 
 /** `https://git.example.com/team/papi.git` → `papi`. */

@@ -22,6 +22,7 @@ import { stateThatKnew } from "../past-state.ts"
 import { maySee } from "../private-reading.ts"
 import { appStandsNow, appSummary, appView } from "../views/app-view.ts"
 import { configurationView } from "../views/configuration-view.ts"
+import { rollbackPlan } from "../views/rollback-plan.ts"
 import { entryOf, rolloutView } from "../views/rollout-view.ts"
 import { concernsUsers } from "../views/trouble.ts"
 import { routeOf } from "./route.ts"
@@ -62,6 +63,22 @@ export function readRoutes(api: Api, parts: ApiParts, lists: Lists): void {
   api.route({
     ...routeOf(reads.configuration),
     handler: async ({ params }): Promise<ConfigurationView> => configurationView(stateOf(parts, params.app)),
+  })
+  api.route({
+    ...routeOf(reads["rollback-plan"]),
+    handler: async ({ params, query: { to, keepConfig } }) => {
+      const command = {
+        type: "rollback-app",
+        to: to?.slice(0, 80),
+        keepConfig: keepConfig === "true",
+        reason: "plan",
+      } as const
+      const plan = rollbackPlan(presentState(parts, params.app), command, parts.clock.now())
+      // A 403 would say that the caller may not read the plan.
+      if ("code" in plan)
+        throw new ApiError(plan.code === "not-allowed" ? "wrong-phase" : plan.code, plan.message)
+      return plan
+    },
   })
   api.route({
     ...routeOf(reads.timeline),
@@ -240,7 +257,8 @@ export function readServers(parts: ApiParts, app: string): readonly InstanceView
         rollout: instance.pool,
         state: instance.state,
         address: instance.address,
-        weight: region.weights[instance.pool] ?? 0,
+        process: instance.process,
+        weight: instance.process ? 0 : (region.weights[instance.pool] ?? 0),
         since: instance.requestedAt,
         memory: seen.get(instance.id)?.memory,
         refusing: refusing.has(instance.id) || undefined,

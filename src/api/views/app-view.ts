@@ -8,10 +8,12 @@ import { blockOf, releaseOf } from "../../core/releases/soundness.ts"
 import { terminal } from "../../core/rollout/rollout.ts"
 import { treatmentOf } from "../../core/rollout/treatment.ts"
 import type { Application, Commit, Region } from "../../core/state/application.ts"
+import { webInstances } from "../../core/state/places.ts"
 import type { AppSummary, AppView, CommitView, LockView, RegionView, Tone } from "../contract/views.ts"
 import { costNow } from "./cost.ts"
 import { drillView, drillViews, lastDrill, resultView } from "./drills.ts"
 import { pipelineView } from "./pipeline.ts"
+import { crashLoopOf, processViews, webSize } from "./processes.ts"
 import { removalView, removedView } from "./removal.ts"
 import { pausedBecause, resumeView } from "./resume.ts"
 import { summaryOf } from "./rollout-view.ts"
@@ -40,7 +42,7 @@ export function appView(
     drill: drillView(app),
     drills: drillViews(app),
     locks: app.locks.map(lockView),
-    regions: app.regions.map((region) => regionView(app, region)),
+    regions: app.regions.map((region) => regionView(app, region, at)),
     commits: app.commits
       .slice(-20)
       .reverse()
@@ -81,11 +83,13 @@ export function appStandsNow(
   return stuck ? { tone: "bad", word: "Gets no users" } : stands
 }
 
-function regionView(app: Application, region: Region): RegionView {
+function regionView(app: Application, region: Region, at: Instant): RegionView {
   const stable = region.stable === undefined ? undefined : app.rollouts[region.stable]
   const newest = newestRelease(app)
   const drilled = lastDrill(app, region)
   const running = region.active === undefined ? undefined : app.rollouts[region.active]
+  const returning = running?.phase.name === "aborting" ? stable : running?.restores ? running : undefined
+  const restoring = (region.restore ?? returning)?.release
   const last = Object.values(app.rollouts)
     .filter((rollout) => rollout.region === region.name && terminal(rollout.phase))
     .sort((a, b) => (b.endedAt ?? 0) - (a.endedAt ?? 0))[0]
@@ -101,10 +105,14 @@ function regionView(app: Application, region: Region): RegionView {
       rollout: stable.number,
       blocked: blockedIn(app, stable.release),
     },
-    ready: Object.values(region.instances).filter(
+    ready: webInstances(region).filter(
       (instance) => instance.pool === region.stable && instance.state === "ready" && !instance.retired,
     ).length,
-    size: region.policy.size,
+    size: webSize(app, region),
+    processes: processViews(app, region),
+    restoring: restoring && shortCommit(restoring),
+    crashLoop: crashLoopOf(app, [region], at)?.sentence,
+    maintenance: region.maintenance,
     gate: region.policy.gate !== undefined,
     mirror: region.policy.mirror?.from,
     strength: strengthView(app, region),

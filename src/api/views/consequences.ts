@@ -1,10 +1,13 @@
+import { changedKeys } from "../../core/model/configuration.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
+import { undoingSettings } from "../../core/releases/revert-configuration.ts"
 import { placeToGo } from "../../core/rollout/rollback.ts"
 import { type Rollout, regionPolicy } from "../../core/rollout/rollout.ts"
 import { instancesFor } from "../../core/rollout/schedule.ts"
 import type { Application } from "../../core/state/application.ts"
 import { costView } from "./cost.ts"
+import { rollbackPlan } from "./rollback-plan.ts"
 import { percent } from "./words.ts"
 
 /** The consequences of an action on a rollout, one sentence each, shown before a person confirms it. */
@@ -21,13 +24,16 @@ export function consequencesOf(app: Application, rollout: Rollout, action: strin
     case "halt":
       return [...trafficBack(app, rollout), `its instances stay for whoever looks`, ...locks(rollout, "halt")]
     case "rollback":
-      return [
-        ...trafficBack(app, rollout),
-        ...elsewhere(app, rollout),
-        `${commit} is blocked: it is not deployed again by itself`,
-        ...locks(rollout, "rollback"),
-        ...irreversible(app, rollout),
-      ]
+      return (
+        fromArtifact(app, rollout, at) ?? [
+          ...trafficBack(app, rollout),
+          ...elsewhere(app, rollout),
+          `${commit} is blocked: it is not deployed again by itself`,
+          ...locks(rollout, "rollback"),
+          ...irreversible(app, rollout),
+          ...settings(app, rollout),
+        ]
+      )
     case "resume":
       return [`${commit} goes on at ${region} from where it stands, judged as before`]
     case "bisect":
@@ -43,6 +49,17 @@ export function consequencesOf(app: Application, rollout: Rollout, action: strin
     default:
       return []
   }
+}
+
+function fromArtifact(app: Application, rollout: Rollout, at: Instant): string[] | undefined {
+  if (rollout.phase.name !== "succeeded" || placeToGo(app, rollout) !== undefined) return undefined
+  const plan = rollbackPlan(app, { type: "rollback", rollout: rollout.number, reason: "plan" }, at)
+  return "code" in plan ? undefined : plan.consequences
+}
+
+function settings(app: Application, rollout: Rollout): string[] {
+  const changes = undoingSettings(app, rollout)
+  return changes.length > 0 ? [`configuration keys that change: ${changedKeys(changes)}`] : []
 }
 
 const voidWhen = ["the approval holds for exactly this artifact, configuration and evidence"]

@@ -136,7 +136,7 @@ const states: readonly State[] = [
   ["a withdrawn commit", withdrawnFromProduction(), /was rewritten and has it no more/],
   ["a region that left the file", withoutProd4(), /no longer names prod4/],
   ["a paused application", paused(), /Paused by Mira: the database moves/],
-  ["users who meet errors", atProd3().world, /Users of prod3 meet errors: 20 % of 500/, errors],
+  ["users who meet errors", atProd3().world, /prod3 .*: 20 % of 500/, errors],
   ["a metric that timed out", withoutData(3_600_000), /metric orders has no data.*timed out/],
   ["a gate", atGate().world, /waits for a person before prod3/],
   ["a build that fails", notBuilt(), /could not be built: no compiler/],

@@ -1,5 +1,6 @@
+import { commitOf } from "../../core/model/configuration.ts"
 import { shortCommit } from "../../core/model/ids.ts"
-import { blockOf, newestCommit, releaseOf } from "../../core/releases/soundness.ts"
+import { blockOf, configurationBase, newestCommit, releaseOf } from "../../core/releases/soundness.ts"
 import type { Application, Quarantine } from "../../core/state/application.ts"
 
 /** Why the newest commit makes no progress, for the sentence about its application. */
@@ -55,7 +56,9 @@ export function stuckNewest(app: Application): Stuck | undefined {
       ({ policy, stable }) =>
         policy.production && stable !== undefined && app.rollouts[stable]?.release === release.id,
     )
-  if (!blocked || serves) return undefined
+  // A reverted setting is reported on its own, and is not the fault of a commit that still serves.
+  if (!blocked || serves || (release.reverted && commitOf(configurationBase(app)?.id ?? "") === commit.id))
+    return undefined
   const look =
     blocked.rollout === undefined ? "" : `See why with \`immunity why ${app.app}#${blocked.rollout}\`, then p`
   return {

@@ -2,8 +2,10 @@ import { shortCommit } from "../../core/model/ids.ts"
 import { blockOf } from "../../core/releases/soundness.ts"
 import { type Rollout, terminal } from "../../core/rollout/rollout.ts"
 import type { Application, Region } from "../../core/state/application.ts"
+import { activeIn, webInstances } from "../../core/state/places.ts"
 import { wordFor } from "../../engine/pipeline-in-words.ts"
 import type { StageView } from "../contract/views.ts"
+import { webSize } from "./processes.ts"
 import { summaryOf } from "./rollout-view.ts"
 import { toneOf } from "./words.ts"
 
@@ -16,7 +18,7 @@ export function pipelineView(app: Application): readonly StageView[] {
 
 function stageView(app: Application, region: Region, newest: Rollout | undefined): StageView {
   const serving = app.rollouts[servingIn(region) ?? -1]
-  const ready = Object.values(region.instances).filter(
+  const ready = webInstances(region).filter(
     ({ pool, state, retired }) => pool === serving?.number && state === "ready" && !retired,
   ).length
   const moves = newest && (!terminal(newest.phase) || toneOf(newest.phase) === "bad")
@@ -25,7 +27,7 @@ function stageView(app: Application, region: Region, newest: Rollout | undefined
     ...stateOf(app, region, serving, ready),
     serving: serving && named(app, serving),
     ready,
-    size: region.policy.size,
+    size: webSize(app, region),
     rollout: moves
       ? {
           ...named(app, newest),
@@ -46,13 +48,16 @@ const servingIn = ({ stable, active, weights }: Region): number | undefined =>
 
 function stateOf(
   app: Application,
-  { policy }: Region,
+  region: Region,
   serving: Rollout | undefined,
   ready: number,
 ): Pick<StageView, "tone" | "word"> {
   if (!serving) return { tone: "none", word: "no release" }
+  if (region.maintenance) return { tone: "wait", word: "maintenance" }
+  if (activeIn(app, region)?.strategy === "recreate" && ready === 0)
+    return { tone: "busy", word: "being replaced" }
   if (ready === 0) return { tone: "bad", word: "down" }
-  if (ready < policy.size) return { tone: "bad", word: "too few ready" }
+  if (ready < webSize(app, region)) return { tone: "bad", word: "too few ready" }
   const release = app.releases[serving.release]
   if (release?.withdrawn) return { tone: "wait", word: "withdrawn" }
   return release && blockOf(app, release)

@@ -9,6 +9,7 @@ import { whyNotBisect } from "../../core/releases/bisect.ts"
 import { suspectsOf } from "../../core/releases/bisection.ts"
 import { underway } from "../../core/rollout/evolve-rollout.ts"
 import { boundInWords } from "../../core/rollout/ramp.ts"
+import { awaitsReleaseCommand } from "../../core/rollout/release-command.ts"
 import { type Rollout, terminal, type Underway } from "../../core/rollout/rollout.ts"
 import { lastWeight } from "../../core/rollout/schedule.ts"
 import { testOf } from "../../core/rollout/test-jobs.ts"
@@ -41,12 +42,12 @@ export function summaryOf(app: Application, rollout: Rollout): RolloutSummary {
     strategy: rollout.strategy,
     phase: phase.name,
     tone: toneOf(phase),
-    sentence: contractSentence(app, rollout) ?? sentenceOf(rollout),
+    sentence: contractSentence(app, rollout) ?? migratingSentence(app, rollout) ?? sentenceOf(rollout),
     queuedAt: rollout.queuedAt,
     startedAt: rollout.startedAt,
     endedAt: rollout.endedAt,
     weight: region?.weights[rollout.number] ?? 0,
-    wait: waitOf(rollout) ?? contractWaitOf(app, rollout),
+    wait: migratingSentence(app, rollout) ? undefined : (waitOf(rollout) ?? contractWaitOf(app, rollout)),
     migration: kindOf(rollout),
     asks: asksPerson(rollout),
   }
@@ -84,6 +85,7 @@ export function rolloutView(
     })),
     window: current && "window" in current ? current.window : undefined,
     tests: testsOf(current, mine),
+    releaseCommand: rollout.releaseCommand,
     hooks: hooksOf(app, rollout.number),
     look: rollout.lastLook && {
       ...rollout.lastLook,
@@ -191,7 +193,8 @@ function actionsFor(app: Application, rollout: Rollout): string[] {
   if (underway(phase)) return ["halt", "rollback"]
   const serving = app.regions.find((region) => region.name === rollout.region)?.stable === rollout.number
   const back = serving && rollout.from !== undefined && !migrationOf(app, rollout)?.noWayBack
-  if (phase.name === "succeeded") return back ? ["rollback"] : []
+  const wasRolledBack = app.quarantine[rollout.release]?.rollout === rollout.number
+  if (phase.name === "succeeded") return back ? ["rollback"] : wasRolledBack ? ["retry"] : []
   const search = whyNotBisect(app, rollout) === undefined ? ["bisect"] : []
   return ["rolled-back", "failed", "not-proven", "cancelled"].includes(phase.name) ? ["retry", ...search] : []
 }
@@ -300,6 +303,15 @@ function contractSentence(app: Application, rollout: Rollout): string | undefine
   const asks = rollout.phase.name === "queued" && rollout.phase.gate && !rollout.approval
   const wait = asks ? undefined : contractWaitOf(app, rollout)
   return wait && `${shortCommit(rollout.release)} holds before ${rollout.region}: ${wait.for}.`
+}
+
+function migratingSentence(app: Application, rollout: Rollout): string | undefined {
+  if (rollout.phase.name !== "provisioning" || !awaitsReleaseCommand(app, rollout)) return undefined
+  const { release, region, releaseCommand } = rollout
+  if (releaseCommand)
+    return `${shortCommit(release)} is running its release command in ${region} (immunity logs ${releaseCommand.job}).`
+  const other = app.releaseJob ? `, after that of rollout ${app.releaseJob.rollout}` : ""
+  return `${shortCommit(release)} is waiting to run its release command in ${region}${other}.`
 }
 
 function sentenceOf(rollout: Rollout): string {

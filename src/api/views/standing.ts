@@ -13,6 +13,7 @@ import { acceptCommand } from "../../core/releases/intended-changes.ts"
 import { newestCommit } from "../../core/releases/soundness.ts"
 import { terminal } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
+import { productionRegions } from "../../core/state/places.ts"
 import type { AppSummary, Tone } from "../contract/views.ts"
 import { drillAttention } from "./drills.ts"
 import { remedyFor } from "./holds.ts"
@@ -20,10 +21,12 @@ import { heldByHook } from "./hooks.ts"
 import { stuckNewest } from "./newest-commit.ts"
 import { spelled } from "./orders.ts"
 import { isDown, outageOf } from "./outage.ts"
+import { crashLoopIn, crashLoopOf } from "./processes.ts"
 import { standingRemoved } from "./removal.ts"
 import { summaryOf } from "./rollout-view.ts"
+import { maintenanceOf, statusNotes } from "./status-notes.ts"
 import { attentionOf } from "./strength.ts"
-import { errorsOf, nothingToDo, troubleOf, withCertificates } from "./trouble.ts"
+import { errorsOf, nothingToDo, troubleOf, withNotes } from "./trouble.ts"
 import { spoken } from "./words.ts"
 
 type Standing = Pick<AppSummary, "sentence" | "todo">
@@ -43,7 +46,8 @@ export function standing(app: Application, problems: ReadonlyMap<string, string>
   // Locks and rollouts already say which release was blocked.
   const besides = stuck && !stuck.blocked ? ` Besides, ${stuck.sentence}. ${stuck.todo}` : ""
   const told =
-    outageOf(app, problems) ??
+    outageOf(app, problems, at) ??
+    restoring(app, problems, at) ??
     erring(app, problems, at) ??
     locked(app, at, besides) ??
     paused(app, besides) ??
@@ -51,13 +55,33 @@ export function standing(app: Application, problems: ReadonlyMap<string, string>
     moving(app, problems, at, besides) ??
     building(app, problems, at) ??
     heldByHook(app) ??
+    crashLoopOf(app, app.regions, at) ??
     atRest(app, problems, at, besides)
-  return withCertificates(told, problems)
+  const maintenance = maintenanceOf(app)
+  if (!maintenance) return withNotes(told, statusNotes(app), problems)
+  const sentence = `${maintenance.sentence} ${told.sentence}`
+  return withNotes({ ...told, sentence }, [...statusNotes(app), maintenance.todo], problems)
+}
+
+/** A rollback runs under a lock, and matters more than the lock does. */
+function restoring(
+  app: Application,
+  problems: ReadonlyMap<string, string>,
+  at: Instant,
+): Standing | undefined {
+  const rollout = activeRollouts(app).find(({ restores }) => restores)
+  if (!rollout || asksPerson(rollout)) return undefined
+  const sentence = `Rolling back ${rollout.region} to ${shortCommit(rollout.release)}.`
+  const trouble = troubleOf(app, rollout, problems, at)
+  return {
+    sentence: `${sentence} ${(trouble ?? summaryOf(app, rollout)).sentence}`,
+    todo: trouble?.todo ?? remedyFor(app, rollout) ?? "Traffic moves as soon as its instances are healthy.",
+  }
 }
 
 /** Errors that users meet are more urgent than a lock, which is then mentioned second. */
 function erring(app: Application, problems: ReadonlyMap<string, string>, at: Instant): Standing | undefined {
-  const errors = errorsOf(app, problems, at)
+  const errors = crashLoopOf(app, productionRegions(app), at) ?? errorsOf(app, problems, at)
   const lock = errors && locked(app, at, "")
   return lock ? { sentence: errors.sentence, todo: `${errors.todo} ${lock.sentence}. ${lock.todo}` } : errors
 }
@@ -70,7 +94,10 @@ function locked(app: Application, at: Instant, besides: string): Standing | unde
   const isAlone = rollout !== undefined && region?.stable === undefined && region?.active === rollout.number
   const serves = isAlone && (region.weights[rollout.number] ?? 0) > 0
   const keepsTraffic =
-    rollout?.phase.name === "holding" && rollout.phase.hold.weight === "frozen" && rollout.hadTraffic
+    rollout !== undefined &&
+    (region?.stable === rollout.number
+      ? app.quarantine[rollout.release] !== undefined
+      : rollout.phase.name === "holding" && rollout.phase.hold.weight === "frozen" && rollout.hadTraffic)
   const users = serves
     ? `Users at ${region.name} still meet ${shortCommit(rollout.release)}, as nothing older can serve them`
     : keepsTraffic
@@ -244,7 +271,10 @@ export function appStands(app: Application): Pick<AppSummary, "tone" | "word"> {
       ? { tone: "busy", word: "Being removed" }
       : { tone: "none", word: "Removed" }
   if (app.regions.some(isDown)) return { tone: "bad", word: "Down" }
+  if (productionRegions(app).some((region) => crashLoopIn(app, region)))
+    return { tone: "bad", word: "Crash loop" }
   if (app.locks.length > 0) return { tone: "bad", word: "Locked" }
+  if (maintenanceOf(app)) return { tone: "wait", word: "Maintenance" }
   if (app.paused) return { tone: asLoudAs(app, "wait"), word: "Paused" }
   const under = activeRollouts(app).filter(({ phase }) => !terminal(phase))
   if (under.some(asksPerson)) return { tone: asLoudAs(app, "wait"), word: "Waits for a person" }

@@ -3,9 +3,12 @@ import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { blockerOf } from "../../core/rollout/blockers.ts"
 import { underway } from "../../core/rollout/evolve-rollout.ts"
+import { errorVerdict } from "../../core/rollout/failing-baseline.ts"
+import { awaitsReleaseCommand } from "../../core/rollout/release-command.ts"
 import type { Rollout } from "../../core/rollout/rollout.ts"
-import type { Application } from "../../core/state/application.ts"
+import type { Application, Region } from "../../core/state/application.ts"
 import type { Command } from "../../core/state/input.ts"
+import { activeIn, stableIn } from "../../core/state/places.ts"
 import type { AppSummary } from "../contract/views.ts"
 import { heldByHook } from "./hooks.ts"
 import { spelled } from "./orders.ts"
@@ -48,6 +51,7 @@ export function troubleOf(
       todo: "Fix this problem, and the rollout continues automatically.",
     }
   if (now.name !== "provisioning") return undefined
+  if (awaitsReleaseCommand(app, rollout)) return releaseCommandTrouble(app, rollout, problems)
   const until = `It is stopped when it is not healthy in ${spoken(now.deadline - at)}`
   const [, start] = first("start ") ?? []
   if (start !== undefined)
@@ -60,6 +64,20 @@ export function troubleOf(
   return {
     sentence: `${what} is not healthy at ${rollout.region}, for ${forMs} now: ${clause(health)}.`,
     todo: `${until}. See its log: immunity logs ${part.slice("health ".length)}`,
+  }
+}
+
+function releaseCommandTrouble(
+  { app, releaseJob }: Application,
+  { number, release }: Rollout,
+  problems: ReadonlyMap<string, string>,
+): Told | undefined {
+  const problem =
+    releaseJob && (problems.get(`job ${releaseJob.job}`) ?? problems.get(`server ${releaseJob.server}`))
+  if (!problem) return undefined
+  return {
+    sentence: `${shortCommit(release)} is waiting for a release command on server ${releaseJob.server}: ${clause(problem)}.`,
+    todo: `Fix this problem, and the rollout continues automatically. To cancel it: immunity rollback ${app}#${number}`,
   }
 }
 
@@ -89,12 +107,20 @@ export function errorsOf(
   problems: ReadonlyMap<string, string>,
   at: Instant,
 ): Told | undefined {
-  const found = [...problems].find(([part]) => part.startsWith("errors "))
-  if (!found) return unreached(problems) ?? uncertified(problems)
-  const [part, problem] = found
-  const name = part.slice("errors ".length)
-  const region = app.regions.find((known) => known.name === name)
-  const serving = region?.active ?? region?.stable
+  const failing = app.regions.filter(({ name }) => problems.has(`errors ${name}`))
+  const production = failing.find(({ policy }) => policy.production)
+  const other = production ? undefined : (unreached(problems) ?? uncertified(problems))
+  const region = production ?? failing[0]
+  if (other || !region) return other
+  const { name } = region
+  const problem = problems.get(`errors ${name}`) ?? ""
+  const side = failingSide(app, region)
+  if (side)
+    return {
+      sentence: `Requests in ${name} are failing: ${clause(problem)}. ${side.sentence}`,
+      todo: side.todo,
+    }
+  const serving = activeIn(app, region)?.hadTraffic ? region.active : (region.stable ?? region.active)
   const release = serving === undefined ? undefined : app.rollouts[serving]?.release
   const back: readonly Command[] =
     serving === undefined ? [] : [{ type: "rollback", rollout: serving, reason: "WHY" }]
@@ -105,6 +131,34 @@ export function errorsOf(
     todo:
       `See their logs (immunity servers ${app.app}, immunity logs), and push what mends it.` +
       (order ? ` If it came with that release: ${spelled(app.app, order)}` : ""),
+  }
+}
+
+/** During a rollout, says so if the errors do not come from the new release, which may well be the fix. */
+function failingSide(app: Application, region: Region): Told | undefined {
+  const [active, stable] = [activeIn(app, region), stableIn(app, region)]
+  if (!active || !stable || !underway(active.phase)) return undefined
+  const [next, previous] = [shortCommit(active.release), shortCommit(stable.release)]
+  const details = `immunity why ${app.app}#${active.number}`
+  const { canary, control } = errorVerdict(active, active.lastLook?.verdicts ?? []) ?? {}
+  const isBaseline =
+    active.expedited ||
+    !region.weights[active.number] ||
+    (canary && control && control.value > 2 * canary.value)
+  if (isBaseline) {
+    const approve = active.phase.name === "holding" && active.phase.hold.proposal === "advance"
+    return {
+      sentence: `The errors come from the previous release ${previous}, not from ${next}.`,
+      todo: approve
+        ? `To promote ${next}, run: immunity approve ${app.app}#${active.number} --reason WHY`
+        : `Rolling back ${next} would not help. Follow its rollout: ${details}`,
+    }
+  }
+  if (!region.weights[stable.number] || (canary && control && canary.value > 2 * control.value))
+    return undefined
+  return {
+    sentence: `${previous} and ${next} both receive traffic, and the errors cannot be attributed to one of them yet.`,
+    todo: `Compare them: ${details}. If ${next} is the cause: immunity rollback ${app.app}#${active.number} --reason WHY`,
   }
 }
 
@@ -124,11 +178,13 @@ function uncertified(problems: ReadonlyMap<string, string>): Told | undefined {
   return { sentence: `Users do not reach ${host} over TLS.`, todo: sentenceOf(problem) }
 }
 
-/** Adds trouble with certificates, each with its remedy, to a sentence about something else. */
-export function withCertificates(told: Told, problems: ReadonlyMap<string, string>): Told {
-  const more = [...problems]
-    .filter(([part]) => /^(no )?certificate /.test(part))
-    .map(([, problem]) => sentenceOf(problem))
+/** Adds notes and trouble with certificates, each with its remedy, to a sentence about something else. */
+export function withNotes(told: Told, notes: readonly string[], problems: ReadonlyMap<string, string>): Told {
+  const certificates = [...problems].flatMap(([part, problem]) =>
+    /^(no )?certificate /.test(part) ? [problem] : [],
+  )
+  const more = [...notes, ...certificates]
+    .map(sentenceOf)
     .filter((sentence) => !told.todo.includes(sentence))
     .join(" ")
   if (more === "") return told

@@ -1,4 +1,4 @@
-import type { ConfigChange } from "../../core/model/configuration.ts"
+import { type ConfigChange, changedKeys } from "../../core/model/configuration.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import { unreachable } from "../../core/model/unreachable.ts"
 import type { Phase } from "../../core/rollout/rollout.ts"
@@ -72,9 +72,26 @@ export function titleOf(event: Event): string {
     case "build-failed":
       return `Build of ${shortCommit(event.commit)} failed`
     case "configuration-changed":
+      if (event.reverts) return `Configuration ${event.version} reverts ${changedKeys(event.changes)}`
       return `Configuration ${event.version}: ${event.changes.map(toldChange).join(", ")}`
     case "configuration-applied":
       return `Configuration ${event.version} goes with ${shortCommit(event.release.of)}`
+    case "release-selected":
+      return `Release ${shortCommit(event.release)} selected`
+    case "restore-requested":
+      return `Rollback of ${event.region} to ${event.restore ? shortCommit(event.restore.release) : "its stable release"} requested`
+    case "scaled":
+      return `Scaled ${event.process} to ${event.size} in ${event.region}`
+    case "maintenance-started":
+      return `Maintenance started in ${event.region}`
+    case "maintenance-ended":
+      return `Maintenance ended in ${event.region}`
+    case "release-command-started":
+      return `Release command started on ${event.server}`
+    case "release-command-ended":
+      return `Release command ${event.failure === undefined ? "succeeded" : "failed"}`
+    case "rollout-expedited":
+      return "The remaining steps are merged into one, because the baseline is failing"
     case "commits-withdrawn":
       return `Withdrawn: ${event.commits.map(shortCommit).join(", ")}`
     case "commits-returned":

@@ -47,6 +47,11 @@ export function orderDrill(draft: Draft, name: RegionName | undefined, reason: s
       : draft.region(name)
   if (!region) return refuse("unknown", `${state.app} has no region ${name ?? "that serves"}`)
   if (region.stable === undefined) return refuse("wrong-phase", `${region.name} serves no release to rebuild`)
+  if (draft.rollout(region.stable)?.strategy === "recreate")
+    return refuse(
+      "not-allowed",
+      `${region.name} uses strategy: recreate, so no second set of instances may run; choose another region`,
+    )
   if (state.drill)
     return refuse("wrong-phase", `drill ${state.drill.number} at ${state.drill.region} is under way`)
   const disturbed = unrest(draft)
@@ -72,7 +77,8 @@ export function drillTestEnded(draft: Draft, job: string, outcome: JobOutcome): 
 export function nextDrillAt(app: Application, region: Region): Instant | undefined {
   const rollout = region.stable === undefined ? undefined : app.rollouts[region.stable]
   const policy = rollout?.policy.drill
-  if (!rollout || !policy || !regionPolicy(rollout).production) return undefined
+  if (!rollout || !policy || !regionPolicy(rollout).production || rollout.strategy === "recreate")
+    return undefined
   const mine = (app.drills ?? []).filter((known) => known.region === region.name)
   const said = mine.find(({ kind }) => kind !== "gave-way")
   const since = said ? said.endedAt + policy.every : 0

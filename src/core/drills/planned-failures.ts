@@ -6,6 +6,7 @@ import type { Instant } from "../model/time.ts"
 import { regionPolicy } from "../rollout/rollout.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
+import { webInstances } from "../state/places.ts"
 
 /**
  * Ends instances on purpose, one at a time and only while the application is idle, to test its resilience.
@@ -68,7 +69,7 @@ function dueIn(draft: Draft, region: Region): Due | undefined {
   if (aged) return { region, kind: "age", instance: aged }
   const next = nextKillAt(draft.state, region)
   if (next === undefined || draft.at < next) return undefined
-  const ready = Object.values(region.instances).filter(
+  const ready = webInstances(region).filter(
     ({ pool, state, retired, condemned }) =>
       pool === region.stable && state === "ready" && !retired && !condemned,
   )
@@ -95,7 +96,7 @@ export function policyFor(app: Application, region: Region): FailurePolicy | und
 
 function oldest(region: Region, { maxAge }: FailurePolicy, at: Instant): Instance | undefined {
   if (maxAge === undefined) return undefined
-  return Object.values(region.instances)
+  return webInstances(region)
     .filter(({ requestedAt }) => at >= requestedAt + maxAge)
     .sort((a, b) => a.requestedAt - b.requestedAt)[0]
 }

@@ -1,3 +1,4 @@
+import { builtRelease } from "../model/configuration.ts"
 import { testVariables } from "../releases/job-variables.ts"
 import { regionPolicy } from "../rollout/rollout.ts"
 import type { Application } from "../state/application.ts"
@@ -16,7 +17,9 @@ function effectOf(app: Application, { run, hook, rollout }: KnownHook): readonly
   const { timeout } = hook
   if ("ask" in hook) {
     const { subject = "", author = "" } =
-      app.commits.find((known) => known.id === commit) ?? app.releases[rollout?.release ?? commit] ?? {}
+      app.commits.find((known) => known.id === commit) ??
+      app.releases[rollout?.release ?? builtRelease(commit)] ??
+      {}
     const where = rollout ? { region: rollout.region, rollout: rollout.number } : {}
     const question = { id, app: app.app, hook: hook.name, stage, commit, subject, author, ...where }
     return [{ kind: "ask-hook", to: hook.ask, timeout, question }]

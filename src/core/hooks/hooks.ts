@@ -34,7 +34,7 @@ export const ofRollout = (rollout: Rollout): Subject => ({
 
 /** Whether every hook lets a commit be built, or a rollout get its first users; asks those that are due. */
 export function hooksPass(draft: Draft, subject: Subject, stage: "before-build" | "before-traffic"): boolean {
-  if (isOverridden(draft.state, subject.rollout?.region, draft.at)) return true
+  if (subject.rollout?.restores || isOverridden(draft.state, subject.rollout?.region, draft.at)) return true
   const hooks = hooksOf(subject, stage)
   for (const hook of hooks) askWhenDue(draft, subject, hook)
   return hooks.every((hook) => runOf(draft.state, subject, hook)?.answer?.passed === true)
@@ -51,10 +51,10 @@ export function hooksAfter(draft: Draft): void {
   }
 }
 
-function stageAfter({ phase }: Rollout): HookStage | undefined {
+function stageAfter({ phase, restores }: Rollout): HookStage | undefined {
   switch (phase.name) {
     case "succeeded":
-      return "after-success"
+      return restores ? "after-rollback" : "after-success"
     case "rolled-back":
     case "rollback-failed":
     case "failed":

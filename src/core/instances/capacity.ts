@@ -5,6 +5,7 @@ import type { ServerName } from "../model/ids.ts"
 import { type Hold, type Rollout, regionPolicy } from "../rollout/rollout.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
+import { webInstances } from "../state/places.ts"
 
 /** A shortage of one resource, with a sentence about it. */
 export type Lack = { readonly of: "instances" | "memory" | "cpus"; readonly because: string }
@@ -15,7 +16,7 @@ function sizeOfOne(
   region: Region,
   { policy }: Rollout,
 ): { readonly memory: number | undefined; readonly cpus: number | undefined; readonly measured: boolean } {
-  const serving = Object.values(region.instances).filter(({ pool }) => pool === region.stable)
+  const serving = webInstances(region).filter(({ pool }) => pool === region.stable)
   const used = Math.max(0, ...serving.map(({ id }) => memoryOf[id] ?? 0))
   return {
     memory: used > 0 ? used : policy.run.memory,

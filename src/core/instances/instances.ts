@@ -1,11 +1,13 @@
-import type { RolloutNumber } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import { underway } from "../rollout/evolve-rollout.ts"
 import { type Rollout, regionPolicy } from "../rollout/rollout.ts"
-import { instancesFor } from "../rollout/schedule.ts"
 import { trafficStep } from "../rollout/traffic.ts"
 import type { Instance, Region } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
+import { poolsIn } from "../state/places.ts"
+import { instancesOf, wantedCount } from "./pool-sizes.ts"
+import { isSingleton, typeOf, typesOf, web } from "./process-types.ts"
+import { isBackingOff } from "./restarts.ts"
 import { isLeft, isLost, placeFor } from "./servers.ts"
 
 /** One replacement per pool and second, so that a crash loop does not start many processes. */
@@ -16,7 +18,8 @@ export function keepInstances(draft: Draft, found: Region): void {
   giveUpStarting(draft, found)
   const region = draft.region(found.name) ?? found
   const pools = new Set([region.stable, region.active, ...region.kept].filter((pool) => pool !== undefined))
-  for (const pool of pools) keepPool(draft, region, pool)
+  for (const rollout of [...pools].flatMap((pool) => draft.rollout(pool) ?? []))
+    for (const type of typesOf(rollout.policy)) keepPool(draft, region, rollout, type)
   for (const instance of Object.values(region.instances)) {
     if (pools.has(instance.pool) || instance.retired) continue
     retire(
@@ -59,22 +62,55 @@ function beginOf(draft: Draft, { pool, requestedAt }: Instance): number {
   return phase?.name === "provisioning" ? Math.max(requestedAt, phase.since) : requestedAt
 }
 
-function keepPool(draft: Draft, region: Region, pool: RolloutNumber): void {
-  const rollout = draft.rollout(pool)
-  if (!rollout) return
-  const wanted = Math.max(wantedCount(region, rollout) ?? 0, neededBack(draft, region, pool))
-  if (wanted === 0) return
-  const instances = Object.values(region.instances).filter((instance) => instance.pool === pool)
+function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string): void {
+  const wanted = wantedCount(draft.state, region, rollout, type)
+  if (wanted === undefined) return
+  const instances = instancesOf(region, rollout, type)
   const live = instances.filter((instance) => !instance.retired)
+  const singleton = isSingleton(rollout, type)
+  const outgoing = live.filter(
+    ({ condemned, server }) =>
+      wanted === 0 || (singleton && (condemned || draft.state.left?.[server]?.drained)),
+  )
+  for (const instance of outgoing)
+    retire(draft, region, instance, instance.condemned ?? "another instance takes over its work")
+  if (wanted === 0 || outgoing.length > 0) return
   const good = live.filter((instance) => !instance.condemned && !isLeft(draft.state, instance.server))
   const step = stepOf(rollout)
   const replacing = instances.some((instance) => instance.retired || instance.condemned)
   const newest = Math.max(0, ...instances.map((instance) => instance.requestedAt))
-  const paused = replacing && draft.at < newest + replacementPause
-  const missing = Math.min(wanted - good.length, roomFor(draft, rollout, wanted, instances))
-  for (let more = missing; more > 0 && !paused; more--) request(draft, region.name, rollout, step)
+  const paused = (replacing && draft.at < newest + replacementPause) || isBackingOff(rollout, type, draft.at)
+  const missing = Math.min(
+    wanted - good.length,
+    roomFor(draft, rollout, wanted, instances),
+    singletonRoom(draft, region, rollout, type, wanted),
+  )
+  for (let more = missing; more > 0 && !paused; more--) request(draft, region.name, rollout, type, step)
   releaseCondemned(draft, region, live, wanted)
   leaveServers(draft, region, live, wanted)
+}
+
+/** A singleton starts only after its predecessor has exited, or an operator has drained its unreachable server. */
+function singletonRoom(draft: Draft, region: Region, rollout: Rollout, type: string, wanted: number): number {
+  const running = Object.values(region.instances).filter((instance) => {
+    const left = draft.state.left?.[instance.server]
+    return typeOf(instance) === type && !(left?.lost && left.drained)
+  })
+  const isExclusive = isSingleton(rollout, type)
+  const conflicts = running.some(({ pool, retired }) => {
+    const other = pool === rollout.number ? undefined : draft.rollout(pool)
+    // A release that drops `recreate` runs beside its predecessor, which must keep its instances meanwhile.
+    return (
+      other &&
+      (isSingleton(other, type)
+        ? isExclusive || retired
+        : isExclusive && (type !== web || rollout.number === region.active))
+    )
+  })
+  if (conflicts) return 0
+  return isExclusive
+    ? wanted - running.filter(({ pool }) => pool === rollout.number).length
+    : Number.POSITIVE_INFINITY
 }
 
 /**
@@ -101,24 +137,24 @@ function leaveServers(draft: Draft, region: Region, live: readonly Instance[], w
 
 /** After a server's return, ends the surplus of instances that replaced its own. */
 export function trimAfterReturn(draft: Draft): void {
-  for (const { name } of draft.state.regions) {
-    const region = draft.region(name)
-    if (!region) continue
-    for (const pool of new Set(Object.values(region.instances).map((instance) => instance.pool))) {
-      const rollout = draft.rollout(pool)
-      const wanted = rollout && wantedCount(region, rollout)
-      if (wanted === undefined) continue
-      const good = Object.values(region.instances).filter(
-        (one) => one.pool === pool && !one.retired && !one.condemned && !isLeft(draft.state, one.server),
-      )
-      const notReadyFirst = (one: Instance) => (one.state === "ready" ? 0 : 1)
-      const newestFirst = [...good].sort(
-        (a, b) => notReadyFirst(b) - notReadyFirst(a) || b.requestedAt - a.requestedAt,
-      )
-      for (const instance of newestFirst.slice(0, Math.max(0, good.length - wanted)))
-        retire(draft, region, instance, "the server that it stood in for is back")
+  for (const region of draft.state.regions)
+    retireSurplus(draft, region, "the server that it stood in for is back")
+}
+
+/** Retires the instances that exceed the size of their pool: unhealthy ones first, then the newest. */
+export function retireSurplus(draft: Draft, region: Region, because: string, only?: string): void {
+  for (const rollout of [...new Set(poolsIn(region))].flatMap((pool) => draft.rollout(pool) ?? []))
+    for (const type of only === undefined ? typesOf(rollout.policy) : [only]) {
+      const wanted = wantedCount(draft.state, region, rollout, type) ?? Number.POSITIVE_INFINITY
+      const good = instancesOf(region, rollout, type)
+        .filter(({ retired, condemned, server }) => !retired && !condemned && !isLeft(draft.state, server))
+        .sort(
+          (a, b) =>
+            Number(a.state === "ready") - Number(b.state === "ready") || b.requestedAt - a.requestedAt,
+        )
+      for (const instance of good.slice(0, Math.max(0, good.length - wanted)))
+        retire(draft, region, instance, because)
     }
-  }
 }
 
 /** Retires condemned instances as soon as fresh ones can replace them. */
@@ -128,24 +164,6 @@ function releaseCondemned(draft: Draft, region: Region, live: readonly Instance[
     if (instance.condemned && ready >= (instance.freshFirst ? wanted : 1))
       retire(draft, region, instance, instance.condemned)
   }
-}
-
-/** How many instances a pool should have; undefined: leave it as it is. */
-function wantedCount(region: Region, rollout: Rollout): number | undefined {
-  const { size } = regionPolicy(rollout)
-  if (region.active !== rollout.number) return size
-  const now = underway(rollout.phase)
-  if (!now) return undefined
-  if (now.name === "baking") return size
-  const step = rollout.schedule[now.name === "mirroring" ? 0 : now.step]
-  return step && instancesFor(step, size)
-}
-
-/** A pool that takes back the users of a larger one must be as large: the traffic may have grown since. */
-function neededBack(draft: Draft, region: Region, pool: RolloutNumber): number {
-  const leaving = region.active === undefined ? undefined : draft.rollout(region.active)
-  if (leaving?.phase.name !== "aborting" || leaving.phase.to !== pool) return 0
-  return regionPolicy(leaving).size
 }
 
 /**
@@ -159,11 +177,11 @@ function stepOf(rollout: Rollout): number {
   return Number.isFinite(step) ? Math.max(0, step) : rollout.schedule.length - 1
 }
 
-function request(draft: Draft, name: Region["name"], rollout: Rollout, step: number): void {
+function request(draft: Draft, name: Region["name"], rollout: Rollout, type: string, step: number): void {
   const region = draft.region(name)
   if (!region) return
   const { servers } = regionPolicy(rollout)
-  const server = placeFor(draft.state, region, rollout.number, servers)
+  const server = placeFor(draft.state, region, rollout.number, servers, type)
   // All servers are lost or drained; the next turn tries again.
   if (server === undefined) return
   const instance = `${draft.state.app}-${name}-r${rollout.number}-${region.nextSerial}`
@@ -175,6 +193,7 @@ function request(draft: Draft, name: Region["name"], rollout: Rollout, step: num
       pool: rollout.number,
       server,
       step,
+      ...(type === web ? {} : { process: type }),
       replaces: undefined,
     },
     "its pool needs one more",

@@ -3,6 +3,7 @@ import type { Duration } from "../model/time.ts"
 import type { Application, Instance, Left, Region } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
 import type { ServerStanding } from "../state/input.ts"
+import { typeOf, web } from "./process-types.ts"
 
 /** A server that is silent for this long counts as lost, and its instances are started elsewhere. */
 export const lostAfter: Duration = 10_000
@@ -69,11 +70,15 @@ export function placeFor(
   region: Region,
   pool: number,
   servers: readonly ServerName[],
+  type: string = web,
 ): ServerName | undefined {
   const live = Object.values(region.instances).filter(({ retired }) => !retired)
   const used = (server: ServerName) => {
     const here = live.filter((instance) => instance.server === server)
-    return here.filter((instance) => instance.pool === pool).length * 10_000 + here.length
+    return (
+      here.filter((instance) => instance.pool === pool && typeOf(instance) === type).length * 10_000 +
+      here.length
+    )
   }
   const usable = servers.filter((server) => !isLeft(app, server))
   return usable.reduce<ServerName | undefined>(

@@ -6,6 +6,7 @@ import type { Instant } from "../model/time.ts"
 import { regionPolicy } from "../rollout/rollout.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Draft, LocalTime } from "../state/draft.ts"
+import { webInstances } from "../state/places.ts"
 
 /** Whether a rollout is in progress, forward or back; one that is still queued is not. */
 const moves = (app: Application): boolean =>
@@ -18,7 +19,7 @@ export function strengthOf(
   pool: RolloutNumber,
 ): { readonly ready: number; readonly size: number } {
   const rollout = app.rollouts[pool]
-  const ready = Object.values(region.instances).filter(
+  const ready = webInstances(region).filter(
     (one) =>
       one.pool === pool &&
       one.state === "ready" &&
@@ -39,6 +40,7 @@ export function unrest(draft: Draft): string | undefined {
   if (limit) return limit
   if (state.paused) return "it is paused"
   if (state.locks.length > 0) return "it is locked"
+  if (state.regions.some(({ maintenance }) => maintenance)) return "it is in maintenance mode"
   if (moves(state)) return "a rollout is under way"
   const frozen = state.regions
     .flatMap(({ stable }) => (stable === undefined ? [] : (state.rollouts[stable]?.policy.freeze ?? [])))

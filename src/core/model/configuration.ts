@@ -82,4 +82,14 @@ function same(a: ConfigValue | undefined, b: ConfigValue | undefined): boolean {
 export const configuredRelease = (commit: CommitId, version: number): ReleaseId => `${commit}.c${version}`
 
 /** The commit that a release was built from. */
-export const commitOf = (release: ReleaseId): CommitId => release.split(".")[0] ?? release
+export const commitOf = (release: ReleaseId): CommitId => release.split(".")[0] ?? ""
+
+/** The release that a commit's build creates. */
+export const builtRelease = (commit: CommitId): ReleaseId => String(commit)
+
+/** Compares values, not versions. */
+export const sameValues = (a: Configuration, b: Configuration): boolean => changesBetween(a, b).length === 0
+
+/** `LOG_LEVEL, DATABASE_URL (prod3)`; never a value. */
+export const changedKeys = (changes: readonly ConfigChange[]): string =>
+  changes.map(({ key, region }) => (region === undefined ? key : `${key} (${region})`)).join(", ")

@@ -7,8 +7,11 @@ export type RegionName = string
 /** The name of a server with an agent. */
 export type ServerName = string
 
+/** Accepts any plain string, but not an id of another kind. */
+type Id<Kind> = string & { readonly idKind?: Kind }
+
 /** A full git commit id, 40 or 64 hex digits. */
-export type CommitId = string
+export type CommitId = Id<"commit">
 
 /** The digest of an artifact: `sha256:<64 hex>` over the manifest of its files. */
 export type Digest = `sha256:${string}`
@@ -17,7 +20,7 @@ export type Digest = `sha256:${string}`
  * The id of the commit, which is built only once. The same build with a changed configuration is another
  * release: `<commit>.c7`.
  */
-export type ReleaseId = string
+export type ReleaseId = Id<"release">
 
 /** Numbers the rollouts of one application, from 1; `papi#7`. Never reused. */
 export type RolloutNumber = number

@@ -206,6 +206,8 @@ export type RegionPolicy = {
   readonly selection?: "hash" | "sha256" | undefined
   /** How long new requests may wait for those in flight on instances that lose their users; absent: 0. */
   readonly holdRequests?: Duration | undefined
+  /** The server pins its steps or windows, so only an operator may shorten them. */
+  readonly pinnedSteps?: true | undefined
   /** `false`: no planned failures in this region. */
   readonly failures?: false | undefined
 }

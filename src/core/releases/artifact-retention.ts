@@ -31,6 +31,7 @@ export function pinnedArtifacts(app: Application): readonly Digest[] {
     // The base of a release that a change of the configuration would create.
     reconfigurable(app)?.id,
     app.drill?.release,
+    ...app.regions.map(({ restore }) => restore?.release),
     // Commits that a search for a fault is about to try.
     ...(app.bisection ? suspectsOf(app, app.bisection).map(({ id }) => releaseOf(app, id)?.id) : []),
     ...placesOf(app).flatMap(releasesIn),

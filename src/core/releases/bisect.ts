@@ -1,3 +1,4 @@
+import { commitOf } from "../model/configuration.ts"
 import type { CommitId } from "../model/ids.ts"
 import { endTrial } from "../rollout/end-trial.ts"
 import { type Rollout, regionPolicy, terminal } from "../rollout/rollout.ts"
@@ -29,7 +30,7 @@ export function whyNotBisect(state: Application, rollout: Rollout): string | und
     return `${region} copies no traffic; commits are tried only where no user meets them`
   const good = from === undefined ? undefined : state.rollouts[from]?.release
   if (good === undefined) return "nothing served before it that was good"
-  const between = commitsBetween(state, good, rollout.release)
+  const between = commitsBetween(state, commitOf(good), commitOf(rollout.release))
   if (between.length === 0) return "it brought a single commit, which is the one at fault"
   const shared = between.find(({ irreversible, migrations }) => irreversible || migrations)
   return shared && `${shared.id.slice(0, 7)} changes data that releases share; trying it could harm users`
@@ -71,20 +72,21 @@ function build(draft: Draft, { id, state }: Commit, skip: (because: string) => v
 function follow(draft: Draft, trial: Rollout, skip: (because: string) => void): void {
   const { phase } = trial
   if (terminal(phase)) return skip("its trial ended without a verdict")
-  const passes = ["no-room", "paused", "frozen", "locked", "blind", "sick-world"]
+  const passes = ["no-room", "paused", "frozen", "locked", "blind", "sick-world", "maintenance"]
   if (phase.name === "holding" && (!passes.includes(phase.hold.why) || phase.hold.weight === "zero"))
     endTrial(draft, trial, "skipped", `its trial was not clear: ${phase.hold.because}`)
 }
 
 const trialOf = (state: Application, { rollout: failed }: Bisection, commit: CommitId): Rollout | undefined =>
   Object.values(state.rollouts).findLast(
-    ({ number, bisects, release }) => bisects === true && number > failed && release === commit,
+    ({ number, bisects, release }) => bisects === true && number > failed && commitOf(release) === commit,
   )
 
-function isOvertaken({ regions, rollouts, releases }: Application, { region, bad }: Bisection): boolean {
+function isOvertaken(app: Application, { region, bad }: Bisection): boolean {
+  const { regions, rollouts, releases } = app
   const stable = regions.find(({ name }) => name === region)?.stable
   const serving = stable === undefined ? undefined : rollouts[stable]?.release
-  return serving !== undefined && (releases[serving]?.order ?? 0) > (releases[bad]?.order ?? 0)
+  return serving !== undefined && (releases[serving]?.order ?? 0) > (releaseOf(app, bad)?.order ?? 0)
 }
 
 function foundBecause(state: Application, { good, bad }: Bisection): string {

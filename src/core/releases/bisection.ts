@@ -1,5 +1,5 @@
 import { commitOf } from "../model/configuration.ts"
-import type { CommitId, ReleaseId } from "../model/ids.ts"
+import type { CommitId } from "../model/ids.ts"
 import type { Application, Bisection, Commit } from "../state/application.ts"
 import type { Event } from "../state/events.ts"
 import { releaseOf } from "./soundness.ts"
@@ -32,10 +32,10 @@ export function evolveBisection(app: Application, event: Bisecting, because: str
 /** The commits after `good` and before `bad` that the branch still has. */
 export function commitsBetween(
   { commits }: Pick<Application, "commits">,
-  good: ReleaseId,
-  bad: ReleaseId,
+  good: CommitId,
+  bad: CommitId,
 ): readonly Commit[] {
-  const place = (id: ReleaseId) => commits.findIndex((commit) => commit.id === commitOf(id))
+  const place = (id: CommitId) => commits.findIndex((commit) => commit.id === id)
   return commits
     .slice(place(good) + 1, Math.max(0, place(bad)))
     .filter(({ withdrawn, state }) => !withdrawn && state.name !== "refused")

@@ -56,7 +56,7 @@ describe("a configuration", () => {
     expect(new Set(versions(world, "prod3"))).toEqual(new Set([0, 1]))
   })
 
-  it("goes back together with its release, and the next commit gets the newest", () => {
+  it("goes back together with its release, and the next commit gets the last good one", () => {
     const world = served()
     configure(world, plain("TIMEOUT", "0"))
     const moving = () => world.state.rollouts[world.state.regions[2]?.active ?? 0]
@@ -73,7 +73,7 @@ describe("a configuration", () => {
     expect(world.state.quarantine[bad?.release ?? ""]).toBeDefined()
     const commit = world.push("c", papiPolicy())
     world.settle()
-    expect(world.state.releases[commit]?.configuration.version).toBe(1)
+    expect(world.state.releases[commit]?.configuration.common).toEqual({})
   })
 
   it("never brings back what is blocked under another name", () => {

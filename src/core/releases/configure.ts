@@ -1,7 +1,7 @@
 import type { ConfigChange, Configuration, ConfigValue } from "../model/configuration.ts"
 import { changesBetween, noConfiguration, reconfigured } from "../model/configuration.ts"
 import { most } from "../model/most.ts"
-import { reconfigurable } from "../releases/soundness.ts"
+import { configurationBase } from "../releases/soundness.ts"
 import type { Application } from "../state/application.ts"
 import { type Draft, type Refusal, refuse } from "../state/draft.ts"
 
@@ -33,7 +33,7 @@ export function configure(
       "bad-request",
       `the configuration would have ${size} characters, and at most ${most.configuration} are kept: put large data into a store`,
     )
-  const base = reconfigurable(draft.state)
+  const base = configurationBase(draft.state)
   draft.add(
     {
       type: "configuration-changed",

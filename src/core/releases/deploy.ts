@@ -1,15 +1,19 @@
-import { shortCommit } from "../model/ids.ts"
+import { builtRelease } from "../model/configuration.ts"
+import { type ReleaseId, shortCommit } from "../model/ids.ts"
 import { blocker } from "../rollout/blockers.ts"
 import { pastReturn } from "../rollout/hold.ts"
 import { rollback } from "../rollout/orders.ts"
 import { placeToGo } from "../rollout/rollback.ts"
 import type { Rollout } from "../rollout/rollout.ts"
 import { stepAside } from "../rollout/step-aside.ts"
-import type { Region, Release } from "../state/application.ts"
+import type { Release } from "../state/application.ts"
 import { type Draft, type Refusal, refuse } from "../state/draft.ts"
+import { stableIn } from "../state/places.ts"
 import { artifactGone } from "./artifact-retention.ts"
-import { migrationsBetween } from "./migrations.ts"
+import { dataBarrier } from "./data-barrier.ts"
 import { queue } from "./promotion.ts"
+import { pendingRollback } from "./rollback-target.ts"
+import { select, withCurrentConfiguration } from "./selection.ts"
 import { blockOf, newestCommit, releaseOf } from "./soundness.ts"
 
 export function deploy(
@@ -34,7 +38,7 @@ export function deploy(
       `${state.source.branch} was rewritten and has ${shortCommit(commit.id)} no more; push it again first`,
     )
   const release = releaseOf(state, commit.id)
-  const blockedRelease = release ? blockOf(state, release) : state.quarantine[commit.id]
+  const blockedRelease = release ? blockOf(state, release) : state.quarantine[builtRelease(commit.id)]
   if (blockedRelease) {
     const name = shortCommit(release?.id ?? commit.id)
     return refuse("quarantined", `${name} is quarantined: ${blockedRelease.because}. Use retry with a reason`)
@@ -43,48 +47,49 @@ export function deploy(
     return refuse("wrong-phase", `its immunity.yaml is not valid: ${commit.state.problems[0] ?? ""}`)
   const gone = commit.state.name === "built" && release && artifactGone(state, release)
   if (gone) return refuse("not-allowed", gone)
-  if (hotfix) {
-    if (reason.trim() === "")
-      return refuse("reason-missing", "a hotfix needs a reason: say why it cannot wait")
-    const refused = makeWay(draft, commit.id, reason)
-    if (refused) return refused
-  } else if (commit.state.name === "built" && serves(draft, commit.id)) return stayWith(draft, commit.id)
+  if (hotfix && reason.trim() === "")
+    return refuse("reason-missing", "a hotfix needs a reason: say why it cannot wait")
+  if (commit.state.name === "built")
+    return release
+      ? deployBuilt(draft, release, reason, hotfix)
+      : refuse("unknown", "nothing of that commit was built")
+  const refused = hotfix ? makeWay(draft, builtRelease(commit.id), reason) : undefined
+  if (refused) return refused
   if (commit.state.name === "building")
     return hotfix ? undefined : refuse("wrong-phase", "it is being built now")
-  if (commit.state.name !== "built") {
-    if (commit.state.policy.build.by === "ci")
-      return refuse("wrong-phase", `CI builds ${shortCommit(commit.id)}; name its image: immunity release`)
-    draft.add({ type: "commit-chosen", commit: commit.id }, "chosen by a person")
-    return undefined
-  }
-  const first = state.regions[0]
-  if (!release || !first) return refuse("unknown", "nothing of that commit was built")
+  if (commit.state.policy.build.by === "ci")
+    return refuse("wrong-phase", `CI builds ${shortCommit(commit.id)}; name its image: immunity release`)
+  const barrier = dataBarrier(state, builtRelease(commit.id), state.regions, draft.at)
+  if (!barrier) draft.add({ type: "commit-chosen", commit: commit.id }, "chosen by a person")
+  return barrier
+}
+
+/** Promotes an existing artifact through every region, with the current configuration. */
+function deployBuilt(draft: Draft, built: Release, reason: string, hotfix: boolean): Refusal | undefined {
+  const pending = pendingRollback(draft.state)
+  if (pending) return pending
+  if (!hotfix && serves(draft, built.id)) return stayWith(draft, built, reason)
+  const release = withCurrentConfiguration(draft, built, reason)
+  const refused = hotfix ? makeWay(draft, release.id, reason) : undefined
+  if (refused) return refused
+  const { state } = draft
+  const [first] = state.regions
+  if (!first) return refuse("unknown", `${state.app} has no region`)
   const blocked = blocker(state, first.name, release.policy.freeze, draft.at)
   if (blocked) return refuse(blocked.why, blocked.because)
-  // The rollout that makes way needs a moment; the newest release follows without another command.
-  if (hotfix && draft.region(first.name)?.active !== undefined) return undefined
-  if (first.active !== undefined)
+  if (!hotfix && first.active !== undefined)
     return refuse("wrong-phase", `${first.name} is busy with rollout ${first.active}`)
-  const older = olderThanContract(draft, first, release)
-  if (older) return older
-  queue(draft, first, release, 0)
+  const barrier = dataBarrier(state, release.id, state.regions, draft.at)
+  if (barrier) return barrier
+  select(draft, release, reason)
+  // Promotion skips regions that serve it. If all of them do, the command asks for fresh instances.
+  const servesAll = state.regions.every((region) => stableIn(state, region)?.release === release.id)
+  if (servesAll && first.active === undefined) queue(draft, first, release, 0)
   return undefined
 }
 
-/** An older release must not undo a contract step that lies between. */
-function olderThanContract(draft: Draft, region: Region, release: Release): Refusal | undefined {
-  const running = region.stable === undefined ? undefined : draft.rollout(region.stable)?.release
-  const contract =
-    running === undefined ? [] : (migrationsBetween(draft.state, release.id, running)?.contract ?? [])
-  if (running === undefined || contract.length === 0) return undefined
-  return refuse(
-    "not-allowed",
-    `${shortCommit(running)} took away what ${shortCommit(release.id)} may need (contract step ${contract.join(", ")}): fix forward with a new commit`,
-  )
-}
-
 /** Active rollouts of other releases that are not going back. */
-const othersUnderWay = (draft: Draft, release: string): readonly Rollout[] =>
+const othersUnderWay = (draft: Draft, release: ReleaseId): readonly Rollout[] =>
   draft.state.regions.flatMap((region) => {
     const rollout = region.active === undefined ? undefined : draft.rollout(region.active)
     const leaving = rollout?.phase.name === "aborting" || rollout?.phase.name === "rolling-back"
@@ -92,10 +97,10 @@ const othersUnderWay = (draft: Draft, release: string): readonly Rollout[] =>
   })
 
 /** Whether a region serves this release while another one is being rolled out there. */
-const serves = (draft: Draft, release: string): boolean =>
+const serves = (draft: Draft, release: ReleaseId): boolean =>
   othersUnderWay(draft, release).some((rollout) => servedIn(draft, rollout) === release)
 
-const servedIn = (draft: Draft, { region }: Rollout): string | undefined => {
+const servedIn = (draft: Draft, { region }: Rollout): ReleaseId | undefined => {
   const stable = draft.region(region)?.stable
   return stable === undefined ? undefined : draft.rollout(stable)?.release
 }
@@ -103,17 +108,19 @@ const servedIn = (draft: Draft, { region }: Rollout): string | undefined => {
 /**
  * A deploy of the release that serves means to keep it, so rollouts that would replace it are rolled back.
  */
-function stayWith(draft: Draft, release: string): Refusal | undefined {
+function stayWith(draft: Draft, built: Release, reason: string): Refusal | undefined {
+  const release = built.id
   for (const rollout of othersUnderWay(draft, release)) {
     if (servedIn(draft, rollout) !== release) continue
     const refused = rollback(draft, rollout, `${release.slice(0, 7)} serves here and was asked for again`)
     if (refused) return refused
   }
+  select(draft, withCurrentConfiguration(draft, built, reason), reason)
   return undefined
 }
 
 /** Cancels rollouts in progress without a lock, so that the hotfix is compared with the stable release. */
-function makeWay(draft: Draft, release: string, reason: string): Refusal | undefined {
+function makeWay(draft: Draft, release: ReleaseId, reason: string): Refusal | undefined {
   const because = `it makes way for the hotfix ${release.slice(0, 7)}: ${reason}`
   const leaving = othersUnderWay(draft, release)
   const stuck = leaving.find((rollout) => rollout.hadTraffic && placeToGo(draft.state, rollout) === undefined)

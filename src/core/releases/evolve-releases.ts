@@ -3,6 +3,7 @@ import type { Policy } from "../model/policy.ts"
 import type { Application, Commit, CommitState, Region } from "../state/application.ts"
 import type { Recorded } from "../state/events.ts"
 import { emptyPlace } from "../state/places.ts"
+import { inRelease } from "../state/update.ts"
 
 const keptCommits = 50
 
@@ -99,10 +100,15 @@ export function built(
 
 export function configured(
   app: Application,
-  { changes, release }: Extract<Recorded["event"], { type: "configuration-changed" }>,
+  { changes, release, reverts = [] }: Extract<Recorded["event"], { type: "configuration-changed" }>,
   by: string,
 ): Application {
-  const next = { ...app, configuration: reconfigured(app.configuration, changes) }
+  const { revertedRelease: _, ...marked } = reverts.reduce(
+    (state, id) => inRelease(state, id, (known) => ({ ...known, reverted: true })),
+    app,
+  )
+  const configuration = reconfigured(app.configuration, changes)
+  const next = { ...marked, configuration, ...(reverts[0] ? { revertedRelease: reverts[0] } : {}) }
   return release ? released(next, release, by) : next
 }
 
@@ -113,8 +119,9 @@ export function released(
   by: string,
 ): Application {
   const { configuration } = app
-  const before = app.releases[of]
-  if (!before) return app
+  const base = app.releases[of]
+  if (!base) return app
+  const { selectedAfter: _selected, reverted: _reverted, migratedIn: _migrated, ...before } = base
   const id = configuredRelease(commitOfRelease(before.id), configuration.version)
   return {
     ...app,
@@ -124,6 +131,30 @@ export function released(
       [id]: { ...before, id, order, configuration, configuredBy: [...before.configuredBy, by] },
     },
   }
+}
+
+export const selected = (
+  app: Application,
+  { release, order }: Extract<Recorded["event"], { type: "release-selected" }>,
+): Application => ({
+  ...inRelease(app, release, ({ reverted: _, ...known }) => ({
+    ...known,
+    order,
+    selectedAfter: app.nextRollout - 1,
+  })),
+  nextRelease: order + 1,
+})
+
+export function releaseCommandEnded(
+  { releaseJob: _, ...app }: Application,
+  event: Extract<Recorded["event"], { type: "release-command-ended" }>,
+): Application {
+  const rollout = app.rollouts[event.rollout]
+  if (!rollout || event.failure !== undefined) return app
+  return inRelease(app, rollout.release, (release) => ({
+    ...release,
+    migratedIn: [...(release.migratedIn ?? []), rollout.region],
+  }))
 }
 
 /** Orders regions as the newest release lists them; a dropped region stays while it still runs something. */

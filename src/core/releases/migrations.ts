@@ -7,6 +7,7 @@ import type { Instant } from "../model/time.ts"
 import type { Rollout } from "../rollout/rollout.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
+import { commitsSince } from "./data-barrier.ts"
 
 /** The effect of a commit's files on shared data; undefined: none. */
 export function migrationsIn(policy: Policy, changed: readonly string[]): Migrations | undefined {
@@ -27,10 +28,7 @@ export function migrationsBetween(
   next: ReleaseId,
 ): Migrations | undefined {
   if (running === undefined) return undefined
-  const placeOf = (release: ReleaseId) => app.commits.findIndex(({ id }) => id === commitOf(release))
-  const found = app.commits
-    .slice(placeOf(running) + 1, placeOf(next) + 1)
-    .flatMap(({ migrations }) => migrations ?? [])
+  const found = commitsSince(app, running, next).flatMap(({ migrations }) => migrations ?? [])
   if (found.length === 0) return undefined
   const all = (kind: keyof Migrations) => [...new Set(found.flatMap((one) => one[kind]))]
   return { expand: all("expand"), contract: all("contract") }

@@ -1,12 +1,14 @@
 import { autonomyFor } from "../decision/autonomy.ts"
 import { hooksPass } from "../hooks/hooks.ts"
 import { tooCostly } from "../instances/cost-budget.ts"
+import { inheritedScale } from "../instances/process-types.ts"
 import type { AppName, CommitId, JobId, RolloutNumber } from "../model/ids.ts"
 import { terminal } from "../rollout/rollout.ts"
 import { scheduleFor } from "../rollout/schedule.ts"
 import { giveWayToNewer } from "../rollout/step-aside.ts"
 import type { Application, Commit, Region, Release } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
+import { stableIn } from "../state/places.ts"
 import { artifactGone } from "./artifact-retention.ts"
 import { majorReasons } from "./major.ts"
 import { migrationsBetween } from "./migrations.ts"
@@ -51,12 +53,12 @@ export const buildsOf = (app: AppName, commit: CommitId): JobId => `${app}-build
 export function queueRollouts(draft: Draft): void {
   for (let i = 0; i < draft.state.regions.length; i++) {
     const region = draft.state.regions[i]
-    if (!region) continue
+    if (!region || region.restore) continue
     const release = candidate(draft.state, i)
     if (!release) continue
     const active = region.active === undefined ? undefined : draft.rollout(region.active)
     if (active) {
-      if (active.release === release.id) continue
+      if (active.release === release.id || (active.restores && active.phase.name === "queued")) continue
       if ((draft.state.releases[active.release]?.order ?? 0) >= release.order) continue
       if (active.phase.name !== "queued") {
         giveWayToNewer(draft, active)
@@ -89,10 +91,12 @@ export function queue(
     (policy.gate !== undefined ||
       costly !== undefined ||
       autonomyFor(release.policy, region.name, "advance", draft.state.earned) === "manual")
-  const attempts = Object.values(draft.state.rollouts).filter(
-    (known) => known.release === release.id && known.region === region.name,
-  )
-  const running = region.stable === undefined ? undefined : draft.rollout(region.stable)?.release
+  const serving = stableIn(draft.state, region)
+  const running = serving?.release
+  const previous =
+    serving ?? Object.values(draft.state.rollouts).findLast((known) => known.region === region.name)
+  const scale = inheritedScale(previous, release.policy)
+  const size = scale?.web?.size ?? policy.size
   const migrations = migrationsBetween(draft.state, running, release.id)
   const major = majorReasons(draft.state, running, release.id)
   draft.conclude(
@@ -101,10 +105,9 @@ export function queue(
       rollout: draft.state.nextRollout,
       region: region.name,
       release: release.id,
-      // Counted from the highest attempt, because older rollouts may be forgotten.
-      attempt: Math.max(0, ...attempts.map(({ attempt }) => attempt)) + 1,
+      attempt: nextAttempt(draft.state, region, release),
       strategy: policy.strategy,
-      schedule: scheduleFor(policy, region.stable !== undefined, major.length > 0),
+      schedule: scheduleFor({ ...policy, size }, region.stable !== undefined, major.length > 0),
       gate: asks
         ? {
             openedAt: draft.at,
@@ -114,6 +117,7 @@ export function queue(
             ...(costly === undefined ? {} : { because: costly }),
           }
         : undefined,
+      ...(scale ? { scale } : {}),
       ...(major.length > 0 ? { major } : {}),
       ...(migrations ? { migrations } : {}),
       ...(bisects ? { bisects: true } : {}),
@@ -122,6 +126,12 @@ export function queue(
       ? "it is tried to find the commit at fault"
       : (costly ?? (index === 0 ? "built and new" : `succeeded in ${draft.state.regions[index - 1]?.name}`)),
   )
+}
+
+/** Counted from the highest attempt, because older rollouts may be forgotten. */
+export function nextAttempt({ rollouts }: Application, { name }: Region, { id }: Release): number {
+  const earlier = Object.values(rollouts).filter(({ release, region }) => release === id && region === name)
+  return Math.max(0, ...earlier.map(({ attempt }) => attempt)) + 1
 }
 
 function candidate(app: Application, index: number): Release | undefined {
@@ -135,9 +145,12 @@ function nextFor(app: Application, region: Region, index: number): Release | und
   const release = below ? stableRelease(app, below) : newestRelease(app, ({ withdrawn }) => !withdrawn)
   if (!release || !isSound(app, release)) return undefined
   if (!release.policy.regions.some((wanted) => wanted.name === region.name)) return undefined
+  // An operator has chosen another release since this one was promoted.
+  if (newestRelease(app, ({ selectedAfter, order }) => selectedAfter !== undefined && order > release.order))
+    return undefined
   const serving = stableRelease(app, region)
   if (serving && serving.order >= release.order) return undefined
-  return triedAfter(app, region, release, 0) ? undefined : release
+  return triedAfter(app, region, release, release.selectedAfter ?? 0) ? undefined : release
 }
 
 /** Outside production, a quarantined or withdrawn release is replaced by the last good one. */

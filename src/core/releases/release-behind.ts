@@ -1,3 +1,4 @@
+import { builtRelease } from "../model/configuration.ts"
 import type { InstanceId, JobId, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { Application } from "../state/application.ts"
 import { placesOf } from "../state/places.ts"
@@ -14,8 +15,8 @@ export function releaseBehind(
     if (known) return known.release
   }
   const built = app.commits.find((commit) => id.startsWith(buildsOf(app.app, commit.id)))
-  if (built) return built.id
-  for (const name of ["test", ...app.regions.map((region) => region.name)]) {
+  if (built) return builtRelease(built.id)
+  for (const name of ["test", "release", ...app.regions.map((region) => region.name)]) {
     const start = `${app.app}-${name}-r`
     const rollout = id.startsWith(start) ? Number.parseInt(id.slice(start.length), 10) : Number.NaN
     if (app.rollouts[rollout]) return app.rollouts[rollout].release

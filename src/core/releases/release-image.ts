@@ -1,3 +1,4 @@
+import { builtRelease } from "../model/configuration.ts"
 import { type CommitId, shortCommit } from "../model/ids.ts"
 import { type Draft, type Refusal, refuse } from "../state/draft.ts"
 
@@ -13,7 +14,7 @@ export function releaseImage(
   if (!commit || commit.withdrawn)
     return refuse("unknown", `${wanted} is not known on ${source.branch}; push it before its image`)
   const name = shortCommit(commit.id)
-  const blocked = quarantine[commit.id]
+  const blocked = quarantine[builtRelease(commit.id)]
   if (blocked)
     return refuse("quarantined", `${name} is quarantined: ${blocked.because}. Use retry with a reason`)
   switch (commit.state.name) {

@@ -1,11 +1,12 @@
 import { commitOf } from "../model/configuration.ts"
-import type { ReleaseId } from "../model/ids.ts"
+import type { CommitId, ReleaseId } from "../model/ids.ts"
 import type { Application, Quarantine, Release } from "../state/application.ts"
+import { activeIn, productionRegions, stableIn } from "../state/places.ts"
 import { newestRelease } from "./newest-release.ts"
 
-/** Whether a release may be rolled out automatically: neither quarantined nor withdrawn. */
+/** Whether a release may be rolled out automatically: not quarantined, withdrawn or reverted. */
 export const isSound = (app: Application, release: Release): boolean =>
-  !release.withdrawn && blockOf(app, release) === undefined
+  !release.withdrawn && !release.reverted && blockOf(app, release) === undefined
 
 /**
  * The block of a release: it failed, or its commit did under another configuration, among users. A commit that serves
@@ -33,8 +34,36 @@ const servesProduction = (app: Application, id: ReleaseId): boolean =>
   })
 
 /**
- * The base for a release with a changed configuration: the newest sound one, or else one that failed before
- * any user met it, because the new value may be what it lacked.
+ * The release that a configuration change applies to: the one that serves production, or a newer one that is still
+ * being promoted. A commit that was rejected, replaced or rolled back never returns this way.
+ */
+export function configurationBase(app: Application): Release | undefined {
+  const serving = productionRegions(app).map((region) => stableIn(app, region)?.release)
+  const moving = [newestRelease(app)?.id, ...app.regions.map((region) => activeIn(app, region)?.release)]
+  const isBase = (release: Release): boolean =>
+    serving.includes(release.id) ||
+    (moving.includes(release.id) && isSound(app, release) && !wasStopped(app, release))
+  return (
+    newestRelease(app, (release) => isBase(release) && isSound(app, release)) ??
+    newestRelease(app, (release) => isBase(release) && !release.withdrawn) ??
+    reconfigurable(app)
+  )
+}
+
+/** Whether its latest rollout was cancelled or ran out of evidence. */
+function wasStopped({ rollouts }: Application, { id, selectedAfter = 0 }: Release): boolean {
+  const last = Object.values(rollouts).findLast(
+    ({ release, number }) => release === id && number > selectedAfter,
+  )
+  if (!last) return false
+  return (
+    last.bisects === true || ["cancelled", "not-proven", "aborting", "rolling-back"].includes(last.phase.name)
+  )
+}
+
+/**
+ * The base while nothing serves: the newest sound release, or else one that failed before it received traffic,
+ * because the new value may be what it lacked.
  */
 export const reconfigurable = (app: Application): Release | undefined =>
   newestRelease(app, (release) => isSound(app, release)) ??
@@ -48,5 +77,5 @@ export const newestCommit = ({ commits }: Pick<Application, "commits">) =>
   commits.findLast(({ withdrawn }) => !withdrawn)
 
 /** The newest release of a commit. */
-export const releaseOf = (app: Application, commit: string): Release | undefined =>
+export const releaseOf = (app: Application, commit: CommitId): Release | undefined =>
   newestRelease(app, ({ id }) => commitOf(id) === commit)

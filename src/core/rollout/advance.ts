@@ -4,14 +4,18 @@ import { isLeft, isLost, waitsForItsServer } from "../instances/servers.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Region } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
+import { webInstances } from "../state/places.ts"
 import { blockerOf } from "./blockers.ts"
 import { endTrial } from "./end-trial.ts"
+import { expedite } from "./failing-baseline.ts"
 import { stand } from "./hold.ts"
+import { awaitsReleaseCommand, startReleaseCommand } from "./release-command.ts"
 import { rollBack, rollBackAtLast } from "./rollback.ts"
 import { type Rollout, regionPolicy, type TestRun, type Underway } from "./rollout.ts"
 import { instancesFor, lastWeight } from "./schedule.ts"
 import { testJob } from "./test-jobs.ts"
 import { targetWeights } from "./traffic.ts"
+import { workersAreReady } from "./workers.ts"
 
 /** Crashes before the first healthy instance after which an attempt fails. */
 const crashesBeforeHealthy = 3
@@ -21,6 +25,7 @@ export function progress(draft: Draft, rollout: Rollout, region: Region): void {
   const { phase } = rollout
   switch (phase.name) {
     case "provisioning":
+      if (awaitsReleaseCommand(draft.state, rollout)) return runReleaseCommand(draft, rollout)
       return provision(draft, rollout, region, phase)
     case "verifying":
       return verify(draft, rollout, phase)
@@ -50,7 +55,8 @@ export function goOn(draft: Draft, rollout: Rollout): void {
     case "mirroring":
       return startStep(draft, rollout, 0)
     case "shifting":
-      if (phase.reachedAt !== undefined) startProvisioning(draft, rollout, phase.step + 1)
+      if (phase.reachedAt !== undefined)
+        startProvisioning(draft, expedite(draft, rollout, phase.step), phase.step + 1)
       return
     case "baking":
       return succeed(draft, rollout, "watched long enough")
@@ -68,6 +74,7 @@ function succeed(draft: Draft, rollout: Rollout, because: string): void {
   const asked = region ? (targetWeights(draft.state, region)[rollout.number] ?? 0) : 0
   const all = lastWeight(rollout.schedule) * 100
   if (Math.min(observed, asked) < all - 0.01 || !region || !agreed(region)) return
+  if (!workersAreReady(rollout, region)) return
   draft.conclude({ type: "rollout-succeeded", rollout: rollout.number }, because)
 }
 
@@ -84,13 +91,21 @@ export function startProvisioning(draft: Draft, rollout: Rollout, step: number):
 }
 
 const live = (rollout: Rollout, region: Region) =>
-  Object.values(region.instances).filter((instance) => instance.pool === rollout.number && !instance.retired)
+  webInstances(region).filter((instance) => instance.pool === rollout.number && !instance.retired)
 
 /** Healthy instances, without those on lost servers, whose state is unknown. */
 const knownReady = (draft: Draft, rollout: Rollout, region: Region) =>
   live(rollout, region).filter(
     (instance) => instance.state === "ready" && !isLost(draft.state, instance.server),
   )
+
+function runReleaseCommand(draft: Draft, rollout: Rollout): void {
+  const run = rollout.releaseCommand
+  if (!run) return startReleaseCommand(draft, rollout)
+  if (run.passed !== false) return
+  const because = `the release command failed: ${run.because} (log: immunity logs ${run.job})`
+  rollBack(draft, rollout, { because, automatic: true, judged: false })
+}
 
 function provision(
   draft: Draft,
@@ -103,7 +118,7 @@ function provision(
   const needed = instancesFor(step, regionPolicy(rollout).size)
   const ready = knownReady(draft, rollout, region)
   if (ready.length >= needed) {
-    const fresh = ready.some((instance) => instance.step === phase.step)
+    const fresh = !rollout.restores && ready.some((instance) => instance.step === phase.step)
     return fresh ? startVerifying(draft, rollout, phase.step) : startStep(draft, rollout, phase.step)
   }
   const noRoom = holdForRoom(draft, region, rollout.number)
@@ -217,6 +232,7 @@ function shift(
     }
     return
   }
+  if (rollout.restores) return succeed(draft, rollout, "the restored release has all traffic")
   if (phase.step === rollout.schedule.length - 1) {
     draft.conclude(
       { type: "bake-started", rollout: rollout.number },

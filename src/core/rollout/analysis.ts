@@ -1,5 +1,6 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import { decideAction, situation } from "../decision/decide-action.ts"
+import { lacksTraffic } from "../lifecycle/maintenance.ts"
 import type { InstanceId } from "../model/ids.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Verdict } from "../model/verdict.ts"
@@ -8,6 +9,7 @@ import type { Fact } from "../state/input.ts"
 import { goOn } from "./advance.ts"
 import { blockerOf } from "./blockers.ts"
 import { underway } from "./evolve-rollout.ts"
+import { escapeFailingBaseline } from "./failing-baseline.ts"
 import { endPassingHold, halt, pastReturn, propose, stand } from "./hold.ts"
 import { type Budget, budgetFor } from "./ramp.ts"
 import { giveBackUnproven, placeToGo, rollBack } from "./rollback.ts"
@@ -28,7 +30,7 @@ type Looked = Extract<Fact, { type: "looked" }>
 export function handleAnalysis(draft: Draft, fact: Looked): void {
   const rollout = draft.rollout(fact.rollout)
   const now = rollout && underway(rollout.phase)
-  if (!rollout || !now || stageOf(now) !== fact.stage) return
+  if (!rollout || !now || stageOf(now) !== fact.stage || lacksTraffic(draft.state, rollout)) return
   const window: Window | undefined = "window" in now ? now.window : undefined
   // With unknown routes the release may lack users, so its bake cannot end.
   const isSure = fact.stage !== "baking" || !fact.routesUnknown
@@ -45,8 +47,12 @@ export function handleAnalysis(draft: Draft, fact: Looked): void {
       : reported
   const budget = fact.sourceBroken || pending ? undefined : budgetFor(rollout, now, marked)
   const ruled = withinBudget(draft, rollout, decisionFor(draft, rollout, verdicts, fact), budget)
-  const decision = over ? withoutVerdict(draft, rollout, now, ruled, verdicts) : ruled
-  const due = over || (budget?.enough === true && decision.action === "advance")
+  const early =
+    isSure && !fact.sourceBroken ? escapeFailingBaseline(draft, rollout, fact.verdicts, ruled) : undefined
+  // A baseline that is down provides no data, which must not hold the step that replaces it.
+  if (rollout.expedited && !early && ruled.action === "hold" && !("window" in now)) return
+  const decision = early ?? (over ? withoutVerdict(draft, rollout, now, ruled, verdicts) : ruled)
+  const due = over || early !== undefined || (budget?.enough === true && decision.action === "advance")
   const explained = withGaps(rollout, { ...fact, verdicts: reported }, decision)
   const listed = reported.filter((one) => one.kind === "unsure" || verdicts.includes(one))
   record(draft, rollout, { ...fact, verdicts: listed }, explained, window, due)
@@ -144,7 +150,7 @@ function withoutVerdict(
  */
 function failing(draft: Draft, rollout: Rollout, refusing: readonly InstanceId[]): boolean {
   const instances = Object.values(draft.region(rollout.region)?.instances ?? {}).filter(
-    ({ retired }) => !retired,
+    ({ retired, process }) => !retired && process === undefined,
   )
   const unready = instances.filter(({ state, id }) => state === "unready" || refusing.includes(id))
   // Probes notice a lost machine at one instance after the other, within a round.

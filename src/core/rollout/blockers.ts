@@ -42,6 +42,8 @@ export const isOverridden = (
   at: Instant,
 ): boolean => override !== undefined && at < override.until && (override.region ?? region) === region
 
-/** A lock does not hold a commit that is only tried: it is there to find out why. */
+/** Nothing holds a rollback, and a lock does not hold a commit that is tried to find the cause. */
 export const blockerOf = (app: Application, rollout: Rollout, at: Instant): Blocker | undefined =>
-  blocker(rollout.bisects ? { ...app, locks: [] } : app, rollout.region, rollout.policy.freeze, at)
+  rollout.restores
+    ? undefined
+    : blocker(rollout.bisects ? { ...app, locks: [] } : app, rollout.region, rollout.policy.freeze, at)

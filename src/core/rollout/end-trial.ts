@@ -1,3 +1,4 @@
+import { commitOf } from "../model/configuration.ts"
 import type { Draft } from "../state/draft.ts"
 import type { Rollout } from "./rollout.ts"
 
@@ -8,7 +9,7 @@ export function endTrial(
   was: "good" | "bad" | "skipped",
   because: string,
 ): void {
-  draft.conclude({ type: "bisection-narrowed", commit: release, was }, because)
+  draft.conclude({ type: "bisection-narrowed", commit: commitOf(release), was }, because)
   const then = was === "bad" ? "failed" : "cancelled"
   draft.conclude(
     { type: "abort-started", rollout: number, because, to: from, then, automatic: false },

@@ -1,3 +1,4 @@
+import { crashingWorker } from "../instances/restarts.ts"
 import type { Instant } from "../model/time.ts"
 import type { Recorded } from "../state/events.ts"
 import { type Phase, type Rollout, regionPolicy, type Underway, type Window } from "./rollout.ts"
@@ -50,6 +51,7 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
           window: windowOf(regionPolicy(rollout).compare?.for ?? 0),
         }),
         hadTraffic: true,
+        ...(rollout.stepSize === undefined ? {} : { stepSize: undefined }),
       }
     case "step-reached":
       return during(rollout, (now) => (now.name === "shifting" ? { ...now, reachedAt: at } : now))
@@ -66,12 +68,12 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
       return now ? phase({ name: "holding", since: at, during: now, hold: event.hold }) : rollout
     }
     case "hold-ended":
-      if (rollout.phase.name !== "holding") return rollout
-      return event.afresh
-        ? { ...phase(afresh(rollout.phase.during, at)), comparedSince: at }
-        : phase(rollout.phase.during)
-    case "bake-started":
-      return phase({ name: "baking", since: at, window: windowOf(regionPolicy(rollout).bake) })
+      return resumed(rollout, recorded, event.afresh)
+    case "bake-started": {
+      const { bake } = regionPolicy(rollout)
+      const window = windowOf(rollout.expedited ? Math.min(bake, expeditedBake) : bake)
+      return phase({ name: "baking", since: at, window })
+    }
     case "abort-started":
       return {
         ...phase({ name: "aborting", since: at, because: event.because, to: event.to, then: event.then }),
@@ -91,10 +93,33 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
       return ended({ name: "rollback-failed", at, because: event.because })
     case "rollout-succeeded":
       return { ...ended({ name: "succeeded", at }), ...(event.stopgap ? { stopgap: true } : {}) }
-    case "instance-crashed":
-      return event.lost ? rollout : { ...rollout, crashes: rollout.crashes + 1, crashed: event.exit.because }
+    case "release-command-started":
+      return { ...rollout, releaseCommand: { job: event.job, passed: undefined } }
+    case "release-command-ended": {
+      const releaseCommand = { job: event.job, passed: event.failure === undefined, because: event.failure }
+      // The time that the command took does not count towards the deadline of the instances.
+      const deadline = at + regionPolicy(rollout).deadline
+      return during({ ...rollout, releaseCommand }, (now) =>
+        now.name === "provisioning" ? { ...now, since: at, deadline } : now,
+      )
+    }
+    case "rollout-expedited":
+      return { ...rollout, schedule: event.schedule, expedited: true }
     default:
       return rollout
+  }
+}
+
+/** There is no healthy release to roll back to, and later regions are waiting for the same fix. */
+const expeditedBake = 30_000
+
+function resumed(rollout: Rollout, { at, by }: Recorded, isAfresh: true | undefined): Rollout {
+  if (rollout.phase.name !== "holding") return rollout
+  const { during: phase } = rollout.phase
+  return {
+    ...rollout,
+    ...(isAfresh ? { phase: afresh(phase, at), comparedSince: at } : { phase }),
+    ...(by !== "immunity" && crashingWorker(rollout) ? { workersWaived: true } : {}),
   }
 }
 

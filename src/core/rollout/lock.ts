@@ -1,3 +1,4 @@
+import { shortCommit } from "../model/ids.ts"
 import type { Draft } from "../state/draft.ts"
 import type { Rollout } from "./rollout.ts"
 
@@ -17,7 +18,7 @@ export function lock(
       lock: {
         id: draft.state.nextLock,
         scope: policy.scope === "app" ? { kind: "app" } : { kind: "region", region: rollout.region },
-        because: `${rollout.release.slice(0, 7)} at ${rollout.region}: ${why.because}`,
+        because: `${shortCommit(rollout.release)} at ${rollout.region}: ${why.because}`,
         rollout: rollout.number,
         evidence: why.evidence,
       },

@@ -1,15 +1,18 @@
+import { lacksTraffic } from "../lifecycle/maintenance.ts"
 import type { InstanceId } from "../model/ids.ts"
 import { withAccepted } from "../releases/accept-answers.ts"
 import { signalsOf } from "../releases/intended-changes.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Effect, JudgedBy, MeasureSpec } from "../state/effects.ts"
 import { poolName, routeName } from "../state/input.ts"
+import { webInstances } from "../state/places.ts"
 import { stageOf } from "./analysis.ts"
 import { baselineRegion } from "./baseline.ts"
 import { underway } from "./evolve-rollout.ts"
 import { type Rollout, regionPolicy, type Stage } from "./rollout.ts"
 import { holdsBack, isLeaving, routedInstances } from "./traffic.ts"
 import { addedMetrics } from "./unmeasured.ts"
+import { workersAreReady } from "./workers.ts"
 
 /** The measurement that a rollout needs now; none while no user can meet it. */
 export function measurements(app: Application, rollout: Rollout): readonly Effect[] {
@@ -17,7 +20,9 @@ export function measurements(app: Application, rollout: Rollout): readonly Effec
   const stage = now && stageOf(now)
   const policy = regionPolicy(rollout)
   const region = app.regions.find((known) => known.name === rollout.region)
-  if (!now || !stage || !region || isLeaving(rollout)) return []
+  if (!now || !stage || !region || isLeaving(rollout) || rollout.restores || lacksTraffic(app, rollout))
+    return []
+  if (now.name === "baking" && now.window.needed === 0 && !workersAreReady(rollout, region)) return []
   const afresh = now.since === rollout.comparedSince
   if (now.name === "shifting" && now.reachedAt === undefined && (now.step === 0 || afresh)) return []
   const since = now.name === "shifting" ? (now.reachedAt ?? now.since) : now.since
@@ -83,7 +88,7 @@ function cohorts(
   stage: MeasureSpec["stage"],
 ): Pick<MeasureSpec, "canary" | "control"> {
   const ids = (where: Region, pool: number) =>
-    Object.values(where.instances).flatMap((instance) =>
+    webInstances(where).flatMap((instance) =>
       instance.pool === pool && !instance.retired ? [instance.id] : [],
     )
   const own = routeName(app.app, region.name)

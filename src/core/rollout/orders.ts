@@ -1,7 +1,10 @@
-import { commitOf, configuredRelease } from "../model/configuration.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
+import { dataBarrier } from "../releases/data-barrier.ts"
 import { noWayBack } from "../releases/migrations.ts"
 import { queue } from "../releases/promotion.ts"
+import { revertConfiguration } from "../releases/revert-configuration.ts"
+import { pendingRollback } from "../releases/rollback-target.ts"
+import { adoptConfiguration, select, withCurrentConfiguration } from "../releases/selection.ts"
 import { blockedTwins } from "../releases/soundness.ts"
 import type { Release } from "../state/application.ts"
 import { type Draft, type Refusal, refuse } from "../state/draft.ts"
@@ -109,6 +112,7 @@ function applyProposal(draft: Draft, rollout: Rollout, reason: string): Refusal 
 export function reject(draft: Draft, rollout: Rollout, reason: string): Refusal | undefined {
   if (rollout.phase.name === "queued") {
     draft.add({ type: "gate-rejected", rollout: rollout.number, reason }, reason)
+    revertConfiguration(draft, rollout)
     return undefined
   }
   if (rollout.phase.name === "holding" && rollout.phase.hold.proposal !== undefined) {
@@ -121,6 +125,7 @@ export function haltIt(draft: Draft, rollout: Rollout, reason: string, by: strin
   const { phase } = rollout
   if (phase.name === "queued") {
     draft.add({ type: "rollout-cancelled", rollout: rollout.number, because: reason }, reason)
+    revertConfiguration(draft, rollout)
     return undefined
   }
   if (phase.name === "aborting" || phase.name === "rolling-back")
@@ -181,7 +186,10 @@ export function resume(draft: Draft, number: number | undefined, reason: string)
 
 export function retry(draft: Draft, rollout: Rollout, reason: string): Refusal | undefined {
   const { state } = draft
-  if (!terminal(rollout.phase) || rollout.phase.name === "succeeded") {
+  if (
+    !terminal(rollout.phase) ||
+    (rollout.phase.name === "succeeded" && state.quarantine[rollout.release]?.rollout !== rollout.number)
+  ) {
     return refuse(
       "wrong-phase",
       `rollout ${rollout.number} is ${rollout.phase.name}; only one that ended badly is retried`,
@@ -196,23 +204,14 @@ export function retry(draft: Draft, rollout: Rollout, reason: string): Refusal |
   if (blocked) return refuse(blocked.why, blocked.because)
   const gone = artifactGone(state, release)
   if (gone) return refuse("not-allowed", gone)
+  const barrier = dataBarrier(state, release.id, state.regions, draft.at) ?? pendingRollback(state)
+  if (barrier) return barrier
   for (const id of [release.id, ...blockedTwins(state, release.id)])
     if (state.quarantine[id]) draft.add({ type: "quarantine-lifted", release: id, reason }, reason)
-  const index = state.regions.findIndex((known) => known.name === region.name)
-  queue(draft, region, asConfiguredNow(draft, release, reason), index)
+  if (state.revertedRelease === release.id) adoptConfiguration(draft, release.configuration, reason)
+  // A value that was missing may have caused the failure.
+  const configured = withCurrentConfiguration(draft, release, reason)
+  select(draft, configured, reason)
+  queue(draft, region, configured, state.regions.indexOf(region))
   return undefined
-}
-
-/** A retry uses today's configuration, because a missing value may have caused the failure. */
-function asConfiguredNow(draft: Draft, release: Release, reason: string): Release {
-  const { configuration, nextRelease } = draft.state
-  if (release.configuration.version === configuration.version) return release
-  const { version } = configuration
-  const id = configuredRelease(commitOf(release.id), version)
-  if (!draft.state.releases[id])
-    draft.add(
-      { type: "configuration-applied", version, release: { of: release.id, order: nextRelease } },
-      reason,
-    )
-  return draft.state.releases[id] ?? release
 }

@@ -1,5 +1,8 @@
 import { autonomyOf } from "../decision/autonomy.ts"
+import { dataBarrier } from "../releases/data-barrier.ts"
 import { noWayBack } from "../releases/migrations.ts"
+import { revertConfiguration } from "../releases/revert-configuration.ts"
+import { originOf, previousIn } from "../releases/rollback-target.ts"
 import { metUsers } from "../releases/soundness.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
@@ -55,9 +58,22 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
     { type: "quarantined", release: rollout.release, rollout: rollout.number, because: why.because },
     "a release that failed is not deployed again by itself",
   )
-  if (!met) return
+  revertConfiguration(draft, rollout)
+  if (!met) return lockIfMigrated(draft, rollout, why)
   lock(draft, rollout, "rollback", why)
   if (rollout.policy.rollback.scope === "production") others(draft, rollout, why)
+}
+
+/** The release that keeps serving may not work with the data that an irreversible migration has left. */
+function lockIfMigrated(draft: Draft, rollout: Rollout, { because }: Retreat): void {
+  if (
+    rollout.releaseCommand &&
+    rollout.from !== undefined &&
+    draft.state.releases[rollout.release]?.irreversible
+  )
+    lock(draft, rollout, "halt", {
+      because: `${because}; its irreversible release command had already started`,
+    })
 }
 
 /**
@@ -90,23 +106,33 @@ function others(draft: Draft, rollout: Rollout, why: Retreat): void {
     const there = draft.rollout(region.stable)
     if (!there || there.release !== rollout.release || !regionPolicy(there).production) continue
     const to = placeToGo(draft.state, there)
-    if (to === undefined || region.active !== undefined) continue
+    if (region.active !== undefined) continue
     if (why.automatic && pastReturn(draft, there)) continue
     if (why.automatic && autonomyOf(draft, there, "rollback") !== "auto") continue
     if (noWayBack(draft.state, there, draft.at)) continue
     const because = `${rollout.region}: ${why.because}`
-    draft.add(
-      {
-        type: "abort-started",
-        rollout: there.number,
+    if (to === undefined) restorePrevious(draft, region, because)
+    else
+      draft.add(
+        {
+          type: "abort-started",
+          rollout: there.number,
+          because,
+          to,
+          then: "rolled-back",
+          automatic: why.automatic,
+        },
         because,
-        to,
-        then: "rolled-back",
-        automatic: why.automatic,
-      },
-      because,
-    )
+      )
   }
+}
+
+/** For a region whose previous pool is no longer running. */
+function restorePrevious(draft: Draft, region: Region, reason: string): void {
+  const previous = previousIn(draft.state, region)
+  if (!previous || dataBarrier(draft.state, previous.release, [region], draft.at, "unjudged")) return
+  const restore = { release: previous.release, origin: originOf(previous), reason }
+  draft.add({ type: "restore-requested", region: region.name, restore }, reason)
 }
 
 /**

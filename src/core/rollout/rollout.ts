@@ -1,5 +1,5 @@
 import type { Cost } from "../model/cost.ts"
-import type { CommitId, JobId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
+import type { CommitId, InstanceId, JobId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { Migrations } from "../model/migrations.ts"
 import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
@@ -34,6 +34,19 @@ export type Rollout = {
   readonly crashes: number
   /** How the last crashed instance ended. */
   readonly crashed?: string | undefined
+  /** By process type. */
+  readonly restarts?: Readonly<Record<string, Restarts>> | undefined
+  /** An operator let it continue although its workers keep crashing. */
+  readonly workersWaived?: true | undefined
+  /** Sizes that replace those of the policy. */
+  readonly scale?: Scale | undefined
+  /** The size for which the current step was provisioned, if the pool has been scaled since. */
+  readonly stepSize?: number | undefined
+  readonly releaseCommand?: Omit<TestRun, "name"> | undefined
+  /** A rollback to the release of this earlier rollout: no gate, release command, test or analysis applies. */
+  readonly restores?: RolloutNumber | undefined
+  /** Its remaining steps were merged into one, because the baseline was failing. */
+  readonly expedited?: true | undefined
   /** The cost of instances beside the stable pool; absent before the first one. */
   readonly cost?: Cost | undefined
   /** When its users returned after an interruption; earlier measurements are not judged any more. */
@@ -48,6 +61,20 @@ export type Rollout = {
   readonly fault?: { readonly commit: CommitId; readonly because: string } | undefined
   readonly looks: number
   readonly lastLook: Look | undefined
+}
+
+/** By process type. `declared`: the size in the policy at the time; a commit that changes it takes over again. */
+export type Scale = Readonly<Record<string, { readonly size: number; readonly declared: number }>>
+
+/** The crashes of one process type of a pool, and the latest of them. */
+export type Restarts = {
+  /** Crashes that count against the release. */
+  readonly total: number
+  /** Crashes since an instance last ran for a while. */
+  readonly consecutive: number
+  readonly at: Instant
+  readonly instance: InstanceId
+  readonly because: string
 }
 
 /** One step of a schedule. Capacity and weight are shares, 0 to 1, of a full pool and of the route. */
@@ -146,6 +173,7 @@ export type Hold = {
     | "locked"
     | "frozen"
     | "proposal"
+    | "maintenance"
     /** There was no room to start its instances. */
     | "no-room"
     | "capacity"
@@ -208,9 +236,9 @@ export const terminal = (phase: Phase): boolean => {
   }
 }
 
-/** The region's policy that this rollout follows. */
+/** The region's policy that this rollout follows, at the size to which it was scaled. */
 export function regionPolicy(rollout: Rollout): RegionPolicy {
   const region = rollout.policy.regions.find((r) => r.name === rollout.region)
   if (!region) throw new Error(`rollout ${rollout.number}: region ${rollout.region} is not in its own policy`)
-  return region
+  return rollout.scale?.web ? { ...region, size: rollout.scale.web.size } : region
 }

@@ -7,30 +7,30 @@ import type { Step } from "./rollout.ts"
  * everything, except the share that a held-back instance keeps.
  */
 export function scheduleFor(region: RegionPolicy, hasStable: boolean, isMajor = false): readonly Step[] {
-  if (!hasStable) return [all]
+  if (!hasStable) return [allTraffic]
   const usual = stepsOf(region)
   const [first] = usual
   const isSlower = isMajor && region.major === "slower" && first?.analysis && first.weight > carefully
   const steps = isSlower ? [{ ...first, weight: carefully }, ...usual] : usual
   const kept = 1 / (region.size + 1)
   const before = steps.at(-2)?.weight ?? 0
-  if (!region.holdback || before > 1 - kept) return steps
-  return [...steps.slice(0, -1), { ...all, weight: 1 - kept }]
+  if (!region.holdback || region.size === 1 || before > 1 - kept) return steps
+  return [...steps.slice(0, -1), { ...allTraffic, weight: 1 - kept }]
 }
 
 /** The first weight of a major change, where its region asks for more care. */
 const carefully = 0.05
-const all: Step = { capacity: 1, weight: 1, analysis: false }
+export const allTraffic: Step = { capacity: 1, weight: 1, analysis: false }
 
 function stepsOf(region: RegionPolicy): readonly Step[] {
   switch (region.strategy) {
     case "blue-green":
     case "recreate":
-      return [all]
+      return [allTraffic]
     case "immutable":
-      return [{ capacity: 1, weight: 0.5, analysis: true }, all]
+      return [{ capacity: 1, weight: 0.5, analysis: true }, allTraffic]
     case "one-at-a-time":
-      return [...oneAtATime(region.size), all]
+      return [...oneAtATime(region.size), allTraffic]
     case "canary":
       return region.weights.map((weight) => ({
         capacity: Math.max(weight, 1 / region.size),

@@ -1,3 +1,4 @@
+import { revertConfiguration } from "../releases/revert-configuration.ts"
 import type { Draft } from "../state/draft.ts"
 import { blocker } from "./blockers.ts"
 import { endTrial } from "./end-trial.ts"
@@ -30,7 +31,7 @@ export function stepAside(draft: Draft, rollout: Rollout, because: string): void
 export function leaveWithdrawn(draft: Draft): void {
   for (const { active } of draft.state.regions) {
     const rollout = active === undefined ? undefined : draft.rollout(active)
-    if (!rollout || !draft.state.releases[rollout.release]?.withdrawn) continue
+    if (!rollout || rollout.restores || !draft.state.releases[rollout.release]?.withdrawn) continue
     const { phase } = rollout
     if (["aborting", "rolling-back", "baking"].includes(phase.name)) continue
     if (phase.name === "holding" && (phase.hold.why === "halted" || phase.during.name === "baking")) continue
@@ -50,6 +51,7 @@ export function giveWayToNewer(draft: Draft, rollout: Rollout): void {
   if (pastReturn(draft, rollout) || !(isHalted(rollout) || neverArrived(draft, rollout))) return
   if (draft.limits.killed || blocker(draft.state, region, rollout.policy.freeze, draft.at)) return
   const because = "a newer release takes its place"
+  if (isHalted(rollout)) revertConfiguration(draft, rollout)
   const serves = (draft.region(region)?.weights[number] ?? 0) > 0
   if (rollout.from !== undefined || !serves) return stepAside(draft, rollout, because)
   draft.conclude(

@@ -1,5 +1,6 @@
 import type { RolloutNumber } from "../model/ids.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
+import { webInstances } from "../state/places.ts"
 import { underway } from "./evolve-rollout.ts"
 import { type Rollout, regionPolicy } from "./rollout.ts"
 import { lastWeight } from "./schedule.ts"
@@ -37,7 +38,7 @@ function inRoute(
 ): readonly Instance[] {
   const rollout = app.rollouts[pool]
   const step = rollout ? trafficStep(rollout) : -1
-  return Object.values(region.instances).filter(
+  return webInstances(region).filter(
     (instance) =>
       instance.pool === pool &&
       instance.state === state &&
@@ -99,6 +100,10 @@ export function targetWeights(app: Application, region: Region): Readonly<Record
   return lastResort(app, region).length > 0 ? { [stable]: 100 } : {}
 }
 
+/** Scaling up during a step must not move traffic while the additional instances are starting. */
+const provisionedSize = (rollout: Rollout): number =>
+  Math.min(regionPolicy(rollout).size, rollout.stepSize ?? Number.POSITIVE_INFINITY)
+
 function healthyWeights(app: Application, region: Region): Readonly<Record<RolloutNumber, number>> {
   const { stable, active } = region
   const rollout = active === undefined ? undefined : app.rollouts[active]
@@ -108,7 +113,7 @@ function healthyWeights(app: Application, region: Region): Readonly<Record<Rollo
     return active !== undefined && rollout && askedShare(rollout) > 0 && fresh > 0 ? { [active]: 100 } : {}
   if (active === undefined || !rollout) return old > 0 ? { [stable]: 100 } : {}
   if (isLeaving(rollout)) return leavingWeights(app, region, rollout, stable, active, old, fresh)
-  const { size } = regionPolicy(rollout)
+  const size = provisionedSize(rollout)
   let share = Math.min(askedShare(rollout), fresh / size)
   if (old === 0 && fresh > 0 && askedShare(rollout) > 0) share = 1
   if (fresh === 0) share = 0
@@ -130,7 +135,7 @@ function leavingWeights(
   old: number,
   fresh: number,
 ): Readonly<Record<RolloutNumber, number>> {
-  const { size } = regionPolicy(rollout)
+  const size = provisionedSize(rollout)
   const had = region.weights[active] ?? 0
   if (old * 2 >= size || fresh === 0 || had === 0) return old > 0 ? { [stable]: 100, [active]: 0 } : {}
   const takers = old + lastResort(app, region).length

@@ -38,6 +38,10 @@ export type Application = {
   readonly releases: Readonly<Record<ReleaseId, Release>>
   /** The configuration for the next release. */
   readonly configuration: Configuration
+  /** Set while the latest configuration change is the automatic revert of this release's settings. */
+  readonly revertedRelease?: ReleaseId | undefined
+  /** The one release command that may be running. It outlives a rollout that is cancelled. */
+  readonly releaseJob?: ReleaseJob | undefined
   /** In pipeline order, as the newest accepted commit lists them. */
   readonly regions: readonly Region[]
   /** The last rollouts of each region, and those that are still referred to (forget.ts). */
@@ -81,6 +85,8 @@ export type Ahead = {
   readonly seen: readonly string[]
   readonly latest: RolloutNumber
 }
+
+export type ReleaseJob = { readonly job: JobId; readonly rollout: RolloutNumber; readonly server: ServerName }
 
 export type Removed = {
   readonly at: Instant
@@ -176,8 +182,14 @@ export type CommitState =
 /** An artifact with its configuration and policy: the unit that is rolled out from region to region. */
 export type Release = {
   readonly id: ReleaseId
-  /** Rises with each build and change of configuration; automatic rollouts only go upwards. */
+  /** Rises with each build, configuration change and operator selection; automatic rollouts only go upwards. */
   readonly order: number
+  /** An operator selected it after this rollout, so earlier attempts no longer prevent its promotion. */
+  readonly selectedAfter?: RolloutNumber | undefined
+  /** It carries settings that were reverted, so it is not promoted. */
+  readonly reverted?: true | undefined
+  /** The regions in which its release command has succeeded. */
+  readonly migratedIn?: readonly RegionName[] | undefined
   readonly digest: Digest
   /** Belongs to the release, so that a rollback restores the configuration too. */
   readonly configuration: Configuration
@@ -209,10 +221,24 @@ export type Region = {
   readonly nextSerial: number
   /** The weights that the router last acknowledged, in percent by pool. */
   readonly weights: Readonly<Record<RolloutNumber, number>>
+  /** A rollback that begins as soon as the region has no active rollout. */
+  readonly restore?: Restore | undefined
+  readonly maintenance?: Maintenance | undefined
   /** Planned failures in this region, newest first. */
   readonly failures?: readonly PlannedFailure[] | undefined
   /** A person removed the region; it disappears with its last instance. */
   readonly removed?: boolean | undefined
+}
+
+/** `origin`: the rollout in which the release first served, which is its place in the history. */
+export type Restore = { readonly release: ReleaseId; readonly origin: RolloutNumber; readonly reason: string }
+
+/** `message` is public; `reason` is not. */
+export type Maintenance = {
+  readonly by: string
+  readonly at: Instant
+  readonly reason: string
+  readonly message: string
 }
 
 export type Instance = {
@@ -220,6 +246,8 @@ export type Instance = {
   readonly pool: RolloutNumber
   readonly release: ReleaseId
   readonly server: ServerName
+  /** Its process type; absent for instances that receive traffic. */
+  readonly process?: string | undefined
   /** The step of the schedule for which it was started; it gets traffic from that step on. */
   readonly step: number
   readonly requestedAt: Instant

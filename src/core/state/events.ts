@@ -14,8 +14,8 @@ import type { Migrations } from "../model/migrations.ts"
 import type { EarnedAction, HookStage, Policy, Strategy } from "../model/policy.ts"
 import type { Bound } from "../model/proof.ts"
 import type { Duration, Instant } from "../model/time.ts"
-import type { Gate, Hold, Look, Step, TestRun } from "../rollout/rollout.ts"
-import type { DrillResult, Lock, Source } from "../state/application.ts"
+import type { Gate, Hold, Look, Scale, Step, TestRun } from "../rollout/rollout.ts"
+import type { DrillResult, Lock, Restore, Source } from "../state/application.ts"
 
 /** A difference between an instance and its release, in files or environment. */
 export type Difference = {
@@ -126,7 +126,23 @@ export type Event =
       readonly version: number
       readonly changes: readonly ConfigChange[]
       readonly release: { readonly of: ReleaseId; readonly order: number } | undefined
+      /** It undoes the settings of these releases: first the one that was stopped, then those that inherited them. */
+      readonly reverts?: readonly ReleaseId[] | undefined
     }
+  // operator commands
+  /** The release now ranks above all others, until the next build or configuration change. */
+  | { readonly type: "release-selected"; readonly release: ReleaseId; readonly order: number }
+  /** Without `restore`, the region already serves the requested release. */
+  | { readonly type: "restore-requested"; readonly region: RegionName; readonly restore?: Restore }
+  | {
+      readonly type: "scaled"
+      readonly region: RegionName
+      readonly process: string
+      readonly size: number
+      readonly declared: number
+    }
+  | { readonly type: "maintenance-started"; readonly region: RegionName; readonly message: string }
+  | { readonly type: "maintenance-ended"; readonly region: RegionName }
   // a rollout's way up
   | {
       /** Creates a release from an earlier build with the present configuration. */
@@ -149,6 +165,25 @@ export type Event =
       readonly migrations?: Migrations | undefined
       /** It only tries a commit, to find the one at fault. */
       readonly bisects?: true
+      readonly restores?: RolloutNumber
+      readonly scale?: Scale
+    }
+  | {
+      readonly type: "release-command-started"
+      readonly rollout: RolloutNumber
+      readonly job: JobId
+      readonly server: ServerName
+    }
+  | {
+      readonly type: "release-command-ended"
+      readonly rollout: RolloutNumber
+      readonly job: JobId
+      readonly failure?: string
+    }
+  | {
+      readonly type: "rollout-expedited"
+      readonly rollout: RolloutNumber
+      readonly schedule: readonly Step[]
     }
   | {
       readonly type: "contract-held"
@@ -332,6 +367,7 @@ export type Event =
       readonly pool: RolloutNumber
       readonly server: ServerName
       readonly step: number
+      readonly process?: string
       readonly replaces: InstanceId | undefined
     }
   | {

@@ -33,6 +33,8 @@ function keptRollouts(app: Application): ReadonlySet<RolloutNumber> {
   const kept = new Set<RolloutNumber | undefined>([
     ...placesOf(app).flatMap((place) => [...poolsIn(place), ...Object.keys(place.weights).map(Number)]),
     app.drill?.pool,
+    app.releaseJob?.rollout,
+    ...app.regions.map(({ restore }) => restore?.origin),
     ...app.locks.map(({ rollout }) => rollout),
   ])
   // The previous rollout is needed for migrations and for the way back.

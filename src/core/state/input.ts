@@ -58,6 +58,27 @@ export type Command =
   | { readonly type: "reject"; readonly rollout: RolloutNumber; readonly reason: string }
   | { readonly type: "halt"; readonly rollout: RolloutNumber; readonly reason: string }
   | { readonly type: "rollback"; readonly rollout: RolloutNumber; readonly reason: string }
+  /** Returns production to a retained release. `to`: a release or commit, possibly abbreviated; absent: the previous one. */
+  | {
+      readonly type: "rollback-app"
+      readonly to?: string | undefined
+      readonly keepConfig?: boolean | undefined
+      readonly reason: string
+    }
+  /** `sizes`: instances by process type. Without a region, this and `maintenance` apply to all of production. */
+  | {
+      readonly type: "scale"
+      readonly region?: RegionName | undefined
+      readonly sizes: Readonly<Record<string, number>>
+      readonly reason: string
+    }
+  | {
+      readonly type: "start-maintenance"
+      readonly region?: RegionName | undefined
+      readonly message?: string | undefined
+      readonly reason: string
+    }
+  | { readonly type: "end-maintenance"; readonly region?: RegionName | undefined; readonly reason: string }
   /** Resumes a held rollout, or the whole application when it is paused. */
   | { readonly type: "resume"; readonly rollout: RolloutNumber | undefined; readonly reason: string }
   | { readonly type: "pause"; readonly reason: string }

@@ -1,6 +1,7 @@
 import type { RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { RegionPolicy } from "../model/policy.ts"
-import type { Application, Region } from "../state/application.ts"
+import type { Rollout } from "../rollout/rollout.ts"
+import type { Application, Instance, Region } from "../state/application.ts"
 
 /** All groups of instances: the regions, and the place of a drill. */
 export const placesOf = ({ regions, drill }: Application): readonly Region[] =>
@@ -29,3 +30,19 @@ export const emptyPlace = (name: RegionName, policy: RegionPolicy): Region => ({
 })
 
 export const drillPlace = (region: RegionName): RegionName => `${region}/drill`
+
+/** The instances that can receive traffic, as opposed to workers. */
+export const webInstances = ({ instances }: Region): readonly Instance[] =>
+  Object.values(instances).filter(({ process }) => process === undefined)
+
+export const stableIn = ({ rollouts }: Application, { stable }: Region): Rollout | undefined =>
+  stable === undefined ? undefined : rollouts[stable]
+
+export const activeIn = ({ rollouts }: Application, { active }: Region): Rollout | undefined =>
+  active === undefined ? undefined : rollouts[active]
+
+/** Every region, if none counts as production. */
+export function productionRegions({ regions }: Application): readonly Region[] {
+  const production = regions.filter(({ policy }) => policy.production)
+  return production.length > 0 ? production : regions
+}

@@ -265,7 +265,9 @@ function toldOf(state: Application, { canary, control, region: name }: MeasureSp
 
 /** Whether no instance of a pool can serve, as after the loss of a machine: the router sends its users elsewhere. */
 function isOut({ instances }: Region, number: RolloutNumber): boolean {
-  const own = Object.values(instances).filter(({ pool, retired }) => pool === number && !retired)
+  const own = Object.values(instances).filter(
+    ({ pool, retired, process }) => pool === number && !retired && !process,
+  )
   return own.length > 0 && own.every(({ state }) => state !== "ready")
 }
 

@@ -128,7 +128,8 @@ type Running = { readonly cohort: Cohort; readonly release: ReleaseId }
 /** The instances of the newest pool that runs in a region. */
 function newestIn({ app }: Application, { name, instances }: Region): Running | undefined {
   const running = Object.values(instances).filter(
-    ({ state, address, retired }) => state === "ready" && address !== undefined && !retired,
+    ({ state, address, retired, process }) =>
+      state === "ready" && address !== undefined && !retired && !process,
   )
   const pool = Math.max(...running.map((one) => one.pool))
   const newest = running.filter((one) => one.pool === pool)

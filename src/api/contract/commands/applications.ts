@@ -35,7 +35,7 @@ export const applicationCommands = {
     cli: {
       usage: "app add <url>",
       options: {
-        app: ["--name <name>", "its name; by default the repository's"],
+        app: ["--name <name>", "its name; by default, `app` in its immunity.yaml"],
         branch: ["--branch <branch>", "the branch to follow; by default main, or what a clone checks out"],
         tags: ["--tags <pattern>", "releases tags instead, such as v*: each time the highest version"],
         folder: ["--path <folder>", "its folder, where the repository holds several applications"],

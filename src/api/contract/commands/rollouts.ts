@@ -76,7 +76,6 @@ export const rolloutCommands = {
   }),
   rollback: define({
     ...onRollout("rollback", "Take a release back, lock and block it"),
-    cli: { usage: "rollback <rollout>", waits: true },
     label: "Roll back",
     danger: "blocks this release",
   }),

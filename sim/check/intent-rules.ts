@@ -1,0 +1,129 @@
+import { commitOf } from "../../src/core/model/configuration.ts"
+import type { InstanceSpec, RouteSpec } from "../../src/core/state/effects.ts"
+import type { Event } from "../../src/core/state/events.ts"
+import type { Command } from "../../src/core/state/input.ts"
+import type { Append, StoredEvent } from "../../src/ports/journal.ts"
+import type { World } from "../world.ts"
+import type { Findings } from "./findings.ts"
+
+/** The latest accepted wishes for the region `prod`. An event that reports why one cannot be met clears it. */
+type Intent = { commit?: string; setting?: string; size?: number; maintenance?: boolean }
+
+/** I34: an accepted command takes effect or reports why not, and nothing silently undoes it. */
+export class IntentRules {
+  readonly #world: World
+  readonly #findings: Findings
+  readonly #commands = new Map<string, Command>()
+  readonly #intents = new Map<string, Intent>()
+
+  constructor(world: World, findings: Findings) {
+    this.#world = world
+    this.#findings = findings
+  }
+
+  submitted(id: string, command: Command): void {
+    this.#commands.set(id, command)
+  }
+
+  /** Call it after the events have been added to the log. */
+  appended({ stream: app, command: sent }: Append, stored: readonly StoredEvent[]): void {
+    const events = stored.map(({ event }) => event)
+    const command = sent && this.#commands.get(sent.id)
+    const intent = this.#intents.get(app) ?? {}
+    for (const event of events) for (const key of this.#reportedBy(app, event, intent)) delete intent[key]
+    this.#intents.set(app, { ...intent, ...(command && this.#intentOf(app, command, events)) })
+  }
+
+  #intentOf(app: string, command: Command, events: readonly Event[]): Intent {
+    switch (command.type) {
+      case "deploy":
+        return { commit: command.commit }
+      case "retry":
+        return { commit: commitOf(this.#findings.log.past(app, command.rollout)?.release ?? "") }
+      case "rollback-app":
+      case "rollback": {
+        const named = command.type === "rollback-app" ? command : undefined
+        const target = named?.to ?? events.find((event) => event.type === "release-selected")?.release
+        return { commit: target && commitOf(target), ...(named?.keepConfig ? {} : { setting: undefined }) }
+      }
+      case "configure":
+        return { setting: JSON.stringify(command.changes[0]?.value) }
+      case "scale":
+        return { size: command.sizes.web }
+      case "start-maintenance":
+      case "end-maintenance":
+        return { maintenance: command.type === "start-maintenance" }
+      default:
+        return {}
+    }
+  }
+
+  #reportedBy(app: string, event: Event, { commit, setting }: Intent): readonly (keyof Intent)[] {
+    switch (event.type) {
+      case "app-removed":
+        return ["commit", "setting", "size", "maintenance"]
+      case "build-succeeded":
+        return event.commit === commit ? [] : ["commit"]
+      case "build-failed":
+      case "commit-superseded":
+        return event.commit === commit ? ["commit"] : []
+      case "commits-withdrawn":
+        return ["commit", "setting"]
+      case "configuration-changed":
+        return ["setting"]
+      case "abort-started":
+      case "rollout-cancelled":
+      case "gate-rejected":
+      case "gate-expired":
+      case "rollout-succeeded": {
+        if (event.type === "rollout-succeeded" && !event.stopgap) return []
+        const { log } = this.#findings
+        const id = log.past(app, event.rollout)?.release ?? ""
+        const carried = JSON.stringify(log.state(app)?.releases[id]?.configuration.common.LEVEL)
+        return [
+          ...(commitOf(id) === commit ? (["commit"] as const) : []),
+          ...(carried === setting ? (["setting"] as const) : []),
+        ]
+      }
+      default:
+        return []
+    }
+  }
+
+  /** A table from a control plane that has read the whole log shows the requested maintenance mode. */
+  tableSent(app: string, version: number | undefined, routes: readonly RouteSpec[]): void {
+    const route = routes.find((known) => known.route === `${app}/prod`)
+    const wanted = this.#intents.get(app)?.maintenance ?? false
+    if (
+      route &&
+      version === this.#world.store.streams.get(app)?.length &&
+      wanted !== (route.maintenance !== undefined)
+    )
+      this.#findings.violated("I34", `${app}: maintenance should be ${wanted ? "on" : "off"}`)
+  }
+
+  /** Compares each intent with the instances that really receive traffic. */
+  atRest(): void {
+    for (const [app, { commit, setting, size }] of this.#intents) {
+      const serving = this.#serving(app)
+      const say = (what: string): void =>
+        this.#findings.violated("I34", `${app}: ${what}, and nothing reported why`)
+      for (const { release, configuration } of serving) {
+        if (commit !== undefined && commitOf(release) !== commit)
+          say(`${release} serves instead of ${commit}`)
+        if (setting !== undefined && JSON.stringify(configuration?.values.LEVEL) !== setting)
+          say(`${release} lacks the setting ${setting}`)
+      }
+      if (size !== undefined && serving.length > 0 && serving.length !== size)
+        say(`${serving.length} instances serve instead of ${size}`)
+    }
+  }
+
+  #serving(app: string): readonly InstanceSpec[] {
+    const { tables, instances } = this.#world.server
+    const pools = tables[app]?.routes.find(({ route }) => route === `${app}/prod`)?.pools ?? []
+    return pools
+      .flatMap((pool) => (pool.weight > 0 ? pool.instances : []))
+      .flatMap(({ id }) => instances.get(id)?.spec ?? [])
+  }
+}

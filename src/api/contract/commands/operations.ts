@@ -1,0 +1,112 @@
+import { Type } from "typebox"
+import { most } from "../../../core/model/most.ts"
+import { define } from "../definition.ts"
+import { Done, reason, strict } from "../fields.ts"
+
+const region = Type.Optional(
+  Type.String({ maxLength: 100, description: "one region; by default, all production regions" }),
+)
+
+/** Commands that act on what is running, without a build. */
+export const operationCommands = {
+  "rollback-app": define({
+    method: "post",
+    role: "release",
+    path: "/v1/apps/{app}/rollback",
+    summary: "Roll back an application to a retained release, or one rollout such as shop#7",
+    body: Type.Object(
+      {
+        reason,
+        to: Type.Optional(
+          Type.String({
+            pattern: "^[0-9a-fA-F]{4,64}(\\.c[0-9]{1,9})?$",
+            title: "release",
+            description: "a release such as 7be2d4e or 7be2d4e.c3; by default, the previous one",
+          }),
+        ),
+        keepConfig: Type.Optional(
+          Type.Boolean({
+            description: "keep the current configuration and secrets instead of the release's own",
+          }),
+        ),
+      },
+      strict,
+    ),
+    answer: Done,
+    order: (_, body) => ({ type: "rollback-app", ...body }),
+    cli: {
+      usage: "rollback <target>",
+      options: { keepConfig: ["--keep-config"] },
+      defaults: { reason: "requested by an operator" },
+      waits: true,
+    },
+  }),
+  scale: define({
+    method: "post",
+    role: "release",
+    path: "/v1/apps/{app}/scale",
+    summary: "Change the number of instances without a rollout, such as web=4 worker=2",
+    body: Type.Object(
+      {
+        reason,
+        region,
+        sizes: Type.Record(Type.String(), Type.Integer({ minimum: 0, maximum: most.instances }), {
+          minProperties: 1,
+          maxProperties: 21,
+        }),
+      },
+      strict,
+    ),
+    answer: Done,
+    order: (_, body) => ({ type: "scale", ...body }),
+    cli: { usage: "scale <app> <sizes...>", defaults: { reason: "requested by an operator" }, waits: true },
+    consequences: () => [
+      "instances of the current release start or drain immediately",
+      "the size applies to later releases too, until a commit changes that size in immunity.yaml",
+    ],
+  }),
+  "start-maintenance": define({
+    method: "put",
+    role: "release",
+    path: "/v1/apps/{app}/maintenance",
+    summary: "Respond to every request with a 503 maintenance page",
+    body: Type.Object(
+      {
+        reason,
+        region,
+        message: Type.Optional(
+          Type.String({
+            maxLength: 300,
+            title: "text",
+            description: "the text on the page, up to 300 characters",
+          }),
+        ),
+      },
+      strict,
+    ),
+    answer: Done,
+    order: (_, body) => ({ type: "start-maintenance", ...body }),
+    cli: { usage: "maintenance on <app>", defaults: { reason: "requested by an operator" } },
+    consequences: ({ region }) => [
+      `every request to ${region ?? "production"} gets a 503 page; instances and workers keep running`,
+      "releases and migrations can start, but their analysis waits until maintenance ends",
+    ],
+  }),
+  "end-maintenance": define({
+    method: "delete",
+    role: "release",
+    path: "/v1/apps/{app}/maintenance",
+    summary: "Send requests to the application again",
+    body: Type.Object(
+      {
+        reason,
+        region: Type.Optional(Type.String({ maxLength: 100, description: "one region; by default, all" })),
+      },
+      strict,
+    ),
+    answer: Done,
+    order: (_, body) => ({ type: "end-maintenance", ...body }),
+    cli: { usage: "maintenance off <app>", defaults: { reason: "requested by an operator" } },
+    consequences: () => ["requests reach the application again"],
+  }),
+}

@@ -1,0 +1,98 @@
+import { decide } from "../../core/decide.ts"
+import { evolve } from "../../core/evolve.ts"
+import { changedKeys, changesBetween, commitOf } from "../../core/model/configuration.ts"
+import { shortCommit } from "../../core/model/ids.ts"
+import type { Instant } from "../../core/model/time.ts"
+import { commitsSince } from "../../core/releases/data-barrier.ts"
+import { newestRelease } from "../../core/releases/newest-release.ts"
+import { isSound } from "../../core/releases/soundness.ts"
+import type { Application, Release } from "../../core/state/application.ts"
+import type { Refusal } from "../../core/state/draft.ts"
+import type { Event } from "../../core/state/events.ts"
+import type { Command } from "../../core/state/input.ts"
+import { activeIn, stableIn } from "../../core/state/places.ts"
+import type { RollbackPlan } from "../contract/rollback-plan.ts"
+
+type Rollback = Extract<Command, { type: "rollback" | "rollback-app" }>
+
+/** Describes a rollback by deciding it without storing the events, so the plan cannot differ from the command. */
+export function rollbackPlan(app: Application, command: Rollback, at: Instant): RollbackPlan | Refusal {
+  const decided = decide(app, { ...command, at, by: "operator" })
+  if ("refused" in decided) return decided.refused
+  const after = decided.events.reduce(evolve, app)
+  const events = decided.events.map(({ event }) => event)
+  const selected = events.find((event) => event.type === "release-selected")
+  const aborted = events.find((event) => event.type === "abort-started")
+  const target = after.releases[selected?.release ?? app.rollouts[aborted?.to ?? 0]?.release ?? ""]
+  const regions = app.regions.filter(({ name }) => events.some((event) => regionOf(app, event) === name))
+  const replaced = regions
+    .flatMap((region) => [stableIn(app, region), activeIn(app, region)])
+    .flatMap((rollout) => (rollout?.startedAt === undefined ? [] : (app.releases[rollout.release] ?? [])))
+  const { commits, keys } = target ? differences(app, after, replaced, target) : { commits: [], keys: [] }
+  const release = target && shortCommit(target.id)
+  const names = regions.map(({ name }) => name)
+  return {
+    release,
+    rollout: selected ? undefined : aborted?.rollout,
+    regions: names,
+    commits,
+    keys,
+    consequences: [
+      target
+        ? `${names.join(", ")}: all traffic moves to ${release} "${target.subject}", without a build or a canary`
+        : `${names.join(", ")}: there is no previous release, so nothing serves until you deploy one`,
+      ...commits.map(({ commit, subject, change }) => `commit ${change}: ${commit} ${subject}`),
+      keys.length === 0
+        ? "the configuration does not change"
+        : `configuration keys that change: ${keys.join(", ")}${"keepConfig" in command && command.keepConfig ? "" : " (--keep-config keeps the current values)"}`,
+      ...(replaced.some(({ policy }) => policy.releaseCommand) ? ["migrations are not undone"] : []),
+      ...(replaced.some(({ irreversible, id }) => irreversible && id !== target?.id)
+        ? ["CAREFUL: a change that is marked as irreversible stays in the data"]
+        : []),
+      ...(selected && target ? setAside(app, [target, ...replaced]) : []),
+      ...events.flatMap(safeguardOf),
+    ],
+  }
+}
+
+function regionOf(app: Application, event: Event): string | undefined {
+  if (event.type === "restore-requested") return event.region
+  return event.type === "abort-started" ? app.rollouts[event.rollout]?.region : undefined
+}
+
+function differences(
+  app: Application,
+  after: Application,
+  replaced: readonly Release[],
+  target: Release,
+): Pick<RollbackPlan, "commits" | "keys"> {
+  const removed = new Set(replaced.flatMap(({ id }) => commitsSince(app, target.id, id)))
+  const added = new Set(replaced.flatMap(({ id }) => commitsSince(app, id, target.id)))
+  const changes = [
+    ...replaced.flatMap(({ configuration }) => changesBetween(configuration, target.configuration)),
+    ...changesBetween(app.configuration, after.configuration),
+  ]
+  return {
+    commits: [...removed, ...added].reverse().map((commit) => ({
+      commit: shortCommit(commit.id),
+      subject: commit.subject,
+      change: removed.has(commit) ? "removed" : "added",
+    })),
+    keys: [...new Set(changes.map((change) => changedKeys([change])))],
+  }
+}
+
+function setAside(app: Application, involved: readonly Release[]): readonly string[] {
+  const newest = newestRelease(app)
+  if (!newest || !isSound(app, newest) || involved.some(({ id }) => id === newest.id)) return []
+  const commit = shortCommit(commitOf(newest.id))
+  return [
+    `${commit} is no longer promoted; to continue with it later, run: immunity deploy ${app.app} ${commit}`,
+  ]
+}
+
+function safeguardOf(event: Event): readonly string[] {
+  if (event.type === "quarantined")
+    return [`${shortCommit(event.release)} is quarantined and is not deployed again automatically`]
+  return event.type === "locked" ? ["deployments are locked until an operator releases the lock"] : []
+}

@@ -1,0 +1,67 @@
+import { expect, it } from "vitest"
+import { oneRegion, release, served, setKey, unlockAll } from "../../testing/core-scenarios.ts"
+import { type CoreWorld, verdict } from "../../testing/core-world.ts"
+import { metricOf } from "../../testing/metric.ts"
+import { standing } from "./standing.ts"
+import { nothingToDo } from "./trouble.ts"
+
+function status(world: CoreWorld, problems: Record<string, string> = {}) {
+  const { sentence, todo } = standing(world.state, new Map(Object.entries(problems)), world.now)
+  expect(todo).not.toContain(nothingToDo)
+  return `${sentence} ${todo}`
+}
+
+it("leads with production when a sandbox fails too", () => {
+  expect(status(served(), { "errors sandbox1": "9 failed", "errors prod3": "7 failed" })).toMatch(
+    /prod3.*7 failed/,
+  )
+})
+
+it("names a failing baseline, and does not suggest rolling back the fix", () => {
+  const world = served(oneRegion({ metrics: [metricOf("error_rate", "error-proportion")] }))
+  setKey(world, "PASSWORD", "new")
+  world.settle()
+  world.look(
+    [verdict("unsure", true, { canary: { value: 0, samples: 3 }, control: { value: 1, samples: 9 } })],
+    1_000,
+  )
+  const text = status(world, { "errors prod": "75% failed" })
+  expect(text).toContain("previous release a100000, not from a100000.c1")
+  expect(text).not.toContain("immunity rollback")
+})
+
+it("names a setting that was reverted, and the command that applies it again", () => {
+  const world = served(oneRegion())
+  setKey(world, "POOL_SIZE", "0")
+  world.settle()
+  world.look([verdict("worse", true)])
+  unlockAll(world)
+  world.settle()
+  expect(status(world)).toMatch(/POOL_SIZE was reverted.*immunity config restore papi 1/)
+})
+
+it("shows a failed after-success hook", () => {
+  const policy = oneRegion({ hooks: [{ name: "purge", stage: "after-success", timeout: 1_000, ask: "cdn" }] })
+  const world = served(policy)
+  world.faults = { hooks: new Map([["purge", "status 500"]]) }
+  release(world, "b2", policy)
+  world.turns(200)
+  expect(status(world)).toMatch(/hook purge failed in prod.*status 500/)
+})
+
+it.each([undefined, "worker"])("shows the exit code and the log of a crash loop (process: %s)", (type) => {
+  const world = served(oneRegion({ processes: [{ name: "worker", start: "work", size: 1 }] }))
+  for (let i = 0; i < 20; i++) {
+    for (const { id, process } of world.instances("prod")) if (process === type) world.crash(id)
+    world.turn()
+  }
+  expect(status(world)).toMatch(/times in a row in prod: ended with exit code 1.*immunity logs papi-prod-r1-/)
+})
+
+it("says that the newest commit was displaced by an older one", () => {
+  const world = served(oneRegion())
+  release(world, "b2", oneRegion())
+  world.give({ type: "deploy", commit: "a100", reason: "test" })
+  world.allTheWay()
+  expect(status(world)).toContain("b200000 is not being deployed")
+})

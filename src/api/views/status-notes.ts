@@ -1,0 +1,67 @@
+import { changedKeys, changesBetween, commitOf } from "../../core/model/configuration.ts"
+import { shortCommit } from "../../core/model/ids.ts"
+import { newestRelease } from "../../core/releases/newest-release.ts"
+import { configurationBase, isSound, newestCommit, releaseOf } from "../../core/releases/soundness.ts"
+import type { Application } from "../../core/state/application.ts"
+import { stableIn } from "../../core/state/places.ts"
+import type { AppSummary } from "../contract/views.ts"
+
+/** Matters that an operator must know of, whatever the headline is about. */
+export const statusNotes = (app: Application): readonly string[] => [
+  ...revertedSettings(app),
+  ...failedHooks(app),
+  ...undeployedCommit(app),
+]
+
+export function maintenanceOf({
+  app,
+  regions,
+}: Application): Pick<AppSummary, "sentence" | "todo"> | undefined {
+  const closed = regions.filter(({ maintenance }) => maintenance)
+  const { by, reason } = closed[0]?.maintenance ?? {}
+  if (by === undefined) return undefined
+  return {
+    sentence: `Maintenance: ${closed.map(({ name }) => name).join(", ")} responds with a 503 page (${by}: ${reason}).`,
+    todo: `To end it, run: immunity maintenance off ${app}`,
+  }
+}
+
+function revertedSettings(app: Application): readonly string[] {
+  const stopped = app.releases[app.revertedRelease ?? ""]
+  if (!stopped) return []
+  const hasMovedOn = app.regions.every(
+    (region) => (app.releases[stableIn(app, region)?.release ?? ""]?.order ?? 0) > stopped.order,
+  )
+  const keys = changedKeys(changesBetween(stopped.configuration, app.configuration))
+  const restore = `immunity config restore ${app.app} ${stopped.configuration.version} --reason WHY`
+  return hasMovedOn
+    ? []
+    : [`The change to ${keys} was reverted with ${shortCommit(stopped.id)}. To apply it again: ${restore}`]
+}
+
+/** Hooks that ran after a region's latest rollout. */
+function failedHooks({ hooks = [], rollouts }: Application): readonly string[] {
+  return hooks.flatMap(({ hook, stage, rollout = 0, answer, attempt }) => {
+    const region = rollouts[rollout]?.region
+    const isLatest = !Object.values(rollouts).some(
+      (other) => other.region === region && other.number > rollout && other.phase.name === "succeeded",
+    )
+    const hasFailed = answer ? !answer.passed : attempt > 1
+    if (!stage.startsWith("after-") || !region || !isLatest || !hasFailed) return []
+    return [
+      `The ${stage} hook ${hook} failed in ${region} (attempt ${attempt}): ${answer?.because ?? "it is being retried"}`,
+    ]
+  })
+}
+
+/** The head of the branch, if it could be deployed but an older commit has taken its place. */
+function undeployedCommit(app: Application): readonly string[] {
+  const head = newestCommit(app)
+  const release = head && releaseOf(app, head.id)
+  if (!release || !isSound(app, release) || newestRelease(app) === release) return []
+  const current = configurationBase(app)
+  if (!current || commitOf(current.id) === head.id) return []
+  return [
+    `The newest commit ${shortCommit(head.id)} is not being deployed, because ${shortCommit(current.id)} was chosen after it. To deploy it: immunity deploy ${app.app}`,
+  ]
+}

@@ -1,0 +1,37 @@
+import { valuesIn } from "../model/configuration.ts"
+import type { RegionName } from "../model/ids.ts"
+import type { HealthPolicy, Policy, RunPolicy } from "../model/policy.ts"
+import type { Release } from "../state/application.ts"
+import type { InstanceSpec } from "../state/effects.ts"
+import { processOf } from "./process-types.ts"
+
+/** A process without HTTP counts as healthy after a few seconds of running. */
+export const healthyWhileRunning: HealthPolicy = {
+  path: "/",
+  runs: true,
+  every: 1_000,
+  timeout: 1_000,
+  healthy: 5,
+  unhealthy: 1,
+}
+
+/** Everything an agent needs to run a release's artifact with the configuration of a region. */
+export function instanceSpec(
+  release: Release,
+  region: RegionName,
+  { id, server }: Pick<InstanceSpec, "id" | "server">,
+  run: RunPolicy,
+): InstanceSpec {
+  const { version } = release.configuration
+  const configuration =
+    version > 0 ? { configuration: { version, values: valuesIn(release.configuration, region) } } : {}
+  return { id, server, region, release: release.id, digest: release.digest, run, ...configuration }
+}
+
+export function runPolicyOf(policy: Policy, type: string): RunPolicy {
+  const { run } = policy
+  const process = processOf(policy, type)
+  return process
+    ? { ...run, start: process.start, health: healthyWhileRunning, memory: process.memory ?? run.memory }
+    : run
+}

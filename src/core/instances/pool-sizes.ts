@@ -1,0 +1,61 @@
+import { underway } from "../rollout/evolve-rollout.ts"
+import { awaitsReleaseCommand } from "../rollout/release-command.ts"
+import type { Rollout } from "../rollout/rollout.ts"
+import { instancesFor } from "../rollout/schedule.ts"
+import { isLeaving } from "../rollout/traffic.ts"
+import type { Application, Instance, Region } from "../state/application.ts"
+import { activeIn, stableIn } from "../state/places.ts"
+import { isSingleton, sizeOf, typeOf, web } from "./process-types.ts"
+
+export const instancesOf = ({ instances }: Region, { number }: Rollout, type: string): readonly Instance[] =>
+  Object.values(instances).filter((instance) => instance.pool === number && typeOf(instance) === type)
+
+export const readyCount = (region: Region, rollout: Rollout, type: string): number =>
+  instancesOf(region, rollout, type).filter(({ state, retired }) => state === "ready" && !retired).length
+
+/** How many instances of a process type a pool should have; undefined: leave them as they are. */
+export const wantedCount = (
+  app: Application,
+  region: Region,
+  rollout: Rollout,
+  type: string,
+): number | undefined =>
+  type === web ? wantedWeb(app, region, rollout) : wantedWorkers(app, region, rollout, type)
+
+function wantedWeb(app: Application, region: Region, rollout: Rollout): number | undefined {
+  const size = sizeOf(rollout, web)
+  const active = activeIn(app, region)
+  if (active?.number !== rollout.number) {
+    if (active && isRecreating(app, active)) return 0
+    // A pool that takes back the traffic of a larger one must be as large: the traffic may have grown since.
+    const takesOver = active?.phase.name === "aborting" && active.phase.to === rollout.number
+    return takesOver ? Math.max(size, sizeOf(active, web)) : size
+  }
+  if (isSingleton(rollout, web) && isLeaving(rollout)) return 0
+  const now = underway(rollout.phase)
+  if (!now || awaitsReleaseCommand(app, rollout)) return undefined
+  if (now.name === "baking") return size
+  const step = rollout.schedule[now.name === "mirroring" ? 0 : now.step]
+  return step && instancesFor(step, size)
+}
+
+/** Whether a rollout with the `recreate` strategy needs the previous release to be stopped now. */
+export const isRecreating = (app: Application, rollout: Rollout): boolean =>
+  isSingleton(rollout, web) &&
+  underway(rollout.phase) !== undefined &&
+  !isLeaving(rollout) &&
+  !awaitsReleaseCommand(app, rollout)
+
+/** A release's workers run while it has traffic, because its requests may enqueue jobs that only they understand. */
+export function workerPool(app: Application, region: Region): Rollout | undefined {
+  const active = activeIn(app, region)
+  return active?.hadTraffic && !isLeaving(active) ? active : stableIn(app, region)
+}
+
+function wantedWorkers(app: Application, region: Region, rollout: Rollout, type: string): number | undefined {
+  const owner = workerPool(app, region)
+  if (owner?.number === rollout.number) return sizeOf(rollout, type)
+  if (!owner || rollout.number !== region.stable || isSingleton(owner, type) || isSingleton(rollout, type))
+    return 0
+  return readyCount(region, owner, type) < sizeOf(owner, type) ? undefined : 0
+}

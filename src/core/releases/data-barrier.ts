@@ -1,0 +1,69 @@
+import { commitOf } from "../model/configuration.ts"
+import { type ReleaseId, shortCommit } from "../model/ids.ts"
+import type { Instant } from "../model/time.ts"
+import { isOverridden } from "../rollout/blockers.ts"
+import type { Rollout } from "../rollout/rollout.ts"
+import type { Application, Commit, Region } from "../state/application.ts"
+import { type Refusal, refuse } from "../state/draft.ts"
+import { stableIn } from "../state/places.ts"
+
+/**
+ * Refuses an older release if a later one has changed the data of these regions for good, unless an override is
+ * active. `unjudged`: no canary would notice the damage, so commits marked as irreversible count as well.
+ */
+export function dataBarrier(
+  app: Application,
+  target: ReleaseId,
+  regions: readonly Region[],
+  at: Instant,
+  unjudged?: "unjudged",
+): Refusal | undefined {
+  for (const region of regions) {
+    const serving = stableIn(app, region)
+    if (isOverridden(app, region.name, at) || (serving && commitOf(serving.release) === commitOf(target)))
+      continue
+    for (const rollout of Object.values(app.rollouts)) {
+      const mayHaveMigrated = rollout.hadTraffic || rollout.releaseCommand !== undefined
+      const change =
+        rollout.region === region.name && mayHaveMigrated && lastingChange(app, target, rollout, unjudged)
+      if (change)
+        return refuse(
+          "not-allowed",
+          `${shortCommit(target)} may not work with the data in ${region.name}, because ${shortCommit(rollout.release)} ${change}: fix forward with a new commit. If you know that it is compatible, first run: immunity override ${app.app} --for 15m --reason WHY`,
+        )
+    }
+  }
+  return undefined
+}
+
+function lastingChange(
+  app: Application,
+  target: ReleaseId,
+  rollout: Rollout,
+  unjudged?: "unjudged",
+): string | undefined {
+  const commits = commitsSince(app, target, rollout.release)
+  // The state keeps fewer commits than its rollouts may span.
+  const isForgotten = !app.commits.some(({ id }) => id === commitOf(target))
+  const release = app.releases[rollout.release]
+  const isLater = isForgotten && (release?.builtAt ?? 0) > (app.releases[target]?.builtAt ?? 0)
+  const changes = [
+    ...commits,
+    ...(isLater ? [{ migrations: rollout.migrations, irreversible: release?.irreversible }] : []),
+  ]
+  const contract = new Set(changes.flatMap(({ migrations }) => migrations?.contract ?? []))
+  if (contract.size > 0) return `removed data that it may need (contract step ${[...contract].join(", ")})`
+  return unjudged && changes.some(({ irreversible }) => irreversible)
+    ? "made a change that is marked as irreversible"
+    : undefined
+}
+
+/** The known commits that `newer` has and `older` lacks, oldest first. */
+export function commitsSince(
+  { commits }: Application,
+  older: ReleaseId,
+  newer: ReleaseId,
+): readonly Commit[] {
+  const after = (release: ReleaseId): number => commits.findIndex(({ id }) => id === commitOf(release)) + 1
+  return commits.slice(after(older), after(newer))
+}

@@ -1,0 +1,200 @@
+import { describe, expect, it } from "vitest"
+import {
+  active,
+  atGate,
+  newest,
+  oneRegion,
+  release,
+  running,
+  served,
+  setKey,
+  unlockAll,
+  weights,
+} from "../../testing/core-scenarios.ts"
+import { type CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
+import { shortCommit } from "../model/ids.ts"
+
+const reason = "test"
+const serving = (world: CoreWorld) =>
+  world.state.regions.map(({ name }) => shortCommit(world.stableRelease(name) ?? "").replace("00000", ""))
+
+function afterThree(policy = papiPolicy(), changed?: string[]) {
+  const world = served(policy)
+  release(world, "b2", policy, changed)
+  release(world, "c3", policy)
+  return world
+}
+
+describe("a rollback to a retained release", () => {
+  it("reaches all of production under a lock and a pause, without a build, gate, test, migration or analysis", () => {
+    const world = afterThree(papiPolicy({ releaseCommand: { command: "migrate", timeout: 1_000 } }))
+    world.give({ type: "lock", region: undefined, reason })
+    world.give({ type: "pause", reason })
+    const before = world.events.length
+    expect(world.give({ type: "rollback-app", to: "a100", reason }).refused).toBeUndefined()
+    world.settle()
+    expect(serving(world)).toEqual(["c3", "c3", "a1", "a1"])
+    expect(
+      world.events
+        .slice(before)
+        .filter(({ event }) => /^(build|verifying|release-command|bake)-/.test(event.type)),
+    ).toEqual([])
+    expect(world.instances("prod4")).toHaveLength(2)
+  })
+
+  it("goes back by one release each time, and stays there after an unlock and a configuration change", () => {
+    const world = afterThree()
+    for (const expected of ["b2", "a1"]) {
+      world.give({ type: "rollback-app", reason })
+      expect(world.give({ type: "rollback-app", reason }).refused?.code).toBe("wrong-phase")
+      world.settle()
+      expect(serving(world).slice(2)).toEqual([expected, expected])
+    }
+    expect(world.give({ type: "rollback-app", reason }).refused?.code).toBe("not-allowed")
+    unlockAll(world)
+    setKey(world, "LOG", "debug")
+    world.allTheWay()
+    expect(serving(world)).toEqual(Array(4).fill("a1.c1"))
+    release(world, "d4", papiPolicy())
+    expect(serving(world)).toEqual(Array(4).fill("d4"))
+  })
+
+  it.each([
+    [undefined, "c3"],
+    ["a100", "a1"],
+  ])("ends a canary first (to: %s)", (to, expected) => {
+    const world = afterThree(oneRegion())
+    world.push("d4", oneRegion())
+    world.settle()
+    world.give({ type: "rollback-app", to, reason })
+    unlockAll(world)
+    world.allTheWay()
+    expect(serving(world)).toEqual([expected])
+  })
+
+  it.each([
+    [false, {}],
+    [true, { PASSWORD: { plain: "new" } }],
+  ])("with keepConfig %s serves and keeps %j", (keepConfig, values) => {
+    const world = afterThree(oneRegion())
+    setKey(world, "PASSWORD", "new")
+    world.allTheWay()
+    world.give({ type: "rollback-app", to: "a100", keepConfig, reason })
+    world.settle()
+    expect(running(world)).toEqual(["web a1", "web a1"])
+    expect(world.state.releases[world.stableRelease("prod") ?? ""]?.configuration.common).toEqual(values)
+    expect(world.state.configuration.common).toEqual(values)
+  })
+
+  it.each(["db/migrate/irreversible", "sql/drop"])("does not cross %s without an override", (path) => {
+    const world = afterThree(
+      oneRegion({ migrations: { paths: ["sql/*"], contract: ["sql/drop"], shared: [] } }),
+      [path],
+    )
+    expect(world.give({ type: "rollback-app", to: "a100", reason }).refused?.code).toBe("not-allowed")
+    expect(world.give({ type: "rollback-app", to: "b200", reason }).refused).toBeUndefined()
+    world.give({ type: "override", region: undefined, duration: 60_000, reason })
+    world.give({ type: "rollback-app", to: "a100", reason })
+    world.settle()
+    expect(serving(world)).toEqual(["a1"])
+  })
+
+  it("is no way around a gate", () => {
+    const { world, commit } = atGate()
+    expect(world.give({ type: "rollback-app", to: commit, reason }).refused).toMatchObject({
+      code: "unknown",
+      message: expect.stringContaining("a100000"),
+    })
+  })
+
+  it("leaves traffic where it is if the older release does not start", () => {
+    const world = afterThree(oneRegion())
+    world.faults = { neverHealthy: new Set(["a1".padEnd(40, "0")]) }
+    world.give({ type: "rollback-app", to: "a100", reason })
+    world.turn(400_000)
+    world.settle()
+    expect(newest(world, "prod").phase.name).toBe("failed")
+    expect(weights(world, "prod")).toEqual({ 3: 100 })
+    setKey(world, "LOG", "debug")
+    expect(newest(world, "prod").release).toMatch(/^c3/)
+  })
+
+  it("starts from the artifact after run.keepFor, and can be undone with a retry", () => {
+    const world = afterThree(oneRegion({ keepFor: 3_600_000 }))
+    expect(running(world)).toContain("web b2")
+    world.turn(3_600_000)
+    world.settle()
+    expect(running(world)).not.toContain("web b2")
+    world.give({ type: "rollback", rollout: 3, reason })
+    world.settle()
+    expect(serving(world)).toEqual(["b2"])
+    unlockAll(world)
+    world.give({ type: "retry", rollout: 3, reason })
+    world.allTheWay()
+    expect(serving(world)).toEqual(["c3"])
+  })
+})
+
+describe("deploying an older commit", () => {
+  it.each([false, true])("reaches every region with the current configuration (hotfix: %s)", (hotfix) => {
+    const world = afterThree()
+    setKey(world, "PASSWORD", "new")
+    world.allTheWay()
+    world.give({ type: "deploy", commit: "a100", hotfix, reason })
+    world.allTheWay()
+    expect(serving(world)).toEqual(Array(4).fill("a1.c1"))
+    setKey(world, "LOG", "debug")
+    world.allTheWay()
+    expect(serving(world)).toEqual(Array(4).fill("a1.c2"))
+  })
+})
+
+describe("a configuration change", () => {
+  it("does not bring back a commit that was rejected", () => {
+    const { world } = atGate()
+    world.give({ type: "reject", rollout: newest(world, "prod3").number, reason })
+    setKey(world, "LOG", "debug")
+    world.allTheWay()
+    expect(serving(world)).toEqual(Array(4).fill("a1.c1"))
+  })
+
+  it("is not cancelled by a hotfix of its own commit", () => {
+    const world = served(oneRegion())
+    setKey(world, "PASSWORD", "new")
+    world.settle()
+    world.give({ type: "deploy", commit: undefined, hotfix: true, reason })
+    expect(active(world, "prod")).toMatchObject({ number: 2, phase: { name: "shifting" } })
+  })
+
+  it.each([true, false])(
+    "that fails is dropped from a commit that was built meanwhile (critical: %s)",
+    (critical) => {
+      const world = served(oneRegion())
+      setKey(world, "POOL", "0")
+      world.push("b2", oneRegion())
+      world.settle()
+      world.look([verdict("worse", critical)])
+      unlockAll(world)
+      world.allTheWay()
+      expect(serving(world)).toEqual(["b2.c2"])
+      expect(world.state.configuration.common).toEqual({})
+    },
+  )
+
+  it("that fails is kept for a later change that completes it, and returns with a retry", () => {
+    const world = served(oneRegion())
+    setKey(world, "USER", "new")
+    setKey(world, "PASSWORD", "new")
+    for (const expected of [["USER", "PASSWORD"], []]) {
+      world.settle()
+      world.look([verdict("worse", true)])
+      unlockAll(world)
+      expect(Object.keys(world.state.configuration.common)).toEqual(expected)
+    }
+    world.settle()
+    world.give({ type: "retry", rollout: 3, reason })
+    world.allTheWay()
+    expect(serving(world)).toEqual(["a1.c2"])
+    expect(Object.keys(world.state.configuration.common)).toHaveLength(2)
+  })
+})

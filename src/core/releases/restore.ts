@@ -1,0 +1,186 @@
+import { scaleForRollback } from "../instances/process-types.ts"
+import { shortCommit } from "../model/ids.ts"
+import { underway } from "../rollout/evolve-rollout.ts"
+import { lock } from "../rollout/lock.ts"
+import { rollback } from "../rollout/orders.ts"
+import { placeToGo } from "../rollout/rollback.ts"
+import type { Rollout } from "../rollout/rollout.ts"
+import { allTraffic } from "../rollout/schedule.ts"
+import { stepAside } from "../rollout/step-aside.ts"
+import type { Application, Region, Release } from "../state/application.ts"
+import { type Draft, type Refusal, refuse } from "../state/draft.ts"
+import type { Command } from "../state/input.ts"
+import { activeIn, productionRegions, stableIn } from "../state/places.ts"
+import { dataBarrier } from "./data-barrier.ts"
+import { nextAttempt } from "./promotion.ts"
+import { availableTargets, namedTarget, originOf, pendingRollback, previousIn } from "./rollback-target.ts"
+import { adoptConfiguration, select, withCurrentConfiguration } from "./selection.ts"
+
+type Request = Omit<Extract<Command, { type: "rollback-app" }>, "type">
+
+/** Returns production to the named release. Without a name, it undoes the latest change there. */
+export function rollbackApp(draft: Draft, request: Request): Refusal | undefined {
+  const { state } = draft
+  const regions = productionRegions(state)
+  if (request.to !== undefined) {
+    const target = namedTarget(state, request.to)
+    return "code" in target ? target : restore(draft, target, regions, request)
+  }
+  const active = regions.flatMap((region) => activeIn(state, region) ?? [])
+  // Two operators who react to the same alert must not go back by two releases.
+  const returning = active.find(
+    ({ phase, restores }) => restores || (phase.name !== "queued" && !underway(phase)),
+  )
+  if (returning)
+    return refuse(
+      "wrong-phase",
+      `${returning.region} is already being rolled back (rollout ${returning.number}). To go further back, use --to. ${availableTargets(state)}`,
+    )
+  const [started, other] = active.filter(({ phase }) => underway(phase))
+  if (started && other)
+    return refuse(
+      "wrong-phase",
+      `rollouts ${started.number} and ${other.number} are both in progress; name one, such as ${state.app}#${started.number}, or use --to`,
+    )
+  if (started && request.keepConfig)
+    return refuse(
+      "bad-request",
+      `--keep-config needs --to while rollout ${started.number} is in progress. ${availableTargets(state)}`,
+    )
+  if (started) return rollback(draft, started, request.reason)
+  return pendingRollback(state) ?? restorePrevious(draft, regions, request)
+}
+
+/** Rolls back one rollout; from the stored artifact if it serves and its predecessor no longer runs. */
+export function rollbackRollout(draft: Draft, rollout: Rollout, reason: string): Refusal | undefined {
+  const { state } = draft
+  const own = draft.region(rollout.region)
+  const needsArtifact =
+    own?.stable === rollout.number && own.active === undefined && placeToGo(state, rollout) === undefined
+  if (!needsArtifact || !productionRegions(state).includes(own)) return rollback(draft, rollout, reason)
+  const isAffected = (region: Region): boolean =>
+    region === own ||
+    (rollout.policy.rollback.scope === "production" && stableIn(state, region)?.release === rollout.release)
+  return restorePrevious(draft, productionRegions(state).filter(isAffected), { reason })
+}
+
+function restorePrevious(draft: Draft, regions: readonly Region[], request: Request): Refusal | undefined {
+  const first = regions.find(({ stable }) => stable !== undefined)
+  const target = first && previousIn(draft.state, first)
+  if (target) return restore(draft, target, regions, request)
+  return refuse("not-allowed", `there is no older release to roll back to. ${availableTargets(draft.state)}`)
+}
+
+function restore(
+  draft: Draft,
+  target: Rollout,
+  candidates: readonly Region[],
+  { keepConfig, reason }: Request,
+): Refusal | undefined {
+  const { state } = draft
+  const stored = state.releases[target.release]
+  if (!stored) return refuse("unknown", `${shortCommit(target.release)} is no longer retained`)
+  const release = keepConfig ? withCurrentConfiguration(draft, stored, reason) : stored
+  const regions = candidates.filter(
+    (region) => mayRestore(state, region, target) && !isAt(state, region, release),
+  )
+  if (regions.length === 0)
+    return refuse(
+      "wrong-phase",
+      `${shortCommit(release.id)} is already serving, or is being restored. ${availableTargets(state)}`,
+    )
+  // Production regions share their data, including those that stay as they are.
+  const barrier = dataBarrier(state, release.id, productionRegions(state), draft.at, "unjudged")
+  if (barrier) return barrier
+  const because = `rollback to ${shortCommit(release.id)}: ${reason}`
+  for (const region of candidates) {
+    const active = activeIn(state, region)
+    const isOpen = active && (active.phase.name === "queued" || underway(active.phase))
+    if (isOpen && (regions.includes(region) || active.release !== release.id))
+      stepAside(draft, active, because)
+  }
+  if (state.quarantine[release.id])
+    draft.add({ type: "quarantine-lifted", release: release.id, reason }, reason)
+  adoptConfiguration(draft, release.configuration, because)
+  select(draft, release, reason)
+  for (const region of regions) {
+    const serving = stableIn(state, region)
+    const origin = originOf(successIn(state, region, target) ?? target)
+    const request =
+      serving?.release === release.id ? {} : { restore: { release: release.id, origin, reason } }
+    draft.add({ type: "restore-requested", region: region.name, ...request }, because)
+    for (const rollout of [serving, activeIn(state, region)]) {
+      // An earlier rollback that went too far is corrected without blame.
+      const wentTooFar = rollout?.restores !== undefined && rollout.restores < origin
+      if (rollout?.hadTraffic && rollout.release !== release.id && !wentTooFar)
+        quarantine(draft, rollout, because)
+    }
+  }
+  return undefined
+}
+
+const successIn = ({ rollouts }: Application, { name }: Region, target: Rollout): Rollout | undefined =>
+  Object.values(rollouts).findLast(
+    ({ region, release, phase }) =>
+      region === name && release === target.release && phase.name === "succeeded",
+  )
+
+/** A region that has not reached the target yet gets it through its own gate and canary instead. */
+function mayRestore(app: Application, region: Region, target: Rollout): boolean {
+  const serving = stableIn(app, region)
+  if (!serving || !target.policy.regions.some(({ name }) => name === region.name)) return false
+  const firstRollout = ({ release }: Rollout): number =>
+    Object.values(app.rollouts).findIndex((rollout) => rollout.release === release)
+  return successIn(app, region, target) !== undefined || firstRollout(serving) > firstRollout(target)
+}
+
+/** Whether a region serves only this release, or will once its rollback is complete. */
+function isAt(app: Application, region: Region, { id }: Release): boolean {
+  const active = activeIn(app, region)
+  if (region.restore) return region.restore.release === id
+  if (active?.phase.name === "holding") return false
+  if (active && (active.phase.name === "queued" || underway(active.phase)))
+    return active.restores !== undefined && active.release === id
+  return stableIn(app, region)?.release === id
+}
+
+function quarantine(draft: Draft, rollout: Rollout, because: string): void {
+  if (!draft.state.quarantine[rollout.release])
+    draft.add({ type: "quarantined", release: rollout.release, rollout: rollout.number, because }, because)
+  if (!draft.state.locks.some(({ scope }) => scope.kind === "app"))
+    lock(draft, rollout, "rollback", { because })
+}
+
+/** Begins a requested rollback once the region is free: on a kept pool if there is one, or else on new instances. */
+export function beginRestore(draft: Draft, region: Region): void {
+  const { restore: request, active, kept, name } = region
+  if (!request || active !== undefined) return
+  const [serving, release] = [stableIn(draft.state, region), draft.state.releases[request.release]]
+  if (!serving || !release) return
+  const because = request.reason
+  const to = kept.find((pool) => draft.rollout(pool)?.release === release.id)
+  if (to !== undefined) {
+    draft.conclude(
+      { type: "abort-started", rollout: serving.number, because, to, then: "rolled-back", automatic: false },
+      because,
+    )
+    return
+  }
+  const scale = scaleForRollback(serving, release.policy)
+  const strategies = [serving.strategy, release.policy.regions.find((known) => known.name === name)?.strategy]
+  draft.conclude(
+    {
+      type: "rollout-queued",
+      rollout: draft.state.nextRollout,
+      region: name,
+      release: release.id,
+      attempt: nextAttempt(draft.state, region, release),
+      strategy: strategies.includes("recreate") ? "recreate" : "blue-green",
+      schedule: [allTraffic],
+      gate: undefined,
+      restores: request.origin,
+      ...(scale ? { scale } : {}),
+    },
+    because,
+  )
+}

@@ -1,0 +1,53 @@
+import { type ConfigChange, changedKeys, changesBetween, sameValues } from "../model/configuration.ts"
+import { shortCommit } from "../model/ids.ts"
+import type { Rollout } from "../rollout/rollout.ts"
+import type { Application } from "../state/application.ts"
+import type { Draft } from "../state/draft.ts"
+import { isSound } from "./soundness.ts"
+
+/** The changes that would undo the settings which a rollout introduced in its region. */
+export function undoingSettings(
+  app: Application,
+  { release, from, region }: Rollout,
+): readonly ConfigChange[] {
+  const previous = from === undefined ? undefined : app.rollouts[from]
+  const [own, good] = [app.releases[release], previous && app.releases[previous.release]]
+  if (!own || !good) return []
+  return changesBetween(own.configuration, good.configuration).filter(
+    (change) => (change.region ?? region) === region,
+  )
+}
+
+/** Returns to the last good configuration, so that the next commit does not inherit a stopped rollout's settings. */
+export function revertConfiguration(draft: Draft, rollout: Rollout): void {
+  const { state } = draft
+  const stopped = state.releases[rollout.release]
+  const changes = undoingSettings(state, rollout)
+  // A later change may complete or correct this one, so it is judged on its own.
+  if (!stopped || changes.length === 0 || !sameValues(stopped.configuration, state.configuration)) return
+  // Production has already accepted these settings, and only a lagging region has not.
+  const isProven = state.regions.some(({ policy, stable = 0 }) => {
+    const serving = state.releases[state.rollouts[stable]?.release ?? ""]
+    return (
+      policy.production &&
+      serving &&
+      isSound(state, serving) &&
+      sameValues(serving.configuration, stopped.configuration)
+    )
+  })
+  if (isProven) return
+  const heirs = Object.values(state.releases)
+    .filter((release) => release.order > stopped.order && isSound(state, release))
+    .sort((a, b) => a.order - b.order)
+  const newest = heirs.at(-1)
+  draft.conclude(
+    {
+      type: "configuration-changed",
+      version: state.configuration.version + 1,
+      changes,
+      release: newest && { of: newest.id, order: state.nextRelease },
+      reverts: [stopped, ...heirs].map(({ id }) => id),
+    },
+    `${shortCommit(stopped.id)} was stopped, so its changes to ${changedKeys(changes)} are reverted`,
+  )
+}

@@ -1,0 +1,82 @@
+import { commitOf } from "../model/configuration.ts"
+import { type ReleaseId, type RolloutNumber, shortCommit } from "../model/ids.ts"
+import type { Rollout } from "../rollout/rollout.ts"
+import type { Application, Region } from "../state/application.ts"
+import { type Refusal, refuse } from "../state/draft.ts"
+import { productionRegions, stableIn } from "../state/places.ts"
+import { pinnedArtifacts } from "./artifact-retention.ts"
+import { metUsers } from "./soundness.ts"
+
+/** A rollout's place in the history. A rollback takes that of its target, so that the next one goes further back. */
+export const originOf = ({ restores, number }: Rollout): RolloutNumber => restores ?? number
+
+/** The successful production rollouts whose release can be started again, newest first. */
+export function retainedRollouts(
+  app: Application,
+  regions: readonly Region[] = productionRegions(app),
+): readonly Rollout[] {
+  const stored = pinnedArtifacts(app)
+  return Object.values(app.rollouts)
+    .filter(({ phase, region, release, stopgap }) => {
+      const [digest, block] = [app.releases[release]?.digest, app.quarantine[release]]
+      const wasGood = phase.name === "succeeded" && !stopgap && !(block && metUsers(app, block))
+      return (
+        wasGood &&
+        regions.some(({ name }) => name === region) &&
+        digest !== undefined &&
+        stored.includes(digest)
+      )
+    })
+    .sort((a, b) => originOf(b) - originOf(a))
+}
+
+/** The last good release before the one that serves a region. */
+export function previousIn(app: Application, region: Region): Rollout | undefined {
+  const serving = stableIn(app, region)
+  return (
+    serving &&
+    retainedRollouts(app, [region]).find(
+      (rollout) =>
+        originOf(rollout) < originOf(serving) &&
+        rollout.release !== serving.release &&
+        !app.quarantine[rollout.release],
+    )
+  )
+}
+
+/** `name`: `7be2d4e` or `7be2d4e.c3`. A bare commit prefers the release of that name to its reconfigurations. */
+export function namedTarget(app: Application, name: string): Rollout | Refusal {
+  const [prefix = "", version] = name.toLowerCase().split(".")
+  const isNamed = (id: ReleaseId): boolean =>
+    id.startsWith(prefix) && (version === undefined || id.endsWith(`.${version}`))
+  const matches = retainedRollouts(app).filter(({ release }) => isNamed(release))
+  if (new Set(matches.map(({ release }) => commitOf(release))).size > 1)
+    return refuse("bad-request", `to: "${name}" matches several commits. ${availableTargets(app)}`)
+  const found = matches.find(({ release }) => !release.includes(".")) ?? matches[0]
+  if (found) return found
+  const [id, block] = Object.entries(app.quarantine).find(([release]) => isNamed(release)) ?? []
+  if (id !== undefined && block?.rollout !== undefined)
+    return refuse(
+      "quarantined",
+      `${shortCommit(id)} is quarantined (${block.because}). To deploy it again, run: immunity retry ${app.app}#${block.rollout} --reason WHY`,
+    )
+  return refuse(
+    "unknown",
+    `to: "${name}" is not a retained release that has served production. ${availableTargets(app)}`,
+  )
+}
+
+export function availableTargets(app: Application): string {
+  const names = new Set(retainedRollouts(app).map(({ release }) => shortCommit(release)))
+  return names.size > 0
+    ? `Retained releases, newest first: ${[...names].join(", ")}`
+    : "No release is retained; push a commit instead"
+}
+
+/** Refuses a command that would compete with a rollback which has not started yet. */
+export function pendingRollback({ regions }: Application): Refusal | undefined {
+  const region = regions.find(({ restore }) => restore)
+  return (
+    region && refuse("wrong-phase", `${region.name} is being rolled back; try again when that has finished`)
+  )
+}

@@ -1,0 +1,62 @@
+import { expect, it } from "vitest"
+import { oneRegion, served, unlockAll, weights } from "../../testing/core-scenarios.ts"
+import { type CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
+import { metricOf } from "../../testing/metric.ts"
+import type { Policy, RegionPolicy } from "../model/policy.ts"
+
+const errors = (canary: number, control: number, samples = 20) =>
+  verdict("unsure", true, {
+    canary: { value: canary, samples },
+    control: { value: control, samples: 3 * samples },
+  })
+
+function canary(more: Partial<Policy> = {}, region: Partial<RegionPolicy> = {}) {
+  const policy = oneRegion(
+    { metrics: [metricOf("error_rate", "error-proportion")], ...more },
+    { size: 4, holdback: true, ...region },
+  )
+  const world = served(oneRegion())
+  world.push("b2", policy)
+  world.approveAll()
+  world.settle()
+  world.approveAll()
+  world.settle()
+  return world
+}
+
+function weightAfter(world: CoreWorld, ...verdicts: ReturnType<typeof verdict>[]) {
+  world.look(verdicts, 5_000)
+  world.settle()
+  return weights(world, "prod")?.[2] ?? 0
+}
+
+it.each([
+  ["only the baseline fails", [errors(0, 1)], 100],
+  ["both fail", [errors(0.5, 1)], 25],
+  ["the baseline fails rarely", [errors(0, 0.05, 1_000)], 25],
+  ["there are too few requests", [errors(0, 1, 3)], 25],
+  ["another metric is worse", [errors(0, 1), verdict("worse", false)], 0],
+])("early in the window, when %s, the canary gets the expected weight", (_, verdicts, weight) => {
+  expect(weightAfter(canary(), ...verdicts)).toBe(weight)
+})
+
+it.each([
+  ["pinned steps", () => canary({}, { pinnedSteps: true })],
+  ["manual promotion", () => canary({ autonomy: { ...papiPolicy().autonomy, advance: "manual" } })],
+])("with %s, an operator approves the shortcut", (_, start) => {
+  const world = start()
+  expect(weightAfter(world, errors(0, 1))).toBe(25)
+  world.give({ type: "approve", rollout: 2, reason: "test", bound: {} })
+  world.settle()
+  expect(weights(world, "prod")).toEqual({ 2: 100 })
+})
+
+it("takes no shortcut under a lock, nor afterwards if the baseline has recovered", () => {
+  const world = canary()
+  world.give({ type: "lock", region: undefined, reason: "test" })
+  expect(weightAfter(world, errors(0, 1))).toBe(25)
+  unlockAll(world)
+  world.look([verdict("ok", true)])
+  world.settle()
+  expect(weights(world, "prod")?.[2]).toBe(50)
+})

@@ -1,0 +1,83 @@
+import { autonomyOf } from "../decision/autonomy.ts"
+import type { Duration } from "../model/time.ts"
+import type { Verdict } from "../model/verdict.ts"
+import type { Draft } from "../state/draft.ts"
+import { webInstances } from "../state/places.ts"
+import { underway } from "./evolve-rollout.ts"
+import { type Decision, type Rollout, regionPolicy } from "./rollout.ts"
+import { allTraffic, lastWeight } from "./schedule.ts"
+
+const failingRate = 0.2
+/** At the baseline's rate, each side would have had this many failures, so the difference is not chance. */
+const avoidedFailures = 10
+/** A baseline that is unhealthy for less than this may only be restarting. */
+const downFor: Duration = 10_000
+
+/** The router's error rates of both sides, if they are measured. */
+export const errorVerdict = ({ policy }: Rollout, verdicts: readonly Verdict[]): Verdict | undefined =>
+  verdicts.find(({ metric }) =>
+    policy.metrics.some(
+      ({ name, kind, source }) => name === metric && kind === "error-proportion" && source.type === "router",
+    ),
+  )
+
+/**
+ * The decision to advance without waiting for the window, because the baseline is failing and the canary is not, as
+ * after a password rotation. Any regression, and any hold that the decision table asks for, takes precedence.
+ */
+export function escapeFailingBaseline(
+  draft: Draft,
+  rollout: Rollout,
+  verdicts: readonly Verdict[],
+  ruled: Decision,
+): Decision | undefined {
+  const { canary, control } = errorVerdict(rollout, verdicts) ?? {}
+  if (
+    !canary ||
+    !sharesWithBaseline(rollout) ||
+    rollout.crashes > 0 ||
+    verdicts.some(({ kind }) => kind === "worse")
+  )
+    return undefined
+  const isDown = baselineIsDown(draft, rollout)
+  const lacksBaseline = isDown && ruled.action === "hold" && verdicts.some(({ kind }) => kind === "nodata")
+  if (ruled.action !== "advance" && ruled.action !== "extend" && !lacksBaseline) return undefined
+  const { value: rate = 0, samples = 0 } = (isDown ? { value: 1, samples: canary.samples } : control) ?? {}
+  const isClear = rate >= failingRate && rate * Math.min(samples, canary.samples) >= avoidedFailures
+  if (!isClear || canary.value > rate / 20) return undefined
+  const baseline = isDown
+    ? "has no healthy instance"
+    : `is failing ${Math.round(rate * 100)}% of its requests`
+  const autonomy = autonomyOf(draft, rollout, "advance")
+  if (autonomy === "dry-run") return undefined
+  return {
+    action: "advance",
+    rule: "failing-baseline",
+    because: `the previous release ${baseline}, while this one failed ${Math.round(canary.value * canary.samples)} of ${canary.samples}`,
+    autonomy: regionPolicy(rollout).pinnedSteps ? "manual" : autonomy,
+  }
+}
+
+function sharesWithBaseline({ phase, schedule, bisects }: Rollout): boolean {
+  const now = underway(phase)
+  if (now?.name === "shifting") return now.reachedAt !== undefined && now.step < schedule.length - 1
+  return now?.name === "baking" ? lastWeight(schedule) < 1 : now?.name === "mirroring" && !bisects
+}
+
+function baselineIsDown(draft: Draft, { region: name, from, hadTraffic }: Rollout): boolean {
+  const region = draft.region(name)
+  if (!region || from === undefined || !hadTraffic) return false
+  const baseline = webInstances(region).filter(({ pool, retired }) => pool === from && !retired)
+  if (baseline.some(({ state }) => state === "ready")) return false
+  const crashes = draft.rollout(from)?.restarts?.web?.consecutive ?? 0
+  return crashes >= 3 || baseline.some(({ unreadyAt = draft.at }) => draft.at - unreadyAt >= downFor)
+}
+
+/** If a failing baseline ends this step, replaces the later ones with a single step to all traffic. */
+export function expedite(draft: Draft, rollout: Rollout, step: number): Rollout {
+  const { decision, stage } = rollout.lastLook ?? {}
+  if (decision?.rule !== "failing-baseline" || stage !== "shifting") return rollout
+  const schedule = [...rollout.schedule.slice(0, step + 1), allTraffic]
+  draft.conclude({ type: "rollout-expedited", rollout: rollout.number, schedule }, decision.because)
+  return draft.rollout(rollout.number) ?? rollout
+}

@@ -1,0 +1,30 @@
+import { hooksPass, ofRollout } from "../hooks/hooks.ts"
+import { isRecreating } from "../instances/pool-sizes.ts"
+import type { Draft } from "../state/draft.ts"
+import { blockerOf, isOverridden } from "./blockers.ts"
+import type { Rollout } from "./rollout.ts"
+import { stepAside } from "./step-aside.ts"
+
+/** Calls the webhooks that may delay traffic while the previous release is still serving. */
+export function mayRecreate(draft: Draft, rollout: Rollout): boolean {
+  const policy = { ...rollout.policy, hooks: rollout.policy.hooks?.filter((hook) => "ask" in hook) }
+  return hooksPass(draft, { ...ofRollout(rollout), policy }, "before-traffic")
+}
+
+/** Nothing serves between the two releases, so a rollout that would have to wait there is cancelled instead. */
+export function cancelBlockedRecreate(draft: Draft, rollout: Rollout): void {
+  const { state, at } = draft
+  const { phase, hadTraffic, from, number } = rollout
+  if (hadTraffic || from === undefined || !isRecreating(state, rollout)) return
+  const hooks = isOverridden(state, rollout.region, at) ? [] : state.hooks
+  const hook = hooks?.find((run) => run.rollout === number && run.answer?.passed === false)
+  const obstacle =
+    (phase.name === "holding" ? phase.hold : blockerOf(state, rollout, at))?.because ??
+    (hook && `hook ${hook.hook} failed: ${hook.answer?.because}`)
+  if (obstacle)
+    stepAside(
+      draft,
+      rollout,
+      `${obstacle}; strategy: recreate cannot wait, so the previous release serves again`,
+    )
+}

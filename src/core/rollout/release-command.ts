@@ -1,0 +1,79 @@
+import { instanceSpec } from "../instances/instance-spec.ts"
+import { isLeft, isLost } from "../instances/servers.ts"
+import type { JobId } from "../model/ids.ts"
+import type { Duration } from "../model/time.ts"
+import type { Application } from "../state/application.ts"
+import type { Draft } from "../state/draft.ts"
+import type { Effect } from "../state/effects.ts"
+import type { JobOutcome, ServerFacts } from "../state/input.ts"
+import { blockerOf } from "./blockers.ts"
+import { type Rollout, regionPolicy } from "./rollout.ts"
+
+/** Longer than any request to an agent can be in transit. */
+const inTransit: Duration = 60_000
+
+/** Whether the rollout may not start instances yet. */
+export const awaitsReleaseCommand = (
+  app: Application,
+  { policy, restores, bisects, release, region }: Rollout,
+): boolean =>
+  policy.releaseCommand !== undefined &&
+  !restores &&
+  !bisects &&
+  !app.releases[release]?.migratedIn?.includes(region)
+
+/** Regions may share a database, so an application runs one release command at a time. */
+export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
+  const { state } = draft
+  if (state.releaseJob || draft.limits.killed || blockerOf(state, rollout, draft.at)) return
+  const server = regionPolicy(rollout).servers.find((name) => !isLeft(state, name))
+  if (server === undefined) return
+  // Job and server are stored first and never change, so a repeated request finds the job that is running.
+  const job = `${state.app}-release-r${rollout.number}-0`
+  draft.conclude(
+    { type: "release-command-started", rollout: rollout.number, job, server },
+    "it runs before any instance starts",
+  )
+}
+
+export function releaseCommandEffects(app: Application): readonly Effect[] {
+  const rollout = app.releaseJob && app.rollouts[app.releaseJob.rollout]
+  const release = rollout && app.releases[rollout.release]
+  if (!app.releaseJob || !release || !rollout.policy.releaseCommand || rollout.phase.name !== "provisioning")
+    return []
+  const { job: id, server } = app.releaseJob
+  const { command, timeout } = rollout.policy.releaseCommand
+  const instance = instanceSpec(
+    release,
+    rollout.region,
+    { id, server },
+    { ...rollout.policy.run, start: command },
+  )
+  return [{ kind: "run-job", job: { kind: "task", id, server, timeout, instance } }]
+}
+
+export function endReleaseCommand(draft: Draft, job: JobId, outcome: JobOutcome): void {
+  const { releaseJob } = draft.state
+  if (releaseJob?.job !== job) return
+  const failure = outcome.kind === "failed" ? { failure: outcome.because } : {}
+  draft.conclude(
+    { type: "release-command-ended", rollout: releaseJob.rollout, job, ...failure },
+    failure.failure ?? "exit code 0",
+  )
+}
+
+/** Frees the slot of a cancelled rollout's command, but only once the command cannot be running. */
+export function abandonReleaseCommand(draft: Draft, servers: readonly ServerFacts[]): void {
+  const { releaseJob } = draft.state
+  const rollout = releaseJob && draft.rollout(releaseJob.rollout)
+  if (!releaseJob || rollout?.endedAt === undefined) return
+  const { job, server } = releaseJob
+  const waited = draft.at - rollout.endedAt - inTransit
+  if (waited >= 0 && servers.find((facts) => facts.server === server)?.jobs?.includes(job) === false)
+    endReleaseCommand(draft, job, { kind: "failed", because: "its rollout ended before it started" })
+  else if (waited >= (rollout.policy.releaseCommand?.timeout ?? 0) && isLost(draft.state, server))
+    endReleaseCommand(draft, job, {
+      kind: "failed",
+      because: `server ${server} is unreachable, so its result is unknown`,
+    })
+}

@@ -95,7 +95,10 @@ export function artifactFolder(dir: string): ArtifactFolder {
         if (entry.kind === "file" && paths.includes(entry.path.toWellFormed()))
           unshare(join(instancesIndex, group), entry)
     },
-    pruneShared: () => removeUnused(instancesIndex),
+    async pruneShared() {
+      for (const group of await readdir(instancesIndex).catch(() => []))
+        await removeUnused(join(instancesIndex, group), storedIndex)
+    },
     async at(digest) {
       await manifest(digest)
       return tree(digest)

@@ -11,10 +11,10 @@ import {
   utimesSync,
 } from "node:fs"
 import { copyFile } from "node:fs/promises"
-import { join } from "node:path"
+import { basename, join } from "node:path"
 import type { ManifestEntry } from "../ports/artifacts.ts"
 import { sha256 } from "../ports/file-hash.ts"
-import { visitTree } from "../ports/file-trees.ts"
+import { visitTree, yielder } from "../ports/file-trees.ts"
 
 type FileEntry = Extract<ManifestEntry, { kind: "file" }>
 export type PlaceFile = (entry: FileEntry, from: string | Buffer, to: string | Buffer) => Promise<void>
@@ -52,13 +52,21 @@ export function shareThrough(index: string, { verify }: { readonly verify: boole
 export const unshare = (index: string, entry: FileEntry): void =>
   rmSync(indexPath(index, entry), { force: true })
 
-/** Removes the files that only an index below `folder` still links to. */
-export async function removeUnused(folder: string): Promise<void> {
-  if (!existsSync(folder)) return
-  await visitTree(folder, (path, entry) => {
-    if (entry.isFile() && lstatSync(path, { throwIfNoEntry: false })?.nlink === 1)
-      rmSync(path, { force: true })
+/** Removes the files that only the index links to. While any file is in use, those in `retained` stay too. */
+export async function removeUnused(index: string, retained?: string): Promise<void> {
+  if (!existsSync(index)) return
+  const unused: string[] = []
+  let isInUse = false
+  await visitTree(index, (path) => {
+    if (lstatSync(path, { throwIfNoEntry: false })?.nlink === 1) unused.push(path)
+    else isInUse = true
   })
+  const pause = yielder()
+  for (const path of unused) {
+    const isRetained = isInUse && retained !== undefined && existsSync(join(retained, basename(path)))
+    if (!isRetained) rmSync(path, { force: true })
+    await pause()
+  }
 }
 
 /** The path is part of the key, so that two files of one tree never become the same inode. */

@@ -29,7 +29,7 @@ export interface SharedCopies {
   copyShared(digest: Digest, folder: string, group: string, except: readonly string[]): Promise<void>
   /** Keeps modified files out of later copies. */
   unshare(digest: Digest, group: string, paths: readonly string[]): Promise<void>
-  /** Frees the shared files that no copy uses any more. */
+  /** Frees unused shared files. A group with copies keeps those of stored artifacts, for a fast rollback. */
   pruneShared(): Promise<void>
 }
 

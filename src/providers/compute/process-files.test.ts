@@ -199,6 +199,17 @@ it("stores unchanged dependencies once for artifacts and once per region, until 
   ).toEqual([])
 })
 
+it("keeps the dependencies of a stored release ready for a rollback", async () => {
+  const previous = await build()
+  await start("one", previous)
+  utimesSync(fileOf("one", library), 1, 1)
+  await stopAll()
+  await start("two", await build({ [library]: "upgraded" }))
+  await artifacts.pruneShared()
+  await start("three", previous)
+  expect(statSync(fileOf("three", library)).mtimeMs).toBe(1_000)
+})
+
 it("reports a modified shared file, even with its size and time restored, and replaces it from the artifact", async () => {
   const digest = await build()
   await start("one", digest)

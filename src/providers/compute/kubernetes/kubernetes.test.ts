@@ -279,9 +279,12 @@ describe.skipIf(!engine)("with a real cluster", () => {
       const allowing = patient(computeFor(dir, api, ending.signal, "abcdefabcdef", true))
       await allowing.start(wanted, by, signal)
       const address = await serving("papi-prod-1")
-      expect(await (await fetch(`http://${address}/`)).json()).toEqual({
-        ...{ password: "open", greeting: "hello", state: "ready", beside: "well" },
-      })
+      // The sidecar may begin to listen after the application.
+      await expect
+        .poll(async () => (await fetch(`http://${address}/`)).json(), { timeout: 60_000 })
+        .toEqual({
+          ...{ password: "open", greeting: "hello", state: "ready", beside: "well" },
+        })
       await fetch(`http://${address}/crash-beside`)
       const exit = await until("the end of the sidecar", async () => (await only("papi-prod-1"))?.exit)
       expect(exit).toMatchObject({ code: 3, because: "its container beside: ended with exit code 3" })

@@ -1,10 +1,12 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
-import { closeSync, openSync, readFileSync } from "node:fs"
+import { closeSync, existsSync, openSync, readFileSync } from "node:fs"
 import { createServer, type Server } from "node:net"
 import { join } from "node:path"
+import { kill } from "../../src/main/demo/on-interruption.ts"
 import type { Part } from "./part.ts"
 import type { Unit } from "./unit.ts"
+import type { Workspace } from "./workspace.ts"
 
 /** The environment of a system service without User=, which has no HOME. */
 const env = { PATH: "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", LANG: "C.UTF-8" }
@@ -37,16 +39,18 @@ export class Supervised implements Part {
     this.#loop = loop
   }
 
-  static async start(unit: Unit, folder: string): Promise<Supervised> {
+  static async start(unit: Unit, { dir: folder, nodeFolder }: Workspace): Promise<Supervised> {
     const files = { pid: join(folder, `${unit.name}.pid`), log: join(folder, `${unit.name}.log`) }
     const servers = await Promise.all(unit.listen.map(listening))
     const log = openSync(files.log, "a")
     const child = spawn("sh", ["-c", loop, "sh", files.pid, ...confined(unit), ...unit.argv], {
       env: {
         ...env,
+        PATH: `${nodeFolder}:${env.PATH}`,
         PAUSE: String(unit.restartSeconds),
         ...(servers.length > 0 ? { LISTEN_FDS: String(servers.length) } : {}),
       },
+      cwd: "/",
       stdio: ["ignore", log, log, ...servers.map(descriptorOf)],
     })
     closeSync(log)
@@ -56,7 +60,7 @@ export class Supervised implements Part {
 
   /** The main process; another one after a restart. */
   get pid(): number {
-    return Number(readFileSync(this.#pidFile, "utf8"))
+    return existsSync(this.#pidFile) ? Number(readFileSync(this.#pidFile, "utf8")) : 0
   }
 
   log(): string {
@@ -65,7 +69,9 @@ export class Supervised implements Part {
 
   stop(): void {
     this.#loop.kill("SIGKILL")
-    process.kill(this.pid, "SIGKILL")
+    const { pid } = this
+    // The file is empty during a restart, and pid 0 would address our own process group.
+    if (pid > 0) kill(pid)
   }
 }
 

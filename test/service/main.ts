@@ -1,10 +1,9 @@
-import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { connectAgent, shutdownAgent } from "../../src/agent/client.ts"
 import { freePorts } from "../../src/main/demo/free-ports.ts"
-import { processesOf, removeFolder, temporaryFolder } from "../../src/main/demo/leftovers.ts"
-import { kill } from "../../src/main/demo/on-interruption.ts"
+import { removeFolder } from "../../src/main/demo/leftovers.ts"
 import { Users } from "../hosts/users.ts"
 import { git } from "../support/cluster.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
@@ -13,6 +12,7 @@ import { Supervised } from "./by-hand.ts"
 import type { Part } from "./part.ts"
 import { impossible, install } from "./systemd.ts"
 import { unitsIn, writeUnits } from "./unit.ts"
+import { createWorkspace } from "./workspace.ts"
 
 /**
  * Restarts control plane, agent and router again and again under load, started as the units of `immunity
@@ -31,9 +31,8 @@ if (noSystemd !== undefined) {
   if (!isRoot) say("SKIPPED without root: read-only mounts and capabilities of the units")
 }
 
-// The units have a /tmp of their own, so the data lies elsewhere.
-const dir = isRoot ? mkdtempSync("/var/lib/immunity-service-") : temporaryFolder("immunity-service")
-chmodSync(dir, 0o711)
+const workspace = createWorkspace("immunity-service")
+const { dir, program } = workspace
 const data = join(dir, "data")
 const units = join(dir, "units")
 const [port = 0, listen = 0] = await freePorts(2)
@@ -48,14 +47,14 @@ let users: Users | undefined
 
 try {
   if (noSystemd === undefined) {
-    const installed = install(options)
+    const installed = install(program, options)
     parts = installed.parts
     end = installed.remove
   } else {
-    writeUnits(units, "bin/immunity", options)
+    writeUnits(units, program, options)
     mkdirSync(join(data, "router"), { recursive: true })
     chmodSync(data, 0o711)
-    const supervised = await Promise.all(unitsIn(units).map((unit) => Supervised.start(unit, dir)))
+    const supervised = await Promise.all(unitsIn(units).map((unit) => Supervised.start(unit, workspace)))
     parts = supervised
     end = () => {
       for (const part of supervised) part.stop()
@@ -92,7 +91,6 @@ try {
   if (process.exitCode !== 0) for (const part of parts) say(part.log())
   await shutdownAgent(agentSocket, AbortSignal.timeout(60_000)).catch((error: Error) => say(error.message))
   end()
-  for (const { pid } of processesOf(dir)) kill(pid)
   removeFolder(dir)
 }
 

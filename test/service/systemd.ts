@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawnSync } from "node:child_process"
 import { existsSync } from "node:fs"
 import type { Part } from "./part.ts"
 
@@ -13,10 +13,18 @@ export function impossible(): string | undefined {
 }
 
 /** Installs the units for real; `remove` takes them away with everything that they started. */
-export function install(options: readonly string[]): { parts: readonly Part[]; remove: () => void } {
+export function install(
+  program: string,
+  options: readonly string[],
+): { parts: readonly Part[]; remove: () => void } {
   const immunity = (...args: readonly string[]) =>
-    execFileSync("bin/immunity", ["service", ...args], { stdio: ["ignore", "inherit", "inherit"] })
-  immunity("install", ...options)
+    execFileSync(program, ["service", ...args], { stdio: ["ignore", "inherit", "inherit"] })
+  try {
+    immunity("install", ...options)
+  } catch (error) {
+    spawnSync(program, ["service", "remove", "--yes"])
+    throw error
+  }
   const parts = names.map((name) => ({
     name,
     get pid() {

@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process"
+import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { chmodSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
@@ -6,10 +6,12 @@ import { DatabaseSync } from "node:sqlite"
 import { connectAgent, shutdownAgent } from "../../src/agent/client.ts"
 import type { InvitationView, ServerView } from "../../src/api/contract/views.ts"
 import { freePorts } from "../../src/main/demo/free-ports.ts"
+import { processesOf } from "../../src/main/demo/leftovers.ts"
 import { Users } from "../hosts/users.ts"
 import { Supervised } from "../service/by-hand.ts"
 import type { Part } from "../service/part.ts"
 import { type Unit, unitsIn, writeUnits } from "../service/unit.ts"
+import type { Workspace } from "../service/workspace.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { Shop } from "../support/shop.ts"
 import { minutes, until } from "../support/until.ts"
@@ -33,31 +35,31 @@ export class Installation {
     this.#parts = parts
     this.#shop = new Shop(join(dir, "repository"), `listen: ${listen}, servers: [local, b]`)
     const named = (...names: readonly string[]) => parts.filter(({ name }) => names.includes(name))
-    this.order = [named("immunity"), named("immunity-agent", "agent-b"), named("immunity-router")]
+    // Without units, `serve` supervises the agent, and the router keeps its program.
+    this.order =
+      named("immunity-router").length > 0
+        ? [named("immunity"), named("immunity-agent", "agent-b"), named("immunity-router")]
+        : [named("immunity"), [agentOfServe(join(dir, "data/agent")), ...named("agent-b")]]
   }
 
-  static async open(dir: string, program: string): Promise<Installation> {
+  static async open(workspace: Workspace, program: string): Promise<Installation> {
+    const { dir } = workspace
     link(dir, program)
     const [port = 0, listen = 0, agents = 0, ofB = 0] = await freePorts(4)
     const data = join(dir, "data")
-    const options = ["--dir", data, "--port", String(port), "--listen", String(listen)]
-    writeUnits(join(dir, "units"), program, [...options, "--agents", `127.0.0.1:${agents}`])
+    const options = ["--dir", data, "--port", String(port), "--agents", `127.0.0.1:${agents}`]
+    const hasUnits = /^\s+service\b/m.test(execFileSync(program, ["--help"], { encoding: "utf8" }))
+    if (hasUnits) writeUnits(join(dir, "units"), program, [...options, "--listen", String(listen)])
+    const units = hasUnits ? unitsIn(join(dir, "units")) : [plainUnit("immunity", "serve", ...options)]
     mkdirSync(join(data, "router"), { recursive: true })
     chmodSync(data, 0o711)
     const start = (unit: Unit) =>
-      Supervised.start({ ...unit, argv: [join(dir, "immunity"), ...unit.argv.slice(1)] }, dir)
-    const parts = await Promise.all(unitsIn(join(dir, "units")).map(start))
+      Supervised.start({ ...unit, argv: [join(dir, "immunity"), ...unit.argv.slice(1)] }, workspace)
+    const parts = await Promise.all(units.map(start))
     const plane = new ControlPlane({ dir: data, port })
     await until("the control plane", () => plane.ask("GET", "/v1/apps"))
     await joinOnce(dir, plane, `127.0.0.1:${ofB}`)
-    const b = await start({
-      name: "agent-b",
-      argv: ["immunity", "agent", "--dir", join(dir, "b")],
-      restartSeconds: 1,
-      listen: [],
-      writable: undefined,
-      capabilities: undefined,
-    })
+    const b = await start(plainUnit("agent-b", "agent", "--dir", join(dir, "b")))
     return new Installation(dir, plane, listen, [...parts, b])
   }
 
@@ -74,6 +76,7 @@ export class Installation {
   async restart(part: Part): Promise<void> {
     const before = part.pid
     const installed = dirname(dirname(realpathSync(join(this.#dir, "immunity"))))
+    if (before === 0) throw new Error(`${part.name} is not running`)
     process.kill(before, "SIGTERM")
     await until(`${part.name} of ${installed}`, async () => {
       const command = readFileSync(`/proc/${part.pid}/cmdline`, "utf8")
@@ -149,6 +152,23 @@ export class Installation {
     }
   }
 }
+
+const plainUnit = (name: string, ...args: readonly string[]): Unit => ({
+  name,
+  argv: ["immunity", ...args],
+  restartSeconds: 1,
+  listen: [],
+  writable: undefined,
+  capabilities: undefined,
+})
+
+const agentOfServe = (folder: string): Part => ({
+  name: "immunity-agent",
+  get pid() {
+    return processesOf(folder).find(({ name }) => name.includes(` agent --dir ${folder} `))?.pid ?? 0
+  },
+  log: () => "",
+})
 
 function link(dir: string, program: string): void {
   rmSync(join(dir, "immunity"), { force: true })

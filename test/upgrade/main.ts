@@ -1,39 +1,46 @@
-import { chmodSync, mkdtempSync } from "node:fs"
+import { execFileSync } from "node:child_process"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
-import { removeFolder, temporaryFolder } from "../../src/main/demo/leftovers.ts"
+import { removeFolder } from "../../src/main/demo/leftovers.ts"
+import { createWorkspace } from "../service/workspace.ts"
 import { buildCommit, hasCommit } from "../support/build-commit.ts"
 import { Installation } from "./installation.ts"
 
 /**
- * Upgrades two servers part by part from a released commit to this checkout, and steps back, under load:
+ * Upgrades two servers part by part from each released commit to this checkout, and steps back, under load:
  * node test/upgrade/main.ts [--from COMMIT] [--rate 50]
  */
 const { values: given } = parseArgs({
   options: { from: { type: "string" }, rate: { type: "string", default: "50" } },
 })
-const released = ["origin/main", "886faed"]
-const from = given.from ?? released.find(hasCommit)
+/** Add the commit of every release. */
+const released = ["9769001", "886faed"]
 const say = (line: string): void =>
   void process.stderr.write(`${new Date().toISOString().slice(11, 19)}  ${line}\n`)
 
-if (from === undefined || !hasCommit(from)) {
-  const missing = from ?? released.join(" nor ")
-  process.stderr.write(
-    `SKIPPED: test:upgrade proved nothing here. This checkout has no commit ${missing}: fetch its history (git fetch --unshallow), or name another with --from\n`,
-  )
-} else process.exitCode = (await upgradeAndBack(from)) ? 0 : 1
+for (const from of given.from === undefined ? [...released, ...lastPublished()] : [given.from]) {
+  if (!hasCommit(from))
+    say(
+      `SKIPPED: the upgrade from ${from} was not tested because this checkout lacks that commit. Fetch its history (git fetch --unshallow), or name another with --from`,
+    )
+  else if (!(await upgradeAndBack(from))) process.exitCode = 1
+}
+
+/** The published branch, unless it is this commit or a listed release. */
+function lastPublished(): readonly string[] {
+  const idOf = (name: string): string => execFileSync("git", ["rev-parse", name], { encoding: "utf8" })
+  const covered = ["HEAD", ...released].filter(hasCommit).map(idOf)
+  return ["origin/main"].filter((name) => hasCommit(name) && !covered.includes(idOf(name)))
+}
 
 async function upgradeAndBack(from: string): Promise<boolean> {
-  // Units for systemd have a /tmp of their own, so all lies elsewhere.
-  const isRoot = process.getuid?.() === 0
-  const dir = isRoot ? mkdtempSync("/var/lib/immunity-upgrade-") : temporaryFolder("immunity-upgrade")
-  chmodSync(dir, 0o711)
+  const workspace = createWorkspace("immunity-upgrade")
+  const { dir, program } = workspace
   let site: Installation | undefined
   try {
     say(`building ${from}`)
-    const programs = { [from]: buildCommit(from, join(dir, "released")), "this checkout": "bin/immunity" }
-    site = await Installation.open(dir, programs[from] ?? "")
+    const programs = { [from]: buildCommit(from, join(dir, "released")), "this checkout": program }
+    site = await Installation.open(workspace, programs[from] ?? "")
     await site.release("first")
     site.receiveUsers(Number(given.rate))
     for (const name of ["this checkout", from]) {

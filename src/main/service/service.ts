@@ -12,6 +12,7 @@ import { type ComputeFlags, computeFlags, computeOf, mostOf } from "../compute-c
 import { agentFolderMode, foldersIn, makeFolder } from "../folders.ts"
 import { portOf } from "../port.ts"
 import { publicUrlOf } from "../public-url.ts"
+import { locationProblem } from "./hidden-paths.ts"
 import { type ServiceSettings, unitNames, unitsFor } from "./units.ts"
 
 /** The choices of a person. The units remember them, so that the next install needs only the changes. */
@@ -34,10 +35,13 @@ export function installService(options: ServiceOptions & Where & { readonly prin
   const settings = settingsOf(kept, user)
   const head = `${mark}${JSON.stringify(kept)}\n`
   const units = new Map([...unitsFor(settings)].map(([name, text]) => [name, `${head}\n${text}`]))
+  const problem = locationProblem(settings)
   if (print) {
+    if (problem !== undefined) process.stderr.write(`warning: ${problem}\n`)
     for (const [name, text] of units) process.stdout.write(`# ${join(folderOf(user), name)}\n${text}\n`)
     return
   }
+  if (problem !== undefined) throw new Stop(exit.usage, problem)
   makeFolder(settings.dir, agentFolderMode())
   if (!settings.joined) foldersIn(settings.dir)
   const changed = write(folderOf(user), units)

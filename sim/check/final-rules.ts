@@ -7,10 +7,12 @@ import {
   observeControlBefore,
   observeWarmUp,
   startJudge,
+  tryAgain,
   verdicts,
 } from "../../src/core/judge/judge.ts"
 import { builtRelease } from "../../src/core/model/configuration.ts"
 import type { Verdict } from "../../src/core/model/verdict.ts"
+import { earlierAttempts } from "../../src/core/rollout/measurements.ts"
 import { terminal } from "../../src/core/rollout/rollout.ts"
 import type { Application, Region } from "../../src/core/state/application.ts"
 import { emptyApplication } from "../../src/core/state/empty-application.ts"
@@ -167,7 +169,8 @@ function checkVerdicts(cluster: Cluster, stream: string): void {
     ({ site, kind, forMs }) => site.endsWith("store.add-interval") && kind === "delay" && forMs > 5_000,
   )
   if (tooLate) return
-  for (const rollout of Object.values(check.log.state(stream)?.rollouts ?? {})) {
+  const state = check.log.state(stream) ?? emptyApplication(stream)
+  for (const rollout of Object.values(state.rollouts)) {
     const look = rollout.lastLook
     const policy = rollout.policy.regions.find(({ name }) => name === rollout.region)
     const compared = check.log.past(stream, rollout.number)?.compared
@@ -190,6 +193,12 @@ function checkVerdicts(cluster: Cluster, stream: string): void {
       if (from < watchedUntil) continue
       watchedUntil = to
       judge = measurements.reduce(observeControlBefore, judge)
+    }
+    for (const attempt of earlierAttempts(state, rollout)) {
+      const intervals = store.intervals(stream, attempt, "shifting")
+      for (const { judged, measurements } of intervals)
+        judge = measurements.reduce(judged ? observe : observeWarmUp, judge)
+      if (intervals.length > 0) judge = tryAgain(judge)
     }
     for (const interval of store.intervals(stream, rollout.number, "shifting")) {
       if (interval.to > bundle.until) break

@@ -247,12 +247,12 @@ export const coreMutants: readonly Mutant[] = [
       "const release = newestRelease(",
     ],
     "what failed is tried for ever": [
-      "return triedAfter(app, region, release, release.selectedAfter ?? 0) ? undefined : release",
+      "return triedAfter(app, region, release, 0) ? undefined : release",
       "return release",
       { scenario: "a person says no at the gate" },
     ],
     "what failed is tried for ever, quarantine or not": [
-      "return triedAfter(app, region, release, release.selectedAfter ?? 0) ? undefined : release",
+      "return triedAfter(app, region, release, 0) ? undefined : release",
       "return release",
       {
         also: [
@@ -328,8 +328,8 @@ export const coreMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/releases/evolve-releases.ts", {
     "intent: a selected release keeps its old rank": [
-      "    order,\n    selectedAfter:",
-      "    selectedAfter:",
+      "order, selected: true",
+      "selected: true",
       { needs: ['"order":"hotfix"'] },
     ],
   }),

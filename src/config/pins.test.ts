@@ -172,3 +172,8 @@ it.each([
   expect(read({}, pins)).toHaveProperty("policy")
   expect(read(file, pins)).toHaveProperty("problems")
 })
+
+it("marks pinned windows, so that a failing baseline cannot shorten them automatically", () => {
+  const { regions } = resolved({}, { regions: { sandbox: { size: 2 }, live: { compare: { for: "1h" } } } })
+  expect(regions.map(({ pinnedSteps }) => pinnedSteps)).toEqual([undefined, true])
+})

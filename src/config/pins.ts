@@ -1,3 +1,4 @@
+import type { Policy } from "../core/model/policy.ts"
 import type { File, Pins, RegionFile } from "./schema.ts"
 
 export const actions = ["advance", "halt", "rollback"] as const
@@ -28,6 +29,17 @@ export function applyPins(file: File, pins: Pins): File {
 /** Whether a region's pin only has an effect if releases are analyzed there. */
 export const requiresAnalysis = ({ compare, canary, ramp, mirror }: Partial<RegionFile>): boolean =>
   compare !== "none" && (compare ?? canary ?? ramp ?? mirror) !== undefined
+
+/** Marks the regions whose steps or windows are pinned, so that no automatic shortcut weakens them. */
+export const markPinnedSteps = (policy: Policy, pins: Pins): Policy => ({
+  ...policy,
+  regions: policy.regions.map((region) => {
+    const { strategy, canary, ramp, compare, pause, bake } = pins.regions?.[region.name] ?? {}
+    return (strategy ?? canary ?? ramp ?? compare ?? pause ?? bake) === undefined
+      ? region
+      : { ...region, pinnedSteps: true }
+  }),
+})
 
 function pinRegion(region: RegionFile, pin: Partial<RegionFile>): RegionFile {
   const own = { ...region }

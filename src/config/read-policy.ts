@@ -13,7 +13,7 @@ import { metricProblem, sourceProblem, sourcesOf } from "./metric-sources.ts"
 import { migrationWarnings } from "./migrations.ts"
 import { notifyProblem } from "./notify.ts"
 import { bypassedPins, missingPinTargets } from "./pin-problems.ts"
-import { applyPins } from "./pins.ts"
+import { applyPins, markPinnedSteps } from "./pins.ts"
 import { podProblem, podWarnings } from "./pod.ts"
 import { didYouMean, type Problem } from "./problem.ts"
 import { resolvePolicy } from "./resolve.ts"
@@ -58,7 +58,7 @@ export function readPolicy(
   for (const { path, message } of missingPinTargets(file, pinned))
     pins.problem("C206", path, message, "error", true)
   if (yaml.hasErrors || pins.hasErrors) return { problems: [...yaml.problems, ...pins.problems] }
-  const policy = resolvePolicy(effective)
+  const policy = markPinnedSteps(resolvePolicy(effective), pinned)
   for (const { path, message } of bypassedPins(policy, pinned))
     yaml.problem("C206", path, message, "error", true)
   checkRecreate(yaml, effective, policy)

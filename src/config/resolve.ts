@@ -1,4 +1,5 @@
 import { defaultTable } from "../core/decision/default-table.ts"
+import { healthyWhileRunning } from "../core/instances/instance-spec.ts"
 import type {
   Autonomy,
   AutonomyPolicy,
@@ -105,10 +106,8 @@ const runOf = ({ start = "", run = {} }: File): Policy["run"] => ({
 /** Workers have no users: their route exists for the rollout alone. */
 const nowhere = "127.0.0.1:0"
 
-/** An instance without a health check counts as healthy after a few seconds of running. */
 function healthOf(health: NonNullable<File["run"]>["health"]): HealthPolicy {
-  if (health === "none")
-    return { path: "/", runs: true, every: 1_000, timeout: 1_000, healthy: 5, unhealthy: 1 }
+  if (health === "none") return healthyWhileRunning
   return {
     path: health?.path ?? "/healthz",
     ...(health?.host === undefined ? {} : { host: health.host }),

@@ -2,6 +2,7 @@ import { evolve } from "../core/evolve.ts"
 import { type AppName, type ReleaseId, shortCommit } from "../core/model/ids.ts"
 import { forges, type NotifyPolicy } from "../core/model/policy.ts"
 import { acceptCommand } from "../core/releases/intended-changes.ts"
+import { headRelease, newestRelease } from "../core/releases/newest-release.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
 import type { CommitStatus } from "../ports/commit-status.ts"
@@ -84,8 +85,7 @@ function howToAccept(app: Application, event: Event): string {
 }
 
 function newestPolicy(app: Application): readonly NotifyPolicy[] {
-  const newest = Object.values(app.releases).sort((a, b) => b.order - a.order)[0]
-  return newest?.policy.notify ?? []
+  return (headRelease(app) ?? newestRelease(app))?.policy.notify ?? []
 }
 
 /** A commit that is only tried concerns nobody until the search ends. */

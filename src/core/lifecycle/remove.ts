@@ -2,9 +2,9 @@ import { rehearse } from "../drills/drill.ts"
 import { giveWay } from "../drills/give-way.ts"
 import { keepInstances } from "../instances/instances.ts"
 import { waitsForItsServer } from "../instances/servers.ts"
-import { commitOf } from "../model/configuration.ts"
+import { headRelease } from "../releases/newest-release.ts"
 import { terminal } from "../rollout/rollout.ts"
-import type { Application, Region, Release } from "../state/application.ts"
+import type { Application, Region } from "../state/application.ts"
 import { type Draft, type Refusal, refuse } from "../state/draft.ts"
 import { placesOf } from "../state/places.ts"
 import { whyBehind } from "./stale-journal.ts"
@@ -50,10 +50,7 @@ export function removeRegion(draft: Draft, name: string, reason: string): Refusa
 
 /** Regions that still exist but that the newest release no longer names. */
 export const leftOver = (app: Application): readonly Region[] => {
-  // A release that an operator restored ranks highest, but its file is out of date.
-  const onBranch = Object.values(app.releases).filter(({ withdrawn }) => !withdrawn)
-  const position = ({ id }: Release): number => app.commits.findIndex((commit) => commit.id === commitOf(id))
-  const newest = onBranch.sort((a, b) => position(a) - position(b) || a.order - b.order).at(-1)
+  const newest = headRelease(app)
   return app.regions.filter(
     ({ name, removed }) =>
       !removed && newest && !newest.policy.regions.some((wanted) => wanted.name === name),

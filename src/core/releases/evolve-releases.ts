@@ -1,9 +1,10 @@
 import { commitOf as commitOfRelease, configuredRelease, reconfigured } from "../model/configuration.ts"
 import type { Policy } from "../model/policy.ts"
+import { isOpen } from "../rollout/rollout.ts"
 import type { Application, Commit, CommitState, Region } from "../state/application.ts"
 import type { Recorded } from "../state/events.ts"
 import { emptyPlace } from "../state/places.ts"
-import { inRelease } from "../state/update.ts"
+import { inPool, inRelease } from "../state/update.ts"
 
 const keptCommits = 50
 
@@ -121,29 +122,34 @@ export function released(
   const { configuration } = app
   const base = app.releases[of]
   if (!base) return app
-  const { selectedAfter: _selected, reverted: _reverted, migratedIn: _migrated, ...before } = base
+  const { selected: _selected, reverted: _reverted, migratedIn: _migrated, ...before } = base
   const id = configuredRelease(commitOfRelease(before.id), configuration.version)
+  // Settings that move to another commit keep their authors, who may not approve them.
+  const authors = Object.values(app.releases).flatMap((known) =>
+    known.configuration.version === configuration.version ? known.configuredBy.slice(-1) : [],
+  )
   return {
     ...app,
     nextRelease: order + 1,
     releases: {
       ...app.releases,
-      [id]: { ...before, id, order, configuration, configuredBy: [...before.configuredBy, by] },
+      [id]: { ...before, id, order, configuration, configuredBy: [...before.configuredBy, ...authors, by] },
     },
   }
 }
 
-export const selected = (
+export function selected(
   app: Application,
   { release, order }: Extract<Recorded["event"], { type: "release-selected" }>,
-): Application => ({
-  ...inRelease(app, release, ({ reverted: _, ...known }) => ({
-    ...known,
-    order,
-    selectedAfter: app.nextRollout - 1,
-  })),
-  nextRelease: order + 1,
-})
+): Application {
+  const ranked = inRelease(app, release, ({ reverted: _, ...known }) => ({ ...known, order, selected: true }))
+  return Object.values(app.rollouts)
+    .filter((rollout) => rollout.release === release && !isOpen(rollout))
+    .reduce((state, { number }) => inPool(state, number, (rollout) => ({ ...rollout, repeatable: true })), {
+      ...ranked,
+      nextRelease: order + 1,
+    })
+}
 
 export function releaseCommandEnded(
   { releaseJob: _, ...app }: Application,

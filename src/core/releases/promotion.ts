@@ -12,7 +12,7 @@ import { stableIn } from "../state/places.ts"
 import { artifactGone } from "./artifact-retention.ts"
 import { majorReasons } from "./major.ts"
 import { migrationsBetween } from "./migrations.ts"
-import { newestRelease } from "./newest-release.ts"
+import { headRelease, newestRelease } from "./newest-release.ts"
 import { isSound } from "./soundness.ts"
 
 /** Builds the newest waiting commit and supersedes the others; one build at a time, one per commit. */
@@ -86,11 +86,16 @@ export function queue(
   const below = index > 0 ? draft.state.regions[index - 1]?.stable : undefined
   const evidence = (below === undefined ? undefined : draft.rollout(below)?.lastLook?.evidence) ?? "tests"
   const costly = tooCostly(draft.state, release.id, draft.at)
-  const asks =
-    !bisects &&
-    (policy.gate !== undefined ||
-      costly !== undefined ||
-      autonomyFor(release.policy, region.name, "advance", draft.state.earned) === "manual")
+  // An older commit that has been put ahead of the newest must not escape the approvals added since.
+  const head = headRelease(draft.state)
+  const policies = head && head.order < release.order ? [head.policy, release.policy] : [release.policy]
+  const [gate] = policies.flatMap(
+    ({ regions }) => regions.find(({ name }) => name === region.name)?.gate ?? [],
+  )
+  const isManual = policies.some(
+    (one) => autonomyFor(one, region.name, "advance", draft.state.earned) === "manual",
+  )
+  const asks = !bisects && (gate !== undefined || costly !== undefined || isManual)
   const serving = stableIn(draft.state, region)
   const running = serving?.release
   const previous =
@@ -111,9 +116,9 @@ export function queue(
       gate: asks
         ? {
             openedAt: draft.at,
-            expiresAt: draft.at + (policy.gate?.expires ?? 24 * 3_600_000),
+            expiresAt: draft.at + (gate?.expires ?? 24 * 3_600_000),
             evidence,
-            notAuthor: policy.gate?.notAuthor ?? false,
+            notAuthor: gate?.notAuthor ?? false,
             ...(costly === undefined ? {} : { because: costly }),
           }
         : undefined,
@@ -146,11 +151,11 @@ function nextFor(app: Application, region: Region, index: number): Release | und
   if (!release || !isSound(app, release)) return undefined
   if (!release.policy.regions.some((wanted) => wanted.name === region.name)) return undefined
   // An operator has chosen another release since this one was promoted.
-  if (newestRelease(app, ({ selectedAfter, order }) => selectedAfter !== undefined && order > release.order))
+  if (newestRelease(app, ({ selected, order }) => selected === true && order > release.order))
     return undefined
   const serving = stableRelease(app, region)
   if (serving && serving.order >= release.order) return undefined
-  return triedAfter(app, region, release, release.selectedAfter ?? 0) ? undefined : release
+  return triedAfter(app, region, release, 0) ? undefined : release
 }
 
 /** Outside production, a quarantined or withdrawn release is replaced by the last good one. */
@@ -177,6 +182,7 @@ const triedAfter = (
   Object.values(app.rollouts).some(
     (rollout) =>
       rollout.number > after &&
+      !rollout.repeatable &&
       rollout.region === region.name &&
       rollout.release === release.id &&
       (terminal(rollout.phase) ? rollout.phase.name !== "superseded" : true),

@@ -136,6 +136,13 @@ describe("a rollback to a retained release", () => {
 })
 
 describe("deploying an older commit", () => {
+  it("waits at a gate that was added later", () => {
+    const world = served(oneRegion())
+    release(world, "b2", oneRegion({}, { gate: { expires: 86_400_000, notAuthor: true } }))
+    world.give({ type: "deploy", commit: "a100", reason })
+    expect(active(world, "prod")?.phase).toMatchObject({ name: "queued", gate: { notAuthor: true } })
+  })
+
   it.each([false, true])("reaches every region with the current configuration (hotfix: %s)", (hotfix) => {
     const world = afterThree()
     setKey(world, "PASSWORD", "new")
@@ -156,6 +163,17 @@ describe("a configuration change", () => {
     setKey(world, "LOG", "debug")
     world.allTheWay()
     expect(serving(world)).toEqual(Array(4).fill("a1.c1"))
+  })
+
+  it("goes on with the serving commit when the canary that it was waiting behind fails", () => {
+    const world = served(oneRegion())
+    world.push("b2", oneRegion())
+    world.settle()
+    setKey(world, "PASSWORD", "new")
+    world.look([verdict("worse", true)])
+    unlockAll(world)
+    world.allTheWay()
+    expect(serving(world)).toEqual(["a1.c1"])
   })
 
   it("is not cancelled by a hotfix of its own commit", () => {

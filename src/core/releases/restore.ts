@@ -4,7 +4,7 @@ import { underway } from "../rollout/evolve-rollout.ts"
 import { lock } from "../rollout/lock.ts"
 import { rollback } from "../rollout/orders.ts"
 import { placeToGo } from "../rollout/rollback.ts"
-import type { Rollout } from "../rollout/rollout.ts"
+import { isOpen, type Rollout } from "../rollout/rollout.ts"
 import { allTraffic } from "../rollout/schedule.ts"
 import { stepAside } from "../rollout/step-aside.ts"
 import type { Application, Region, Release } from "../state/application.ts"
@@ -28,9 +28,7 @@ export function rollbackApp(draft: Draft, request: Request): Refusal | undefined
   }
   const active = regions.flatMap((region) => activeIn(state, region) ?? [])
   // Two operators who react to the same alert must not go back by two releases.
-  const returning = active.find(
-    ({ phase, restores }) => restores || (phase.name !== "queued" && !underway(phase)),
-  )
+  const returning = active.find((rollout) => rollout.restores || !isOpen(rollout))
   if (returning)
     return refuse(
       "wrong-phase",
@@ -95,8 +93,7 @@ function restore(
   const because = `rollback to ${shortCommit(release.id)}: ${reason}`
   for (const region of candidates) {
     const active = activeIn(state, region)
-    const isOpen = active && (active.phase.name === "queued" || underway(active.phase))
-    if (isOpen && (regions.includes(region) || active.release !== release.id))
+    if (active && isOpen(active) && (regions.includes(region) || active.release !== release.id))
       stepAside(draft, active, because)
   }
   if (state.quarantine[release.id])
@@ -139,8 +136,7 @@ function isAt(app: Application, region: Region, { id }: Release): boolean {
   const active = activeIn(app, region)
   if (region.restore) return region.restore.release === id
   if (active?.phase.name === "holding") return false
-  if (active && (active.phase.name === "queued" || underway(active.phase)))
-    return active.restores !== undefined && active.release === id
+  if (active && isOpen(active)) return active.restores !== undefined && active.release === id
   return stableIn(app, region)?.release === id
 }
 

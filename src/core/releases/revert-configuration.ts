@@ -3,7 +3,8 @@ import { shortCommit } from "../model/ids.ts"
 import type { Rollout } from "../rollout/rollout.ts"
 import type { Application } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
-import { isSound } from "./soundness.ts"
+import { withCurrentConfiguration } from "./selection.ts"
+import { configurationBase, isSound } from "./soundness.ts"
 
 /** The changes that would undo the settings which a rollout introduced in its region. */
 export function undoingSettings(
@@ -24,7 +25,8 @@ export function revertConfiguration(draft: Draft, rollout: Rollout): void {
   const stopped = state.releases[rollout.release]
   const changes = undoingSettings(state, rollout)
   // A later change may complete or correct this one, so it is judged on its own.
-  if (!stopped || changes.length === 0 || !sameValues(stopped.configuration, state.configuration)) return
+  if (stopped && !sameValues(stopped.configuration, state.configuration)) return carryOver(draft)
+  if (!stopped || changes.length === 0) return
   // Production has already accepted these settings, and only a lagging region has not.
   const isProven = state.regions.some(({ policy, stable = 0 }) => {
     const serving = state.releases[state.rollouts[stable]?.release ?? ""]
@@ -50,4 +52,10 @@ export function revertConfiguration(draft: Draft, rollout: Rollout): void {
     },
     `${shortCommit(stopped.id)} was stopped, so its changes to ${changedKeys(changes)} are reverted`,
   )
+}
+
+/** A change that was waiting behind a failed commit goes on with the commit that is serving. */
+function carryOver(draft: Draft): void {
+  const base = configurationBase(draft.state)
+  if (base) withCurrentConfiguration(draft, base, "the commit that carried this configuration was stopped")
 }

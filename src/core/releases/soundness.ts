@@ -51,10 +51,8 @@ export function configurationBase(app: Application): Release | undefined {
 }
 
 /** Whether its latest rollout was cancelled or ran out of evidence. */
-function wasStopped({ rollouts }: Application, { id, selectedAfter = 0 }: Release): boolean {
-  const last = Object.values(rollouts).findLast(
-    ({ release, number }) => release === id && number > selectedAfter,
-  )
+function wasStopped({ rollouts }: Application, { id }: Release): boolean {
+  const last = Object.values(rollouts).findLast(({ release, repeatable }) => release === id && !repeatable)
   if (!last) return false
   return (
     last.bisects === true || ["cancelled", "not-proven", "aborting", "rolling-back"].includes(last.phase.name)

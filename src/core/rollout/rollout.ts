@@ -45,6 +45,8 @@ export type Rollout = {
   readonly releaseCommand?: Omit<TestRun, "name"> | undefined
   /** A rollback to the release of this earlier rollout: no gate, release command, test or analysis applies. */
   readonly restores?: RolloutNumber | undefined
+  /** An operator selected its release after it was over, so it does not prevent another attempt. */
+  readonly repeatable?: true | undefined
   /** Its remaining steps were merged into one, because the baseline was failing. */
   readonly expedited?: true | undefined
   /** The cost of instances beside the stable pool; absent before the first one. */
@@ -242,3 +244,7 @@ export function regionPolicy(rollout: Rollout): RegionPolicy {
   if (!region) throw new Error(`rollout ${rollout.number}: region ${rollout.region} is not in its own policy`)
   return rollout.scale?.web ? { ...region, size: rollout.scale.web.size } : region
 }
+
+/** Whether it may still succeed: it has not ended and is not being rolled back. */
+export const isOpen = ({ phase }: Rollout): boolean =>
+  !terminal(phase) && phase.name !== "aborting" && phase.name !== "rolling-back"

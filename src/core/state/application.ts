@@ -184,8 +184,8 @@ export type Release = {
   readonly id: ReleaseId
   /** Rises with each build, configuration change and operator selection; automatic rollouts only go upwards. */
   readonly order: number
-  /** An operator selected it after this rollout, so earlier attempts no longer prevent its promotion. */
-  readonly selectedAfter?: RolloutNumber | undefined
+  /** An operator chose it, so releases of a lower order are no longer promoted. */
+  readonly selected?: true | undefined
   /** It carries settings that were reverted, so it is not promoted. */
   readonly reverted?: true | undefined
   /** The regions in which its release command has succeeded. */

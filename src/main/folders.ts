@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto"
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
-import { dirname, join, resolve } from "node:path"
+import { dirname, isAbsolute, join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { exit, Stop } from "../cli/client.ts"
 
@@ -153,5 +153,8 @@ export const ownArgv = (...args: readonly string[]): readonly string[] => [
   ...args,
 ]
 
-/** The PATH of builds, tests and instances: this Node first, then the system's folders. */
-export const toolPath = (): string => `${dirname(process.execPath)}:/usr/local/bin:/usr/bin:/bin`
+/** The PATH of builds, tests and instances: this Node, the system's folders, then the agent's own PATH. */
+export function toolPath(): string {
+  const folders = `${dirname(process.execPath)}:/usr/local/bin:/usr/bin:/bin:${process.env.PATH ?? ""}`
+  return [...new Set(folders.split(":").filter(isAbsolute))].join(":")
+}

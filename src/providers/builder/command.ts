@@ -1,5 +1,5 @@
 import { realpath } from "node:fs/promises"
-import { isAbsolute, join, sep } from "node:path"
+import { join, sep } from "node:path"
 import type { BuildOrder } from "../../ports/builder.ts"
 import type { Sandbox } from "../../ports/sandbox.ts"
 import { networkEnvironment } from "./network-environment.ts"
@@ -24,7 +24,7 @@ export async function runCommand(
           CI: "true",
           ...order.variables,
           ...order.secrets,
-          PATH: buildPath(parts.path),
+          PATH: parts.path,
           HOME: order.scratch,
           TMPDIR: order.scratch,
           IMMUNITY_COMMIT: order.commit,
@@ -44,10 +44,6 @@ export async function runCommand(
   if ("output" in result) await order.site?.addServer(result.output)
   return result
 }
-
-/** Package managers are often installed outside the system's folders, so the agent's own PATH is searched last. */
-const buildPath = (path: string): string =>
-  [...new Set(`${path}:${process.env.PATH ?? ""}`.split(":").filter(isAbsolute))].join(":")
 
 async function locateOutput(order: BuildOrder): Promise<CommandResult> {
   try {

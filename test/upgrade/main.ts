@@ -14,7 +14,7 @@ const { values: given } = parseArgs({
   options: { from: { type: "string" }, rate: { type: "string", default: "50" } },
 })
 /** Add the commit of every release. */
-const released = ["9769001", "886faed"]
+const released = ["9769001", "73b371d"]
 const say = (line: string): void =>
   void process.stderr.write(`${new Date().toISOString().slice(11, 19)}  ${line}\n`)
 

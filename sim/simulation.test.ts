@@ -28,6 +28,16 @@ describe("the simulation", () => {
     expect(JSON.parse(stdout)).toMatchObject({ violations: [] })
   })
 
+  it.each([
+    [191, "a size that was set during a first release that failed"],
+    [1755, "a rollback while two regions serve different releases"],
+    [2130, "a deploy of the serving commit with a newer release waiting"],
+    [3757, "a hotfix of the release that is in progress"],
+    [9117, "a newer release while a bisection trial is ending"],
+  ])("breaks no promise with seed %i: %s", async (seed) => {
+    expect(await simulate("--from", String(seed), "--seeds", "1")).toMatchObject({ violations: 0 })
+  })
+
   it("breaks no promise in the directed scenarios without a mutant", async () => {
     const { stdout } = await promisify(execFile)(process.execPath, ["sim/mutants/verify-scenarios.ts"])
     const { worlds, broken } = JSON.parse(stdout)

@@ -74,6 +74,8 @@ export class TimedRules {
   #mustHaveEnded({ app, rollout, at, heldAt }: Leaving & { readonly heldAt: number }): void {
     if (this.#world.troubleAt > at + deadline - goneWithin || this.#excused()) return
     const known = this.#findings.log.state(app)?.rollouts[rollout]
+    // The deadline begins again when the release command ends.
+    if (known?.policy.releaseCommand && known.releaseCommand?.passed === undefined) return
     if (known?.phase.name === "provisioning" && known.phase.since === heldAt)
       this.#findings.violated("L1", `${app}: rollout ${rollout} is past its deadline`)
   }

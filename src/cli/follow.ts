@@ -126,7 +126,7 @@ function endOfCommit(view: AppView, commit: string, rollouts: readonly RolloutSu
 }
 
 /** Prints the end of the log of a release command that failed. */
-export async function printReleaseLog(options: Common, { releaseCommand }: RolloutView): Promise<void> {
+async function printReleaseLog(options: Common, { releaseCommand }: RolloutView): Promise<void> {
   if (releaseCommand?.passed !== false) return
   const lines = await tailOfJob(releaseCommand.job, logTailLines, options)
   process.stderr.write(lines.map((text) => `  | ${text}\n`).join(""))

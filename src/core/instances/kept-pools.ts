@@ -3,11 +3,11 @@ import type { Application, Region } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
 import { stableIn } from "../state/places.ts"
 
-/** When `run.keepFor` ends for the region's previous pools; undefined: never. */
+/** When `run.keepFor` ends for the region's previous pools, which also hold back contract steps; undefined: never. */
 export function keptUntil(app: Application, region: Region): Instant | undefined {
   const { endedAt, policy } = stableIn(app, region) ?? {}
   return region.kept.length > 0 && endedAt !== undefined && policy?.keepFor !== undefined
-    ? endedAt + policy.keepFor
+    ? endedAt + Math.max(policy.keepFor, policy.migrations?.window ?? 0)
     : undefined
 }
 

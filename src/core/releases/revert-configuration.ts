@@ -57,5 +57,11 @@ export function revertConfiguration(draft: Draft, rollout: Rollout): void {
 /** A change that was waiting behind a failed commit goes on with the commit that is serving. */
 function carryOver(draft: Draft): void {
   const base = configurationBase(draft.state)
-  if (base) withCurrentConfiguration(draft, base, "the commit that carried this configuration was stopped")
+  if (base)
+    withCurrentConfiguration(
+      draft,
+      base,
+      "the commit that carried this configuration was stopped",
+      "immunity",
+    )
 }

@@ -14,7 +14,12 @@ export function select(draft: Draft, { id }: Release, reason: string): void {
 }
 
 /** The release of the same artifact with the current configuration; created if necessary. */
-export function withCurrentConfiguration(draft: Draft, release: Release, reason: string): Release {
+export function withCurrentConfiguration(
+  draft: Draft,
+  release: Release,
+  reason: string,
+  by?: string,
+): Release {
   const { configuration, nextRelease } = draft.state
   if (sameValues(release.configuration, configuration)) return release
   const { version } = configuration
@@ -23,6 +28,7 @@ export function withCurrentConfiguration(draft: Draft, release: Release, reason:
     draft.add(
       { type: "configuration-applied", version, release: { of: release.id, order: nextRelease } },
       reason,
+      by,
     )
   return draft.state.releases[id] ?? release
 }

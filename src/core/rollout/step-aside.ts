@@ -4,7 +4,7 @@ import { blocker } from "./blockers.ts"
 import { endTrial } from "./end-trial.ts"
 import { pastReturn } from "./hold.ts"
 import { placeToGo } from "./rollback.ts"
-import { type Rollout, regionPolicy } from "./rollout.ts"
+import { isOpen, type Rollout, regionPolicy } from "./rollout.ts"
 
 /** Ends a rollout without a lock or a quarantine; its users return to the previous release. */
 export function stepAside(draft: Draft, rollout: Rollout, because: string): void {
@@ -47,6 +47,7 @@ export function leaveWithdrawn(draft: Draft): void {
  */
 export function giveWayToNewer(draft: Draft, rollout: Rollout): void {
   const { number, region } = rollout
+  if (!isOpen(rollout)) return
   if (rollout.bisects) return endTrial(draft, rollout, "skipped", "a newer release takes its place")
   if (pastReturn(draft, rollout) || !(isHalted(rollout) || neverArrived(draft, rollout))) return
   if (draft.limits.killed || blocker(draft.state, region, rollout.policy.freeze, draft.at)) return

@@ -107,6 +107,10 @@ describe("builds and tests", () => {
       join(tmpdir(), `immunity-work-${createHash("sha256").update(dir).digest("hex").slice(0, 16)}`),
     )
 
+  it("gives a build a SOURCE_DATE_EPOCH that ZIP files can store", async () => {
+    expect((await end(await start('test "$SOURCE_DATE_EPOCH" -gt 315532800'))).kind).toBe("built")
+  })
+
   it("passes variables and configuration to a test, and masks its secrets in the log", async () => {
     const built = await end(await start(undefined))
     if (built.kind !== "built") throw new Error("the build failed")

@@ -7,6 +7,9 @@ import { networkEnvironment } from "./network-environment.ts"
 export type CommandParts = { readonly sandbox: Sandbox; readonly path: string }
 type CommandResult = { readonly output: string } | { readonly failed: string }
 
+/** The earliest date that ZIP files, such as wheels and JARs, can store in every time zone. */
+const zipEpoch = Date.UTC(1980, 0, 2)
+
 /** Runs the build's command, confined; returns the real path of its output, or why there is none. */
 export async function runCommand(
   parts: CommandParts,
@@ -22,6 +25,8 @@ export async function runCommand(
         env: {
           ...(order.network === "allowed" ? networkEnvironment(process.env) : {}),
           CI: "true",
+          // Artifacts do not keep modification times. With this, Python validates its bytecode by content.
+          SOURCE_DATE_EPOCH: String(Math.floor(Math.max(order.origin?.committedAt ?? 0, zipEpoch) / 1_000)),
           ...order.variables,
           ...order.secrets,
           PATH: parts.path,

@@ -91,7 +91,9 @@ it("takes ports that nobody listens on and no application was given", async () =
 it("gives undeployed projects different ports, and points to the import of a .env file", async () => {
   const [blog, wiki] = [repository("blog"), repository("wiki")]
   writeFileSync(join(blog, ".env"), "A=1\n")
-  expect(await immunity(blog, "init")).toContain("immunity config import blog .env")
+  expect(await immunity(blog, "init")).toMatch(
+    /app add.*config import blog \.env.*Commit immunity.yaml last/s,
+  )
   await immunity(wiki, "init")
   expect(new Set([...portsIn(blog), ...portsIn(wiki)]).size).toBe(4)
 })

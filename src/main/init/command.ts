@@ -54,36 +54,42 @@ async function init(options: Options): Promise<void> {
   if ("problems" in read)
     throw new Stop(exit.usage, `nothing is written, as it would not be valid: ${read.problems[0]?.message}`)
   writeFileSync("immunity.yaml", file)
-  const notes = [
-    ...found.notes,
-    ...setupNotes(project, app, found),
-    ...(found.isFrontend && !browser ? [enableBrowserCheck] : []),
-  ]
+  const notes = [...found.notes, ...(found.isFrontend && !browser ? [enableBrowserCheck] : [])]
     .map((note) => `! ${note}\n`)
     .join("")
   process.stdout.write(
-    `immunity.yaml is written${found.by === "" ? "" : `, from what ${found.by} says`}.\n${notes}Next: immunity validate, commit it, immunity serve, ${adding(app)}\n`,
+    `immunity.yaml is written${found.by === "" ? "" : `, from what ${found.by} says`}.\n${notes}${nextSteps(project, app, found)}\n`,
   )
 }
 
-function setupNotes(
+/** Committing the file starts the first release, so any configuration has to be in place before that. */
+function nextSteps(
   project: Project,
   app: string,
-  { release, processes = [], worker }: Found,
-): readonly string[] {
+  { release, processes = [], buildConfig = [], worker }: Found,
+): string {
   const file = [".env.production", ".env", ".env.local", ".env.example"].find(
     (name) => project.read(name) !== undefined,
   )
-  const notes: string[] = []
-  if (file !== undefined)
-    notes.push(
-      `after adding the application, import its variables: immunity config import ${app} ${file.replace(".example", "")} --reason "initial setup"`,
-    )
-  if (!worker && (release !== undefined || processes.length > 0))
-    notes.push(
-      "release and processes also run in the sandbox; give it its own database with immunity config set --region sandbox",
-    )
-  return notes
+  const sandboxRunsJobs = !worker && (release !== undefined || processes.length > 0)
+  if (file === undefined && buildConfig.length === 0 && !sandboxRunsJobs)
+    return `Next: immunity validate, commit it, immunity serve, ${adding(app)}`
+  const importing = (source: string): string =>
+    `immunity config import ${app} ${source} --reason "initial setup"`
+  const keys = buildConfig.length > 0 ? `the build reads ${buildConfig.join(", ")}` : "if it needs variables"
+  return [
+    "Next:",
+    "immunity validate",
+    "immunity serve",
+    adding(app),
+    `${importing(file?.replace(".example", "") ?? ".env")}   # ${keys}`,
+    ...(sandboxRunsJobs
+      ? [
+          `${importing(".env.sandbox --region sandbox")}   # keeps its migrations and workers off production's database`,
+        ]
+      : []),
+    "Commit immunity.yaml last: that starts the first release.",
+  ].join("\n  ")
 }
 
 /**

@@ -64,7 +64,22 @@ const ofOwnUser = (uid: number): Confinement => ({
   cutsNetwork: true,
 })
 
+/** Tools such as pnpm name shared files after the user id, so a command must not believe that it is root. */
+const asSameUser = [
+  "unshare",
+  "--user",
+  `--map-user=${process.getuid?.()}`,
+  `--map-group=${process.getgid?.()}`,
+]
+
 const weaker: readonly Confinement[] = [
+  {
+    name: "own processes",
+    argv: inNamespaces(["--user", "--map-root-user"], [...asSameUser, ...limits]),
+    uid: undefined,
+    cutsNetwork: true,
+  },
+  // For versions of unshare without --map-user.
   {
     name: "own processes",
     argv: inNamespaces(["--user", "--map-root-user"], limits),

@@ -324,24 +324,29 @@ export const coreMutants: readonly Mutant[] = [
       "new Set([region.stable, region.active, ...region.kept]",
       "new Set([region.stable, region.active]",
     ],
+    "a singleton starts beside its predecessor": [
+      "if (conflicts) return 0",
+      "",
+      { needs: ['"procfile":true'] },
+    ],
     "one instance too many": ["wanted - good.length,", "wanted + 1 - good.length,"],
   }),
   ...mutantsOf("src/core/releases/evolve-releases.ts", {
-    "intent: a selected release keeps its old rank": [
+    "a selected release keeps its old rank": [
       "order, selected: true",
       "selected: true",
       { needs: ['"order":"hotfix"'] },
     ],
   }),
   ...mutantsOf("src/core/instances/process-types.ts", {
-    "intent: a release drops the scaled size": [
+    "a release drops the scaled size": [
       "if (!serving?.scale) return",
       "if (serving !== null) return",
       { needs: ['"order":"scale"'] },
     ],
   }),
   ...mutantsOf("src/core/rollout/release-command.ts", {
-    "intent: release commands overlap": ["state.releaseJob || ", "", { needs: ['"procfile":true'] }],
+    "release commands overlap": ["state.releaseJob || ", "", { needs: ['"procfile":true'] }],
   }),
   ...mutantsOf("src/core/evolve.ts", {
     "ids are used again": ["nextSerial: region.nextSerial + 1,", "nextSerial: region.nextSerial,"],

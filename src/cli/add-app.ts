@@ -22,7 +22,7 @@ export async function addApp(url: string, options: Options): Promise<void> {
   print(options, added, () => {
     line(`${added.app} is added; its newest commit is read now. See: immunity status ${added.app}`)
     for (const { region, treatment } of added.regions ?? []) line(`  ${region}: ${treatment}`)
-    if (added.warning) line(`! it gets nowhere yet: ${added.warning}`)
+    if (added.warning) line(`! nothing can be deployed yet: ${added.warning}`)
   })
 }
 

@@ -86,7 +86,7 @@ async function change(app: string, wanted: readonly Wanted[], options: Change): 
   )
   const changes = wanted.map((one) => ({ ...one, region }))
   const done = await send(options, "configure", { app, changes, reason })
-  print(options, done, () => line(`changed; see how it climbs: immunity status ${app}`))
+  print(options, done, () => line(`Saved. Follow the rollout with: immunity status ${app}`))
   warn(
     configNotes(
       wanted.flatMap(({ key, value }) => (value === undefined ? [] : [key])),
@@ -104,13 +104,17 @@ export async function restore(app: string, version: string, options: Change): Pr
   await confirmChange(options, app, `restore configuration ${version} of ${app}`)
   const { reason } = options
   const done = await send(options, "restore-configuration", { app, version: Number(version), reason })
-  print(options, done, () => line(`restored as a new version; see how it climbs: immunity status ${app}`))
+  print(options, done, () =>
+    line(`Restored as a new version. Follow the rollout with: immunity status ${app}`),
+  )
 }
 
 async function confirmChange(options: Change, app: string, what: string): Promise<ConfigurationView> {
   const view = await client(options).get<ConfigurationView>(`/v1/apps/${app}/configuration`)
   const way = view.regions.map(({ region }) => region).join(" → ") || "the regions of its first build"
-  await consent(options, what, [`fresh instances with it climb ${way}; each region asks as its gate says`])
+  await consent(options, what, [
+    `a release with this configuration is promoted through ${way}, with the usual gates and checks`,
+  ])
   return view
 }
 

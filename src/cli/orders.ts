@@ -129,7 +129,7 @@ async function deploy(
   const { hotfix = false, reason } = options
   await consent(options, `deploy ${name} of ${app}`, [
     ...(hotfix ? ["whatever is under way goes back to what serves first"] : []),
-    `${name} is built once, then climbs ${regions}; each region asks as its gate says`,
+    `${name} is built if necessary and promoted through ${regions}, with the current configuration`,
   ])
   const done = await send(options, "deploy", { app, commit, reason, hotfix })
   if (options.detach) return print(options, done, () => line("accepted"))

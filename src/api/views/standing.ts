@@ -59,8 +59,8 @@ export function standing(app: Application, problems: ReadonlyMap<string, string>
     atRest(app, problems, at, besides)
   const maintenance = maintenanceOf(app)
   if (!maintenance) return withNotes(told, statusNotes(app), problems)
-  const sentence = `${maintenance.sentence} ${told.sentence}`
-  return withNotes({ ...told, sentence }, [...statusNotes(app), maintenance.todo], problems)
+  const others = [told.sentence, told.todo.replace(nothingToDo, "").trim(), ...statusNotes(app)]
+  return withNotes(maintenance, others.filter(Boolean), problems)
 }
 
 /** A rollback runs under a lock, and matters more than the lock does. */
@@ -82,11 +82,13 @@ function restoring(
 /** Errors that users meet are more urgent than a lock, which is then mentioned second. */
 function erring(app: Application, problems: ReadonlyMap<string, string>, at: Instant): Standing | undefined {
   const errors = crashLoopOf(app, productionRegions(app), at) ?? errorsOf(app, problems, at)
-  const lock = errors && locked(app, at, "")
-  return lock ? { sentence: errors.sentence, todo: `${errors.todo} ${lock.sentence}. ${lock.todo}` } : errors
+  const lock = errors && locked(app, at, "", "failing")
+  return lock
+    ? { sentence: errors.sentence, todo: `${errors.todo.replace(/\.$/, "")}. ${lock.sentence}. ${lock.todo}` }
+    : errors
 }
 
-function locked(app: Application, at: Instant, besides: string): Standing | undefined {
+function locked(app: Application, at: Instant, besides: string, failing?: "failing"): Standing | undefined {
   const [lock] = app.locks
   if (!lock) return undefined
   const rollout = lock.rollout === undefined ? undefined : app.rollouts[lock.rollout]
@@ -102,7 +104,7 @@ function locked(app: Application, at: Instant, besides: string): Standing | unde
     ? `Users at ${region.name} still meet ${shortCommit(rollout.release)}, as nothing older can serve them`
     : keepsTraffic
       ? `${shortCommit(rollout.release)} is still receiving traffic in ${rollout.region}`
-      : `Users are safe: ${inProduction(app)}`
+      : `${failing ? "" : "Users are safe: "}${inProduction(app)}`
   const back = serves
     ? acceptable(app, [{ type: "rollback", rollout: rollout.number, reason: "WHY" }], at).map(
         (order) => ` To send them to nobody instead: ${spelled(app.app, order)}.`,

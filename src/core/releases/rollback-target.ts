@@ -48,7 +48,7 @@ export function previousIn(app: Application, region: Region): Rollout | undefine
 export function namedTarget(app: Application, name: string): Rollout | Refusal {
   const [prefix = "", version] = name.toLowerCase().split(".")
   const isNamed = (id: ReleaseId): boolean =>
-    id.startsWith(prefix) && (version === undefined || id.endsWith(`.${version}`))
+    prefix.length >= 4 && id.startsWith(prefix) && (version === undefined || id.endsWith(`.${version}`))
   const matches = retainedRollouts(app).filter(({ release }) => isNamed(release))
   if (new Set(matches.map(({ release }) => commitOf(release))).size > 1)
     return refuse("bad-request", `to: "${name}" matches several commits. ${availableTargets(app)}`)

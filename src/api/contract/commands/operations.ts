@@ -1,5 +1,4 @@
 import { Type } from "typebox"
-import { most } from "../../../core/model/most.ts"
 import { define } from "../definition.ts"
 import { Done, reason, strict } from "../fields.ts"
 
@@ -50,7 +49,7 @@ export const operationCommands = {
       {
         reason,
         region,
-        sizes: Type.Record(Type.String(), Type.Integer({ minimum: 0, maximum: most.instances }), {
+        sizes: Type.Record(Type.String(), Type.Number(), {
           minProperties: 1,
           maxProperties: 21,
         }),

@@ -63,7 +63,12 @@ export class AppendRules {
           (instance) =>
             instance.pool === pool && !instance.retired && !instance.condemned && !instance.process,
         )
-        const size = this.#findings.log.scaled.get(`${stream}/${region.name}`)?.at(-1) ?? region.policy.size
+        const sizes = [
+          region.policy.size,
+          ...(this.#findings.log.scaled.get(`${stream}/${region.name}`) ?? []),
+        ]
+        // A pool that is being rolled back is not resized any more.
+        const size = Math.max(...(state?.rollouts[pool]?.phase.name === "aborting" ? sizes : sizes.slice(-1)))
         if (live.length > size) say("I22", `${region.name} wants ${live.length} of ${size} in pool ${pool}`)
       }
     }

@@ -120,7 +120,13 @@ describe("a control plane in trouble", () => {
     "E55: a %s at any start of an instance leaves no orphan",
     async (kind) => {
       for (let nth = 1; nth <= 6; nth++) {
-        const _told = await tell(world("good"), [fault("plane1>agent.start", nth, kind)])
+        const { cluster, second } = await tell(world("good"), [fault("plane1>agent.start", nth, kind)])
+        const running = [...cluster.server.instances].flatMap(([id, { stopped }]) => (stopped ? [] : [id]))
+        const recorded = cluster.check.log
+          .state("papi")
+          ?.regions.flatMap(({ instances }) => Object.keys(instances))
+        expect(cluster.faults.fired).toHaveLength(1)
+        expect([second, running.sort()]).toEqual(["succeeded", recorded?.sort()])
       }
     },
   )

@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises"
 import { expect, it } from "vitest"
 import { ChangeSignal } from "./change-signal.ts"
 
@@ -11,11 +12,15 @@ const asleep = {
 }
 const signal = new AbortController().signal
 
-it("all that wait learn of a change at once", async () => {
+it("wakes every waiting caller at a change, and not before", async () => {
   const changed = new ChangeSignal(asleep)
-  const waiting = Promise.all([changed.waitForChange(0, day, signal), changed.waitForChange(0, day, signal)])
+  const woken: string[] = []
+  for (const name of ["a", "b"]) void changed.waitForChange(0, day, signal).then(() => woken.push(name))
+  await setImmediate()
+  expect(woken).toEqual([])
   changed.notify()
-  await waiting
+  await setImmediate()
+  expect(woken).toEqual(["a", "b"])
 })
 
 it("a change before the wait is not missed", async () => {

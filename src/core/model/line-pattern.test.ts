@@ -11,10 +11,8 @@ it("matches lines that have the text, with anything where it has a *", () => {
   expect(matches("[.+]", "a [.+] b")).toBe(true)
 })
 
-it("takes no longer for a pattern with many stars", () => {
-  const began = performance.now()
+it("finishes a pattern with many stars, on which backtracking never would", () => {
   expect(readLinePattern("a*".repeat(99))(`${"a".repeat(98)}${"b".repeat(1_000_000)}`)).toBe(false)
-  expect(performance.now() - began).toBeLessThan(1_000)
 })
 
 it("refuses a pattern that says nothing, or too much", () => {

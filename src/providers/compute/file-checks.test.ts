@@ -1,5 +1,5 @@
-import { expect, it } from "vitest"
-import { pause, until } from "../../../test/support/until.ts"
+import { expect, it, onTestFinished, vi } from "vitest"
+import { until } from "../../../test/support/until.ts"
 import { systemClock } from "../clock/system.ts"
 import { FileChecks } from "./file-checks.ts"
 
@@ -14,29 +14,28 @@ it("answers at once while a large tree is checked, and with what was found as so
   await until("the finding", async () => ((await look()).length > 0 ? true : undefined))
 })
 
-it("checks one instance at a time, and rests in between for as long as that costs", async () => {
-  const checks = new FileChecks(systemClock)
-  let [running, most, spent] = [0, 0, 0]
-  const slow = async () => {
-    most = Math.max(most, ++running)
-    const began = performance.now()
-    await pause(20)
-    spent += performance.now() - began
-    running--
+/** Checks of three instances that take `ms` each on a fake clock, requested every 50 ms for `forMs`. */
+async function checkRepeatedly(ms: number, forMs: number) {
+  vi.useFakeTimers({ now: 0 })
+  onTestFinished(() => void vi.useRealTimers())
+  const sleep = (delay: number) => new Promise<void>((resolve) => setTimeout(resolve, delay))
+  const checks = new FileChecks({ now: () => Date.now(), mono: () => Date.now(), sleep })
+  const [starts, waits]: [number[], number[]] = [[], []]
+  const differences = async () => {
+    starts.push(Date.now())
+    await sleep(ms)
     return []
   }
-  const began = performance.now()
-  while (performance.now() - began < 4_000) {
-    await Promise.all(
-      ["a", "b", "c"].map((id) => checks.differences(id, async () => ({ differences: slow }))),
-    )
-    await pause(50)
+  for (let now = 0; now < forMs; now += 50) {
+    for (const id of ["a", "b", "c"])
+      void checks.differences(id, async () => ({ differences })).then(() => waits.push(Date.now() - now))
+    await vi.advanceTimersByTimeAsync(50)
   }
-  expect(most).toBe(1)
-  // Three first checks of 20 ms at half of the time, then a fiftieth of it; without pauses, many more would
-  // fit.
-  expect(spent).toBeGreaterThan(60)
-  expect(spent).toBeLessThan(200)
+  return { starts, waits }
+}
+
+it("checks one instance at a time: first in half of the time, then in a fiftieth of it", async () => {
+  expect((await checkRepeatedly(20, 3_500)).starts).toEqual([0, 40, 80, 1_000, 2_000, 3_000])
 })
 
 it("ends the check of an instance that is forgotten, and goes on with the next", async () => {
@@ -49,21 +48,8 @@ it("ends the check of an instance that is forgotten, and goes on with the next",
   await until("the next one", async () => ((await look()).length > 0 ? true : undefined))
 })
 
-it("lets no answer wait while a check rests, or for a tree that took long", async () => {
-  const checks = new FileChecks(systemClock)
-  const slow = async () => {
-    await pause(60)
-    return []
-  }
-  const look = async (id: string): Promise<number> => {
-    const began = performance.now()
-    await checks.differences(id, async () => ({ differences: slow }))
-    return performance.now() - began
-  }
-  await look("a")
-  const took: number[] = []
-  for (const began = performance.now(); performance.now() - began < 2_500; await pause(50))
-    took.push(await look("a"), await look("b"))
-  expect(took.toSorted((a, b) => a - b)[Math.floor(took.length / 2)]).toBeLessThan(10)
-  expect(took.filter((ms) => ms > 50).length).toBeLessThan(3)
+it("waits for the very first check only, if checks are slow", async () => {
+  const { waits } = await checkRepeatedly(60, 10_000)
+  expect(waits).toHaveLength(600)
+  expect(waits.filter((ms) => ms > 0)).toEqual([60])
 })

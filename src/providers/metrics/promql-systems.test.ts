@@ -1,5 +1,5 @@
 import { text } from "node:stream/consumers"
-import { describe, expect, it } from "vitest"
+import { describe, expect, it, onTestFinished, vi } from "vitest"
 import type { MetricPolicy } from "../../core/model/policy.ts"
 import { serveForTest } from "../../testing/http-server.ts"
 import { metricOf } from "../../testing/metric.ts"
@@ -36,7 +36,8 @@ function ask(url: string, kind: MetricPolicy["kind"], intervalMs: number) {
  */
 const victoria = () =>
   system((path, form) => {
-    const seconds = Date.now() / 1_000
+    // The query arrives a moment after its interval has ended.
+    const seconds = Date.now() / 1_000 + 0.01
     const offset = form.get("latency_offset") === "1ms" ? 0.001 : 30
     if (path === "/api/v1/query") {
       const at = Number(form.get("time"))
@@ -55,6 +56,8 @@ const victoria = () =>
 
 describe("VictoriaMetrics", () => {
   it("tells what is, not what was half a minute ago, and leaves no value out", async () => {
+    vi.useFakeTimers({ toFake: ["Date"] })
+    onTestFinished(() => void vi.useRealTimers())
     const url = await victoria()
     for (const [interval, values] of [
       [5_000, 1],

@@ -1,5 +1,9 @@
-import { describe, expect, it } from "vitest"
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest"
 import { fetchFrom, named, pool, routeTo, TestRouter, until } from "../router.fixture.ts"
+
+// Only the clock is fake: sockets and the router's periodic check still use real timers.
+beforeEach(() => void vi.useFakeTimers({ toFake: ["performance"] }))
+afterEach(() => void vi.useRealTimers())
 
 async function canaryAt(weight: number, deadMan: number | undefined) {
   const [stable, canary] = [await named("stable"), await named("canary")]
@@ -20,6 +24,7 @@ describe("the dead-man switch", () => {
   it("takes the canary's users back when nobody gives orders, and gives them again when somebody is heard", async () => {
     const { router, seen } = await canaryAt(50, 1_000)
     expect(await seen()).toBe("canary stable")
+    vi.advanceTimersByTime(1_000)
     await until("the switch", async () => (await seen()) === "stable")
     expect(router.log.some((line) => line.startsWith("no orders arrive"))).toBe(true)
     await router.state()
@@ -30,22 +35,20 @@ describe("the dead-man switch", () => {
     const { router, seen } = await canaryAt(50, 1_000)
     await router.kill()
     await router.start()
+    vi.advanceTimersByTime(1_000)
     await until("the switch", async () => (await seen()) === "stable")
   })
 
   it("does nothing while somebody looks, and nothing at all unless it is wanted", async () => {
-    const watched = await canaryAt(50, 3_000)
+    const watched = await canaryAt(50, 1_000)
     const free = await canaryAt(50, undefined)
-    const began = performance.now()
-    let [last, longest] = [began, 0]
-    while (performance.now() - began < 4_500) {
+    const forgotten = await canaryAt(50, 1_000)
+    for (let i = 0; i < 5; i++) {
+      vi.advanceTimersByTime(900)
       await watched.router.stats()
-      longest = Math.max(longest, performance.now() - last)
-      last = performance.now()
-      await new Promise((resolve) => setTimeout(resolve, 100))
     }
-    // If the machine was suspended that long, the dead man's switch was right to act.
-    if (longest < 2_000) expect(await watched.seen()).toBe("canary stable")
+    await until("the switch", async () => (await forgotten.seen()) === "stable")
+    expect(await watched.seen()).toBe("canary stable")
     expect(await free.seen()).toBe("canary stable")
   })
 })

@@ -1,5 +1,6 @@
 import { parseArgs } from "node:util"
 import { freePorts } from "../../src/main/demo/free-ports.ts"
+import { reportSkipped } from "../support/skip.ts"
 import { Hosts } from "./network.ts"
 import { Site } from "./site.ts"
 import { Users } from "./users.ts"
@@ -21,7 +22,7 @@ const tenths = (ms: number): number => Math.round(ms / 100) / 10
 
 const impossible = Hosts.impossible()
 if (impossible !== undefined) {
-  process.stderr.write(`\n  SKIPPED: test:hosts proved nothing here. ${impossible}\n\n`)
+  reportSkipped(`test:hosts proved nothing here. ${impossible}`)
   process.stdout.write(`${JSON.stringify({ skipped: impossible })}\n`)
 } else process.exitCode = (await story()) ? 0 : 1
 

@@ -6,6 +6,7 @@ import { type OwnEngine, startEngine } from "../../src/main/containers/own-engin
 import { freePorts } from "../../src/main/demo/free-ports.ts"
 import { removeFolder, temporaryFolder } from "../../src/main/demo/leftovers.ts"
 import { ControlPlane } from "../support/control-plane.ts"
+import { reportSkipped } from "../support/skip.ts"
 import { until } from "../support/until.ts"
 import { imageUser, story } from "./story.ts"
 
@@ -90,7 +91,7 @@ function hasCompose(): boolean {
 const dir = temporaryFolder("immunity-image")
 const engine = await startEngine(join(dir, "engine"))
 if ("impossible" in engine) {
-  say(`SKIPPED: test:image proved nothing here. ${engine.impossible}`)
+  reportSkipped(`test:image proved nothing here. ${engine.impossible}`)
   removeFolder(dir)
 } else {
   const ways = [["one container", alone] as const, ["compose.yaml", composed] as const]
@@ -101,7 +102,7 @@ if ("impossible" in engine) {
     for (const [name, way] of ways) {
       if (way === composed && !hasCompose()) {
         skipped++
-        say(`${name}: SKIPPED, there is no docker-compose 2 or newer on this machine`)
+        reportSkipped(`${name}: there is no docker-compose 2 or newer on this machine`)
         continue
       }
       const began = performance.now()

@@ -10,6 +10,7 @@ import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import type { RealCluster } from "../support/kubernetes.ts"
 import { PostgresServer, postgresBin } from "../support/postgres.ts"
 import { Shop } from "../support/shop.ts"
+import { reportSkipped } from "../support/skip.ts"
 import { minutes, pause, until } from "../support/until.ts"
 import { endAll, leftIn, onCluster, openPlace, type Place, say } from "./place.ts"
 
@@ -213,5 +214,5 @@ async function nothingLeft({ admin }: World, plane: ControlPlane): Promise<void>
   say("ok   nothing was left in the namespace")
 }
 
-if (postgresBin === undefined) say("SKIPPED: no fault struck a cluster. See the line above.")
+if (postgresBin === undefined) reportSkipped("no fault struck a cluster. See the line above.")
 else await onCluster("no fault struck a cluster.", campaign, { nodes })

@@ -12,11 +12,11 @@ import { imageUser } from "../image/story.ts"
 import { programs, type RealCluster, realCluster } from "../support/kubernetes.ts"
 import { login, realRegistry } from "../support/registry.ts"
 import { Shop } from "../support/shop.ts"
+import { reportSkipped } from "../support/skip.ts"
 import { volumeFor } from "./installation.ts"
 
 /** Runs the commands of docs/guides/kubernetes.md in order on a real cluster, and compares their output. */
 const page = "docs/guides/kubernetes.md"
-const say = (line: string): void => void process.stdout.write(`${line}\n`)
 const [username = "", password = ""] = login.split(":")
 
 type Place = {
@@ -155,7 +155,7 @@ const engine = registry && (await startEngine(join(dir, "engine")))
 try {
   if (!cluster || !registry || !engine || "impossible" in engine) {
     const because = engine && "impossible" in engine ? engine.impossible : "See the line above."
-    say(`SKIPPED: ${page} was not followed. ${because}`)
+    reportSkipped(`${page} was not followed. ${because}`)
   } else if (!(await follow({ dir, cluster, engine, registry: registry.host }))) process.exitCode = 1
 } finally {
   if (engine && "close" in engine) engine.close()

@@ -11,6 +11,7 @@ import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { type RealCluster, realCluster } from "../support/kubernetes.ts"
 import { login, realRegistry } from "../support/registry.ts"
 import { Shop } from "../support/shop.ts"
+import { reportSkipped } from "../support/skip.ts"
 import { minutes, until } from "../support/until.ts"
 import { Installation } from "./installation.ts"
 
@@ -94,7 +95,7 @@ async function main(): Promise<void> {
   try {
     if (!cluster || !registry || !engine || "impossible" in engine) {
       const because = engine && "impossible" in engine ? engine.impossible : "See the line above."
-      return say(`SKIPPED: nothing was proved of a control plane in a cluster. ${because}`)
+      return reportSkipped(`nothing was proved of a control plane in a cluster. ${because}`)
     }
     const began = performance.now()
     await loadImages(engine, cluster, dir)

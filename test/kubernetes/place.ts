@@ -12,6 +12,7 @@ import type { ClusterApi } from "../../src/ports/cluster-api.ts"
 import type { ControlPlane } from "../support/control-plane.ts"
 import { type RealCluster, realCluster } from "../support/kubernetes.ts"
 import { login, realRegistry } from "../support/registry.ts"
+import { reportSkipped } from "../support/skip.ts"
 import { pause, until } from "../support/until.ts"
 
 export const say = (line: string): void => void process.stdout.write(`${line}\n`)
@@ -27,7 +28,7 @@ export async function onCluster(
   const cluster = await realCluster(options)
   try {
     if (cluster) await act(cluster, dir)
-    else process.stderr.write(`SKIPPED: ${skipped} See the line above.\n`)
+    else reportSkipped(`${skipped} See the line above.`)
   } catch (error) {
     process.stderr.write(`FAILED: ${error instanceof Error ? error.message : error}\n`)
     process.exitCode = 1

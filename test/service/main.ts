@@ -7,6 +7,7 @@ import { removeFolder } from "../../src/main/demo/leftovers.ts"
 import { Users } from "../hosts/users.ts"
 import { git } from "../support/cluster.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
+import { reportSkipped } from "../support/skip.ts"
 import { minutes, until } from "../support/until.ts"
 import { Supervised } from "./by-hand.ts"
 import type { Part } from "./part.ts"
@@ -28,7 +29,7 @@ const isRoot = process.getuid?.() === 0
 const noSystemd = impossible()
 if (noSystemd !== undefined) {
   say(`NO SYSTEMD: ${noSystemd}. A loop restarts the command lines of the units, as systemd would`)
-  if (!isRoot) say("SKIPPED without root: read-only mounts and capabilities of the units")
+  if (!isRoot) reportSkipped("without root: read-only mounts and capabilities of the units")
 }
 
 const workspace = createWorkspace("immunity-service")

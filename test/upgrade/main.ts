@@ -4,6 +4,7 @@ import { parseArgs } from "node:util"
 import { removeFolder } from "../../src/main/demo/leftovers.ts"
 import { createWorkspace } from "../service/workspace.ts"
 import { buildCommit, hasCommit } from "../support/build-commit.ts"
+import { reportSkipped } from "../support/skip.ts"
 import { Installation } from "./installation.ts"
 
 /**
@@ -20,8 +21,8 @@ const say = (line: string): void =>
 
 for (const from of given.from === undefined ? [...released, ...lastPublished()] : [given.from]) {
   if (!hasCommit(from))
-    say(
-      `SKIPPED: the upgrade from ${from} was not tested because this checkout lacks that commit. Fetch its history (git fetch --unshallow), or name another with --from`,
+    reportSkipped(
+      `the upgrade from ${from} was not tested because this checkout lacks that commit. Fetch its history (git fetch --unshallow), or name another with --from`,
     )
   else if (!(await upgradeAndBack(from))) process.exitCode = 1
 }

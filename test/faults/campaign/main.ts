@@ -1,4 +1,5 @@
 import { parseArgs } from "node:util"
+import { reportSkipped } from "../../support/skip.ts"
 import { faults } from "./list.ts"
 import { Findings, type Result, type Scale, type Skipped } from "./stage/result.ts"
 
@@ -32,7 +33,7 @@ for (const fault of faults.filter(({ id }) => only === undefined || only.include
   scale.say(`${fault.id}: ${fault.title}`)
   if (missing !== undefined) {
     results[fault.id] = { skipped: missing }
-    scale.say(`${fault.id} SKIPPED, nothing was proved: ${missing}`)
+    reportSkipped(`${fault.id}: ${missing}`)
     continue
   }
   const findings = new Findings()

@@ -57,6 +57,7 @@ export function printApp(app: AppView): void {
   if (app.drill) line(`  ~ drill ${app.drill.number}: ${app.drill.sentence}`)
   for (const lock of app.locks) line(`  lock ${lock.id} (${lock.scope}) by ${lock.by}: ${lock.because}`)
   for (const problem of app.problems) line(`  ! ${problem.part}: ${problem.problem}`)
+  for (const warning of app.warnings ?? []) line(`  warning: ${warning}`)
 }
 
 /** `web 4/4 (scaled; 2 in immunity.yaml), worker 1/1` */

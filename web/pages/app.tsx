@@ -53,6 +53,16 @@ export function App(props: Common & { readonly app: AppView }) {
           </ul>
         </section>
       )}
+      {app.warnings !== undefined && app.warnings.length > 0 && (
+        <section class="notice" aria-label="Warnings">
+          <h2>Warnings</h2>
+          <ul>
+            {app.warnings.map((warning) => (
+              <li>{warning}</li>
+            ))}
+          </ul>
+        </section>
+      )}
       {app.locks.map((lock) => (
         <section class="notice">
           <h2>

@@ -456,6 +456,8 @@ export const AppView = Type.Object({
   rollouts: Type.Array(RolloutSummary),
   quarantined: Type.Array(Type.Object({ commit: Type.String(), because: Type.String() })),
   problems: Type.Array(Type.Object({ part: Type.String(), problem: Type.String() })),
+  /** Conditions that do not stop instances, each a sentence with the fix. */
+  warnings: Type.Optional(Type.Array(Type.String())),
   /** The consequences of a removal, one sentence each, and why a removal is not possible now. */
   removal: Type.Object({ consequences: Type.Array(Type.String()), refused: maybe(Type.String()) }),
   /** Set once a person removed the application; with an end, only its history is left. */

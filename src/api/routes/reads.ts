@@ -25,6 +25,7 @@ import { configurationView } from "../views/configuration-view.ts"
 import { rollbackPlan } from "../views/rollback-plan.ts"
 import { entryOf, rolloutView } from "../views/rollout-view.ts"
 import { concernsUsers } from "../views/trouble.ts"
+import { warningsIn } from "../views/warnings.ts"
 import { routeOf } from "./route.ts"
 
 export function readRoutes(api: Api, parts: ApiParts, lists: Lists): void {
@@ -188,12 +189,13 @@ export function presentState(parts: ApiParts, app: string): Application {
 }
 
 export function readApp(parts: ApiParts, app: string): AppView {
-  return appView(
+  const view = appView(
     stateOf(parts, app),
     parts.engine.version(app),
     parts.engine.problems(app),
     parts.clock.now(),
   )
+  return { ...view, warnings: [...warningsIn(parts.engine.world(app))] }
 }
 
 /** `read`: the events of the application, where the caller has them. */

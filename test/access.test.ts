@@ -44,6 +44,7 @@ const samples: Given = {
   ...{ url: "https://git.example.com/papi.git", yaml: "version: 1", minutes: 5, version: 0, action: "halt" },
   ...{ branch: "main", commit: "abcdef0", image: `registry.example.com/team/papi@sha256:${"a".repeat(64)}` },
   ...{ changes: [{ key: "KEY", value: "1" }], paths: ["body.price"], sizes: { web: 2 } },
+  ...{ runId: "0123456789abcdef", command: "true" },
   measurements: [{ instance: "papi-1", release: "abcdef0", metric: "sales", value: 1 }],
 }
 

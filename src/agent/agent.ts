@@ -14,7 +14,6 @@ import { Changes } from "./changes.ts"
 import { configVariables } from "./config-variables.ts"
 import { Configurations } from "./configurations.ts"
 import { ExitReasons } from "./exit-reasons.ts"
-import { logPath } from "./job-records.ts"
 import { type JobParts, Jobs } from "./jobs.ts"
 import { readLog } from "./log-file.ts"
 import { LogRetention } from "./log-retention.ts"
@@ -127,7 +126,13 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     const [handed, granted] = compute.handsConfigurationOver
       ? [{ configuration }, {}]
       : [{}, await configurations.grant(fence.app, spec)]
-    const env = { ...spec.run.env, ...namespaceOf(spec), ...granted }
+    const terminal = spec.session?.terminal
+    const env = {
+      ...spec.run.env,
+      ...(terminal && { TERM: terminal.term }),
+      ...namespaceOf(spec),
+      ...granted,
+    }
     await compute.start({ ...lasting, ...handed, ...variables, run: { ...spec.run, env } }, fence, signal)
     parts.log?.info(lineOf(fence.app, spec), spec.task ? "a task was started" : "an instance was started")
     await agentState.recordStarted(spec.id)
@@ -326,6 +331,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
         const problem = await jobs.run(fence.app, job, url)
         return problem === undefined ? { kind: "done" } : refused(`on server ${parts.server}, ${problem}`)
       }),
+    session: (job, request) => tasks.exchange(job, request),
     startInstance: (fence, spec, signal) =>
       guarded(fence, () =>
         oneByOne(spec.id, async () => {
@@ -395,7 +401,8 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
         "job" in of
           ? allJobs().find((job) => job.id === id)?.state !== "running"
           : agentState.spec(id) === undefined
-      return readLog(logPath(dir, id), from, Math.min(limit, 256 * 1024), ended)
+      const path = tasks.readableLog(id)
+      return path === undefined ? undefined : readLog(path, from, Math.min(limit, 256 * 1024), ended)
     },
     async close() {
       clearInterval(checkTimer)

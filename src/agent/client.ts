@@ -1,6 +1,7 @@
 import { type ClientRequest, request as plainRequest, type RequestOptions } from "node:http"
 import { Agent as SecureConnections, request as secureRequest } from "node:https"
 import type { Readable } from "node:stream"
+import type { SessionResponse } from "../core/model/session.ts"
 import type { Agent, LogChunk, News, Observed, Ordered, Pruned } from "../ports/agent.ts"
 import type { RouterCounters } from "../ports/counters.ts"
 import type { Applied, Fence, Released } from "../ports/router.ts"
@@ -23,7 +24,7 @@ export const connectRemoteAgent = (options: {
   readonly address: string
   /** The current credentials; a new object after each renewal. */
   readonly credentials: () => Credentials
-}): Agent => ({ ...agentOver(options.server, overTls(options)), instancesOnly: true })
+}): Agent => ({ ...agentOver(options.server, overTls(options), overTls(options)), instancesOnly: true })
 
 const overSocket = (socketPath: string): Transport => ({
   // Older releases of Node 24 throw for a connection that the agent closes while it waits to be used again.
@@ -65,7 +66,8 @@ function overTls({
   }
 }
 
-function agentOver(server: string, transport: Transport): Agent {
+/** `sessions`: separate connections, so that the long polls of consoles never delay a rollback. */
+function agentOver(server: string, transport: Transport, sessions: Transport = transport): Agent {
   const call = <T>(method: string, path: string, body: unknown, signal: AbortSignal): Promise<T> =>
     send<T>(transport, method, path, body === undefined ? undefined : JSON.stringify(body), signal)
   return {
@@ -88,6 +90,12 @@ function agentOver(server: string, transport: Transport): Agent {
       return send<Ordered>(transport, "PUT", `/v1/source?${query}`, tar, signal)
     },
     runJob: (fence, job, url, signal) => call<Ordered>("POST", "/v1/run-job", { fence, job, url }, signal),
+    async session(job, request, signal) {
+      const body = JSON.stringify({ job, request })
+      return (
+        await send<{ readonly response?: SessionResponse }>(sessions, "POST", "/v1/session", body, signal)
+      ).response
+    },
     startInstance: (fence, instance, signal) =>
       call<Ordered>("POST", "/v1/start-instance", { fence, instance }, signal),
     stopInstance: (fence, instance, grace, signal) =>

@@ -50,10 +50,10 @@ export class JobRecords<Job extends AgentJob> {
   async prune(): Promise<void> {
     const ended = this.list().filter((job) => job.state === "ended")
     for (const { id } of ended.sort((a, b) => a.startedAt - b.startedAt).slice(0, -retained)) {
+      await removeLog(this.#dir, id)
       this.#jobs.delete(id)
+      await rm(join(this.#folder, `${id}.log`), { force: true })
       await rm(this.#file(id), { force: true })
-      forgetGenerations(logPath(this.#dir, id))
-      await rm(logPath(this.#dir, id), { force: true })
     }
   }
 
@@ -64,6 +64,11 @@ export class JobRecords<Job extends AgentJob> {
 
 /** The path of the log of a job or an instance. */
 export const logPath = (dir: string, id: string): string => join(dir, "logs", `${checked(id)}.log`)
+
+export async function removeLog(dir: string, id: string): Promise<void> {
+  forgetGenerations(logPath(dir, id))
+  await rm(logPath(dir, id), { force: true })
+}
 
 function checked(id: string): string {
   if (!/^[a-z0-9][a-zA-Z0-9._-]{0,150}$/.test(id))

@@ -58,6 +58,18 @@ export async function readLog(
   limit: number,
   ended: boolean,
 ): Promise<LogChunk | undefined> {
+  const chunk = await readLogBytes(path, from, limit, ended)
+  return chunk && { text: chunk.bytes.toString("utf8"), next: chunk.next, ended: chunk.ended }
+}
+
+type RawChunk = Omit<LogChunk, "text"> & { readonly bytes: Buffer }
+
+export async function readLogBytes(
+  path: string,
+  from: number,
+  limit: number,
+  ended: boolean,
+): Promise<RawChunk | undefined> {
   for (;;) {
     const before = generationsOf(path).at(-1)
     const chunk = await readGeneration(path, before, from, limit, ended)
@@ -72,7 +84,7 @@ async function readGeneration(
   from: number,
   limit: number,
   ended: boolean,
-): Promise<LogChunk | undefined> {
+): Promise<RawChunk | undefined> {
   const size = await stat(path).then(
     (found) => found.size,
     () => undefined,
@@ -89,7 +101,7 @@ async function readGeneration(
       : ""
   const read = await readBytes(inBefore ? before.path : path, start - begin, Math.min(limit, end - start))
   const next = start + read.length
-  return { text: gone + read.toString("utf8"), next, ended: ended && next >= base + size }
+  return { bytes: Buffer.concat([Buffer.from(gone), read]), next, ended: ended && next >= base + size }
 }
 
 async function readBytes(path: string, at: number, length: number): Promise<Buffer> {

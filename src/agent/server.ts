@@ -148,6 +148,10 @@ async function handle(
       const { fence, job, url: address } = parse(bodies.runJob, await readBody(request, mostBody))
       return agent.runJob(fence, asJob(job), address, signal)
     }
+    case "POST /v1/session": {
+      const body = parse(bodies.session, await readBody(request, mostBody))
+      return { response: await agent.session?.(body.job, body.request, signal) }
+    }
     case "POST /v1/start-instance": {
       const { fence, instance } = parse(bodies.startInstance, await readBody(request, mostBody))
       return agent.startInstance(fence, asInstance(instance), signal)

@@ -1,10 +1,12 @@
 import { spawnSync } from "node:child_process"
+import { randomBytes } from "node:crypto"
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join, resolve } from "node:path"
 import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest"
 import { computeOn, realEngine } from "../../test/support/engine.ts"
 import type { Digest } from "../core/model/ids.ts"
+import type { SessionRequest, SessionSpec } from "../core/model/session.ts"
 import type { InstanceSpec } from "../core/state/effects.ts"
 import type { AgentJob } from "../ports/agent.ts"
 import type { Compute } from "../ports/compute.ts"
@@ -38,6 +40,7 @@ for (const provider of ["process", "script", "docker"] as const)
     let digest: Digest
     let compute: Compute
     let agent: LocalAgent
+    let skipped = 0
 
     async function open(): Promise<void> {
       const artifacts = artifactFolder(join(dir, "artifacts"))
@@ -54,7 +57,7 @@ for (const provider of ["process", "script", "docker"] as const)
       agent = await createAgent({
         server: "local",
         dir,
-        clock,
+        clock: { ...clock, mono: () => clock.mono() + skipped },
         artifacts,
         sandbox,
         builder,
@@ -79,9 +82,12 @@ for (const provider of ["process", "script", "docker"] as const)
       expect(left).toEqual([])
     })
 
-    async function run(policy: Partial<InstanceSpec["run"]> = {}, timeout = 120_000): Promise<void> {
-      const instance = { ...specOf(id, digest, policy), configuration }
-      const job = { kind: "task", id, server: "local", timeout, instance } as const
+    async function run(
+      policy: Partial<InstanceSpec["run"]> = {},
+      { session, secrets }: { session?: SessionSpec; secrets?: readonly string[] } = {},
+    ): Promise<void> {
+      const instance = { ...specOf(id, digest, policy), configuration, session }
+      const job = { kind: "task", id, server: "local", timeout: 120_000, instance, secrets } as const
       expect(await agent.runJob(fence, job, undefined, signal)).toEqual({ kind: "done" })
     }
     const log = async (): Promise<string> => (await agent.log({ job: id }, 0, 100_000, signal))?.text ?? ""
@@ -102,6 +108,64 @@ for (const provider of ["process", "script", "docker"] as const)
       const file = join(dir, "tasks", `${id}.json`)
       writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, "utf8")), ...changes }))
       await open()
+    }
+
+    const exchange = (request: SessionRequest) => agent.session?.(id, request, signal)
+    /** Acts as a client that sends every input chunk twice. */
+    async function attach(input?: Buffer) {
+      const received = { stdout: "", stderr: "" }
+      if (input)
+        for (const _ of [1, 2])
+          void exchange({ input: { index: 0, data: input.toString("base64"), end: true } })
+      for (let cursor = 0; ; ) {
+        const { output = [], result } = (await exchange({ cursor })) ?? {}
+        cursor += output.length
+        for (const { stream, data } of output) received[stream] += atob(data)
+        if (result) return { ...received, ...result }
+      }
+    }
+    const printed = (text: string) =>
+      until(
+        text,
+        async () =>
+          (await exchange({ cursor: 0 }))?.output
+            .map(({ data }) => atob(data))
+            .join("")
+            .includes(text) || undefined,
+      )
+
+    if (provider === "script") {
+      it("sends a one-off command's output to its client alone", async () => {
+        await run({ start: "echo private; exit 3" }, { session: { stdin: false } })
+        expect(await attach()).toMatchObject({ stdout: "private\n", exitCode: 3 })
+        expect(JSON.stringify([await log(), await finished()])).not.toContain("private")
+      })
+
+      it("rejects a one-off command with input", async () => {
+        await run({}, { session: { stdin: true } })
+        expect(await attach()).toMatchObject({ stdout: "", failure: expect.stringContaining("--no-stdin") })
+      })
+    } else {
+      it("pipes binary data through a one-off command", async () => {
+        const input = randomBytes(3_000_000)
+        await run(
+          { start: "node -e 'process.stdin.pipe(process.stdout)'; echo done >&2; exit 3" },
+          { session: { stdin: true } },
+        )
+        const { stdout, ...rest } = await attach(input)
+        expect(rest).toEqual({ stderr: "done\n", exitCode: 3 })
+        expect(Buffer.from(stdout, "latin1").equals(input)).toBe(true)
+      })
+
+      it("resizes a terminal and delivers Ctrl-C", async () => {
+        const start = `node -e 'process.on("SIGINT", () => process.exit(9)); setInterval(() => console.log(process.env.TERM + process.stdout.columns), 50)'`
+        await run({ start }, { session: { stdin: true, terminal: { rows: 30, columns: 90, term: "vt" } } })
+        await printed("vt90")
+        await exchange({ size: { rows: 30, columns: 120 } })
+        await printed("vt120")
+        await exchange({ input: { index: 0, data: btoa("\x03"), end: false } })
+        expect(await attach()).toMatchObject({ exitCode: 9 })
+      })
     }
 
     it("runs shell syntax once, and keeps configuration out of the environment by default", async () => {
@@ -144,6 +208,28 @@ for (const provider of ["process", "script", "docker"] as const)
     })
 
     if (provider === "process") {
+      it("masks secrets in the log and the failure, also after a restart", async () => {
+        await run(
+          { config: "env", start: 'node server.js; printf "error: %s" "$KEY"; exit 1' },
+          { secrets: ["KEY"] },
+        )
+        const url = await listening()
+        await restart()
+        await fetch(`${url}/crash`).catch(() => undefined)
+        expect((await finished()).outcome).toMatchObject({ because: "ended with exit code 1: error: ***" })
+        expect(await log()).toBe("up\nerror: ***\n")
+        await agent.lastInstances()
+        expect(String(spawnSync("grep", ["-rl", "hunter2", dir]).stdout)).toBe("")
+      })
+
+      it.each(["client disconnected", "agent restart"])("stops a one-off command: %s", async (reason) => {
+        await run({}, { session: { stdin: false } })
+        await printed("up")
+        if (reason === "agent restart") await restart()
+        else skipped += 31_000
+        expect((await finished()).outcome).toMatchObject({ because: expect.stringContaining(reason) })
+      })
+
       it("fails after a reboot", async () => {
         await run()
         await listening()

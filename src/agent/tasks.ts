@@ -1,4 +1,6 @@
+import { constants } from "node:os"
 import type { JobId } from "../core/model/ids.ts"
+import type { RunResult, SessionRequest, SessionResponse } from "../core/model/session.ts"
 import type { Duration } from "../core/model/time.ts"
 import type { JobSpec } from "../core/state/effects.ts"
 import type { Exit } from "../core/state/events.ts"
@@ -9,19 +11,27 @@ import type { Clock } from "../ports/clock.ts"
 import { type Compute, type ComputeSpec, NoRoom } from "../ports/compute.ts"
 import type { Log } from "../ports/log.ts"
 import type { Fence } from "../ports/router.ts"
-import { JobRecords, logPath } from "./job-records.ts"
+import { secretValues } from "./config-variables.ts"
+import { JobRecords, logPath, removeLog } from "./job-records.ts"
 import { failingLine, noOutput } from "./log-file.ts"
+import { LogTail } from "./log-tail.ts"
+import { MaskedLog, maskedLogPath } from "./masked-log.ts"
 import { memoryExceeded } from "./memory-limit.ts"
+import { Session, withLostOutput } from "./session.ts"
 
 const pollInterval: Duration = 100
+/** A console may stay open for hours, so a task is checked less often after its first seconds. */
+const slowPoll = { after: 10_000, interval: 500 } as const
 const retryInterval: Duration = 1_000
 const stopGrace: Duration = 2_000
 const providerTimeout: Duration = 120_000
+const inputUnsupported =
+  "it was not started, because this server's compute provider supports neither input nor a terminal; add --no-stdin"
 
 type TaskParts = {
   readonly dir: string
   readonly clock: Clock
-  readonly compute: Pick<Compute, "list" | "stop" | "runsLocally">
+  readonly compute: Pick<Compute, "list" | "stop" | "runsLocally" | "streams">
   readonly log?: Log | undefined
   /** Starts the task with the environment and configuration of an instance; safe to repeat. */
   readonly start: (fence: Fence, spec: ComputeSpec, signal: AbortSignal) => Promise<void>
@@ -38,6 +48,8 @@ type TaskRecord = AgentJob & {
   /** Saved before the task is killed, since it may then exit with code 0. */
   readonly failure?: string
   readonly removed?: true
+  /** The only way its output leaves the agent; absent: as the provider's log. */
+  readonly output?: "session" | "masked-log" | undefined
 }
 
 /** The state of an unfinished task that is not stored; its request holds secrets. */
@@ -47,6 +59,7 @@ type Progress = {
   phase: "pending" | "started" | "listed"
   waitingFor?: string
   cancelled?: string
+  readonly maskedLog: MaskedLog | undefined
 }
 
 /** Runs commands to completion in disposable instances: each at most once, also across agent restarts. */
@@ -54,6 +67,7 @@ export class Tasks {
   readonly #parts: TaskParts
   readonly #records: JobRecords<TaskRecord>
   readonly #active = new Map<JobId, { readonly progress: Progress; readonly done: Promise<void> }>()
+  readonly #sessions = new Map<JobId, Session>()
   readonly #closing = new AbortController()
   readonly #bootId = bootId()
 
@@ -65,13 +79,31 @@ export class Tasks {
   static async open(parts: TaskParts): Promise<Tasks> {
     const tasks = new Tasks(parts)
     await tasks.#records.load()
-    for (const { id, removed } of tasks.#records.list())
-      if (!removed) tasks.#activate(id, { phase: parts.wasStarted(id) ? "listed" : "pending" })
+    for (const { id, removed, output } of tasks.#records.list())
+      if (!removed)
+        tasks.#activate(id, {
+          phase: parts.wasStarted(id) ? "listed" : "pending",
+          maskedLog: output === "masked-log" ? new MaskedLog(parts.dir, id) : undefined,
+        })
     return tasks
   }
 
   has(id: string): boolean {
     return this.#records.get(id) !== undefined
+  }
+
+  /** The log that any reader may see under this id; a one-off command has none. */
+  readableLog(id: string): string | undefined {
+    const output = this.#records.get(id)?.output
+    if (output === "session") return undefined
+    return output === "masked-log" ? maskedLogPath(this.#parts.dir, id) : logPath(this.#parts.dir, id)
+  }
+
+  async exchange(id: JobId, request: SessionRequest): Promise<SessionResponse | undefined> {
+    const session = this.#sessions.get(id)
+    if (session) return session.exchange(request)
+    const task = this.#records.get(id)
+    return task?.outcome && { output: [], accepted: 0, result: withLostOutput(resultOf(task)) }
   }
 
   /** Omits a task whose start was interrupted by a restart, so that the control plane requests it again. */
@@ -86,7 +118,7 @@ export class Tasks {
   /** Resolves once the task is recorded, or with the reason to refuse it. Calls for one id must not overlap. */
   async run(
     fence: Fence,
-    { id, instance, timeout }: Extract<JobSpec, { kind: "task" }>,
+    { id, instance, timeout, secrets }: Extract<JobSpec, { kind: "task" }>,
   ): Promise<string | undefined> {
     if (instance.id !== id) return `instance.id is ${instance.id}; it must equal the task's id, ${id}`
     const request = { fence, spec: { ...instance, task: true } } as const
@@ -98,17 +130,25 @@ export class Tasks {
       return undefined
     }
     if (this.#parts.wasStarted(id)) return `the id ${id} has already been used; run the task under a new id`
+    const { dir, clock, compute } = this.#parts
+    const { session, configuration } = instance
+    const values = session ? [] : secretValues({ configuration, secrets })
+    const maskedLog = values.length > 0 ? new MaskedLog(dir, id) : undefined
+    await maskedLog?.saveSecrets(values)
     await this.#records.save({
       id,
       app: fence.app,
       state: "running",
-      startedAt: this.#parts.clock.now(),
+      startedAt: clock.now(),
       outcome: undefined,
       timeout,
       memoryLimit: instance.run.memory,
       bootId: this.#bootId,
+      output: session ? "session" : maskedLog && "masked-log",
+      ...(session?.stdin && !compute.streams && { failure: inputUnsupported }),
     })
-    this.#activate(id, { phase: "pending", request })
+    if (session) this.#sessions.set(id, new Session(clock))
+    this.#activate(id, { phase: "pending", request, maskedLog })
     return undefined
   }
 
@@ -129,8 +169,19 @@ export class Tasks {
   }
 
   #activate(id: JobId, progress: Progress): void {
-    const done = this.#supervise(id, progress).finally(() => this.#active.delete(id))
+    const done = this.#supervise(id, progress).finally(() => {
+      this.#active.delete(id)
+      void this.#expireSession(id)
+    })
     this.#active.set(id, { progress, done })
+  }
+
+  /** The session outlives its task while the client reads the remaining output. */
+  async #expireSession(id: JobId): Promise<void> {
+    const { signal } = this.#closing
+    while (this.#sessions.get(id)?.isAbandoned === false && !signal.aborted)
+      await this.#parts.clock.sleep(retryInterval, signal)
+    this.#sessions.delete(id)
   }
 
   async #supervise(id: JobId, progress: Progress): Promise<void> {
@@ -156,24 +207,31 @@ export class Tasks {
     const { compute, clock } = this.#parts
     if (task.state === "ended") {
       await this.#parts.remove(task.id)
+      if (task.output) await removeLog(this.#parts.dir, task.id)
+      await progress.maskedLog?.removeSecrets()
       await this.#records.save({ ...task, removed: true })
       return this.#records.prune()
     }
-    if (task.failure !== undefined) return this.#finish(task, undefined, signal)
+    if (task.failure !== undefined) return this.#finish(task, progress, undefined, signal)
     const fail = (failure: string): Promise<void> => this.#records.save({ ...task, failure })
     // An engine may report exit code 0 for a container that a reboot interrupted.
     if (compute.runsLocally && task.bootId !== this.#bootId) return fail("interrupted by a server reboot")
+    const session = this.#sessions.get(task.id)
+    if (task.output === "session" && !session) return fail("interrupted by an agent restart")
+    await progress.maskedLog?.update()
     const running = (await compute.list(signal)).find(({ id }) => id === task.id)
     if (running) progress.phase = "listed"
     else if (progress.phase === "listed")
       return fail("its instance disappeared before it reported an exit code")
-    if (running?.state === "ended") return this.#finish(task, running.exit, signal)
+    if (running?.state === "ended") return this.#finish(task, progress, running.exit, signal)
     const failure =
       progress.cancelled ??
+      session?.stopReason ??
       memoryExceeded(running?.memory, task.memoryLimit) ??
       this.#timeoutFailure(task, progress) ??
       (await this.#startPending(progress, signal))
-    return failure === undefined ? clock.sleep(pollInterval, signal) : fail(failure)
+    const interval = clock.now() - task.startedAt > slowPoll.after ? slowPoll.interval : pollInterval
+    return failure === undefined ? clock.sleep(interval, signal) : fail(failure)
   }
 
   #timeoutFailure({ startedAt, timeout }: TaskRecord, { phase, waitingFor }: Progress): string | undefined {
@@ -186,9 +244,16 @@ export class Tasks {
   /** Returns the reason if the task can never start. */
   async #startPending(progress: Progress, signal: AbortSignal): Promise<string | undefined> {
     if (progress.phase !== "pending" || !progress.request) return undefined
+    const { id } = progress.request.spec
+    const session = this.#sessions.get(id)
+    // A delayed request must not run a command whose user has already given up.
+    if (session && !session.isAttached) return undefined
     try {
       await this.#parts.start(progress.request.fence, progress.request.spec, signal)
       progress.phase = "started"
+      const streams = this.#parts.compute.streams?.(id)
+      if (streams) session?.connect(streams)
+      else session?.follow(new LogTail(logPath(this.#parts.dir, id)))
     } catch (error) {
       signal.throwIfAborted()
       if (!(error instanceof NoRoom))
@@ -200,18 +265,40 @@ export class Tasks {
   }
 
   /** The outcome becomes visible only after every process has exited, so a retry cannot overlap this run. */
-  async #finish(task: TaskRecord, exit: Exit | undefined, signal: AbortSignal): Promise<void> {
-    const { compute, dir, log } = this.#parts
-    await compute.stop(task.id, stopGrace, signal)
-    const exitCode = exit?.lost ? undefined : exit?.code
-    const line = await failingLine(logPath(dir, task.id))
+  async #finish(
+    task: TaskRecord,
+    { maskedLog }: Progress,
+    exit: Exit | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { compute, log } = this.#parts
+    const session = this.#sessions.get(task.id)
+    const stop = (): Promise<void> => compute.stop(task.id, stopGrace, signal)
+    await (session ? session.drain(stop) : stop())
+    await maskedLog?.update()
+    maskedLog?.close()
+    const exitCode = exit?.lost ? undefined : (exit?.code ?? (session && signalExitCode(exit?.signal)))
+    const path = this.readableLog(task.id)
+    const line = path === undefined ? noOutput : await failingLine(path)
     const reason = task.failure ?? exit?.because ?? "ended with an unknown exit code"
     const because = line === noOutput ? reason : `${reason}: ${line}`
     const outcome: JobOutcome = exitCode === 0 ? { kind: "passed" } : { kind: "failed", because }
     await this.#records.save({ ...task, state: "ended", outcome, exitCode })
+    session?.end(resultOf({ outcome, exitCode }))
     const fields = { app: task.app, job: task.id }
     if (exitCode === 0) log?.info(fields, "the task succeeded")
     else log?.warn(fields, `the task failed: ${reason}`)
     this.#parts.ended()
   }
+}
+
+const resultOf = ({ outcome, exitCode }: Pick<AgentJob, "outcome" | "exitCode">): RunResult =>
+  outcome?.kind === "failed" && exitCode === undefined
+    ? { failure: outcome.because }
+    : { exitCode: exitCode ?? 0 }
+
+/** A shell reports a signal as 128 plus its number. */
+function signalExitCode(signal: string | undefined): number | undefined {
+  const number = Object.entries(constants.signals).find(([name]) => name === signal)?.[1]
+  return number && 128 + number
 }

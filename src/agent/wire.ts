@@ -4,6 +4,7 @@ import { dataFolder } from "../core/model/data-folder.ts"
 import type { InstanceSpec, JobSpec, RouteSpec } from "../core/state/effects.ts"
 import { BrowserPages } from "../ports/browser-pages.ts"
 import { PodFields } from "../ports/pod-fields.ts"
+import { SessionFields, SessionRequestBody } from "../ports/session-schemas.ts"
 
 /**
  * The schemas of all orders to an agent. Unknown fields in an instance or a job are refused, not removed, for
@@ -145,7 +146,14 @@ export const bodies = {
         static: Type.Optional(text),
         ...jobVariables,
       }),
-      Type.Object({ kind: Type.Literal("task"), id, server: text, timeout: whole(), instance: Instance }),
+      Type.Object({
+        kind: Type.Literal("task"),
+        id,
+        server: text,
+        timeout: whole(),
+        instance: Type.Object({ ...Instance.properties, session: Type.Optional(SessionFields) }, only),
+        secrets: jobVariables.secrets,
+      }),
       Type.Object({ ...testJob, command: text, browser: Type.Optional(Type.Never()) }),
       Type.Object({
         ...testJob,
@@ -153,6 +161,7 @@ export const bodies = {
       }),
     ]),
   }),
+  session: Type.Object({ job: id, request: SessionRequestBody }),
   startInstance: Type.Object({
     fence: Fence,
     instance: Instance,

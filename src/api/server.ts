@@ -27,6 +27,7 @@ import { readRoutes } from "./routes/reads.ts"
 import { recordRoute } from "./routes/record.ts"
 import { replayRoute } from "./routes/replay.ts"
 import { routeOf } from "./routes/route.ts"
+import { runSessionRoute } from "./routes/run-session.ts"
 import { serverRoutes } from "./routes/servers.ts"
 import { showPage } from "./show-page.ts"
 
@@ -102,6 +103,7 @@ export async function createApi(parts: ApiParts): Promise<FastifyInstance> {
   comparisonRoutes(api, parts)
   replayRoute(api, parts)
   commandRoutes(api, parts)
+  runSessionRoute(api, parts)
   pushedImageRoute(api, parts)
   serverRoutes(api, parts, lists)
   killSwitchRoutes(api, parts)

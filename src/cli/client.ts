@@ -102,8 +102,8 @@ export class Client {
   }
 
   /** Sends a command of the table. */
-  send<T>(method: string, path: string, body: unknown): Promise<T> {
-    return this.#ask<T>(method.toUpperCase(), path, body)
+  send<T>(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<T> {
+    return this.#ask<T>(method.toUpperCase(), path, body, signal)
   }
 
   /** The lines of an answer as they arrive. */
@@ -119,11 +119,11 @@ export class Client {
     return secret && isToken(secret) ? { authorization: `Bearer ${secret}` } : {}
   }
 
-  async #ask<T>(method: string, path: string, body: unknown): Promise<T> {
-    return (await (await this.#request(method, path, body)).json()) as T
+  async #ask<T>(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<T> {
+    return (await (await this.#request(method, path, body, signal)).json()) as T
   }
 
-  async #request(method: string, path: string, body: unknown): Promise<Response> {
+  async #request(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<Response> {
     const asked = path.split("?")[0] ?? path
     if (new URL(path, "http://localhost").pathname !== asked)
       throw new Stop(
@@ -152,6 +152,7 @@ export class Client {
     const answer = await fetch(`${this.url}${path}`, {
       method,
       headers,
+      signal,
       body: body === undefined ? null : JSON.stringify(body),
     }).catch((error: unknown) => {
       throw noAnswer(this.url, error)

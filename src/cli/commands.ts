@@ -15,6 +15,7 @@ import { addOrders } from "./orders.ts"
 import { line, print, printApp, printInstances, printRollout, printTimeline } from "./print.ts"
 import { addRecord } from "./record.ts"
 import { rolloutTarget } from "./rollout-target.ts"
+import { addRun } from "./run.ts"
 import { addServers } from "./servers.ts"
 import { appName, base, type Common, client } from "./target.ts"
 import { telling } from "./telling.ts"
@@ -62,6 +63,7 @@ export function addClientCommands(program: Command): void {
   addAnswers(program)
   addLocks(program)
   addRecord(program)
+  addRun(program)
   addOrders(program)
 }
 

@@ -14,6 +14,7 @@ import { deploy } from "./releases/deploy.ts"
 import { releaseImage } from "./releases/release-image.ts"
 import { rollbackApp, rollbackRollout } from "./releases/restore.ts"
 import { approve, haltIt, reject, resume, retry, withRollout } from "./rollout/orders.ts"
+import { startRun } from "./runs/runs.ts"
 import { type Source, sameSource } from "./state/application.ts"
 import { type Draft, type Refusal, refuse } from "./state/draft.ts"
 import type { Command } from "./state/input.ts"
@@ -55,6 +56,8 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
       return withRollout(draft, command.rollout, (rollout) => rollbackRollout(draft, rollout, command.reason))
     case "rollback-app":
       return rollbackApp(draft, command)
+    case "run":
+      return startRun(draft, command)
     case "scale":
       return scale(draft, command)
     case "start-maintenance":

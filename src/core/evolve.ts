@@ -26,6 +26,7 @@ import {
 } from "./releases/evolve-releases.ts"
 import { evolveRollout } from "./rollout/evolve-rollout.ts"
 import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
+import { runEnded } from "./runs/evolve-runs.ts"
 import type { Application, Region } from "./state/application.ts"
 import type { Recorded } from "./state/events.ts"
 import { forgetOld } from "./state/forget.ts"
@@ -165,6 +166,12 @@ function happened(app: Application, recorded: Recorded): Application {
       return selected(app, event)
     case "restore-requested":
       return inRegion(app, event.region, (region) => ({ ...region, restore: event.restore }))
+    case "run-started": {
+      const { type: _, ...run } = event
+      return { ...app, runs: [...(app.runs ?? []), { ...run, by, at }] }
+    }
+    case "run-ended":
+      return runEnded(app, event)
     case "scaled":
       return scaled(app, event)
     case "maintenance-started":

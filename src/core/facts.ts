@@ -14,6 +14,7 @@ import { handleAnalysis } from "./rollout/analysis.ts"
 import { underway } from "./rollout/evolve-rollout.ts"
 import { abandonReleaseCommand, endReleaseCommand } from "./rollout/release-command.ts"
 import { repeatedJob } from "./rollout/test-jobs.ts"
+import { abandonRuns, activeRuns, endRun } from "./runs/runs.ts"
 import { type Application, type Instance, type Region, type Source, sameSource } from "./state/application.ts"
 import type { Draft } from "./state/draft.ts"
 import type { Difference } from "./state/events.ts"
@@ -44,6 +45,7 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       for (const region of draft.state.regions) weights(draft, region, fact.servers)
       for (const server of fact.servers) observed(draft, server)
       abandonReleaseCommand(draft, fact.servers)
+      abandonRuns(draft, fact.servers)
       followCertificates(draft, fact.servers)
       if (fact.letGo && !allWell(draft.state)) letGoOfLost(draft, new Set(fact.letGo))
       // Handled after the instances: one that was lost with its server has not failed.
@@ -141,6 +143,7 @@ export function awaitedJobs(app: Application): ReadonlySet<JobId> {
   }
   for (const { job, answer } of app.hooks ?? []) if (!answer) awaited.add(job)
   for (const { job, passed } of app.drill?.tests ?? []) if (passed === undefined) awaited.add(job)
+  for (const { job } of activeRuns(app)) awaited.add(job)
   return awaited
 }
 
@@ -165,6 +168,7 @@ function jobEnded(draft: Draft, fact: Extract<Fact, { type: "job-ended" }>): und
     return
   }
   endReleaseCommand(draft, fact.job, outcome)
+  endRun(draft, fact)
   drillTestEnded(draft, fact.job, outcome)
   hookAnswered(draft, fact.job, outcome)
   for (const rollout of Object.values(draft.state.rollouts)) {

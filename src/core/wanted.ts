@@ -22,6 +22,7 @@ import { reachablePools } from "./rollout/reachable-pools.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
 import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
 import { routedInstances, targetWeights, trafficStep } from "./rollout/traffic.ts"
+import { runEffects } from "./runs/runs.ts"
 import type { Application, Instance, Region, Release } from "./state/application.ts"
 import type {
   Effect,
@@ -57,6 +58,7 @@ const effectsOfAll = (app: Application): readonly Effect[] => [
   ...drillTests(app),
   ...hookEffects(app),
   ...releaseCommandEffects(app),
+  ...runEffects(app),
   ...active(app).flatMap((rollout) => [...tests(app, rollout), ...measurements(app, rollout)]),
 ]
 

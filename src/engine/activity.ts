@@ -1,4 +1,5 @@
 import type { Instant } from "../core/model/time.ts"
+import { activeRuns } from "../core/runs/runs.ts"
 import type { Application } from "../core/state/application.ts"
 
 /** Frequently needed facts of an application, cached so that its state need not be unpacked for them. */
@@ -20,6 +21,7 @@ export const activityAt = (version: number, state: Application): Activity => ({
 const isUnderWay = (state: Application): boolean =>
   !state.ahead &&
   (state.commits.some((commit) => commit.state.name === "building") ||
+    activeRuns(state).length > 0 ||
     state.drill !== undefined ||
     state.releaseJob !== undefined ||
     state.regions.some(

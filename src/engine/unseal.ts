@@ -15,5 +15,9 @@ export function unsealed<T extends Pick<InstanceSpec, "configuration">>(
   return { ...spec, configuration: { ...spec.configuration, values: Object.fromEntries(values) } }
 }
 
-export const unsealedJob = (sealer: Sealer, app: string, job: JobSpec): JobSpec =>
-  job.kind === "task" ? { ...job, instance: unsealed(sealer, app, job.instance) } : unsealed(sealer, app, job)
+export function unsealedJob(sealer: Sealer, app: string, job: JobSpec): JobSpec {
+  if (job.kind !== "task") return unsealed(sealer, app, job)
+  const values = Object.entries(job.instance.configuration?.values ?? {})
+  const secrets = values.flatMap(([key, value]) => ("sealed" in value ? [key] : []))
+  return { ...job, instance: unsealed(sealer, app, job.instance), secrets }
+}

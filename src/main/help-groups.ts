@@ -6,7 +6,7 @@ const groups: Readonly<Record<string, string>> = {
   "See what happens": "status ls show why timeline errors logs watch servers drift open audit",
   "Release and take back":
     "deploy release approve reject halt rollback retry pause resume replace lock override bisect answers",
-  Applications: "app config scale maintenance preview pools drill",
+  Applications: "app config run scale maintenance preview pools drill",
   "What releases are judged by": "metrics record adoption dry-run automation incident verify replay",
   "Run a server": "serve agent router service doctor backup restore kill-switch",
   "On the server's machine": "user token webhook certificate",

@@ -1,6 +1,7 @@
 import type { Readable } from "node:stream"
 import type { Capacity } from "../core/model/capacity.ts"
 import type { AppName, CommitId, Digest, InstanceId, JobId, ServerName } from "../core/model/ids.ts"
+import type { SessionRequest, SessionResponse } from "../core/model/session.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { InstanceSpec, JobSpec, RouteSpec } from "../core/state/effects.ts"
 import type { Difference, Exit } from "../core/state/events.ts"
@@ -112,6 +113,8 @@ export interface Agent {
    */
   keepArtifacts?(fence: Fence, keep: readonly Digest[] | "nothing", signal: AbortSignal): Promise<Pruned>
   runJob(fence: Fence, job: JobSpec, url: string | undefined, signal: AbortSignal): Promise<Ordered>
+  /** The input and output of a one-off command; undefined until `runJob` has delivered it. */
+  session?(job: JobId, request: SessionRequest, signal: AbortSignal): Promise<SessionResponse | undefined>
   startInstance(fence: Fence, instance: InstanceSpec, signal: AbortSignal): Promise<Ordered>
   /** Refused unless the router released the id. */
   stopInstance(fence: Fence, instance: InstanceId, grace: Duration, signal: AbortSignal): Promise<Ordered>

@@ -1,5 +1,7 @@
+import type { Readable, Writable } from "node:stream"
 import type { Capacity } from "../core/model/capacity.ts"
 import type { InstanceId } from "../core/model/ids.ts"
+import type { WindowSize } from "../core/model/session.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { InstanceSpec } from "../core/state/effects.ts"
 import type { Difference, Exit } from "../core/state/events.ts"
@@ -29,6 +31,14 @@ export type ComputeSpec = InstanceSpec & {
   readonly task?: true | undefined
 }
 
+/** With a terminal, all output arrives on `stdout`. */
+export type TaskStreams = {
+  readonly stdin: Writable | undefined
+  readonly stdout: Readable
+  readonly stderr: Readable
+  readonly resize: (size: WindowSize) => Promise<void>
+}
+
 /** The server lacks room for an instance now; a later try may succeed. */
 export class NoRoom extends Error {}
 
@@ -53,6 +63,8 @@ export interface Compute {
    * For an instance that has already exited, it waits for the rest of its log.
    */
   stop(id: InstanceId, grace: Duration, signal: AbortSignal): Promise<void>
+  /** The streams of a task that was started with a `session`. Absent: it has no input, and writes a log. */
+  streams?(id: InstanceId): TaskStreams | undefined
   list(signal: AbortSignal): Promise<readonly RunningInstance[]>
   /** Problems of this server that do not stop instances, each with the fix; known after the first `list`. */
   warnings?(): readonly string[]

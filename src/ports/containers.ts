@@ -1,8 +1,10 @@
 import type { Readable } from "node:stream"
 import type { CommitId, Digest } from "../core/model/ids.ts"
 import type { Origin } from "../core/model/origin.ts"
+import type { SessionSpec } from "../core/model/session.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { Difference } from "../core/state/events.ts"
+import type { TaskStreams } from "./compute.ts"
 
 /** The folder with the configuration, as the container sees it. */
 export const handedAt = "/run/immunity"
@@ -40,6 +42,8 @@ export type ContainerOrder = {
   readonly configuration?: Digest | undefined
   /** Writable folders, all below the agent's own data folder; everything else is read-only. */
   readonly data?: readonly KeptFolder[] | undefined
+  /** A one-off command, whose output the engine must not log. */
+  readonly session?: SessionSpec | undefined
   /** Labels for people who list the engine's containers; no decision uses them. */
   readonly about: {
     readonly app: string
@@ -103,6 +107,8 @@ export interface Containers {
    * image is missing, the name is taken, or the engine cannot see the agent's data folders.
    */
   create(order: ContainerOrder, signal: AbortSignal): Promise<string>
+  /** Call it before `start`, so that no output is lost. */
+  attach(id: string, session: SessionSpec, signal: AbortSignal): Promise<TaskStreams>
   /** Throws `PortTaken` when the container's port is in use. */
   start(id: string, signal: AbortSignal): Promise<void>
   /** Asks the container to end and forces it after `grace`; one that has ended already is no error. */

@@ -72,6 +72,8 @@ for (const type of [
   "release-selected",
   "restore-requested",
   "scaled",
+  "run-started",
+  "run-ended",
   "maintenance-started",
   "maintenance-ended",
   "release-command-started",

@@ -3,6 +3,7 @@ import { applicationCommands } from "./commands/applications.ts"
 import { learningCommands } from "./commands/learning.ts"
 import { operationCommands } from "./commands/operations.ts"
 import { rolloutCommands } from "./commands/rollouts.ts"
+import { runCommands } from "./commands/runs.ts"
 import { systemCommands } from "./commands/system.ts"
 import type { Definition } from "./definition.ts"
 
@@ -11,6 +12,7 @@ export const commands = {
   ...applicationCommands,
   ...rolloutCommands,
   ...operationCommands,
+  ...runCommands,
   ...learningCommands,
   ...systemCommands,
 } satisfies Readonly<Record<Command["type"], Definition>>

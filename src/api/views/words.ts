@@ -80,6 +80,10 @@ export function titleOf(event: Event): string {
       return `Release ${shortCommit(event.release)} selected`
     case "restore-requested":
       return `Rollback of ${event.region} to ${event.restore ? shortCommit(event.restore.release) : "its stable release"} requested`
+    case "run-started":
+      return `Command ${event.job} started on ${shortCommit(event.release)} in ${event.region}: ${event.command}`
+    case "run-ended":
+      return `Command ${event.job} ${"exitCode" in event.result ? `exited with code ${event.result.exitCode}` : `failed: ${event.result.failure}`}`
     case "scaled":
       return `Scaled ${event.process} to ${event.size} in ${event.region}`
     case "maintenance-started":

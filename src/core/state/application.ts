@@ -14,6 +14,7 @@ import type {
 import type { Migrations } from "../model/migrations.ts"
 import type { PlannedFailure } from "../model/planned-failure.ts"
 import type { EarnedAction, HookStage, Policy, RegionPolicy } from "../model/policy.ts"
+import type { RunResult, SessionSpec } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Rollout, TestRun } from "../rollout/rollout.ts"
 
@@ -42,6 +43,8 @@ export type Application = {
   readonly revertedRelease?: ReleaseId | undefined
   /** The one release command that may be running. It outlives a rollout that is cancelled. */
   readonly releaseJob?: ReleaseJob | undefined
+  /** One-off commands that are running or finished recently. */
+  readonly runs?: readonly Run[] | undefined
   /** In pipeline order, as the newest accepted commit lists them. */
   readonly regions: readonly Region[]
   /** The last rollouts of each region, and those that are still referred to (forget.ts). */
@@ -337,4 +340,23 @@ export type Quarantine = {
   readonly at: Instant
   readonly because: string
   readonly rollout: RolloutNumber | undefined
+}
+
+export type RunSpec = {
+  readonly job: JobId
+  readonly server: ServerName
+  readonly region: RegionName
+  readonly pool: RolloutNumber
+  readonly release: ReleaseId
+  readonly command: string
+  readonly timeout: Duration
+  readonly session: SessionSpec
+}
+
+export type Run = RunSpec & {
+  readonly by: string
+  readonly at: Instant
+  readonly result?: RunResult
+  /** The result is not from its agent, and no client may attach any more. */
+  readonly abandoned?: true
 }

@@ -19,6 +19,7 @@ import type {
   StickyPolicy,
   TimeoutPolicy,
 } from "../model/policy.ts"
+import type { SessionSpec } from "../model/session.ts"
 import type { SignalsPolicy } from "../model/signals.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Stage } from "../rollout/rollout.ts"
@@ -84,7 +85,7 @@ export type JobSpec = {
       readonly static?: string | undefined
     })
   /** Runs `instance.run.start` to completion, with an instance's environment and data but without traffic. */
-  | { readonly kind: "task"; readonly instance: InstanceSpec }
+  | ({ readonly kind: "task"; readonly instance: InstanceSpec } & Pick<JobVariables, "secrets">)
   | (TestAction &
       JobVariables & {
         readonly kind: "test"
@@ -115,6 +116,8 @@ export type InstanceSpec = {
   readonly release: ReleaseId
   readonly digest: Digest
   readonly run: RunPolicy
+  /** Marks a one-off command. Older agents reject this field, rather than publish the output as a log. */
+  readonly session?: SessionSpec | undefined
   /** Its configuration; absent when nothing was ever configured. */
   readonly configuration?: InstanceConfiguration | undefined
 }

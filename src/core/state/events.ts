@@ -13,9 +13,10 @@ import type {
 import type { Migrations } from "../model/migrations.ts"
 import type { EarnedAction, HookStage, Policy, Strategy } from "../model/policy.ts"
 import type { Bound } from "../model/proof.ts"
+import type { RunResult } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Gate, Hold, Look, Scale, Step, TestRun } from "../rollout/rollout.ts"
-import type { DrillResult, Lock, Restore, Source } from "../state/application.ts"
+import type { DrillResult, Lock, Restore, RunSpec, Source } from "../state/application.ts"
 
 /** A difference between an instance and its release, in files or environment. */
 export type Difference = {
@@ -168,6 +169,8 @@ export type Event =
       readonly restores?: RolloutNumber
       readonly scale?: Scale
     }
+  | ({ readonly type: "run-started" } & RunSpec)
+  | { readonly type: "run-ended"; readonly job: JobId; readonly result: RunResult; readonly abandoned?: true }
   | {
       readonly type: "release-command-started"
       readonly rollout: RolloutNumber

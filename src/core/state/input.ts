@@ -12,6 +12,7 @@ import type {
 } from "../model/ids.ts"
 import type { EarnedAction, Policy } from "../model/policy.ts"
 import type { Bound, Proof } from "../model/proof.ts"
+import type { SessionSpec } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
 import type { Stage } from "../rollout/rollout.ts"
@@ -79,6 +80,15 @@ export type Command =
       readonly reason: string
     }
   | { readonly type: "end-maintenance"; readonly region?: RegionName | undefined; readonly reason: string }
+  | {
+      readonly type: "run"
+      readonly runId: string
+      readonly region?: RegionName | undefined
+      readonly command: string
+      readonly timeout: Duration
+      readonly session: SessionSpec
+      readonly reason: string
+    }
   /** Resumes a held rollout, or the whole application when it is paused. */
   | { readonly type: "resume"; readonly rollout: RolloutNumber | undefined; readonly reason: string }
   | { readonly type: "pause"; readonly reason: string }
@@ -151,7 +161,12 @@ export type Fact =
       readonly gone: readonly CommitId[]
       readonly back: readonly CommitId[]
     }
-  | { readonly type: "job-ended"; readonly job: JobId; readonly outcome: JobOutcome }
+  | {
+      readonly type: "job-ended"
+      readonly job: JobId
+      readonly outcome: JobOutcome
+      readonly exitCode?: number | undefined
+    }
   | {
       readonly type: "observed"
       readonly servers: readonly ServerFacts[]

@@ -56,8 +56,10 @@ export function factsFor(
   if (laterThan(app, servers).length > 0) return [observed]
   const awaited = awaitedJobs(app)
   const jobs = [...world.servers.values()].flatMap((seen) =>
-    seen.jobs.flatMap(({ id, app: owner, outcome }): readonly Fact[] =>
-      owner === app.app && outcome && awaited.has(id) ? [{ type: "job-ended", job: id, outcome }] : [],
+    seen.jobs.flatMap(({ id, app: owner, outcome, exitCode }): readonly Fact[] =>
+      owner === app.app && outcome && awaited.has(id)
+        ? [{ type: "job-ended", job: id, outcome, exitCode }]
+        : [],
     ),
   )
   return [...jobs, observed]

@@ -12,7 +12,7 @@ export function wordsOf(command: string): readonly string[] {
 }
 
 /** A shell as process 1 ignores SIGTERM, so the last program of a simple command list replaces it. */
-function execLast(command: string): string {
+export function execLast(command: string): string {
   if (/\$\(|`|\btrap\b/.test(command)) return command
   const masked = command.replace(/\\.|'[^']*'|"(?:\\.|[^"\\])*"|\$\{[^}]*\}|>&/gs, (text) =>
     "%".repeat(text.length),

@@ -2,7 +2,7 @@ import { toldTo } from "../../core/model/configuration-payload.ts"
 import type { Digest } from "../../core/model/ids.ts"
 import type { Difference, Exit } from "../../core/state/events.ts"
 import type { Clock } from "../../ports/clock.ts"
-import type { Compute, ComputeSpec, RunningInstance } from "../../ports/compute.ts"
+import type { Compute, ComputeSpec, RunningInstance, TaskStreams } from "../../ports/compute.ts"
 import {
   type Container,
   type ContainerOrder,
@@ -63,6 +63,7 @@ class DockerCompute implements Compute {
   readonly #orders: ContainerOrders
   readonly #configurations: ConfigurationMounts
   readonly #data: DataFolders
+  readonly #streams = new Map<string, TaskStreams>()
   readonly #logs: ContainerLogs
   readonly #ordered = new Set<string>()
   readonly #containerList: ContainerListCache
@@ -99,7 +100,12 @@ class DockerCompute implements Compute {
     let id = known?.id ?? (await this.#create(spec, by, signal))
     for (let tries = 1; ; tries++) {
       try {
-        return await containers.start(id, signal)
+        const streams = spec.session && (await containers.attach(id, spec.session, signal))
+        if (streams) this.#streams.set(spec.id, streams)
+        await containers.start(id, signal)
+        // Only a running container can be resized, and a short command may have exited already.
+        if (spec.session?.terminal) await streams?.resize(spec.session.terminal).catch(() => undefined)
+        return
       } catch (error) {
         if (!(error instanceof PortTaken) || tries === mostPortsTried) throw error
         await containers.remove(id, signal)
@@ -138,6 +144,10 @@ class DockerCompute implements Compute {
     }
     const { mounts, warnings } = await this.#data.open(app, region, data, files)
     return { mounts: [...mounts, ...(await this.#data.openWritable(spec.id, writable, files))], warnings }
+  }
+
+  streams(id: string): TaskStreams | undefined {
+    return this.#streams.get(id)
   }
 
   async stop(id: string, grace: number, signal: AbortSignal): Promise<void> {
@@ -183,6 +193,7 @@ class DockerCompute implements Compute {
     await this.#data.removeWritable(id)
     await this.#orders.forget(id)
     this.#warnings.delete(id)
+    this.#streams.delete(id)
     this.#logs.leave(id)
     this.#ordered.delete(id)
     this.#looked.delete(id)
@@ -190,8 +201,10 @@ class DockerCompute implements Compute {
   }
 
   #describe(id: string, container: Container, processes: readonly Process[]): RunningInstance {
-    this.#logs.follow(id, container.id)
-    const running = container.state === "running" && !this.#died(id, container, processes)
+    const isAttached = this.#streams.has(id)
+    if (!isAttached) this.#logs.follow(id, container.id)
+    // An engine reports the exit of an attached container only after its output has been read.
+    const running = container.state === "running" && (isAttached || !this.#died(id, container, processes))
     const total = (of: "memory" | "cpuSeconds"): number | undefined =>
       processes.length > 0 ? processes.reduce((sum, one) => sum + one[of], 0) : undefined
     return {
@@ -202,7 +215,7 @@ class DockerCompute implements Compute {
       exit: running ? undefined : exitOf(container, this.#ordered.has(id)),
       memory: total("memory"),
       cpuSeconds: total("cpuSeconds"),
-      differences: running ? this.#differences(id, container, processes) : [],
+      differences: running && !isAttached ? this.#differences(id, container, processes) : [],
       warnings: this.#warnings.get(id),
     }
   }
@@ -297,6 +310,7 @@ const orderOf = (
   cpus: spec.run.cpus ?? defaultCpus,
   configuration,
   data,
+  ...(spec.session && { session: spec.session }),
   about: { app: by.app, region: spec.region, release: spec.release, instance: spec.id, epoch: by.epoch },
 })
 

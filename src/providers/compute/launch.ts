@@ -7,19 +7,23 @@ const runAndRecordExit = 'sh -c "$1" 4>&-; code=$?; echo $code >&4; exit $code'
 
 export type Launched = { readonly child: ChildProcess; readonly pid: number; readonly go: () => void }
 
-/** Starts a command behind the gate, in its own process group; its output goes to `log`. */
-export async function launch(order: {
+export type LaunchSpec = {
   readonly command: string
   readonly cwd: string
   readonly env: Readonly<Record<string, string>>
-  readonly log: number
+  readonly stdio: readonly [stdin: "ignore" | "pipe", stdout: number, stderr: number]
+  /** Opens descriptor 5, to which the command writes the name of its terminal. */
+  readonly reportsTerminal?: boolean
   /** A file that receives the exit code, which otherwise only the parent process learns. */
   readonly exitFile?: number | undefined
   /** The command prefix for another user and limits. */
   readonly before: readonly string[]
   /** Whether the group may write files that the instance creates. */
   readonly shares: boolean
-}): Promise<Launched> {
+}
+
+/** Starts a command behind the gate, in its own process group. */
+export async function launch(order: LaunchSpec): Promise<Launched> {
   const [file = "sh", ...args] = [
     ...order.before,
     "sh",
@@ -32,7 +36,7 @@ export async function launch(order: {
   const child = spawn(file, args, {
     cwd: order.cwd,
     detached: true,
-    stdio: ["ignore", order.log, order.log, "pipe", order.exitFile ?? "ignore"],
+    stdio: [...order.stdio, "pipe", order.exitFile ?? "ignore", order.reportsTerminal ? "pipe" : "ignore"],
     env: order.env,
   })
   const pid = await new Promise<number>((resolve, reject) => {

@@ -6,7 +6,7 @@ import type { AppName } from "../../core/model/ids.ts"
 import type { Difference, Exit } from "../../core/state/events.ts"
 import type { Artifacts, SharedCopies } from "../../ports/artifacts.ts"
 import type { Clock } from "../../ports/clock.ts"
-import type { Compute, ComputeSpec, RunningInstance } from "../../ports/compute.ts"
+import type { Compute, ComputeSpec, RunningInstance, TaskStreams } from "../../ports/compute.ts"
 import { discard } from "../../ports/file-trees.ts"
 import type { Fence } from "../../ports/router.ts"
 import { type Account, become, freeAccountId, type Isolation, isolationIn } from "./accounts.ts"
@@ -15,11 +15,12 @@ import { FileChecks } from "./file-checks.ts"
 import { FileDrift } from "./file-drift.ts"
 import { makeWritable, writableFolders } from "./instance-folders.ts"
 import { InstanceProcesses, isAlive, type Leader, pidScope } from "./instance-processes.ts"
-import { launch } from "./launch.ts"
+import { type LaunchSpec, launch } from "./launch.ts"
 import { inspectMachine, type MachineInspection } from "./machine-inspection.ts"
 import { refusePodFields } from "./no-pod-fields.ts"
 import { PortRange } from "./port-range.ts"
 import { startOf, type Usage, usageByGroup } from "./proc.ts"
+import { launchAttached } from "./process-streams.ts"
 import { RunningDrift, type Settled, settledAs } from "./running-drift.ts"
 
 /** The stored record of an instance, from which a new agent finds it again. */
@@ -74,6 +75,7 @@ class ProcessCompute implements Compute {
   readonly #known = new Map<string, Record>()
   readonly #files: FileChecks
   readonly #data: DataFolders
+  readonly #streams = new Map<string, TaskStreams>()
   readonly #drift = new Map<string, Looked>()
   #around: { readonly at: number; readonly found: MachineInspection } | undefined
   #usage: { readonly at: number; readonly found: ReadonlyMap<number, Usage> } | undefined
@@ -144,10 +146,10 @@ class ProcessCompute implements Compute {
     const log = openSync(join(this.#parts.dir, "logs", `${spec.id}.log`), "a", 0o600)
     const exitFile = spec.task && openSync(join(home, "exit-code"), "w", 0o600)
     try {
-      const { child, pid, go } = await launch({
+      const launchSpec: LaunchSpec = {
         command: spec.run.start,
         cwd: join(home, "app"),
-        log,
+        stdio: ["ignore", log, log],
         exitFile,
         before: account ? become(account) : [],
         shares: prepared.dataOwner !== undefined,
@@ -164,7 +166,10 @@ class ProcessCompute implements Compute {
           IMMUNITY_REGION: spec.region,
           IMMUNITY_INSTANCE: spec.id,
         },
-      })
+      }
+      const attached = spec.session && (await launchAttached(launchSpec, spec.session, home, account))
+      if (attached) this.#streams.set(spec.id, attached.streams)
+      const { child, pid, go } = attached ?? (await launch(launchSpec))
       const exited = new Promise<Exit>((resolve) =>
         child.once("exit", (code, signal) => resolve(exitOf(code, signal))),
       )
@@ -190,6 +195,10 @@ class ProcessCompute implements Compute {
       closeSync(log)
       if (exitFile !== undefined) closeSync(exitFile)
     }
+  }
+
+  streams(id: string): TaskStreams | undefined {
+    return this.#streams.get(id)
   }
 
   async stop(id: string, grace: number, signal: AbortSignal): Promise<void> {
@@ -242,6 +251,7 @@ class ProcessCompute implements Compute {
     this.#drift.delete(id)
     this.#files.forget(id)
     this.#exits.delete(id)
+    this.#streams.delete(id)
     await discard(this.#home(id))
     // Delayed, so that a replacement, or the instances that follow a release command, can reuse the files.
     this.#pruneTimer ??= setTimeout(() => {

@@ -3,7 +3,9 @@ import { createInterface } from "node:readline"
 import type { Readable } from "node:stream"
 import type { Static, TSchema } from "typebox"
 import type { Digest } from "../../core/model/ids.ts"
+import type { SessionSpec } from "../../core/model/session.ts"
 import type { Difference } from "../../core/state/events.ts"
+import type { TaskStreams } from "../../ports/compute.ts"
 import {
   type Container,
   type ContainerOrder,
@@ -27,6 +29,7 @@ import {
   read,
   Version,
 } from "./api-schemas.ts"
+import { attachTo } from "./attach.ts"
 import { buildImage } from "./build.ts"
 import { changedFiles, changedSettings } from "./compare.ts"
 import { filesOf, seesFolder } from "./files.ts"
@@ -90,12 +93,18 @@ class DockerEngine implements Containers {
     if (refusal !== undefined) throw new Error(refusal)
     const shown = this.#shownTo(order)
     const image = await this.#local(order.image, signal)
-    const made = await this.#maybe(Created, {
-      method: "POST",
-      path: "/containers/create",
-      query: { name: order.name },
-      body: bodyOf(order, this.#host, { [mark]: this.#owner }, shown, image),
-      signal,
+    const create = (init: boolean): Promise<Static<typeof Created> | undefined> =>
+      this.#maybe(Created, {
+        method: "POST",
+        path: "/containers/create",
+        query: { name: order.name },
+        body: bodyOf(order, this.#host, { [mark]: this.#owner }, shown, image, init),
+        signal,
+      })
+    // Process 1 ignores Ctrl-C by default, so a one-off command gets an init process if the engine has one.
+    const made = await create(order.session !== undefined).catch((error: unknown) => {
+      if (order.session && error instanceof EngineRefused) return create(false)
+      throw error
     })
     if (!made)
       throw new Error(`there is no image ${order.image} on this server; build it again or copy it here`)
@@ -120,6 +129,11 @@ class DockerEngine implements Containers {
     const folder = shown.find(({ writable }) => writable)
     if (!folder || (await seesFolder(this.#socket, id, folder, signal))) return undefined
     return `the engine at ${this.#socket} does not see ${folder.source}, where this agent keeps data: it runs elsewhere; run.data needs an engine on the agent's own machine`
+  }
+
+  async attach(id: string, session: SessionSpec, signal: AbortSignal): Promise<TaskStreams> {
+    if (!(await this.#isOurs(id, signal))) throw new Error(`the container ${id} is gone`)
+    return attachTo(this.#socket, id, session, signal)
   }
 
   async start(id: string, signal: AbortSignal): Promise<void> {

@@ -2,6 +2,7 @@ import { randomInt } from "node:crypto"
 import { Type } from "typebox"
 import { Value } from "typebox/value"
 import { type ContainerOrder, userInside } from "../../ports/containers.ts"
+import { SessionFields } from "../../ports/session-schemas.ts"
 
 const MiB = 1024 ** 2
 const plain = (maxLength: number) => Type.String({ maxLength, pattern: "^[^\\u0000]*$" })
@@ -43,6 +44,7 @@ const Order = Type.Object(
         { maxItems: 40 },
       ),
     ),
+    session: Type.Optional(SessionFields),
     about: Type.Object(
       {
         app: name(40),
@@ -105,6 +107,7 @@ export const bodyOf = (
   mark: Readonly<Record<string, string>>,
   shown: readonly BindMount[] = [],
   image: string = order.image,
+  init = false,
 ): unknown => ({
   Image: image,
   // Podman before 5.5.1 ignores an empty entrypoint and uses the image's.
@@ -112,6 +115,8 @@ export const bodyOf = (
   Cmd: order.command.slice(1),
   Env: Object.entries({ ...order.env, ...order.secretEnv }).map(([name, value]) => `${name}=${value}`),
   User: user,
+  ...(order.session?.stdin && { OpenStdin: true, StdinOnce: true, AttachStdin: true }),
+  ...(order.session?.terminal && { Tty: true }),
   Labels: {
     ...Object.fromEntries(
       Object.entries(order.about).map(([name, value]) => [`immunity.${name}`, String(value)]),
@@ -134,6 +139,7 @@ export const bodyOf = (
     NanoCpus: Math.round(order.cpus * 1e9),
     PortBindings: publishedOf(order, host),
     RestartPolicy: { Name: "no" },
-    LogConfig: { Type: "json-file", Config: { "max-size": "10m" } },
+    ...(init && { Init: true }),
+    LogConfig: order.session ? { Type: "none" } : { Type: "json-file", Config: { "max-size": "10m" } },
   },
 })

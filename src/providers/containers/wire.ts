@@ -1,5 +1,5 @@
 import { type IncomingMessage, request } from "node:http"
-import { PassThrough, pipeline, type Readable } from "node:stream"
+import { type Duplex, PassThrough, pipeline, type Readable } from "node:stream"
 import { text as textOf } from "node:stream/consumers"
 
 /** The version of the Engine API that this code uses. All Podmans support it; Docker 29 refuses it. */
@@ -56,6 +56,31 @@ export async function open(
     agreed.set(socketPath, nearest)
     return send(socketPath, `/v${nearest}`, order)
   }
+}
+
+/** Turns a request into a two-way connection. An earlier request must have negotiated the API version. */
+export function upgrade(socketPath: string, endpoint: string, signal: AbortSignal): Promise<Duplex> {
+  const path = `/v${agreed.get(socketPath) ?? ours}${endpoint}`
+  const headers = { host: "engine", connection: "Upgrade", upgrade: "tcp" }
+  return new Promise((resolve, reject) => {
+    const pending = request({ socketPath, method: "POST", path, headers, agent: false })
+    // As a request option, the signal would also close the upgraded connection.
+    const abort = (): void => void pending.destroy(signal.reason)
+    signal.addEventListener("abort", abort)
+    pending.on("upgrade", (_, connection, head) => {
+      signal.removeEventListener("abort", abort)
+      connection.unshift(head)
+      // Without a listener, an error before the first read would crash the agent.
+      resolve(connection.on("error", () => undefined))
+    })
+    pending.on("response", (response) =>
+      textOf(response).then(
+        (text) => reject(new EngineRefused(response.statusCode ?? 0, messageIn(text))),
+        reject,
+      ),
+    )
+    pending.on("error", reject).end()
+  })
 }
 
 /** A tar can be sent only once, so the API version must be known before. */
@@ -142,13 +167,19 @@ export async function demultiplex(
   answer: AsyncIterable<Uint8Array>,
   write: (chunk: Uint8Array) => void,
 ): Promise<void> {
+  for await (const { data } of frames(answer)) write(data)
+}
+
+export async function* frames(
+  answer: AsyncIterable<Uint8Array>,
+): AsyncGenerator<{ readonly isStderr: boolean; readonly data: Uint8Array }> {
   let rest = Buffer.alloc(0)
   for await (const chunk of answer) {
     rest = Buffer.concat([rest, chunk])
     while (rest.length >= 8) {
       const length = rest.readUInt32BE(4)
       if (rest.length < 8 + length) break
-      write(rest.subarray(8, 8 + length))
+      yield { isStderr: rest[0] === 2, data: rest.subarray(8, 8 + length) }
       rest = rest.subarray(8 + length)
     }
   }

@@ -1,0 +1,47 @@
+import { rm } from "node:fs/promises"
+import { join } from "node:path"
+import type { JobId } from "../core/model/ids.ts"
+import { readJson, writeAtomically } from "./files.ts"
+import { logPath } from "./job-records.ts"
+import { LogFile } from "./log-file.ts"
+import { LogTail } from "./log-tail.ts"
+
+export const maskedLogPath = (dir: string, id: JobId): string => join(dir, "tasks", `${id}.log`)
+
+/** A copy of a task's log with secrets masked. The provider writes the original, also while no agent runs. */
+export class MaskedLog {
+  readonly #path: string
+  readonly #original: string
+  readonly #secretsFile: string
+  #copy: { readonly from: LogTail; readonly to: LogFile } | undefined
+
+  constructor(dir: string, id: JobId) {
+    this.#original = logPath(dir, id)
+    this.#path = maskedLogPath(dir, id)
+    this.#secretsFile = join(dir, "tasks", `${id}.secrets`)
+  }
+
+  /** The values are stored while the task runs, because a restarted agent makes the copy again. */
+  saveSecrets(values: readonly string[]): Promise<void> {
+    return writeAtomically(this.#secretsFile, JSON.stringify(values))
+  }
+
+  removeSecrets(): Promise<void> {
+    return rm(this.#secretsFile, { force: true })
+  }
+
+  async update(): Promise<void> {
+    if (!this.#copy) {
+      const secrets = (await readJson(this.#secretsFile)) as readonly string[] | undefined
+      if (!secrets) return
+      await rm(this.#path, { force: true })
+      this.#copy = { from: new LogTail(this.#original), to: new LogFile(this.#path, secrets) }
+    }
+    for await (const bytes of this.#copy.from.read()) this.#copy.to.write(bytes)
+  }
+
+  close(): void {
+    this.#copy?.to.close()
+    this.#copy = undefined
+  }
+}

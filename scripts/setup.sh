@@ -9,6 +9,7 @@
 #   scripts/setup.sh tests    also the system packages that tests need (Chromium, Prometheus, PostgreSQL, HAProxy,
 #                             PgBouncer, nginx, Podman, a registry, a certificate authority, Git LFS)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
+#   scripts/setup.sh apps     also Django, pip, PostgreSQL, Chromium and Podman, for test:apps
 #   scripts/setup.sh docker   also Docker, to run the tests with containers on it (IMMUNITY_OWN_ENGINE=docker)
 set -eu
 cd "$(dirname "$0")/.."
@@ -31,7 +32,7 @@ if [ ! -f dist/.built ] || [ -n "$newer" ]; then
 fi
 
 what=${1:-}
-case $what in tests | routers | containers | faults | docker | kubernetes) ;; *) exit 0 ;; esac
+case $what in tests | apps | routers | containers | faults | docker | kubernetes) ;; *) exit 0 ;; esac
 missing=
 if [ "$what" = tests ] || [ "$what" = routers ] || [ "$what" = faults ]; then
   [ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || missing="$missing haproxy"
@@ -42,7 +43,7 @@ fi
 if [ "$what" = routers ] || [ "$what" = faults ]; then
   ls /usr/lib/*/faketime/libfaketimeMT.so.1 >/dev/null 2>&1 || missing="$missing libfaketime"
 fi
-if [ "$what" = containers ] || [ "$what" = tests ] || [ "$what" = kubernetes ]; then
+if [ "$what" = containers ] || [ "$what" = apps ] || [ "$what" = tests ] || [ "$what" = kubernetes ]; then
   command -v podman >/dev/null 2>&1 || missing="$missing podman"
   # Without systemd on mixed cgroups only runc works; podman only recommends what gives containers a network.
   command -v runc >/dev/null 2>&1 || missing="$missing runc"
@@ -52,11 +53,16 @@ fi
 if [ "$what" = tests ] || [ "$what" = faults ]; then
   command -v prometheus >/dev/null 2>&1 || missing="$missing prometheus"
 fi
-if [ "$what" = tests ] || [ "$what" = faults ] || [ "$what" = kubernetes ]; then
+if [ "$what" = tests ] || [ "$what" = faults ] || [ "$what" = apps ] || [ "$what" = kubernetes ]; then
   [ -d /usr/lib/postgresql ] || missing="$missing postgresql"
 fi
-if [ "$what" = tests ]; then
+if [ "$what" = apps ]; then
+  /usr/bin/python3 -c "import pip" 2>/dev/null || missing="$missing python3-pip"
+fi
+if [ "$what" = tests ] || [ "$what" = apps ]; then
   command -v chromium >/dev/null 2>&1 || missing="$missing chromium"
+fi
+if [ "$what" = tests ]; then
   command -v pebble >/dev/null 2>&1 || missing="$missing pebble"
   command -v git-lfs >/dev/null 2>&1 || missing="$missing git-lfs"
   command -v pgbouncer >/dev/null 2>&1 || [ -x /usr/sbin/pgbouncer ] || missing="$missing pgbouncer"
@@ -104,6 +110,9 @@ fetch_program() { # folder, a program that must be in it, packages
   echo "  or the tests that need it will be counted as skipped." >&2
 }
 [ "$what" != tests ] || fetch_program "${IMMUNITY_GITEA:-$cache/gitea}" gitea gitea=1.25
+[ "$what" != apps ] ||
+  fetch_program "${IMMUNITY_DJANGO:-$cache/django}" django-admin \
+    python=3.12 django=5.2 gunicorn psycopg whitenoise dj-database-url
 [ "$what" != kubernetes ] || fetch_program "${IMMUNITY_TRAEFIK:-$cache/traefik}" traefik traefik=3.7
 [ "$what" != kubernetes ] ||
   fetch_program "${IMMUNITY_KUBERNETES:-$cache/kubernetes}" coredns \

@@ -1,8 +1,10 @@
+import { nextGenerator, viteGenerator } from "../apps/generators.ts"
+
 export type Release = { readonly version: string; readonly throws?: boolean }
 
 export type Frontend = {
   readonly name: string
-  /** The arguments of npx that generate the project in a folder called `name`. */
+  /** The arguments of npx that generate the project in the current folder. */
   readonly generator: readonly string[]
   /** The files that a release adds to the generated project. Every chunk changes with the version. */
   readonly files: (release: Release) => Readonly<Record<string, string>>
@@ -15,7 +17,7 @@ export const thrownMessage = "the cart is not configured"
 export const frontends: readonly Frontend[] = [
   {
     name: "vite-shop",
-    generator: ["create-vite@latest", "vite-shop", "--template", "react", "--no-interactive"],
+    generator: viteGenerator,
     interactions: ["lazy", "navigate"],
     files: (release) => ({
       "src/lazy.js": lazyChunk(release),
@@ -31,10 +33,7 @@ ${homePage(
   },
   {
     name: "next-shop",
-    generator:
-      "create-next-app@latest next-shop --js --app --no-tailwind --no-linter --no-src-dir --empty --use-npm --skip-install --disable-git --yes".split(
-        " ",
-      ),
+    generator: nextGenerator,
     interactions: ["lazy", "action", "navigate"],
     files: (release) => ({
       "app/lazy.js": lazyChunk(release),

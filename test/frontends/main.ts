@@ -3,6 +3,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict"
 import { parseArgs } from "node:util"
 import type { RolloutView } from "../../src/api/contract/views.ts"
+import { print, Report } from "../apps/report.ts"
 import { noBrowser, openBrowser } from "../support/browser.ts"
 import { Cluster } from "../support/cluster.ts"
 import { pause, until } from "../support/until.ts"
@@ -22,29 +23,23 @@ if (chosen.length === 0)
   throw new Error(`--only must be one of ${frontends.map(({ name }) => name)}, not "${options.only}"`)
 /** Shorter windows leave no time for 200 loads. */
 const minLoads = options.window === undefined ? 200 : 20
-const counts = { passed: 0, failed: 0 }
-const print = (line: string): void => void process.stdout.write(`${line}\n`)
+const report = new Report()
 
 const browser = await openBrowser()
-const cluster = await Cluster.open(2 * frontends.length, () => "")
+const cluster = await Cluster.open(0, () => "")
 try {
   cluster.serve()
   await until("the control plane", () => cluster.ask("GET", "/v1/apps"))
-  await Promise.all(
-    chosen.map((frontend, i) =>
-      scenario(new Site(frontend, cluster, cluster.ports.slice(1 + 2 * i, 3 + 2 * i))),
-    ),
-  )
+  await Promise.all(chosen.map((frontend) => scenario(new Site(frontend, cluster))))
 } finally {
   await browser.close()
   for (const left of await cluster.close()) print(`left behind: ${left}`)
 }
-print(`${counts.passed} passed, ${counts.failed} failed, 0 skipped`)
-process.exit(counts.failed === 0 ? 0 : 1)
+report.exit()
 
 async function scenario(site: Site): Promise<void> {
   const { interactions } = site.frontend
-  const isLive = await check(site, "first release", async () =>
+  const isLive = await report.check(site.name, "first release", async () =>
     succeeded(await site.follow(await site.create({ version: "v1" }, options))),
   )
   if (!isLive) return
@@ -53,8 +48,8 @@ async function scenario(site: Site): Promise<void> {
   for (const tab of [alone, besideNewTab]) await tab.load(site.url)
 
   const loads: Load[] = []
-  await check(site, "good release", async () => succeeded(await releaseUnderLoad(site, loads)))
-  await check(site, "page loads while traffic was split", async () => {
+  await report.check(site.name, "good release", async () => succeeded(await releaseUnderLoad(site, loads)))
+  await report.check(site.name, "page loads while traffic was split", async () => {
     const broken = loads.flatMap(({ error }) => error ?? [])
     const [v1 = 0, v2 = 0] = ["v1", "v2"].map((one) => loads.filter(({ version }) => version === one).length)
     const summary = `${broken.length} of ${loads.length} broken (${v1} on v1, ${v2} on v2)`
@@ -62,18 +57,18 @@ async function scenario(site: Site): Promise<void> {
     ok(loads.length >= minLoads && Math.min(v1, v2) >= minLoads / 10, `too few loads: ${summary}`)
     return summary
   })
-  await check(site, "old tab", async () => {
+  await report.check(site.name, "old tab", async () => {
     deepEqual(new Set(await alone.use(interactions)), new Set(["v1"]))
     equal(await alone.load(site.url), "v2")
     return `${interactions.join(", ")} on v1; v2 after a reload`
   })
-  await check(site, "old tab beside a new tab", async () => {
+  await report.check(site.name, "old tab beside a new tab", async () => {
     equal(await (await Tab.open(shared)).load(site.url), "v2")
     const versions = await besideNewTab.use(interactions)
     return interactions.map((name, i) => `${name} on ${versions[i]}`).join(", ")
   })
-  await check(site, "bundle that throws", async () => {
-    const { summary } = await site.follow(site.commit({ version: "v3", throws: true }))
+  await report.check(site.name, "bundle that throws", async () => {
+    const { summary } = await site.follow(site.release({ version: "v3", throws: true }))
     ok(summary.region === "sandbox" && summary.sentence.includes(thrownMessage), summary.sentence)
     deepEqual(await visit(site), { version: "v2" })
     return summary.sentence
@@ -94,7 +89,7 @@ async function releaseUnderLoad(site: Site, loads: Load[]): Promise<RolloutView>
     }
   })
   try {
-    const view = await site.follow(site.commit({ version: "v2" }), (update) => {
+    const view = await site.follow(site.release({ version: "v2" }), (update) => {
       const { region, phase, weight } = update.summary
       isSplit = region === "production" && weight > 0 && weight < 100
       const state = `${region} ${phase} at ${weight}%, ${update.window?.extensions ?? 0} extensions`
@@ -135,16 +130,4 @@ function printVerdicts({ frontend }: Site, { look }: RolloutView): void {
 function succeeded({ summary }: RolloutView): string {
   ok(summary.phase === "succeeded", summary.sentence)
   return summary.sentence
-}
-
-async function check({ frontend }: Site, title: string, run: () => Promise<string>): Promise<boolean> {
-  const startedAt = performance.now()
-  const [passed, detail] = await run().then(
-    (text) => [true, text] as const,
-    (error: Error) => [false, error.message] as const,
-  )
-  const seconds = Math.round((performance.now() - startedAt) / 1_000)
-  print(`${passed ? "ok  " : "FAIL"} ${frontend.name}, ${title} (${seconds}s): ${detail}`)
-  counts[passed ? "passed" : "failed"]++
-  return passed
 }

@@ -6,7 +6,7 @@ import { promisify } from "node:util"
 const run = promisify(execFile)
 
 /** A public application with its repository, and changes that its developers could make. */
-export type Application = {
+export type Package = {
   readonly name: string
   /** Downloads its files into an empty folder. Throws when the package registry cannot be reached. */
   readonly fetch: (folder: string) => Promise<void>
@@ -17,7 +17,7 @@ export type Application = {
   readonly paths: readonly string[]
 }
 
-export const applications: readonly Application[] = [
+export const packages: readonly Package[] = [
   {
     name: "json-server",
     async fetch(folder) {

@@ -1,6 +1,6 @@
 /**
- * Measures the replacement of 3, 10 and 30 instances by each strategy, and the swap back. Usage:
- * node bench/deploy/main.ts [--compute process|docker|both] [--sizes 3,10] [--strategies canary] [--json]
+ * Measures rollouts by each strategy, then scaling and rollback. Options: --only rollouts|operations, --json,
+ * --compute process|docker|both, --sizes 3,10, --strategies canary, --files 0,20000 (added to the artifact).
  */
 import { join } from "node:path"
 import { parseArgs } from "node:util"
@@ -8,6 +8,7 @@ import { buildBaseImage } from "../../src/main/containers/base-image.ts"
 import { type OwnEngine, startEngine } from "../../src/main/containers/own-engine.ts"
 import { removeFolder, temporaryFolder } from "../../src/main/demo/leftovers.ts"
 import { type Direct, plainContainers, plainProcesses } from "./direct.ts"
+import { measureOperations, type Operation } from "./operations.ts"
 import { batches, type Runtime, type Strategy, strategies, trial } from "./trial.ts"
 
 const { values } = parseArgs({
@@ -16,6 +17,8 @@ const { values } = parseArgs({
     sizes: { type: "string", default: "3,10,30" },
     strategies: { type: "string", default: strategies.join(",") },
     "start-up": { type: "string", default: "1000" },
+    only: { type: "string" },
+    files: { type: "string", default: "0,20000" },
     json: { type: "boolean", default: false },
   },
 })
@@ -23,6 +26,12 @@ const sizes = values.sizes.split(",").map(Number)
 const startMs = Number(values["start-up"])
 if (sizes.some((size) => !(size > 0)) || Number.isNaN(startMs))
   throw new Error("--sizes and --start-up are numbers")
+const fileCounts = values.files.split(",").map(Number)
+if (!fileCounts.every((count) => Number.isInteger(count) && count >= 0))
+  throw new Error(`--files must be whole numbers such as 0,20000, not "${values.files}"`)
+if (![undefined, "rollouts", "operations"].includes(values.only))
+  throw new Error(`--only must be rollouts or operations, not "${values.only}"`)
+const operations: (Operation & { readonly compute: string; readonly files: number })[] = []
 const chosen = values.strategies.split(",").map((name): Strategy => {
   const found = strategies.find((strategy) => strategy === name)
   if (!found) throw new Error(`${name} is not a strategy; choose among ${strategies.join(", ")}`)
@@ -50,7 +59,7 @@ async function composed(direct: Direct, size: number): Promise<number> {
 
 async function measure(compute: string, direct: Direct, runtime: Runtime) {
   const rows = []
-  for (const size of sizes) {
+  for (const size of values.only === "operations" ? [] : sizes) {
     const compose = round(await composed(direct, size))
     for (const strategy of chosen) {
       const started = () => sumOfStarts(direct, strategy, size)
@@ -87,6 +96,13 @@ async function measure(compute: string, direct: Direct, runtime: Runtime) {
       rows.push(row)
     }
   }
+  for (const files of values.only === "rollouts" ? [] : fileCounts)
+    for (const row of await measureOperations(files, startMs, runtime, direct)) {
+      tell(
+        `${row.passed ? "ok  " : "FAIL"} ${compute}, ${files} added files, ${row.operation}: ${row.seconds} s, of which start-up ${row.startUp} s and overhead ${row.overhead} s; ${row.failed} of ${row.requests} requests failed`,
+      )
+      operations.push({ compute, files, ...row })
+    }
   await direct.close()
   return rows
 }
@@ -115,6 +131,8 @@ const contained = values.compute === "process" ? { rows: [] } : await withContai
 const result = {
   startUpSeconds: startMs / 1_000,
   rows: [...plain, ...contained.rows],
+  operations,
   ...("skipped" in contained ? { skipped: contained.skipped } : {}),
 }
+if (operations.some(({ passed }) => !passed)) process.exitCode = 1
 if (values.json) process.stdout.write(`${JSON.stringify(result)}\n`)

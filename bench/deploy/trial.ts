@@ -31,7 +31,7 @@ export type Trial = {
   readonly answers: number
 }
 
-const patience = 600_000
+export const patience = 600_000
 
 /**
  * Replaces a region's release through control plane, agent and router, and swaps it back. Returns seconds.
@@ -98,7 +98,7 @@ async function drilled(cluster: Cluster): Promise<number> {
   return rebuiltMs / 1_000
 }
 
-async function phase(
+export async function phase(
   cluster: Cluster,
   rollout: number,
   wanted: readonly string[],

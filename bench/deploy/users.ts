@@ -1,7 +1,12 @@
 import { Agent, request } from "node:http"
 
 /** One answer as a user received it; the time is that of the wall clock. */
-type Answered = { readonly at: number; readonly release: string | undefined; readonly ok: boolean }
+type Answered = {
+  readonly at: number
+  readonly release: string | undefined
+  readonly instance?: string
+  readonly ok: boolean
+}
 
 /** A few users who each send one request after the other. */
 export class Users {
@@ -39,7 +44,12 @@ export class Users {
           answer.on("end", () =>
             // Papi fails once in a thousand requests by itself; only answers without a release count as
             // failures.
-            resolve({ at: Date.now(), release: String(release), ok: typeof release === "string" }),
+            resolve({
+              at: Date.now(),
+              release: String(release),
+              instance: String(answer.headers["x-instance"]),
+              ok: typeof release === "string",
+            }),
           )
         },
       )

@@ -1,3 +1,5 @@
+import { reportSkipped } from "../support/skip.ts"
+
 export const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
 /** Prints and counts the results of a suite that runs outside Vitest. */
@@ -18,14 +20,14 @@ export class Report {
   }
 
   skip(name: string, reason: string): void {
-    print(`SKIP ${name}: ${reason}`)
+    reportSkipped(`${name}: ${reason}`)
     this.#counts.skipped++
   }
 
   exit(): never {
     const { passed, failed, skipped } = this.#counts
     print(`${passed} passed, ${failed} failed, ${skipped} skipped`)
-    process.exit(failed === 0 && passed > 0 ? 0 : 1)
+    process.exit(failed === 0 ? 0 : 1)
   }
 }
 

@@ -37,7 +37,7 @@ export async function connectForge(
   if (kind === undefined)
     throw new Stop(
       exit.usage,
-      `${known === undefined ? "the standard input" : `the address ${name}`} must be that of a repository's API, such as https://TOKEN@api.github.com/repos/OWNER/NAME; docs/guides has a page for each forge`,
+      `${known === undefined ? "the standard input" : `the address ${name}`} must be that of a repository's API, such as https://TOKEN@api.github.com/repos/OWNER/NAME; see docs/guides/git-hosts.md`,
     )
   if (known === undefined) writeSecret(folders.webhooks, name, address)
   await forgeBehind(folders, app, name)

@@ -7,6 +7,9 @@ import { type Order, patience, until } from "./follow.ts"
 import { line, print, processSummary } from "./print.ts"
 import { client } from "./target.ts"
 
+/** A slow start times out and succeeds when it is retried, so only a lasting problem fails the command. */
+const startProblemGraceMs = 60_000
+
 export async function scale(
   app: string,
   words: readonly string[],
@@ -23,6 +26,7 @@ export async function scale(
   const done = await send(options, "scale", { app, region, reason, sizes: Object.fromEntries(sizes) })
   if (options.detach) return print(options, done, () => line("accepted"))
   let regions: readonly RegionView[] = []
+  let failingSince: number | undefined
   process.exitCode = exit.running
   await until(limit, `scaling ${app}`, async () => {
     const view = await client(options).get<AppView>(`/v1/apps/${app}`)
@@ -33,9 +37,10 @@ export async function scale(
     const isReady = regions.every(({ processes = [] }) =>
       processes.every(({ name, ready, size }) => !sizes.has(name) || ready >= size),
     )
-    const obstacle =
-      view.problems.find(({ part }) => part.startsWith("start "))?.problem ??
-      regions.find(({ crashLoop }) => crashLoop)?.crashLoop
+    const problem = view.problems.find(({ part }) => part.startsWith("start "))?.problem
+    failingSince = problem === undefined ? undefined : (failingSince ?? performance.now())
+    const persists = failingSince !== undefined && performance.now() - failingSince >= startProblemGraceMs
+    const obstacle = persists ? problem : regions.find(({ crashLoop }) => crashLoop)?.crashLoop
     if (!isReady && obstacle)
       throw new Stop(
         exit.badEnd,

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest"
 import { testFolder } from "../../testing/folders.ts"
 import { GitStarter } from "./git-starter.ts"
 
-const run = (args: readonly string[], signal = AbortSignal.timeout(30_000), limit = 1_000_000) => ({
+const run = (args: readonly string[], signal = new AbortController().signal, limit = 1_000_000) => ({
   args,
   timeoutMs: 20_000,
   limit,

@@ -28,7 +28,7 @@ export function consequencesOf(app: Application, rollout: Rollout, action: strin
         fromArtifact(app, rollout, at) ?? [
           ...trafficBack(app, rollout),
           ...elsewhere(app, rollout),
-          `${commit} is blocked: it is not deployed again by itself`,
+          `${commit} is blocked: it will not be redeployed automatically`,
           ...locks(rollout, "rollback"),
           ...irreversible(app, rollout),
           ...settings(app, rollout),

@@ -27,7 +27,7 @@ function wantedWeb(app: Application, region: Region, rollout: Rollout): number |
   const active = activeIn(app, region)
   if (active?.number !== rollout.number) {
     if (active && isRecreating(app, active)) return 0
-    // A pool that takes back the traffic of a larger one must be as large: the traffic may have grown since.
+    // After a rollback, the restored pool must match the one it replaces, because traffic may have grown.
     const takesOver = active?.phase.name === "aborting" && active.phase.to === rollout.number
     return takesOver ? Math.max(size, sizeOf(active, web)) : size
   }

@@ -165,7 +165,7 @@ describe("a configuration change", () => {
     expect(serving(world)).toEqual(Array(4).fill("a1.c1"))
   })
 
-  it("goes on with the serving commit when the canary that it was waiting behind fails", () => {
+  it("continues with the serving commit when the canary that it was waiting behind fails", () => {
     const world = served(oneRegion())
     world.push("b2", oneRegion())
     world.settle()

@@ -54,7 +54,7 @@ export function revertConfiguration(draft: Draft, rollout: Rollout): void {
   )
 }
 
-/** A change that was waiting behind a failed commit goes on with the commit that is serving. */
+/** A change that was waiting behind a failed commit is applied to the commit that is serving. */
 function carryOver(draft: Draft): void {
   const base = configurationBase(draft.state)
   if (base)

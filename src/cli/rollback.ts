@@ -3,7 +3,7 @@ import type { AppView } from "../api/contract/views.ts"
 import { exit } from "./client.ts"
 import { consent } from "./consent.ts"
 import { send } from "./declared.ts"
-import { followRollout, type Order, patience, until } from "./follow.ts"
+import { commitIn, followRollout, type Order, patience, until } from "./follow.ts"
 import { line, print } from "./print.ts"
 import { client } from "./target.ts"
 
@@ -25,7 +25,7 @@ export async function rollbackApp(app: string, options: RollbackOptions): Promis
     plan.rollout === undefined
       ? await send(options, "rollback-app", {
           app,
-          to: to ?? (keepConfig ? plan.release?.split(".")[0] : plan.release),
+          to: to ?? (keepConfig && plan.release ? commitIn(plan.release) : plan.release),
           keepConfig,
           reason,
         })

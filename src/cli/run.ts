@@ -5,7 +5,7 @@ import { constants } from "node:os"
 import type { Command } from "commander"
 import { commands } from "../api/contract/commands.ts"
 import { durationOf, durationPattern } from "../api/contract/durations.ts"
-import { maxRunTimeout, type SessionSpec, type WindowSize } from "../api/contract/session.ts"
+import { maxRunTimeout, type SessionSpec, shellQuoted, type WindowSize } from "../api/contract/session.ts"
 import { exit, Stop } from "./client.ts"
 import { send } from "./declared.ts"
 import { RunSession } from "./run-session.ts"
@@ -95,5 +95,4 @@ function parseTimeout(text: string): number {
   throw new Stop(exit.usage, `--timeout must be a duration from 1s to 24h, such as 30m, not "${text}"`)
 }
 
-const quoted = (word: string): string =>
-  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+const quoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : shellQuoted(word))

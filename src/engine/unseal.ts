@@ -1,3 +1,4 @@
+import { secretKeys } from "../core/model/configuration.ts"
 import type { InstanceSpec, JobSpec } from "../core/state/effects.ts"
 import { configPurpose, type Sealer } from "../ports/sealer.ts"
 
@@ -17,7 +18,6 @@ export function unsealed<T extends Pick<InstanceSpec, "configuration">>(
 
 export function unsealedJob(sealer: Sealer, app: string, job: JobSpec): JobSpec {
   if (job.kind !== "task") return unsealed(sealer, app, job)
-  const values = Object.entries(job.instance.configuration?.values ?? {})
-  const secrets = values.flatMap(([key, value]) => ("sealed" in value ? [key] : []))
+  const secrets = secretKeys(job.instance.configuration?.values ?? {})
   return { ...job, instance: unsealed(sealer, app, job.instance), secrets }
 }

@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto"
 import { createReadStream, createWriteStream } from "node:fs"
 import { copyFile, lstat, mkdir, realpath, rm, writeFile } from "node:fs/promises"
 import { basename, extname, join, relative } from "node:path"
@@ -6,6 +5,7 @@ import { pipeline } from "node:stream/promises"
 import { constants, createBrotliCompress, createGzip } from "node:zlib"
 import { contentType } from "mime-types"
 import { staticSite } from "../../ports/builder.ts"
+import { sha256 } from "../../ports/file-hash.ts"
 import { walk } from "../artifacts.ts"
 import { isFingerprinted } from "./fingerprint.ts"
 import { type Encoding, manifestName, type SiteFile } from "./manifest.ts"
@@ -53,9 +53,7 @@ async function indexFile(
   bytes: number,
   folder: string,
 ): Promise<Pick<SiteFile, "hash" | "type" | "encodings">> {
-  const digest = createHash("sha256")
-  for await (const chunk of createReadStream(file)) digest.update(chunk as Uint8Array)
-  const hash = digest.digest("hex").slice(0, 32)
+  const hash = (await sha256(file, bytes)).slice(0, 32)
   const type = contentType(extname(file)) || "application/octet-stream"
   const encodings: readonly Encoding[] = bytes >= 1_024 && compressible.test(type) ? ["br", "gzip"] : []
   for (const encoding of encodings)

@@ -93,3 +93,6 @@ export const sameValues = (a: Configuration, b: Configuration): boolean => chang
 /** `LOG_LEVEL, DATABASE_URL (prod3)`; never a value. */
 export const changedKeys = (changes: readonly ConfigChange[]): string =>
   changes.map(({ key, region }) => (region === undefined ? key : `${key} (${region})`)).join(", ")
+
+export const secretKeys = (values: Readonly<Record<string, ConfigValue>>): readonly string[] =>
+  Object.entries(values).flatMap(([key, value]) => ("sealed" in value ? [key] : []))

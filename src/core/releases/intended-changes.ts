@@ -1,4 +1,5 @@
 import { acceptEntry, isAccepted } from "../answers/accepted.ts"
+import { shellQuoted } from "../model/shell.ts"
 import type { SignalsPolicy } from "../model/signals.ts"
 import type { DifferingPath, Verdict } from "../model/verdict.ts"
 import type { Rollout } from "../rollout/rollout.ts"
@@ -38,6 +39,6 @@ export function acceptCommand(app: Application, rollout: Rollout): string | unde
     return undefined
   const quoted = changes
     .filter(({ structural }) => !structural)
-    .map((change) => `'${acceptEntry(change).replaceAll("'", "'\\''")}'`)
+    .map((change) => shellQuoted(acceptEntry(change)))
   return `immunity answers accept ${app.app}#${rollout.number} ${quoted.join(" ")} --reason WHY`
 }

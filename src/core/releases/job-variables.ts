@@ -1,4 +1,4 @@
-import { type Configuration, type ConfigValue, valuesIn } from "../model/configuration.ts"
+import { type Configuration, type ConfigValue, secretKeys, valuesIn } from "../model/configuration.ts"
 import type { RegionName } from "../model/ids.ts"
 import type { BuildPolicy } from "../model/policy.ts"
 import type { Release } from "../state/application.ts"
@@ -28,8 +28,6 @@ export function testVariables({ policy, configuration }: Release, region: Region
 
 function fromEntries(version: number, entries: readonly (readonly [string, ConfigValue])[]): JobVariables {
   if (entries.length === 0) return {}
-  return {
-    configuration: { version, values: Object.fromEntries(entries) },
-    secrets: entries.flatMap(([key, value]) => ("sealed" in value ? [key] : [])),
-  }
+  const values = Object.fromEntries(entries)
+  return { configuration: { version, values }, secrets: secretKeys(values) }
 }

@@ -6,6 +6,7 @@ import type { Verdict } from "../../core/model/verdict.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
 import { type Fact, poolNumber } from "../../core/state/input.ts"
+import { webInstances } from "../../core/state/places.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
 import type { Interval, Writer } from "../../ports/evidence.ts"
 import type { ClusterView } from "../cluster/cluster-view.ts"
@@ -264,10 +265,8 @@ function toldOf(state: Application, { canary, control, region: name }: MeasureSp
 }
 
 /** Whether no instance of a pool can serve, as after the loss of a machine: the router sends its users elsewhere. */
-function isOut({ instances }: Region, number: RolloutNumber): boolean {
-  const own = Object.values(instances).filter(
-    ({ pool, retired, process }) => pool === number && !retired && !process,
-  )
+function isOut(region: Region, number: RolloutNumber): boolean {
+  const own = webInstances(region).filter(({ pool, retired }) => pool === number && !retired)
   return own.length > 0 && own.every(({ state }) => state !== "ready")
 }
 

@@ -5,6 +5,7 @@ import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import type { Cohort } from "../../core/state/effects.ts"
 import { poolName, routeName } from "../../core/state/input.ts"
+import { webInstances } from "../../core/state/places.ts"
 import type { Agent } from "../../ports/agent.ts"
 import type { Clock } from "../../ports/clock.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
@@ -126,10 +127,10 @@ function excused(
 type Running = { readonly cohort: Cohort; readonly release: ReleaseId }
 
 /** The instances of the newest pool that runs in a region. */
-function newestIn({ app }: Application, { name, instances }: Region): Running | undefined {
-  const running = Object.values(instances).filter(
-    ({ state, address, retired, process }) =>
-      state === "ready" && address !== undefined && !retired && !process,
+function newestIn({ app }: Application, region: Region): Running | undefined {
+  const { name } = region
+  const running = webInstances(region).filter(
+    ({ state, address, retired }) => state === "ready" && address !== undefined && !retired,
   )
   const pool = Math.max(...running.map((one) => one.pool))
   const newest = running.filter((one) => one.pool === pool)

@@ -1,4 +1,5 @@
 import { posix } from "node:path"
+import { shellQuoted } from "../../core/model/shell.ts"
 import { findManagePy } from "./django-project.ts"
 import type { Found } from "./found.ts"
 import { healthPath, listening } from "./listening.ts"
@@ -57,7 +58,7 @@ function installing(requirements: string | undefined, pyproject: string): string
   const list = pyproject.match(/^dependencies\s*=\s*\[((?:\s*(?:"[^"]*"|'[^']*'|#.*|,))*)\s*\]/m)?.[1]
   const named = [...(list ?? "").replaceAll(/^\s*#.*$/gm, "").matchAll(/"([^"]*)"|'([^']*)'/g)]
   if (named.length > 0)
-    return `test -d ${folder} || ${install} ${named.map(([, a, b]) => quoted(a ?? b ?? "")).join(" ")}`
+    return `test -d ${folder} || ${install} ${named.map(([, a, b]) => shellQuoted(a ?? b ?? "")).join(" ")}`
   // Installing a project as a package copies its code, so an earlier build is never reused for it.
   return /^\[tool\.poetry\.dependencies\]/m.test(pyproject) ? `${install} .` : undefined
 }
@@ -107,5 +108,4 @@ function serving(project: Project, dependencies: string): string | undefined {
   return main === undefined ? undefined : `python3 ${main}`
 }
 
-const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
 const moduleOf = (file: string): string => file.replace(/\.py$/, "").replaceAll("/", ".")

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process"
 import { realpathSync, statSync } from "node:fs"
 import { dirname } from "node:path"
+import { shellQuoted } from "../../core/model/shell.ts"
 import { idsInUse } from "./machine-inspection.ts"
 
 /** Distributions agree that ids from 60578 to 61183 are unassigned. */
@@ -42,8 +43,7 @@ function closedAbove(path: string): readonly string[] {
   return statSync(path).mode & 0o001 ? above : [...above, path]
 }
 
-const quoted = (path: string): string =>
-  /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`
+const quoted = (path: string): string => (/^[\w./-]+$/.test(path) ? path : shellQuoted(path))
 
 export const isInstanceAccount = (id: number): boolean => id >= first && id < first + count
 

@@ -5,6 +5,7 @@ import { join } from "node:path"
 import type { Readable } from "node:stream"
 import { promisify } from "node:util"
 import type { SessionSpec } from "../../core/model/session.ts"
+import { shellQuoted } from "../../core/model/shell.ts"
 import type { TaskStreams } from "../../ports/compute.ts"
 import type { Account } from "./accounts.ts"
 import { execLast } from "./container-command.ts"
@@ -61,16 +62,14 @@ function openPipe(
 }
 
 function wrapped(command: string, { stdin, terminal }: SessionSpec): string {
-  const run = `sh -c ${quoted(execLast(command))}`
+  const run = `sh -c ${shellQuoted(execLast(command))}`
   if (terminal) {
     const inside = `stty rows ${terminal.rows} cols ${terminal.columns} iutf8; tty >&5; exec ${run} 5>&-`
-    return `SHELL=/bin/sh exec script -qefc ${quoted(inside)} /dev/null`
+    return `SHELL=/bin/sh exec script -qefc ${shellQuoted(inside)} /dev/null`
   }
   // `cat` turns the socket into a pipe; in the background, it does not delay the exit.
   return stdin ? `exec 5<&0; { cat <&5 2>/dev/null & } | ${run} 5<&-` : command
 }
-
-const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`
 
 function resizer(child: ChildProcess): TaskStreams["resize"] {
   const report = child.stdio.at(5)

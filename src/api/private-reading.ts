@@ -4,8 +4,8 @@ import type { ApiParts } from "./parts.ts"
 
 /** Also for strangers: signs of life, signing in, and documents that are the same on every server. */
 const publicRoutes = /^\/(healthz$|openapi\.json$|login(\/|$)|assets\/|docs\/)/
-/** These routes filter by permission themselves. A hash can be learned only from a permitted page. */
-const selective = ["/", "/v1/apps", "/v1/events", "/v1/evidence/:hash", "/e/:hash"]
+/** The path of these routes names no application, so their handlers check the owner of what they return. */
+const selective = ["/", "/v1/apps", "/v1/events", "/v1/logs", "/v1/evidence/:hash", "/e/:hash"]
 
 /** On a private server, rejects anonymous requests and users without the role `look`. */
 export function guardReading(request: FastifyRequest, parts: ApiParts): void {
@@ -15,17 +15,9 @@ export function guardReading(request: FastifyRequest, parts: ApiParts): void {
     return
   authorise(request, parts, false)
   if (selective.includes(url)) return
-  const { app } = request.params as { readonly app?: string }
-  for (const one of url === "/v1/logs" ? ownersOf(request, parts) : [app]) permit(request, parts, "look", one)
+  permit(request, parts, "look", (request.params as { readonly app?: string }).app)
 }
 
-/** Every application whose name an instance or job begins with, as `papi-web-r1-1` does with two. */
-function ownersOf({ query }: FastifyRequest, { engine }: ApiParts): readonly (string | undefined)[] {
-  const { instance, job = "" } = query as { readonly instance?: string; readonly job?: string }
-  const owners = engine.apps().filter((app) => (instance ?? job).startsWith(`${app}-`))
-  return owners.length > 0 ? owners : [undefined]
-}
-
-/** Whether the caller may see an application. */
-export const maySee = ({ person }: FastifyRequest, parts: ApiParts, app: string): boolean =>
+/** Whether the caller may see an application, or the whole server if none is given. */
+export const maySee = ({ person }: FastifyRequest, parts: ApiParts, app?: string): boolean =>
   person === undefined || hasRole(parts, person, "look", app)

@@ -28,9 +28,11 @@ export function ServersPage(props: PageProps<"servers">): VNode {
       >
         <Rows rows={instances.map((instance) => <Instance {...instance} app={app} now={now} />)} />
       </Card>
-      <Card title="Servers">
-        <Rows rows={servers.map((server) => <Server {...server} now={now} />)} />
-      </Card>
+      {servers.length > 0 && (
+        <Card title="Servers">
+          <Rows rows={servers.map((server) => <Server {...server} now={now} />)} />
+        </Card>
+      )}
     </Layout>
   )
 }

@@ -100,17 +100,20 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
     timeline: await readTimeline(parts, app, 300),
   }))
   page("record", "/a/:app/record", async ({ app }) => ({ record: await readRecord(parts, app) }))
-  page("servers", "/a/:app/servers", async ({ app }) => ({
+  page("servers", "/a/:app/servers", async ({ app }, request) => ({
     app: readApp(parts, app),
     instances: readServers(parts, app),
-    servers: await readFleet(parts, lists),
+    servers: maySee(request, parts) ? await readFleet(parts, lists) : [],
   }))
   page("replay", "/a/:app/r/:n/replay", async ({ app, n }) => ({
     app,
     n,
     replay: await readReplay(parts, app, Number(n)),
   }))
-  page("evidence", "/e/:hash", async ({ hash }) => ({ hash, evidence: await readEvidence(parts, hash) }))
+  page("evidence", "/e/:hash", async ({ hash }, request) => ({
+    hash,
+    evidence: await readEvidence(parts, request, hash),
+  }))
   page("problems", "/docs/problems", async () => ({
     problems: Object.entries(problems).map(([code, description]) => ({ code, ...description })),
   }))

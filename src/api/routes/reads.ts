@@ -1,4 +1,5 @@
 import { Readable } from "node:stream"
+import type { FastifyRequest } from "fastify"
 import { isGone, refusedAsRemoved } from "../../core/lifecycle/remove.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Rollout } from "../../core/rollout/rollout.ts"
@@ -7,6 +8,7 @@ import { routeName } from "../../core/state/input.ts"
 import { placesOf } from "../../core/state/places.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
+import { permit } from "../access.ts"
 import type { Api } from "../api.ts"
 import type { ConfigurationView } from "../contract/configuration.ts"
 import { reads } from "../contract/reads.ts"
@@ -29,6 +31,7 @@ import { entryOf, rolloutView } from "../views/rollout-view.ts"
 import { affectsTraffic } from "../views/trouble.ts"
 import { warningsIn } from "../views/warnings.ts"
 import { readAccessLog } from "./access-log.ts"
+import { readLog } from "./log.ts"
 import { routeOf } from "./route.ts"
 
 export function readRoutes(api: Api, parts: ApiParts, lists: Lists): void {
@@ -100,12 +103,15 @@ export function readRoutes(api: Api, parts: ApiParts, lists: Lists): void {
     ...routeOf(reads.rollout),
     handler: async ({ params }) => (await readRollout(parts, params.app, params.n)).view,
   })
-  api.route({ ...routeOf(reads.evidence), handler: async ({ params }) => readEvidence(parts, params.hash) })
+  api.route({
+    ...routeOf(reads.evidence),
+    handler: async (request) => readEvidence(parts, request, request.params.hash),
+  })
   api.route({
     ...routeOf(reads["access-log"]),
     handler: async ({ params, query }) => readAccessLog(parts, stateOf(parts, params.app), query.from),
   })
-  api.route({ ...routeOf(reads.log), handler: async ({ query }) => readLogs(parts, query) })
+  api.route({ ...routeOf(reads.log), handler: async (request) => readLog(parts, request) })
 }
 
 async function* storedEvents({ journal }: ApiParts, app: string): AsyncGenerator<string> {
@@ -253,10 +259,11 @@ export async function readTimeline(
   return events.slice(-limit).map(entryOf).reverse()
 }
 
-export async function readEvidence(parts: ApiParts, hash: string): Promise<unknown> {
+export async function readEvidence(parts: ApiParts, request: FastifyRequest, hash: string): Promise<unknown> {
   const found = /^[0-9a-f]{64}$/.test(hash) ? await parts.evidence.get(hash) : undefined
   if (found === undefined)
     throw new ApiError("unknown-evidence", "no evidence is stored under this hash; it may have expired")
+  permit(request, parts, "look", (found as { readonly app?: string }).app)
   return found
 }
 
@@ -319,19 +326,4 @@ export function readRouting(parts: ApiParts, app: string): readonly RouteView[] 
       ]
     }),
   )
-}
-
-async function readLogs(
-  parts: ApiParts,
-  query: { job?: string; instance?: string; from?: string },
-): Promise<unknown> {
-  const of = query.job ? { job: query.job } : query.instance ? { instance: query.instance } : undefined
-  if (!of) throw new ApiError("bad-request", "specify a log with ?job=… or ?instance=…")
-  for (const agent of parts.agents.values()) {
-    const chunk = await agent
-      .log(of, Number(query.from ?? 0), 65_536, AbortSignal.timeout(5_000))
-      .catch(() => undefined)
-    if (chunk) return chunk
-  }
-  throw new ApiError("unknown-log", "no reachable server has this log; check the ID and immunity servers")
 }

@@ -13,9 +13,11 @@ type StoredState = {
   readonly specs: Readonly<Record<string, { readonly app: string; readonly spec: InstanceSpec }>>
   /** The applications that built or imported each artifact, by digest. Only they can release it. */
   readonly owners: Readonly<Record<Digest, readonly AppName[]>>
+  /** The configuration keys that are secrets, by instance or group. */
+  readonly secretKeys: Readonly<Record<string, readonly string[]>>
 }
 
-const nothing: StoredState = { epochs: {}, released: [], started: [], specs: {}, owners: {} }
+const nothing: StoredState = { epochs: {}, released: [], started: [], specs: {}, owners: {}, secretKeys: {} }
 const maxIds = 10_000
 
 /** The agent's durable state; each change is on disk before it takes effect. */
@@ -91,6 +93,16 @@ export class AgentState {
     await this.#save()
     // Recorded here too, since a crash may have prevented it after the start.
     await this.recordStarted(id)
+  }
+
+  get secretKeys(): StoredState["secretKeys"] {
+    return this.#now.secretKeys
+  }
+
+  async recordSecretKeys(id: string, keys: readonly string[] | undefined): Promise<void> {
+    const { [id]: _, ...others } = this.#now.secretKeys
+    this.#now = { ...this.#now, secretKeys: keys ? { ...others, [id]: keys } : others }
+    await this.#save()
   }
 
   /** Whether a recorded instance runs from this artifact or is compared with it. */

@@ -129,6 +129,65 @@ describe("the agent", () => {
   const release = (id: string) => agent.releaseInstance(fence, id, 0, signal)
   const stop = (id: string) => agent.stopInstance(fence, id, 1_000, signal)
 
+  describe("with secrets", () => {
+    const values = {
+      DATABASE_URL: { plain: "postgres://app:s3cret-pw@db/shop" },
+      LOG_LEVEL: { plain: "error" },
+      GREETING: { plain: "not a secret" },
+    }
+    const configuration = { version: 1, values, secrets: ["DATABASE_URL", "LOG_LEVEL"] }
+    const crash = "echo error: not a secret, s3cret-pw in $DATABASE_URL; exit 3"
+    const log = async (from = 0, limit = 1_000) =>
+      (await agent.log({ instance: "prod-1" }, from, limit, signal))?.text
+    const masked = `error: not a secret, ${"*".repeat(9)} in ${"*".repeat(32)}\n`
+
+    it("masks them in the exit reason and at every offset of the log, also after a restart and the stop", async () => {
+      await agent.startInstance(
+        fence,
+        { ...spec("prod-1", { start: crash, config: "env" }), configuration },
+        signal,
+      )
+      await becomes("prod-1", "ended")
+      await agent.close()
+      await open()
+      expect((await see("prod-1"))?.exit?.because).toBe("exited with code 3: error: not a secret, *** in ***")
+      expect((await Promise.all([...masked].map((_, at) => log(at, 1)))).join("")).toBe(masked)
+      await release("prod-1")
+      await stop("prod-1")
+      expect(await log()).toBe(masked)
+    })
+
+    it("masks a provider's error, and quotes no log once it has lost the values", async () => {
+      const exit = { code: 3, signal: undefined, because: "exited with code 3" }
+      const platform: Compute = {
+        handsConfigurationOver: true,
+        start: () => Promise.reject(new Error("invalid variable: s3cret-pw")),
+        stop: async () => undefined,
+        list: async () => [
+          {
+            id: "prod-1",
+            state: "ended",
+            exit,
+            address: undefined,
+            startedAt: 0,
+            memory: undefined,
+            differences: [],
+          },
+        ],
+        forget: async () => undefined,
+      }
+      await agent.close()
+      await open(undefined, platform)
+      await expect(agent.startInstance(fence, { ...spec("prod-1"), configuration }, signal)).rejects.toThrow(
+        "invalid variable: ***",
+      )
+      await agent.close()
+      writeFileSync(join(dir, "logs", "prod-1.log"), "error: s3cret-pw\n")
+      await open(undefined, platform)
+      expect((await see("prod-1"))?.exit).toEqual(exit)
+    })
+  })
+
   it("issues no token and stores no configuration when the provider delivers it", async () => {
     await agent.close()
     const given: InstanceSpec[] = []

@@ -21,6 +21,7 @@ import { Changes } from "./changes.ts"
 import { configVariables } from "./config-variables.ts"
 import { Configurations } from "./configurations.ts"
 import { ExitReasons } from "./exit-reasons.ts"
+import { InstanceSecrets } from "./instance-secrets.ts"
 import { type JobParts, Jobs } from "./jobs.ts"
 import { readLog } from "./log-file.ts"
 import { LogRetention } from "./log-retention.ts"
@@ -75,7 +76,12 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
   const configurations = await Configurations.open(dir)
   const probes = new Map<string, Probe>()
   const outOfMemory = new Map<string, string>()
-  const exitReasons = new ExitReasons(dir)
+  const secrets = new InstanceSecrets({
+    logs: join(dir, "logs"),
+    state: agentState,
+    recover: async (id) => (configurations.of(id) ?? (await compute.configurationOf?.(id)))?.values,
+  })
+  const exitReasons = new ExitReasons(dir, secrets)
   const changes = new Changes()
   const groups =
     compute.groups &&
@@ -83,7 +89,8 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       platform: compute.groups,
       router,
       clock,
-      exitReasons: new ExitReasons(dir),
+      exitReasons: new ExitReasons(dir, secrets),
+      secrets,
       changed: () => changeSignal.notify(),
     })
   const logs = new LogRetention(join(dir, "logs"), (id) => allJobs().some((job) => job.id === id))
@@ -139,12 +146,15 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       ...namespaceOf(spec),
       ...granted,
     }
-    await compute.start({ ...lasting, ...handed, ...variables, run: { ...spec.run, env } }, fence, signal)
+    await secrets.starting(spec, () =>
+      compute.start({ ...lasting, ...handed, ...variables, run: { ...spec.run, env } }, fence, signal),
+    )
     parts.log?.info(lineOf(fence.app, spec), spec.task ? "a task was started" : "an instance was started")
     await agentState.recordStarted(spec.id)
   }
 
   const remove = async (id: string): Promise<void> => {
+    await secrets.forget(id)
     await compute.forget(id)
     await agentState.recordStopped(id)
     await configurations.withdraw(id)
@@ -239,11 +249,12 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       ),
     ])
     await exitReasons.readLogs(running)
+    const instances = [...running.map(describe), ...(managed?.instances ?? [])]
     const disk = statfsSync(dir)
     return {
       server: parts.server,
       at: clock.now(),
-      instances: [...running.map(describe), ...(managed?.instances ?? [])],
+      instances: await Promise.all(instances.map((instance) => secrets.masked(instance))),
       ...(managed && { groups: managed.groups, runsTests: compute.runsTests }),
       jobs: allJobs(),
       router: seen.state,
@@ -453,8 +464,9 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
           ? allJobs().find((job) => job.id === id)?.state !== "running"
           : agentState.spec(id) === undefined && !groups?.running.includes(id)
       const path = tasks.readableLog(id)
+      const mask = await secrets.maskOf(id)
       const chunk =
-        path === undefined ? undefined : await readLog(path, from, Math.min(limit, 256 * 1024), ended)
+        path === undefined ? undefined : await readLog(path, from, Math.min(limit, 256 * 1024), ended, mask)
       const stale = compute.logProblem?.(id)
       return chunk && stale !== undefined ? { ...chunk, stale } : chunk
     },

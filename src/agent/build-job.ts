@@ -66,8 +66,7 @@ export async function runBuild(
     return built
   }
   // An engine's error may quote the build's output, which has not passed through the log.
-  const mask = new SecretMask(Object.values(secrets))
-  const reason = Buffer.concat([mask.push(Buffer.from(built.because)), mask.flush()]).toString()
+  const reason = new SecretMask(Object.values(secrets)).replace(built.because)
   const because = `${reason}: ${await failingLine(logFile)}`
   return { kind: "failed", because: `${because}${offline(spec, because)}${missingProgram(because)}` }
 }

@@ -52,6 +52,10 @@ export class Configurations {
     }
   }
 
+  of(id: string): ConfigurationPayload | undefined {
+    return this.#stored.grants[id]
+  }
+
   async withdraw(id: string): Promise<void> {
     if (!this.#stored.grants[id]) return
     const { [id]: _, ...grants } = this.#stored.grants

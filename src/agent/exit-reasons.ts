@@ -1,4 +1,5 @@
 import type { RunningInstance } from "../ports/compute.ts"
+import type { InstanceSecrets } from "./instance-secrets.ts"
 import { logPath } from "./job-records.ts"
 import { failingLine, noOutput } from "./log-file.ts"
 
@@ -10,10 +11,12 @@ const keyOf = ({ id, run = 0 }: Pick<Ended, "id" | "run">): string => `${id} ${r
 /** Why instances ended, with the line of their log that names the failure. Each log is read once. */
 export class ExitReasons {
   readonly #dir: string
+  readonly #secrets: Pick<InstanceSecrets, "maskOf">
   readonly #lines = new Map<string, string>()
 
-  constructor(dir: string) {
+  constructor(dir: string, secrets: Pick<InstanceSecrets, "maskOf">) {
     this.#dir = dir
+    this.#secrets = secrets
   }
 
   /** `all`: every instance on this server; results of all others are dropped. */
@@ -23,7 +26,13 @@ export class ExitReasons {
     for (const id of this.#lines.keys()) if (!ids.has(id)) this.#lines.delete(id)
     for (const one of ended)
       if (!this.#lines.has(keyOf(one)))
-        this.#lines.set(keyOf(one), await failingLine(logPath(this.#dir, one.id)).catch(() => noOutput))
+        this.#lines.set(keyOf(one), await this.#lineOf(one.id).catch(() => noOutput))
+  }
+
+  /** The journal cannot be edited, so a log that cannot be masked is not quoted. */
+  async #lineOf(id: string): Promise<string> {
+    const mask = await this.#secrets.maskOf(id)
+    return mask ? failingLine(logPath(this.#dir, id), mask) : noOutput
   }
 
   /** Undefined if the log adds nothing. */

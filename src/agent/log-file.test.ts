@@ -38,6 +38,8 @@ it.each([
   ["the lines of a multi-line value", ["first\r\nsecond\n"], "> first\n> second\n", "> ***\n> ***\n"],
   ["overlapping values", ["abcd", "cdefg", "abcdxy"], "abcdefg abcdxy abcdx", "*** *** ***x"],
   ["JSON and URL encodings", ['a"b/c'], 'a\\"b/c a%22b%2Fc', "*** ***"],
+  ["the password in a URL", ["postgres://app:p%40ssw0rd@db/shop"], "app p@ssw0rd p%40ssw0rd", "app *** ***"],
+  ["the password in a connection string", ["Server=db;Password=hunter2;"], "db hunter2", "db ***"],
   ["no trivial value", ["", "1", "true"], "1 is true", "1 is true"],
 ])("masks %s at every chunk size", (_, secrets, output, masked) => {
   const bytes = Buffer.from(output)

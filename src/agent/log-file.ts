@@ -57,8 +57,9 @@ export async function readLog(
   from: number,
   limit: number,
   ended: boolean,
+  mask?: SecretMask,
 ): Promise<LogChunk | undefined> {
-  const chunk = await readLogBytes(path, from, limit, ended)
+  const chunk = await readLogBytes(path, from, limit, ended, mask)
   return chunk && { text: chunk.bytes.toString("utf8"), next: chunk.next, ended: chunk.ended }
 }
 
@@ -69,10 +70,11 @@ export async function readLogBytes(
   from: number,
   limit: number,
   ended: boolean,
+  mask?: SecretMask,
 ): Promise<RawChunk | undefined> {
   for (;;) {
     const before = generationsOf(path).at(-1)
-    const chunk = await readGeneration(path, before, from, limit, ended)
+    const chunk = await readGeneration(path, before, from, limit, ended, mask)
     // The log was shortened during the read, so the bytes may come from another offset.
     if (generationsOf(path).at(-1)?.end === before?.end) return chunk
   }
@@ -84,6 +86,7 @@ async function readGeneration(
   from: number,
   limit: number,
   ended: boolean,
+  mask: SecretMask | undefined,
 ): Promise<RawChunk | undefined> {
   const size = await stat(path).then(
     (found) => found.size,
@@ -99,9 +102,26 @@ async function readGeneration(
     before !== undefined && from < before.start
       ? `… ${before.start - from} earlier bytes were removed by log rotation\n`
       : ""
-  const read = await readBytes(inBefore ? before.path : path, start - begin, Math.min(limit, end - start))
+  const [file, length] = [inBefore ? before.path : path, Math.min(limit, end - start)]
+  const read = mask?.reach
+    ? await readMasked(file, start - begin, length, mask, !ended && !inBefore)
+    : await readBytes(file, start - begin, length)
   const next = start + read.length
   return { bytes: Buffer.concat([Buffer.from(gone), read]), next, ended: ended && next >= base + size }
+}
+
+/** Also reads the bytes around the range, so that no choice of offsets reveals a part of a secret. */
+async function readMasked(
+  path: string,
+  at: number,
+  length: number,
+  mask: SecretMask,
+  isGrowing: boolean,
+): Promise<Buffer> {
+  const lead = Math.min(at, mask.reach)
+  const around = await readBytes(path, at - lead, lead + length + mask.reach)
+  const end = Math.min(lead + length, isGrowing ? mask.settled(around) : around.length)
+  return mask.overwrite(around).subarray(lead, end)
 }
 
 async function readBytes(path: string, at: number, length: number): Promise<Buffer> {
@@ -126,14 +146,15 @@ const telling = /\b(error|fatal|failed|failure|exception|panic|not found|cannot|
 export const noOutput = "no output"
 
 /** The line that names the failure, for a message about it; else the last line with content. */
-export async function failingLine(path: string): Promise<string> {
+export async function failingLine(path: string, mask?: SecretMask): Promise<string> {
   const size = await stat(path).then(
     (found) => found.size,
     () => 0,
   )
-  const chunk = await readLog(path, Math.max(0, size - 4_096), 4_096, true)
+  const chunk = await readLog(path, Math.max(0, size - 4_096), 4_096, true, mask)
   const lines = (chunk?.text ?? "").split("\n").filter((line) => line.trim() !== "")
   const saying = lines.filter((line) => !besides.test(line))
   const found = saying.slice(-12).findLast((line) => telling.test(line)) ?? saying.at(-1) ?? lines.at(-1)
-  return (found?.trim() ?? noOutput).slice(0, 300)
+  // A message is stored for good, so it does not even reveal the length of a secret.
+  return (found?.trim() ?? noOutput).replaceAll(/\*{4,}/g, "***").slice(0, 300)
 }

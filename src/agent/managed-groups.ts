@@ -6,6 +6,7 @@ import { type Groups, InsufficientCapacity, type Member, type RunningGroup } fro
 import type { Fence, Router } from "../ports/router.ts"
 import { configVariables } from "./config-variables.ts"
 import type { Ended, ExitReasons } from "./exit-reasons.ts"
+import type { InstanceSecrets } from "./instance-secrets.ts"
 import { Probe } from "./probes.ts"
 
 type Parts = {
@@ -13,6 +14,7 @@ type Parts = {
   readonly router: Pick<Router, "state">
   readonly clock: Clock
   readonly exitReasons: ExitReasons
+  readonly secrets: Pick<InstanceSecrets, "starting" | "forget">
   readonly changed: () => void
 }
 
@@ -47,7 +49,9 @@ export class ManagedGroups {
   /** Undefined if the platform does not allow groups. */
   async observe(signal: AbortSignal): Promise<ObservedGroups | undefined> {
     const found = await this.#parts.platform.list(signal)
+    const gone = found ? this.#last.filter(({ id }) => !found.some((group) => group.id === id)) : []
     this.#last = found ?? []
+    for (const { id } of gone) await this.#parts.secrets.forget(id)
     const running = new Set(this.running)
     for (const [id, probe] of this.#probes) {
       if (running.has(id)) continue
@@ -79,7 +83,9 @@ export class ManagedGroups {
     const variables = spec.run.config === "env" ? { secretEnv: configVariables(spec.configuration) } : {}
     const run = { ...spec.run, env: { ...spec.run.env, IMMUNITY_CACHE_NAMESPACE: spec.release } }
     try {
-      await this.#parts.platform.apply({ ...spec, ...variables, run }, fence, signal)
+      await this.#parts.secrets.starting(spec, () =>
+        this.#parts.platform.apply({ ...spec, ...variables, run }, fence, signal),
+      )
     } catch (error) {
       if (error instanceof InsufficientCapacity)
         return { kind: "refused", because: error.message, code: "no-room" }

@@ -77,6 +77,7 @@ const Run = Type.Object(
 const Configuration = Type.Object({
   version: whole(),
   values: Type.Record(Type.String(), Type.Object({ plain: Type.String({ maxLength: 40_000 }) })),
+  secrets: Type.Optional(Type.Array(text)),
 })
 
 /** Written into labels that other programs read. */

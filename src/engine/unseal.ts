@@ -13,7 +13,8 @@ export function unsealed<T extends Pick<InstanceSpec, "configuration">>(
     const plain = "plain" in value ? value.plain : sealer.open(value.sealed, configPurpose(app, key))
     return [key, { plain }] as const
   })
-  return { ...spec, configuration: { ...spec.configuration, values: Object.fromEntries(values) } }
+  const secrets = secretKeys(spec.configuration.values)
+  return { ...spec, configuration: { ...spec.configuration, values: Object.fromEntries(values), secrets } }
 }
 
 export function unsealedJob(sealer: Sealer, app: string, job: JobSpec): JobSpec {

@@ -1,5 +1,6 @@
 import type { Readable, Writable } from "node:stream"
 import type { Capacity } from "../core/model/capacity.ts"
+import type { ConfigurationPayload } from "../core/model/configuration-payload.ts"
 import type { AppName, Digest, GroupId, InstanceId } from "../core/model/ids.ts"
 import type { RunPolicy } from "../core/model/policy.ts"
 import type { WindowSize } from "../core/model/session.ts"
@@ -74,6 +75,8 @@ export interface Compute {
   list(signal: AbortSignal): Promise<readonly RunningInstance[]>
   /** Problems of this server that do not stop instances, each with the fix; known after the first `list`. */
   warnings?(): readonly string[]
+  /** The configuration that `start` handed over, where the provider can read it back. */
+  configurationOf?(id: InstanceId): Promise<ConfigurationPayload | undefined>
   /** Why the log of a running instance is not being copied. */
   logProblem?(id: InstanceId): string | undefined
   /** The capacity for instances; defaults to the whole machine's. */

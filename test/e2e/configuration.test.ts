@@ -20,6 +20,7 @@ import { createServer } from "node:http"
 const { IMMUNITY_CONFIGURATION_URL: url, IMMUNITY_CONFIGURATION_TOKEN: token, PORT } = process.env
 const headers = { authorization: "Bearer " + token }
 const found = url ? await (await fetch(url, { headers })).json() : { values: {} }
+if (found.values.CRASH) throw new Error("cannot sign in with " + found.values.PASSWORD)
 createServer((_, response) => response.end(JSON.stringify(found))).listen(PORT, "127.0.0.1")
 `
 
@@ -96,6 +97,19 @@ describe("the configuration of an application", () => {
     expect(mars.stderr).toContain("papi has no region mars; it has sandbox, production")
     const same = await config(["set", "papi", "GREETING=hello", "--reason", "x", "--yes"])
     expect(same.stderr).toContain("nothing changes")
+  })
+
+  it("keeps a secret in a crash message out of the journal and the logs", async () => {
+    await config(["set", "papi", "CRASH=1", "--region", "production", "--reason", "x", "--yes"])
+    await cluster.until(
+      "the failure",
+      async () => (await cluster.timeline()).find(({ type }) => type === "quarantined"),
+      minutes,
+    )
+    expect(JSON.stringify(await cluster.timeline())).toContain("cannot sign in with ***")
+    const server = join(cluster.dir, "server")
+    const copies = filesWith(server, secret).filter((file) => !file.startsWith(join(server, "agent")))
+    expect(copies).toEqual([])
   })
 })
 

@@ -35,8 +35,17 @@ export class ConfigurationMounts {
 
   /** Undefined when the container has no configuration. */
   async digest(container: string): Promise<Digest | undefined> {
-    const text = await readFile(join(this.#folder, container, configurationFile)).catch(() => undefined)
+    const text = await this.#read(container)
     return text && digestOf(text)
+  }
+
+  async get(container: string): Promise<ConfigurationPayload | undefined> {
+    const text = await this.#read(container)
+    return text && (JSON.parse(text.toString()) as ConfigurationPayload)
+  }
+
+  #read(container: string): Promise<Buffer | undefined> {
+    return readFile(join(this.#folder, container, configurationFile)).catch(() => undefined)
   }
 
   async remove(container: string): Promise<void> {

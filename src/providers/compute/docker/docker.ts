@@ -1,4 +1,4 @@
-import { payloadFor } from "../../../core/model/configuration-payload.ts"
+import { type ConfigurationPayload, payloadFor } from "../../../core/model/configuration-payload.ts"
 import type { Digest } from "../../../core/model/ids.ts"
 import type { Difference, Exit } from "../../../core/state/events.ts"
 import type { Clock } from "../../../ports/clock.ts"
@@ -182,6 +182,10 @@ class DockerCompute implements Compute {
     }
     const containers = await this.#containerList.list(signal)
     return [containers, processesByNamespace()]
+  }
+
+  configurationOf(id: string): Promise<ConfigurationPayload | undefined> {
+    return this.#configurations.get(this.#name(id))
   }
 
   async forget(id: string): Promise<void> {

@@ -24,7 +24,7 @@ import { measurements } from "./rollout/measurements.ts"
 import { reachablePools } from "./rollout/reachable-pools.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
 import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
-import { routedInstances, targetWeights, trafficStep } from "./rollout/traffic.ts"
+import { isLeaving, routedInstances, targetWeights, trafficStep } from "./rollout/traffic.ts"
 import { poolHealth, routeHealth } from "./route-health.ts"
 import { runEffects } from "./runs/runs.ts"
 import type { Application, Instance, Region, Release } from "./state/application.ts"
@@ -246,15 +246,23 @@ function assigningRollout(app: Application, region: Region, serving: Rollout): R
 
 /** Most load balancers give up on a request after a minute. */
 const longestGap = 60_000
+/** A longer warm-up also needs time with the full traffic. */
+const longestSlowStart = 30_000
 
 function handoverOf(
   app: Application,
   region: Region,
   serving: Rollout,
-): Pick<RouteSpec, "drainStreams" | "waitForPool"> {
+): Pick<RouteSpec, "drainStreams" | "waitForPool" | "slowStart"> {
   const latest = activeIn(app, region) ?? serving
   const hasGap = latest.strategy === "recreate" || serving.strategy === "recreate"
-  return { drainStreams: latest.policy.run.drain, ...(hasGap ? { waitForPool: longestGap } : {}) }
+  // A rollback must move the traffic at once.
+  const warmup = latest.restores || isLeaving(latest) ? 0 : (regionPolicy(latest).compare?.warmup ?? 0)
+  return {
+    drainStreams: latest.policy.run.drain,
+    ...(hasGap ? { waitForPool: longestGap } : {}),
+    ...(warmup > 0 ? { slowStart: Math.min(warmup, longestSlowStart) } : {}),
+  }
 }
 
 function skewOf(app: Application, region: Region, { policy }: Rollout): Pick<RouteSpec, "skew"> {

@@ -113,6 +113,8 @@ export type RouteTable = {
   readonly waitForPool?: number
   /** Streams and tunnels are closed this many ms after their instance has lost its weight. */
   readonly drainStreams?: number
+  /** A new instance reaches its share of the traffic after this many ms; absent: at once. */
+  readonly slowStart?: number
   /** Every request gets a 503 response with this HTML page. */
   readonly maintenance?: string
   /** From the request to the head of its response; absent: the router's limit. */

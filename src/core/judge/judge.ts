@@ -2,6 +2,7 @@ import type { Measurement, Observation } from "../model/measurement.ts"
 import type { MetricPolicy, MetricSourcePolicy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Verdict, VerdictKind } from "../model/verdict.ts"
+import { type ColdStart, explainStart, foldColdStart, isWarmingUp } from "./cold-start.ts"
 import type { RegressionFinding } from "./combine.ts"
 import { flagRegressions } from "./combine.ts"
 import { addCopies, noCopies } from "./copies.ts"
@@ -54,6 +55,8 @@ type MetricState = Basis & {
   readonly thin?: WaitingInterval | undefined
   /** The metric is new in this release and not yet measured on the baseline. */
   readonly alone?: true | undefined
+  /** For a latency, where the options allow a cold start. */
+  readonly start?: ColdStart | undefined
 }
 
 /** Starts without evidence. Throws a RangeError for an invalid alpha and for two metrics of the same name. */
@@ -163,7 +166,7 @@ export function tryAgain(state: JudgeState): JudgeState {
   const ceiling = -Math.log(state.options.alpha) * partOfProof
   return {
     ...state,
-    metrics: state.metrics.map((metric) => ({
+    metrics: state.metrics.map(({ start: _, ...metric }) => ({
       ...metric,
       availability: nothingMeasured,
       statistic: capEvidence(metric.statistic, ceiling),
@@ -217,11 +220,14 @@ function fold(
   const sizes = canaries > 0 && controls > 0 ? { canary: canaries, control: controls } : metric.sizes
   // Based on earlier intervals only, so that the data cannot choose its own test.
   const margin = withLearnedMargin(policy, learnedOf(options, { policy, statistic, spread, sizes }))
-  const pace = paceOf(options, to - from)
+  const folded = foldStatistic(statistic, margin, options, paceOf(options, to - from), seen)
+  const mayBeCold = options.allowsColdStart && !options.solo && policy.worse === "up"
   return {
     policy,
     availability,
-    statistic: foldStatistic(statistic, margin, options, pace, seen),
+    ...(mayBeCold && folded.kind === "latency"
+      ? foldColdStart(metric.start, folded, { policy: margin, options, seen, from, to })
+      : { statistic: folded }),
     spread: learnDifferences(metric, control),
     sizes,
     split,
@@ -277,7 +283,7 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
     }
   })
   const accusations = flagRegressions(summaries, state.options.alpha)
-  return summaries.map(({ policy, availability, summary, doubt, learned, split }, i) => {
+  return summaries.map(({ policy, availability, summary, doubt, learned, split, start, until }, i) => {
     const accusation = accusations[i] ?? { evidence: 0, guilty: undefined }
     const { kind, because } = conclude(
       availability,
@@ -285,7 +291,7 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
       accusation,
       doubt,
     )
-    return {
+    const verdict: Verdict = {
       metric: policy.name,
       kind,
       // A proven change in response structure needs no second metric.
@@ -303,8 +309,13 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
       controlAlsoBad: summary.targets.controlBreaks,
       ...(summary.paths ? { paths: summary.paths } : {}),
     }
+    return accusation.guilty === "target" ? verdict : explainStart(verdict, start, until)
   })
 }
+
+/** Whether some latency is currently put down to cold instances. */
+export const isCanaryCold = ({ metrics }: JudgeState): boolean =>
+  metrics.some(({ start, until }) => isWarmingUp(start, until))
 
 /** A new metric does not delay its first release: only its targets count until the next one. */
 const withoutComparable = (policy: MetricPolicy, summary: MetricSummary): MetricSummary =>

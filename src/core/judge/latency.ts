@@ -155,6 +155,18 @@ export function summariseLatency(
   }
 }
 
+/** The state without the canary's requests and the evidence from them. The baseline and targets keep theirs. */
+export const restartComparison = ({ taught: _, ...state }: LatencyState): LatencyState => ({
+  ...state,
+  canary: emptyHistogram,
+  rows: openLevels(state.levels),
+  fine: openFineBets,
+})
+
+/** The log e-value that the canary is slower, for this metric alone. */
+export const logEvidenceOf = (state: LatencyState, policy: MetricPolicy): number =>
+  logEValue(evidenceOf(state, ownLevel(policy)))
+
 /** How much more than independent requests they scatter, at the level with the most. */
 export const scatterOfLatency = ({ levels, rows }: LatencyState): number =>
   levels.reduce((most, _, place) => Math.max(most, scatterAtLevel(rows, place)), 1)

@@ -1,5 +1,6 @@
 import type { Duration } from "../model/time.ts"
 import { defaultAlpha } from "../model/verdict.ts"
+import type { StartRecord } from "./previous-start.ts"
 
 export type JudgeOptions = {
   /** The false-alarm probability, over all metrics and evaluations. */
@@ -14,6 +15,10 @@ export type JudgeOptions = {
   readonly harm?: boolean | undefined
   /** Metrics that are new in this release. Until the baseline has one, only its targets apply. */
   readonly added?: readonly string[] | undefined
+  /** Whether new instances get time to warm up beyond the warm-up itself; see `cold-start.ts`. */
+  readonly allowsColdStart?: boolean | undefined
+  /** By latency metric: how the baseline's release started. */
+  readonly previousStarts?: Readonly<Record<string, StartRecord>> | undefined
 }
 
 const defaults: JudgeOptions = { alpha: defaultAlpha, promotionAlpha: 0.05, minSamples: 100, solo: false }
@@ -27,6 +32,7 @@ export function withDefaults(given: Partial<JudgeOptions>): JudgeOptions {
     solo: given.solo ?? defaults.solo,
     ...(given.harm ? { harm: true } : {}),
     ...(given.added?.length ? { added: given.added } : {}),
+    ...(given.allowsColdStart ? { allowsColdStart: true, previousStarts: given.previousStarts ?? {} } : {}),
   }
   for (const name of ["alpha", "promotionAlpha"] as const) {
     if (options[name] > 0 && options[name] < 1) continue

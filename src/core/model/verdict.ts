@@ -3,6 +3,9 @@ import type { PathCount } from "./measurement.ts"
 /** One false alarm in two hundred comparisons at most. */
 export const defaultAlpha = 0.005
 
+/** Evidence (log) that is rare for an equal release, but too weak to call one worse. */
+export const leaning = Math.log(20)
+
 /**
  * `ok`: worse than the margin is excluded. `worse`: proven at the rollout's alpha. `unsure`: too little data.
  * `nodata`: not measurable, and therefore never ok or worse.
@@ -28,7 +31,7 @@ export type Verdict = {
   readonly critical: boolean
   /** One sentence with the numbers and the limit. */
   readonly because: string
-  /** The source's first response is still due; once it is overdue, the verdict is `nodata`. */
+  /** The window stays open for a limited time: a source's first response is due, or a warm-up may still end. */
   readonly pending?: true | undefined
   /** Unit of the values below: `%` values are fractions (0.031 is 3.1%), `ms` milliseconds, `1` bare. */
   readonly unit: "%" | "ms" | "MB" | "per min" | "1"

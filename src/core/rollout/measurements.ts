@@ -58,6 +58,7 @@ export const judgedBy = (app: Application, rollout: Rollout, stage: Stage): Judg
   minSamples: regionPolicy(rollout).compare?.minSamples ?? 0,
   harm: stage === "shifting" ? true : undefined,
   ...(rollout.alpha === undefined ? {} : { alpha: rollout.alpha }),
+  ...(regionPolicy(rollout).compare?.warmup ? { allowsColdStart: true } : {}),
 })
 
 /** Metrics that the previous release did not have. */

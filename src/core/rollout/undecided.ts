@@ -1,12 +1,9 @@
 import type { ComparePolicy } from "../model/policy.ts"
-import type { Verdict } from "../model/verdict.ts"
+import { leaning, type Verdict } from "../model/verdict.ts"
 import { type Rollout, regionPolicy, type Underway } from "./rollout.ts"
 
 /** The decision after a window without a verdict. */
 export type Undecided = { readonly goesOn: boolean; readonly because: string }
-
-/** Evidence (log) that is rare for an equal release, but too weak to call one worse. */
-const leaning = Math.log(20)
 
 /** Evidence (log) that justifies another extension of the window. */
 export const doubtful = Math.log(2)

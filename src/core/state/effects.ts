@@ -193,6 +193,8 @@ export type RouteSpec = {
   readonly waitForPool?: Duration | undefined
   /** How long streams stay open on an instance that has lost its traffic; absent: the router's limit. */
   readonly drainStreams?: Duration | undefined
+  /** How long the traffic of a new instance ramps up; without support for it, it arrives at once. */
+  readonly slowStart?: Duration | undefined
   /** Every request gets a 503 response with this HTML page, in ASCII. */
   readonly maintenance?: string | undefined
   readonly timeouts?: TimeoutPolicy | undefined
@@ -283,6 +285,8 @@ export type MeasureSpec = {
   readonly alpha?: number | undefined
   /** Whether to bound extra failures as well, for a ramp. */
   readonly harm?: boolean | undefined
+  /** Whether a slowdown or memory growth that may level off is observed for longer. */
+  readonly allowsColdStart?: true | undefined
   /** Earlier measurements of this rollout are ignored. */
   readonly since?: Instant | undefined
   /** How long the step is to be watched. */
@@ -294,7 +298,7 @@ export type MeasureSpec = {
 /** The settings that determine the verdicts for given intervals. */
 export type JudgedBy = Pick<
   MeasureSpec,
-  "metrics" | "signals" | "added" | "judge" | "minSamples" | "harm" | "alpha"
+  "metrics" | "signals" | "added" | "judge" | "minSamples" | "harm" | "alpha" | "allowsColdStart"
 >
 
 /** `mirrored`: only copied requests count, on this side of the copy. */

@@ -12,7 +12,7 @@ import type { Interval, Writer } from "../../ports/evidence.ts"
 import type { ClusterView } from "../cluster/cluster-view.ts"
 import type { Dependencies } from "../dependencies.ts"
 import { byTraffic, followsTraffic, type Requests, Traffic } from "./by-traffic.ts"
-import { Comparison, isReported } from "./comparison.ts"
+import { Comparison, isReported, startsIn } from "./comparison.ts"
 import { DelayedCounters, isDelayedRouter, routerDelayOf, type TimedCounters } from "./delayed-counters.ts"
 import { assignedOf, copiesOf, type Delta, deltaOf, histogram, proportion } from "./deltas.ts"
 import { delayOf, ExternalMetrics } from "./external-metrics.ts"
@@ -55,7 +55,7 @@ export class AnalysisRun {
   /** Measured but not yet confirmed as stored; the judge reads an interval only after that. */
   #unstored: readonly Interval[] = []
 
-  private constructor(by: Writer, spec: MeasureSpec, parts: Parts) {
+  private constructor(by: Writer, spec: MeasureSpec, parts: Parts, previous: readonly Interval[]) {
     this.#by = by
     this.#parts = parts
     this.#outside = new ExternalMetrics(by.app, parts)
@@ -64,6 +64,7 @@ export class AnalysisRun {
       ...spec,
       compared: spec.control !== undefined,
       answersWithin: parts.pace.call,
+      previousStarts: startsIn(previous),
     })
     this.#asked = askedBy(spec)
     this.#window = spec.window ?? 0
@@ -73,11 +74,10 @@ export class AnalysisRun {
   /** Continues where the stored evidence ends. */
   static async open(by: Writer, spec: MeasureSpec, parts: Parts): Promise<AnalysisRun> {
     const { app } = by
-    const watch = new AnalysisRun(by, spec, parts)
-    if (spec.stage === "shifting" && spec.control)
-      watch.#comparison.recallControl(
-        await parts.evidence.intervals(app, poolNumber(spec.control.pool), "baking"),
-      )
+    const previous = spec.control ? await parts.evidence.intervals(app, poolNumber(spec.control.pool)) : []
+    const watch = new AnalysisRun(by, spec, parts, previous)
+    if (spec.stage === "shifting")
+      watch.#comparison.recallControl(previous.filter(({ stage }) => stage === "baking"))
     for (const earlier of spec.earlier)
       watch.#comparison.recall(await parts.evidence.intervals(app, earlier, spec.stage))
     for (const interval of await parts.evidence.intervals(app, spec.rollout, spec.stage))

@@ -5,7 +5,7 @@ import { lastWeight } from "../../core/rollout/schedule.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Evidence, Interval } from "../../ports/evidence.ts"
 import { defaultPace } from "../dependencies.ts"
-import type { Basis } from "./comparison.ts"
+import { type Basis, startsIn } from "./comparison.ts"
 
 /**
  * One line of a comparison as `immunity judge --stream` reads it. The order: settings, the baseline's
@@ -37,8 +37,8 @@ export async function exportComparison(
   const { app } = state
   const { from, number, policy } = rollout
   const compared = from !== undefined && (stage !== "baking" || lastWeight(rollout.schedule) < 1)
-  const before =
-    stage === "shifting" && from !== undefined ? await evidence.intervals(app, from, "baking") : []
+  const previous = from === undefined ? [] : await evidence.intervals(app, from)
+  const before = stage === "shifting" ? previous.filter((known) => known.stage === "baking") : []
   const earlier = await Promise.all(
     earlierAttempts(state, rollout).map((attempt) => evidence.intervals(app, attempt, stage)),
   )
@@ -48,7 +48,12 @@ export async function exportComparison(
     {
       type: "comparison",
       case: `${app}#${number} ${stage}`,
-      basis: { ...judgedBy(state, rollout, stage), compared, answersWithin: defaultPace.call },
+      basis: {
+        ...judgedBy(state, rollout, stage),
+        compared,
+        answersWithin: defaultPace.call,
+        previousStarts: startsIn(previous),
+      },
       decisions: policy.decisions,
     },
     { type: "control-before", intervals: before },

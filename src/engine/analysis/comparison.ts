@@ -1,3 +1,5 @@
+import { recordStarts, type StartRecord } from "../../core/judge/previous-start.ts"
+import { withoutLatencies } from "../../core/judge/signals/endpoints.ts"
 import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
@@ -15,7 +17,13 @@ export type Basis = JudgedBy & {
   readonly compared: boolean
   /** The response timeout for external systems. */
   readonly answersWithin: Duration
+  /** By latency metric: how the baseline's release started. */
+  readonly previousStarts?: Readonly<Record<string, StartRecord>> | undefined
 }
+
+/** How a release started, from the stored intervals of its own rollout. Mirrored requests are not user traffic. */
+export const startsIn = (intervals: readonly Interval[]): Basis["previousStarts"] =>
+  recordStarts(intervals.flatMap(({ stage, measurements }) => (stage === "mirroring" ? [] : measurements)))
 
 /**
  * The fold of one comparison. Live, restarted and exported comparisons read the same intervals here and reach
@@ -25,6 +33,7 @@ export class Comparison {
   readonly #basis: Basis
   readonly #judge: Judge
   #signals = noSignals
+  #isWarmUp = false
   /** Metrics with at least one measurement, including one that only says why there is no data. */
   readonly #measured = new Set<string>()
   readonly #judgedSince = new Map<number, Instant>()
@@ -61,8 +70,12 @@ export class Comparison {
 
   hear({ judged, measurements: all, step, from }: Interval): void {
     // Default signals are collected after the warm-up only.
-    for (const { signal } of all)
-      if (signal) this.#signals = observeSignal(this.#signals, signal, this.#basis)
+    for (const { signal } of all) {
+      if (!signal) continue
+      const isCold = signal.kind === "endpoints" && this.#judge.isCanaryCold()
+      this.#signals = observeSignal(this.#signals, isCold ? withoutLatencies(signal) : signal, this.#basis)
+    }
+    this.#isWarmUp = !judged
     const measurements = all.filter(({ signal }) => !signal)
     if (!judged) {
       for (const measurement of measurements) this.#judge.observeWarmUp(measurement)
@@ -76,7 +89,8 @@ export class Comparison {
   }
 
   verdicts(): readonly Verdict[] {
-    return [...this.#judge.verdicts(), ...signalVerdicts(this.#signals, this.#basis)]
+    const all = [...this.#judge.verdicts(), ...signalVerdicts(this.#signals, this.#basis)]
+    return this.#isWarmUp ? all.map(duringWarmUp) : all
   }
 
   /** The verdicts, with "unsure" instead of "nodata" while a source's first response is pending. */
@@ -111,6 +125,9 @@ export class Comparison {
     return this.#judge.sourceBroken()
   }
 }
+
+const duringWarmUp = (verdict: Verdict): Verdict =>
+  verdict.kind === "worse" ? { ...verdict, because: `${verdict.because} (during the warm-up)` } : verdict
 
 /** A warm-up is reported only when a metric is worse than a warm-up can explain. */
 export const isReported = ({ judged }: Pick<Interval, "judged">, verdicts: readonly Verdict[]): boolean =>

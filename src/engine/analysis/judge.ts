@@ -1,4 +1,6 @@
 import {
+  isCanaryCold,
+  type JudgeOptions,
   type JudgeState,
   observe,
   observeControlBefore,
@@ -34,6 +36,8 @@ export interface Judge {
   tryAgain(): void
   verdicts(): readonly Verdict[]
   sourceBroken(): boolean
+  /** Whether it currently puts a slowdown down to cold instances. */
+  isCanaryCold(): boolean
 }
 
 /** The built-in judge, or the one that the policy names. Kayenta needs a baseline. */
@@ -45,8 +49,18 @@ export function judgeFor({
   harm,
   added,
   alpha,
-}: JudgedBy & { readonly compared: boolean }): Judge {
-  const own = startJudge(metrics, { minSamples, solo: !compared, harm: harm === true, added, alpha })
+  allowsColdStart,
+  previousStarts,
+}: JudgedBy & Pick<JudgeOptions, "previousStarts"> & { readonly compared: boolean }): Judge {
+  const own = startJudge(metrics, {
+    minSamples,
+    solo: !compared,
+    harm: harm === true,
+    added,
+    alpha,
+    allowsColdStart: allowsColdStart && judge === undefined,
+    previousStarts,
+  })
   const names = new Set(metrics.map(({ name }) => name))
   if (judge === undefined || !compared)
     return folding<JudgeState>(own, names, {
@@ -56,6 +70,7 @@ export function judgeFor({
       tryAgain,
       verdicts,
       sourceBroken,
+      isCanaryCold,
     })
   return folding(startKayenta(own, judge), names, {
     observe: observeKayenta,
@@ -64,6 +79,7 @@ export function judgeFor({
     tryAgain: tryKayentaAgain,
     verdicts: kayentaVerdicts,
     sourceBroken: (state) => sourceBroken(state.own),
+    isCanaryCold: () => false,
   })
 }
 
@@ -77,6 +93,7 @@ function folding<S>(
     readonly tryAgain: (state: S) => S
     readonly verdicts: (state: S) => readonly Verdict[]
     readonly sourceBroken: (state: S) => boolean
+    readonly isCanaryCold: (state: S) => boolean
   },
 ): Judge {
   let state = first
@@ -96,5 +113,6 @@ function folding<S>(
     },
     verdicts: () => how.verdicts(state),
     sourceBroken: () => how.sourceBroken(state),
+    isCanaryCold: () => how.isCanaryCold(state),
   }
 }

@@ -210,6 +210,7 @@ function fromWire(wire: RouteTable): RouteSpec {
 const commonKeys = [
   "waitForPool",
   "drainStreams",
+  "slowStart",
   "maintenance",
   "affinity",
   "trustedProxies",

@@ -141,6 +141,7 @@ const durationRanges = {
   betweenMs: [1, longestWait],
   waitForPool: [0, longestWait],
   drainStreams: [0, longestWait],
+  slowStart: [0, longestWait],
 } as const
 
 const readDurations = (

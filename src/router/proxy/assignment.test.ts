@@ -35,7 +35,7 @@ it.each<[string, string, Partial<RouteTable>, string | undefined, boolean, strin
   ],
 ])("assigns %s", (_, headers, more, ...expected) => {
   const route = new Route(table, new RouteCounters(), defaultLimits, Math.random)
-  route.apply({ ...table, ...more }, () => expect.unreachable())
+  route.apply({ ...table, ...more }, () => expect.unreachable(), 0)
   const read = readRequestHead(Buffer.from(`GET / HTTP/1.1\r\nHost: a\r\n${headers}\r\n\r\n`), 0)
   const assignment = read && new Assignment(route, read.head, "10.0.0.7", () => "new")
   expect([assignment?.client, assignment?.randomized, assignment?.pinnedPool]).toEqual(expected)

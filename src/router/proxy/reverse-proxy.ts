@@ -138,10 +138,14 @@ export class ReverseProxy {
     for (const [name, route] of this.#routes) {
       if (named.has(name)) continue
       this.#routes.delete(name)
-      route.apply({ ...route.table, pools: [], waitForPool: 0 }, (id) => this.#instance(id))
+      route.apply(
+        { ...route.table, pools: [], waitForPool: 0 },
+        (id) => this.#instance(id),
+        this.#time.ticked,
+      )
       route.letGo()
     }
-    for (const table of tables) this.#route(table).apply(table, (id) => this.#instance(id))
+    for (const table of tables) this.#route(table).apply(table, (id) => this.#instance(id), this.#time.ticked)
     this.#hosts = new Map(
       tables.flatMap((table) => (table.hosts ?? []).map((host) => [host, this.#route(table)] as const)),
     )

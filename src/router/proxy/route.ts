@@ -6,6 +6,7 @@ import type { Instance } from "./instance.ts"
 import type { Limits } from "./limits.ts"
 import { cutOrder, evenPoints, poolAt } from "./pool-selection.ts"
 import { type SelectionFunction, selections } from "./selection-functions.ts"
+import { SlowStart } from "./slow-start.ts"
 import { TrustedProxies } from "./trusted-proxies.ts"
 import { usableMembers } from "./usable-instances.ts"
 
@@ -39,6 +40,7 @@ export class Route {
   readonly #limits: Limits
   readonly #random: () => number
   readonly #nextPoint: () => number
+  readonly #slowStart = new SlowStart()
   #table: RouteTable
   #ordered: readonly Pool[] = []
   #stable: Pool | undefined
@@ -62,8 +64,9 @@ export class Route {
   }
 
   /** Applies a table to all further requests. */
-  apply(table: RouteTable, instanceOf: (id: string) => Instance): void {
+  apply(table: RouteTable, instanceOf: (id: string) => Instance, now: number): void {
     this.#table = table
+    this.#slowStart.apply(table, now)
     this.pins = table.skew && new ReleasePins(table)
     this.proxies = table.trustedProxies && new TrustedProxies(table.trustedProxies)
     if (table.sticky.by !== "address") this.counters.sawAddress(undefined)
@@ -148,7 +151,7 @@ export class Route {
   ): Chosen {
     const pool =
       (forced === undefined ? undefined : this.#ordered.find((one) => one.pool === forced)) ??
-      poolAt(this.#ordered, point)
+      poolAt(this.#weighted(now), point)
     const order = rescue ? [this.#stable, pool] : [pool, this.#stable]
     let full = false
     for (const candidate of order) {
@@ -166,6 +169,12 @@ export class Route {
       !full && pool && pool !== this.#stable ? this.#among(pool, tried, true, now, stickyKey) : undefined
     if (rest && rest !== "full") return { kind: "member", member: rest }
     return { kind: "nobody", full }
+  }
+
+  /** The stable pool comes last, so it takes what a starting canary leaves. A full switch is not ramped. */
+  #weighted(now: number): readonly Pool[] {
+    const isRamping = this.#slowStart.isActive(now) && this.#stable !== undefined && this.#stable.weight > 0
+    return isRamping ? this.#slowStart.ramp(this.#ordered, now) : this.#ordered
   }
 
   /** A usable instance of exactly this pool. */
@@ -197,11 +206,21 @@ export class Route {
     const other = (at + 1 + Math.floor(this.#random() * (usable.length - 1))) % usable.length
     const [first, second] = [usable[at], usable[other]]
     if (!first || !second) throw new Error("cannot choose from an empty list of instances")
-    const less = first.instance.inFlight <= second.instance.inFlight ? first : second
+    const less = this.#load(first, now) <= this.#load(second, now) ? first : second
     if (less.instance.inFlight < this.#limits.mostInFlight) return less
     return usable.find((member) => member.instance.inFlight < this.#limits.mostInFlight) ?? "full"
   }
+
+  /** A starting instance often counts as busier than it is, but still relieves one that is much busier. */
+  #load({ instance }: Member, now: number): number {
+    const yields =
+      this.#slowStart.isActive(now) && this.#random() > this.#slowStart.fractionOf(instance.id, now)
+    return yields ? 2 * instance.inFlight + startingLoad : instance.inFlight
+  }
 }
+
+/** The in-flight requests that a warm instance takes before an idle, starting one gets more than its fraction. */
+const startingLoad = 4
 
 /** Rendezvous hashing: all routers agree, and the loss of an instance moves only its own clients. */
 const highestRanked = (members: readonly Member[], key: string): Member =>

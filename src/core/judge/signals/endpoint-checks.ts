@@ -51,6 +51,7 @@ const rejections = anyOf(
 )
 export const failures: Features = anyOf(serverErrors, rejections, is("loop"))
 export const responses: Features = anyOf(successes, failures)
+export const responseTimes: Features = bitsIn("ms:")
 const redirects = statuses([301, 302, 303, 307, 308])
 
 export const checksFor = (tolerances: Tolerances): readonly Check[] => [
@@ -105,7 +106,7 @@ function latencyChecks({ errorRate, latencyMs }: Tolerances): readonly Check[] {
       (bits): Check => ({
         ...lasting,
         path: "latency",
-        among: bitsIn("ms:"),
+        among: responseTimes,
         onCanary: bitsIn("ms:", bits),
         onBaseline: bitsIn("ms:", bits - 1),
         margin: 0.2,

@@ -9,6 +9,7 @@ import {
   failures,
   maxIntervals,
   responses,
+  responseTimes,
   successes,
   type Tolerances,
 } from "./endpoint-checks.ts"
@@ -67,6 +68,14 @@ export function observeEndpoints(
     endpoints.set(name, { ...endpoint, regressions: regressionsOf(endpoint, checks, options.alpha) })
   }
   return { checks, intervals: past.intervals + 1, endpoints }
+}
+
+/** The same interval without the canary's response times. Requests that hang still count. */
+export function withoutLatencies(data: Extract<SignalData, { kind: "endpoints" }>): SignalData {
+  const others = (counts: Counts): Counts =>
+    Object.fromEntries(Object.entries(counts).filter(([feature]) => !responseTimes.has(feature)))
+  const canary = Object.entries(data.canary).map(([name, counts]) => [name, others(counts)] as const)
+  return { ...data, canary: Object.fromEntries(canary) }
 }
 
 export function endpointsResult({ endpoints }: EndpointsState, accept: readonly string[]): SignalResult {

@@ -13,6 +13,8 @@ export type Regression = {
   readonly counts: Sides<number>
   /** Otherwise it is only suspected, which extends the analysis. */
   readonly isProven: boolean
+  /** More time will decide a suspected regression, so the window stays open. */
+  readonly isPending?: boolean
   /** A clear failure rolls back; anything else may be intended and halts. */
   readonly isClear: boolean
   /** The log e-value, corrected for the number of checks. */
@@ -47,6 +49,7 @@ export function verdictOf(metric: SignalName, result: SignalResult, accept: read
     kind: !worst ? "ok" : worst.isProven ? "worse" : "unsure",
     critical: worst?.isProven === true && worst.isClear,
     because: worst ? `${worst.because}${others}` : result.summary,
+    ...(worst?.isPending ? { pending: true } : {}),
     unit: result.unit,
     canary: result.canary,
     control: result.baseline,

@@ -13,6 +13,8 @@ export const noResources: ResourcesState = { canary: [], baseline: [], previous:
 const megabyte = 1024 ** 2
 /** How long growth or CPU usage must last; start-up work and garbage collection cycles are shorter. */
 const sustained: Duration = 120_000
+/** Growth that is younger and smaller than this may be a cache that is still filling. */
+const filling = { time: 6 * 60_000, megabytes: 512 }
 const maxSamples = 720
 const tolerated = { growthFactor: 2, levelFactor: 1.25, megabytes: 48, cpuFactor: 3, cores: 0.05 }
 
@@ -32,13 +34,26 @@ export function observeResources(
 }
 
 /** Undefined where instances report no memory, or there is nothing to compare with. */
-export function memoryResult(all: ResourcesState): SignalResult | undefined {
+export function memoryResult(all: ResourcesState, allowsColdStart: boolean): SignalResult | undefined {
   const state = reporting(all, "memoryBytes")
   if (!state) return undefined
   const level = (history: History): number => megabytes(history.at(-1))
   const summary = `no leak found: at most ${formatCount(highest(state.canary, level))} MB per instance`
-  return { ...resultOf(state, level, "memory", (history) => leakIn(history, state)), unit: "MB", summary }
+  const result = resultOf(state, level, "memory", (history) => leakIn(history, state))
+  const isFilling = allowsColdStart && state.canary.every(mayBeFilling)
+  const regressions = isFilling ? result.regressions.map(awaitLevelling) : result.regressions
+  return { ...result, regressions, unit: "MB", summary }
 }
+
+const mayBeFilling = (history: History): boolean =>
+  change(history, "age") < filling.time && change(history, "memoryBytes") < filling.megabytes * megabyte
+
+const awaitLevelling = (found: Regression): Regression => ({
+  ...found,
+  isProven: false,
+  isPending: true,
+  because: `${found.because}; checking whether it levels off after the warm-up`,
+})
 
 /** Undefined where instances report no CPU time, or there is nothing to compare with. */
 export function cpuResult(all: ResourcesState): SignalResult | undefined {

@@ -207,6 +207,41 @@ describe("the resource signals", () => {
     ).toBe("ok")
   })
 
+  describe("with a cold start allowed", () => {
+    const verdictsOver = (seconds: number, curve: Curve) => {
+      const settings = { metrics: [], signals: { enabled: signalNames, accept: [] }, allowsColdStart: true }
+      let state = noSignals
+      const seen = []
+      for (let i = 0; i <= seconds / 5; i++) {
+        const data = {
+          kind: "resources",
+          canary: [sample(i, curve)],
+          baseline: [sample(i, () => 60)],
+        } as const
+        state = observeSignal(state, data, settings)
+        seen.push(signalVerdicts(state, settings).find(({ metric }) => metric === "memory_growth"))
+      }
+      return seen
+    }
+
+    it("waits for a cache that fills for three minutes", () => {
+      const seen = verdictsOver(600, (s) => 60 + Math.min(s, 180))
+      expect(seen.map((verdict) => verdict?.kind)).not.toContain("worse")
+      expect(seen[36]).toMatchObject({ kind: "unsure", pending: true })
+      expect(seen[60]?.kind).toBe("ok")
+    })
+
+    it("keeps the window open for slow growth, and flags it when it goes on", () => {
+      const seen = verdictsOver(360, growing)
+      expect(seen.slice(60, -1).every((verdict) => verdict?.pending)).toBe(true)
+      expect(seen.at(-1)?.kind).toBe("worse")
+    })
+
+    it("flags fast growth after two minutes", () => {
+      expect(verdictsOver(120, (s) => 60 + 5 * s).at(-1)?.kind).toBe("worse")
+    })
+  })
+
   it("flags sustained CPU usage that neither age nor load explains", () => {
     const [busy, idle]: [Curve, Curve] = [(s) => 0.3 * s, (s) => 0.02 * s]
     expect(kindOf("cpu_usage", busy, idle)).toBe("worse")

@@ -11,6 +11,7 @@ type Settings = {
   readonly signals?: SignalsPolicy | undefined
   readonly metrics: readonly MetricPolicy[]
   readonly alpha?: number | undefined
+  readonly allowsColdStart?: boolean | undefined
 }
 
 /** The evidence of the default signals: a pure fold over stored intervals, like the judge of metrics. */
@@ -64,7 +65,7 @@ export function observeSignal(past: SignalsState, data: SignalData, settings: Se
       const resources = observeResources(past.resources, data)
       const results = {
         ...past.results,
-        memory_growth: memoryResult(resources),
+        memory_growth: memoryResult(resources, settings.allowsColdStart === true),
         cpu_usage: cpuResult(resources),
       }
       return { ...past, resources, results }

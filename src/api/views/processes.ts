@@ -1,9 +1,10 @@
-import { readyCount, wantedCount, workerPool } from "../../core/instances/pool-sizes.ts"
+import { readyCount, wantedCount } from "../../core/instances/pool-sizes.ts"
 import { declaredSize, sizeOf, typesOf, web } from "../../core/instances/process-types.ts"
 import { restartAt } from "../../core/instances/restarts.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import type { Restarts, Rollout } from "../../core/rollout/rollout.ts"
+import { latestServing } from "../../core/rollout/traffic.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import { activeIn, stableIn } from "../../core/state/places.ts"
 import type { AppSummary, RegionView } from "../contract/views.ts"
@@ -11,7 +12,7 @@ import { formatDuration } from "./words.ts"
 
 export function processViews(app: Application, region: Region): RegionView["processes"] {
   const active = activeIn(app, region)
-  const workers = workerPool(app, region) ?? active
+  const workers = latestServing(app, region) ?? active
   if (!workers) return undefined
   return typesOf(workers.policy).map((name) => {
     const pool =
@@ -31,7 +32,7 @@ type CrashLoop = { readonly pool: Rollout; readonly type: string; readonly resta
 
 /** Without `at`, only loops that currently leave a pool short of instances. */
 export function crashLoopIn(app: Application, region: Region, at?: Instant): CrashLoop | undefined {
-  for (const pool of [stableIn(app, region), workerPool(app, region)].flatMap((rollout) => rollout ?? []))
+  for (const pool of [stableIn(app, region), latestServing(app, region)].flatMap((rollout) => rollout ?? []))
     for (const [type, restarts] of Object.entries(pool.restarts ?? {})) {
       const [next, wanted = 0] = [restartAt(pool, type), wantedCount(app, region, pool, type)]
       if (next === undefined || wanted === 0) continue

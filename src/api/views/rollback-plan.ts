@@ -10,7 +10,7 @@ import type { Application, Release } from "../../core/state/application.ts"
 import type { Refusal } from "../../core/state/draft.ts"
 import type { Event } from "../../core/state/events.ts"
 import type { Command } from "../../core/state/input.ts"
-import { activeIn, stableIn } from "../../core/state/places.ts"
+import { activeIn, productionRegions, stableIn } from "../../core/state/places.ts"
 import type { RollbackPlan } from "../contract/rollback-plan.ts"
 
 type Rollback = Extract<Command, { type: "rollback" | "rollback-app" }>
@@ -23,13 +23,22 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
   const events = decided.events.map(({ event }) => event)
   const selected = events.find((event) => event.type === "release-selected")
   const aborted = events.find((event) => event.type === "abort-started")
-  const target = after.releases[selected?.release ?? app.rollouts[aborted?.to ?? 0]?.release ?? ""]
   const regions = app.regions.filter(({ name }) => events.some((event) => regionOf(app, event) === name))
+  const destinations = regions.flatMap((region) => {
+    const request = events.find((event) => event.type === "restore-requested" && event.region === region.name)
+    const restored = request?.type === "restore-requested" ? request.restore?.release : undefined
+    const pool = selected ? region.stable : aborted?.to
+    const release = after.releases[restored ?? app.rollouts[pool ?? 0]?.release ?? ""]
+    return release ? [{ region: region.name, release }] : []
+  })
+  const named = destinations.find(({ release }) => commitOf(release.id) === commitOf(selected?.release ?? ""))
+  const target = (named ?? destinations[0])?.release
   const replaced = regions
     .flatMap((region) => [stableIn(app, region), activeIn(app, region)])
     .flatMap((rollout) => (rollout?.startedAt === undefined ? [] : (app.releases[rollout.release] ?? [])))
   const { commits, keys } = target ? differences(app, after, replaced, target) : { commits: [], keys: [] }
   const release = target && shortCommit(target.id)
+  const kept = Object.values(app.releases).filter(({ id }) => id === selected?.release)
   const names = regions.map(({ name }) => name)
   return {
     release,
@@ -38,21 +47,46 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
     commits,
     keys,
     consequences: [
-      target
-        ? `${names.join(", ")}: all traffic moves to ${release} "${target.subject}", without a build or a canary`
-        : `${names.join(", ")}: there is no previous release, so nothing serves until you deploy one`,
+      ...(target
+        ? trafficMoves(destinations)
+        : [`${names.join(", ")}: there is no previous release, so nothing serves until you deploy one`]),
+      ...(selected ? stillToRollOut(after, selected.release, destinations) : []),
       ...commits.map(({ commit, subject, change }) => `commit ${change}: ${commit} ${subject}`),
       keys.length === 0
         ? "the configuration does not change"
-        : `configuration keys that change: ${keys.join(", ")}${"keepConfig" in command && command.keepConfig ? "" : " (--keep-config keeps the current values)"}`,
+        : `configuration keys that change: ${keys.join(", ")}${"keepConfig" in command && command.keepConfig ? "" : " (--keep-config keeps the values that are serving)"}`,
       ...(replaced.some(({ policy }) => policy.releaseCommand) ? ["migrations are not undone"] : []),
       ...(replaced.some(({ irreversible, id }) => irreversible && id !== target?.id)
         ? ["CAREFUL: a change that is marked as irreversible stays in the data"]
         : []),
-      ...(selected && target ? setAside(app, [target, ...replaced]) : []),
+      ...(selected && target ? setAside(app, [target, ...replaced, ...kept]) : []),
       ...events.flatMap(safeguardOf),
     ],
   }
+}
+
+type Destination = { readonly region: string; readonly release: Release }
+
+const trafficMoves = (destinations: readonly Destination[]): readonly string[] =>
+  [...Map.groupBy(destinations, ({ release }) => release)].map(
+    ([{ id, subject }, group]) =>
+      `${group.map(({ region }) => region).join(", ")}: all traffic moves to ${shortCommit(id)} "${subject}", without a build or a canary`,
+  )
+
+/** A rollback has no gate, so a region may get the selected release only later. */
+function stillToRollOut(
+  after: Application,
+  id: string,
+  destinations: readonly Destination[],
+): readonly string[] {
+  const later = productionRegions(after).filter((region) => {
+    const destination = destinations.find((one) => one.region === region.name)
+    return (destination?.release.id ?? stableIn(after, region)?.release) !== id
+  })
+  if (later.length === 0) return []
+  return [
+    `${later.map(({ name }) => name).join(", ")}: ${shortCommit(id)} has a commit or values that are new there, so it follows as a normal rollout, with any gate`,
+  ]
 }
 
 function regionOf(app: Application, event: Event): string | undefined {

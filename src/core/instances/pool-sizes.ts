@@ -2,9 +2,9 @@ import { underway } from "../rollout/evolve-rollout.ts"
 import { awaitsReleaseCommand } from "../rollout/release-command.ts"
 import type { Rollout } from "../rollout/rollout.ts"
 import { instancesFor } from "../rollout/schedule.ts"
-import { isLeaving, trafficStep } from "../rollout/traffic.ts"
+import { isLeaving, latestServing, trafficStep } from "../rollout/traffic.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
-import { activeIn, stableIn } from "../state/places.ts"
+import { activeIn } from "../state/places.ts"
 import { isSingleton, sizeOf, typeOf, web } from "./process-types.ts"
 
 export const instancesOf = ({ instances }: Region, { number }: Rollout, type: string): readonly Instance[] =>
@@ -47,13 +47,8 @@ export const isRecreating = (app: Application, rollout: Rollout): boolean =>
   !awaitsReleaseCommand(app, rollout)
 
 /** A release's workers run while it has traffic, because its requests may enqueue jobs that only they understand. */
-export function workerPool(app: Application, region: Region): Rollout | undefined {
-  const active = activeIn(app, region)
-  return active?.hadTraffic && !isLeaving(active) ? active : stableIn(app, region)
-}
-
 function wantedWorkers(app: Application, region: Region, rollout: Rollout, type: string): number | undefined {
-  const owner = workerPool(app, region)
+  const owner = latestServing(app, region)
   if (owner?.number === rollout.number) return sizeOf(rollout, type)
   if (!owner || rollout.number !== region.stable || isSingleton(owner, type) || isSingleton(rollout, type))
     return 0

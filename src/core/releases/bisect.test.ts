@@ -65,6 +65,27 @@ describe("several commits that were released together, of which one is at fault"
     expect(ended?.because).toContain("one of the 1 earlier commits that could not be tested")
   })
 
+  it("a commit is tried in a gated region only after an approval", () => {
+    const gate = { expires: 86_400_000, notAuthor: false }
+    const gated = papiPolicy({
+      regions: papiPolicy().regions.map((region) => (region.mirror ? { ...region, gate } : region)),
+    })
+    const world = served(gated)
+    for (const commit of ["b2", ...batch]) world.push(commit, gated)
+    judgeUntil(world, "c1", () => {
+      world.approveAll()
+      return newest(world, "sandbox2").phase.name === "rolled-back"
+    })
+    bisect(world)
+    world.settle()
+    expect(active(world, "sandbox2")).toMatchObject({ bisects: true, phase: { name: "queued" } })
+    judgeUntil(world, "c1", () => {
+      world.approveAll()
+      return world.state.bisection === undefined
+    })
+    expect(Object.values(world.state.rollouts).some(({ fault }) => fault)).toBe(true)
+  })
+
   it("is not searched where a single commit failed, or where commits change shared data", () => {
     const world = served()
     world.push("b2", papiPolicy())

@@ -1,4 +1,3 @@
-import { autonomyFor } from "../decision/autonomy.ts"
 import { hooksPass } from "../hooks/hooks.ts"
 import { tooCostly } from "../instances/cost-budget.ts"
 import { inheritedScale } from "../instances/process-types.ts"
@@ -10,6 +9,7 @@ import type { Application, Commit, Region, Release } from "../state/application.
 import type { Draft } from "../state/draft.ts"
 import { stableIn } from "../state/places.ts"
 import { artifactGone } from "./artifact-retention.ts"
+import { gateIn, needsApproval } from "./gate.ts"
 import { majorReasons } from "./major.ts"
 import { migrationsBetween } from "./migrations.ts"
 import { headRelease, newestRelease } from "./newest-release.ts"
@@ -89,13 +89,11 @@ export function queue(
   // An older commit that has been put ahead of the newest must not escape the approvals added since.
   const head = headRelease(draft.state)
   const policies = head && head.order < release.order ? [head.policy, release.policy] : [release.policy]
-  const [gate] = policies.flatMap(
-    ({ regions }) => regions.find(({ name }) => name === region.name)?.gate ?? [],
-  )
-  const isManual = policies.some(
-    (one) => autonomyFor(one, region.name, "advance", draft.state.earned) === "manual",
-  )
-  const asks = !bisects && (gate !== undefined || costly !== undefined || isManual)
+  const gate = gateIn(policies, region.name)
+  // A bisection trial gets no live traffic, but it runs with the region's secrets and data.
+  const asks = bisects
+    ? gate !== undefined
+    : costly !== undefined || needsApproval(draft.state, policies, region.name)
   const serving = stableIn(draft.state, region)
   const running = serving?.release
   const previous =

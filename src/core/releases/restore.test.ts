@@ -11,7 +11,7 @@ import {
   unlockAll,
   weights,
 } from "../../testing/core-scenarios.ts"
-import { type CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
+import { type CoreWorld, papiPolicy, regionOf, verdict } from "../../testing/core-world.ts"
 import { shortCommit } from "../model/ids.ts"
 
 const reason = "test"
@@ -132,6 +132,67 @@ describe("a rollback to a retained release", () => {
     world.give({ type: "retry", rollout: 3, reason })
     world.allTheWay()
     expect(serving(world)).toEqual(["c3"])
+  })
+})
+
+describe("a rollback in a gated region", () => {
+  const gate = { expires: 86_400_000, notAuthor: true }
+  const valuesIn = (world: CoreWorld, region: string) =>
+    world.state.releases[world.stableRelease(region) ?? ""]?.configuration.common
+  const gatedSecond = papiPolicy({
+    regions: [regionOf("first", { production: true }), regionOf("second", { production: true, gate })],
+  })
+
+  it.each(["c300", "a100"])("to %s keeps the values that serve, while a new one stays at the gate", (to) => {
+    const world = afterThree(oneRegion({}, { gate }))
+    setKey(world, "PASSWORD", "approved")
+    world.give({ type: "approve", rollout: 4, reason, bound: {} }, "Cem")
+    world.allTheWay()
+    setKey(world, "PAYEE", "unapproved")
+    world.give({ type: "rollback-app", to, keepConfig: true, reason }, "Ben")
+    world.settle()
+    unlockAll(world)
+    world.settle()
+    expect(serving(world)[0]).toMatch(to.slice(0, 2))
+    expect(valuesIn(world, "prod")).toEqual({ PASSWORD: { plain: "approved" } })
+    const approval = { type: "approve", rollout: newest(world, "prod").number, reason, bound: {} } as const
+    expect(world.give(approval).refused?.code).toBe("not-allowed")
+    world.give(approval, "Cem")
+    world.allTheWay()
+    expect(valuesIn(world, "prod")).toHaveProperty("PAYEE")
+  })
+
+  it("keeps the values of a canary that has traffic", () => {
+    const world = afterThree(oneRegion({}, { gate }))
+    setKey(world, "PASSWORD", "rotated")
+    world.give({ type: "approve", rollout: 4, reason, bound: {} }, "Cem")
+    world.settle()
+    world.give({ type: "rollback-app", to: "a100", keepConfig: true, reason })
+    world.settle()
+    expect(serving(world)).toEqual(["a1.c1"])
+  })
+
+  it("does not take over values that only another region has accepted", () => {
+    const world = afterThree(gatedSecond)
+    setKey(world, "PAYEE", "unapproved")
+    world.settle()
+    world.give({ type: "rollback-app", to: "a100", keepConfig: true, reason })
+    world.settle()
+    expect(serving(world)).toEqual(["a1.c1", "a1"])
+  })
+
+  it("returns to its own earlier release if its gate rejected the target", () => {
+    const world = served(gatedSecond)
+    world.push("b2", gatedSecond)
+    world.settle()
+    world.give({ type: "reject", rollout: newest(world, "second").number, reason })
+    release(world, "c3", gatedSecond)
+    world.give({ type: "rollback-app", reason })
+    world.settle()
+    expect(serving(world)).toEqual(["b2", "a1"])
+    unlockAll(world)
+    world.settle()
+    expect(active(world, "second")?.phase).toMatchObject({ name: "queued", gate: { notAuthor: true } })
   })
 })
 

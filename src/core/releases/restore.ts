@@ -13,7 +13,8 @@ import type { Command } from "../state/input.ts"
 import { activeIn, productionRegions, stableIn } from "../state/places.ts"
 import { dataBarrier } from "./data-barrier.ts"
 import { nextAttempt } from "./promotion.ts"
-import { availableTargets, namedTarget, originOf, pendingRollback, previousIn } from "./rollback-target.ts"
+import { destinationIn } from "./restore-destination.ts"
+import { availableTargets, namedTarget, pendingRollback, previousIn } from "./rollback-target.ts"
 import { adoptConfiguration, select, withCurrentConfiguration } from "./selection.ts"
 
 type Request = Omit<Extract<Command, { type: "rollback-app" }>, "type">
@@ -73,62 +74,49 @@ function restore(
   draft: Draft,
   target: Rollout,
   candidates: readonly Region[],
-  { keepConfig, reason }: Request,
+  { keepConfig = false, reason }: Request,
 ): Refusal | undefined {
   const { state } = draft
   const stored = state.releases[target.release]
   if (!stored) return refuse("unknown", `${shortCommit(target.release)} is no longer retained`)
-  const release = keepConfig ? withCurrentConfiguration(draft, stored, reason) : stored
-  const regions = candidates.filter(
-    (region) => mayRestore(state, region, target) && !isAt(state, region, release),
+  // Regions converge on this release. Values that a region does not serve yet reach it through its gate.
+  const selected = keepConfig ? withCurrentConfiguration(draft, stored, reason) : stored
+  const destinations = candidates.flatMap(
+    (region) => destinationIn(draft, region, target, selected, keepConfig) ?? [],
   )
-  if (regions.length === 0)
+  const moves = destinations.filter(({ region, release }) => !isAt(state, region, release))
+  if (moves.length === 0)
     return refuse(
       "wrong-phase",
-      `${shortCommit(release.id)} is already serving, or is being restored. ${availableTargets(state)}`,
+      `${shortCommit((destinations[0]?.release ?? selected).id)} is already serving, or is being restored. ${availableTargets(state)}`,
     )
   // Production regions share their data, including those that stay as they are.
-  const barrier = dataBarrier(state, release.id, productionRegions(state), draft.at, "unjudged")
+  const barrier = dataBarrier(state, selected.id, productionRegions(state), draft.at, "unjudged")
   if (barrier) return barrier
-  const because = `rollback to ${shortCommit(release.id)}: ${reason}`
+  const because = `rollback to ${shortCommit(stored.id)}: ${reason}`
+  const restored = new Set(destinations.map(({ release }) => release.id))
   for (const region of candidates) {
     const active = activeIn(state, region)
-    if (active && isOpen(active) && (regions.includes(region) || active.release !== release.id))
+    const isMoving = moves.some((move) => move.region === region)
+    if (active && isOpen(active) && (isMoving || active.release !== selected.id))
       supersede(draft, active, because)
   }
-  if (state.quarantine[release.id])
-    draft.add({ type: "quarantine-lifted", release: release.id, reason }, reason)
-  adoptConfiguration(draft, release.configuration, because)
-  select(draft, release, reason)
-  for (const region of regions) {
+  for (const release of restored)
+    if (state.quarantine[release]) draft.add({ type: "quarantine-lifted", release, reason }, reason)
+  adoptConfiguration(draft, selected.configuration, because)
+  select(draft, selected, reason)
+  for (const { region, release, origin } of moves) {
     const serving = stableIn(state, region)
-    const origin = originOf(successIn(state, region, target) ?? target)
-    const request =
-      serving?.release === release.id ? {} : { restore: { release: release.id, origin, reason } }
-    draft.add({ type: "restore-requested", region: region.name, ...request }, because)
+    const change = serving?.release === release.id ? {} : { restore: { release: release.id, origin, reason } }
+    draft.add({ type: "restore-requested", region: region.name, ...change }, because)
     for (const rollout of [serving, activeIn(state, region)]) {
       // Correcting a rollback that went too far does not mark a release as bad.
       const wentTooFar = rollout?.restores !== undefined && rollout.restores < origin
-      if (rollout?.hadTraffic && rollout.release !== release.id && !wentTooFar)
+      if (rollout?.hadTraffic && !restored.has(rollout.release) && !wentTooFar)
         quarantine(draft, rollout, because)
     }
   }
   return undefined
-}
-
-const successIn = ({ rollouts }: Application, { name }: Region, target: Rollout): Rollout | undefined =>
-  Object.values(rollouts).findLast(
-    ({ region, release, phase }) =>
-      region === name && release === target.release && phase.name === "succeeded",
-  )
-
-/** A region that has not reached the target yet gets it through its own gate and canary instead. */
-function mayRestore(app: Application, region: Region, target: Rollout): boolean {
-  const serving = stableIn(app, region)
-  if (!serving || !target.policy.regions.some(({ name }) => name === region.name)) return false
-  const firstRollout = ({ release }: Rollout): number =>
-    Object.values(app.rollouts).findIndex((rollout) => rollout.release === release)
-  return successIn(app, region, target) !== undefined || firstRollout(serving) > firstRollout(target)
 }
 
 /** Whether a region serves only this release, or will once its rollback is complete. */

@@ -11,7 +11,7 @@ import { receivedTraffic } from "./soundness.ts"
 export const originOf = ({ restores, number }: Rollout): RolloutNumber => restores ?? number
 
 /** The successful production rollouts whose release can be started again, newest first. */
-function retainedRollouts(
+export function retainedRollouts(
   app: Application,
   regions: readonly Region[] = productionRegions(app),
 ): readonly Rollout[] {

@@ -1,6 +1,6 @@
 import type { RolloutNumber } from "../model/ids.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
-import { webInstances } from "../state/places.ts"
+import { activeIn, stableIn, webInstances } from "../state/places.ts"
 import { underway } from "./evolve-rollout.ts"
 import { type Rollout, regionPolicy } from "./rollout.ts"
 import { lastWeight } from "./schedule.ts"
@@ -141,6 +141,12 @@ function leavingWeights(
   const takers = old + lastResort(app, region).length
   const percent = takers === 0 ? 100 : Math.min(had, Math.round((1 - old / size) * 100))
   return { [stable]: 100 - percent, [active]: percent }
+}
+
+/** The rollout in progress while it has traffic, or else the stable one. */
+export function latestServing(app: Application, region: Region): Rollout | undefined {
+  const active = activeIn(app, region)
+  return active?.hadTraffic && !isLeaving(active) ? active : stableIn(app, region)
 }
 
 /** Whether its traffic returns to the old pool: after a failure, a halt, or a hold at weight 0. */

@@ -25,7 +25,7 @@ export const operationCommands = {
         ),
         keepConfig: Type.Optional(
           Type.Boolean({
-            description: "keep the current configuration and secrets instead of the release's own",
+            description: "keep the configuration and secrets that are serving instead of the release's own",
           }),
         ),
       },

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import { active, atProd3, weights } from "../testing/core-scenarios.ts"
+import { active, atProd3, oneRegion, served, weights } from "../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy, verdict } from "../testing/core-world.ts"
 
 const worse = verdict("worse", true)
@@ -40,6 +40,43 @@ describe("when the budget of automatic rollbacks is spent", () => {
     expect(weights(world, "prod3")?.[rollout().number] ?? 0).toBe(0)
     expect(world.state.locks).toEqual([])
     expect(world.state.quarantine[commit]).toBeUndefined()
+  })
+
+  it("a release that fails during its bake loses its traffic, and a late evaluation does not return it", () => {
+    const world = served(oneRegion())
+    world.push("b2", oneRegion())
+    world.settle()
+    world.look([verdict("ok", true)])
+    world.settle()
+    expect(active(world, "prod")?.phase.name).toBe("baking")
+    world.limits = spent
+    world.look([worse])
+    world.settle()
+    expect(weights(world, "prod")).toEqual({ 1: 100 })
+    const late = { rollout: 2, stage: "baking", observed: 1, evidence: "late" } as const
+    world.give({ type: "looked", ...late, verdicts: [], sourceBroken: true })
+    world.settle()
+    expect(weights(world, "prod")).toEqual({ 1: 100 })
+  })
+
+  it("an inconclusive release that leans towards worse loses its traffic", () => {
+    const { world, rollout } = atProd3()
+    world.limits = spent
+    for (const observed of [300_000, 600_000])
+      world.look([verdict("unsure", true, { logEvidence: 3.1 })], observed)
+    expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "unsure", weight: "zero" } })
+  })
+
+  it("a release that also serves another production region is rolled back in both", () => {
+    const { world } = atProd3()
+    for (let i = 0; i < 10 && active(world, "prod4")?.phase.name !== "shifting"; i++) {
+      world.look([verdict("ok", true)])
+      world.settle()
+    }
+    world.limits = spent
+    world.look([worse])
+    world.settle()
+    for (const region of ["prod3", "prod4"]) expect(world.stableRelease(region)).toMatch(/^a1/)
   })
 
   it("an operator can still roll back immediately", () => {

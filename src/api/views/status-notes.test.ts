@@ -17,6 +17,17 @@ it("leads with production when a sandbox fails too", () => {
   )
 })
 
+it("reports a rollback that waits for the budget, also while requests fail", () => {
+  const world = served(oneRegion())
+  world.push("b2", oneRegion())
+  world.settle()
+  world.limits = { noAutomaticRollback: "3 automatic rollbacks in ten minutes" }
+  world.look([verdict("worse", true)])
+  expect(status(world, { "errors prod": "34% failed" })).toContain(
+    "rollback of b200000 in prod (papi#2) is pending",
+  )
+})
+
 it("names a failing baseline, and does not suggest rolling back the fix", () => {
   const world = served(oneRegion({ metrics: [metricOf("error_rate", "error-proportion")] }))
   setKey(world, "PASSWORD", "new")

@@ -1,15 +1,18 @@
 import { groupOf } from "../../core/instances/groups.ts"
 import { web } from "../../core/instances/process-types.ts"
+import { activeRollouts } from "../../core/lifecycle/operator-actions.ts"
 import { changedKeys, changesBetween, commitOf } from "../../core/model/configuration.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import { newestRelease } from "../../core/releases/newest-release.ts"
 import { configurationBase, isSound, newestCommit, releaseOf } from "../../core/releases/soundness.ts"
+import { awaitsRollbackBudget } from "../../core/rollout/hold.ts"
 import type { Application } from "../../core/state/application.ts"
 import { stableIn } from "../../core/state/places.ts"
 import type { AppSummary } from "../contract/views.ts"
 
 /** Matters that an operator must know of, whatever the headline is about. */
 export const statusNotes = (app: Application): readonly string[] => [
+  ...pendingRollbacks(app),
   ...revertedSettings(app),
   ...failedHooks(app),
   ...undeployedCommit(app),
@@ -28,6 +31,14 @@ export function maintenanceOf({
     todo: `To end it, run: immunity maintenance off ${app}`,
   }
 }
+
+const pendingRollbacks = (app: Application): readonly string[] =>
+  activeRollouts(app)
+    .filter(awaitsRollbackBudget)
+    .map(
+      ({ release, region, number }) =>
+        `The rollback of ${shortCommit(release)} in ${region} (${app.app}#${number}) is pending, because too many automatic rollbacks happened in ten minutes. Its traffic has been sent back to the previous release, and the rollback completes automatically`,
+    )
 
 function revertedSettings(app: Application): readonly string[] {
   const stopped = app.releases[app.revertedRelease ?? ""]

@@ -8,7 +8,7 @@ import { runningIn, webInstances } from "../state/places.ts"
 import { blockerOf } from "./blockers.ts"
 import { endTrial } from "./end-trial.ts"
 import { expedite } from "./failing-baseline.ts"
-import { holdRollout } from "./hold.ts"
+import { awaitsRollbackBudget, holdRollout } from "./hold.ts"
 import { awaitsReleaseCommand, startReleaseCommand } from "./release-command.ts"
 import { rollBack, rollBackAtLast } from "./rollback.ts"
 import { type Rollout, regionPolicy, type TestRun, type Underway } from "./rollout.ts"
@@ -36,8 +36,7 @@ export function progress(draft: Draft, rollout: Rollout, region: Region): void {
       return
     case "holding":
       if (phase.hold.why === "no-room") return resumeWithCapacity(draft, rollout, region, phase.during)
-      if (phase.hold.proposal === "rollback" && phase.hold.weight === "zero")
-        return rollBackAtLast(draft, rollout)
+      if (awaitsRollbackBudget(rollout)) return rollBackAtLast(draft, rollout)
       return standing(draft, rollout, phase.hold.until)
     case "aborting":
       return returnTraffic(draft, rollout, region)

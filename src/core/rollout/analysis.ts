@@ -325,8 +325,8 @@ function extend(draft: Draft, rollout: Rollout, window: Window, decision: Decisi
     return
   }
   const canReturn = fallbackPool(draft.state, rollout) !== undefined && !cannotRollBack(draft, rollout)
-  const alone = autonomyOf(draft, rollout, "rollback") === "auto" && !draft.limits.noAutomaticRollback
-  if (decision.rule === "undecided" && canReturn && alone)
+  const alone = autonomyOf(draft, rollout, "rollback") === "auto"
+  if (decision.rule === "undecided" && canReturn && alone && !draft.limits.noAutomaticRollback)
     return rollBackInconclusive(draft, rollout, decision.because)
   holdRollout(draft, rollout, {
     why: "unsure",

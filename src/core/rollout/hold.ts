@@ -32,11 +32,18 @@ export function halt(draft: Draft, rollout: Rollout, because: string, evidence: 
   lock(draft, rollout, "halt", { because, evidence })
 }
 
+/** Whether its automatic rollback is pending, because other rollbacks have used up the shared budget. */
+export const awaitsRollbackBudget = ({ phase }: Rollout): boolean =>
+  phase.name === "holding" && phase.hold.proposal === "rollback" && phase.hold.weight === "zero"
+
 /** Holds a rollout, unless it already holds for the same reason or a stronger one. */
 export function holdRollout(draft: Draft, rollout: Rollout, hold: Hold): void {
   if (rollout.phase.name === "holding") {
     const held = rollout.phase.hold
-    if (held.why === "halted" || (held.why === hold.why && held.proposal === hold.proposal)) return
+    const removesTraffic = held.weight === "frozen" && hold.weight === "zero"
+    const isSame = held.why === hold.why && held.proposal === hold.proposal && !removesTraffic
+    if (held.why === "halted" || isSame) return
+    if (awaitsRollbackBudget(rollout) && hold.why !== "halted") return
     if (held.why === "blind" && held.weight === "zero") return
     draft.conclude(
       { type: "hold-ended", rollout: rollout.number, because: "the reason for the pause has changed" },

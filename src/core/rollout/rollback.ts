@@ -1,4 +1,5 @@
 import { autonomyOf } from "../decision/autonomy.ts"
+import type { RolloutNumber } from "../model/ids.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
 import { rollbackBarrier } from "../releases/migrations.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
@@ -6,8 +7,8 @@ import { originOf, previousIn } from "../releases/rollback-target.ts"
 import { receivedTraffic } from "../releases/soundness.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
+import { stableIn } from "../state/places.ts"
 import { endTrial } from "./end-trial.ts"
-import { underway } from "./evolve-rollout.ts"
 import { cannotRollBack, halt, holdRollout, propose } from "./hold.ts"
 import { lock } from "./lock.ts"
 import { type Rollout, regionPolicy } from "./rollout.ts"
@@ -42,7 +43,11 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
   if (why.automatic && rollout.hadTraffic && autonomyOf(draft, rollout, "rollback") !== "auto")
     return propose(draft, rollout, { action: "rollback", because: why.because })
   const spent = draft.limits.noAutomaticRollback
-  if (why.automatic && rollout.hadTraffic && spent) return ask(draft, rollout, `${why.because}; ${spent}`)
+  const others = otherRegions(draft, rollout, why)
+  // A hold cannot move the traffic of other regions, so only a rollback protects their users.
+  const canWait = others.every((other) => other.to === undefined)
+  if (why.automatic && rollout.hadTraffic && spent && canWait)
+    return awaitBudget(draft, rollout, `${why.because}; ${spent}`)
   draft.add(
     {
       type: "abort-started",
@@ -61,7 +66,7 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
   revertConfiguration(draft, rollout)
   if (!met) return lockIfMigrated(draft, rollout, why)
   lock(draft, rollout, "rollback", why)
-  if (rollout.policy.rollback.scope === "production") others(draft, rollout, why)
+  for (const other of others) rollBackOther(draft, other, `${rollout.region}: ${why.because}`, why.automatic)
 }
 
 /** The release that keeps serving may not work with the data that an irreversible migration has left. */
@@ -98,33 +103,37 @@ export function rollBackInconclusive(draft: Draft, rollout: Rollout, because: st
   )
 }
 
-/** Rolls back every other production region on the same release. */
-function others(draft: Draft, rollout: Rollout, why: Retreat): void {
-  if (!regionPolicy(rollout).production) return
-  for (const region of draft.state.regions) {
-    if (region.name === rollout.region || region.stable === undefined) continue
-    const there = draft.rollout(region.stable)
-    if (!there || there.release !== rollout.release || !regionPolicy(there).production) continue
-    const to = fallbackPool(draft.state, there)
-    if (region.active !== undefined) continue
-    if (why.automatic && cannotRollBack(draft, there)) continue
-    if (why.automatic && autonomyOf(draft, there, "rollback") !== "auto") continue
-    if (rollbackBarrier(draft.state, there, draft.at)) continue
-    const because = `${rollout.region}: ${why.because}`
-    if (to === undefined) restorePrevious(draft, region, because)
-    else
-      draft.add(
-        {
-          type: "abort-started",
-          rollout: there.number,
-          because,
-          to,
-          then: "rolled-back",
-          automatic: why.automatic,
-        },
-        because,
-      )
-  }
+type OtherRegion = {
+  readonly region: Region
+  readonly serving: Rollout
+  readonly to: RolloutNumber | undefined
+}
+
+/** The other production regions on the same release that are rolled back with it. */
+function otherRegions(draft: Draft, rollout: Rollout, { automatic }: Retreat): readonly OtherRegion[] {
+  if (rollout.policy.rollback.scope !== "production" || !regionPolicy(rollout).production) return []
+  return draft.state.regions.flatMap((region) => {
+    const serving = stableIn(draft.state, region)
+    if (region.name === rollout.region || region.active !== undefined) return []
+    if (serving?.release !== rollout.release || !regionPolicy(serving).production) return []
+    if (automatic && cannotRollBack(draft, serving)) return []
+    if (automatic && autonomyOf(draft, serving, "rollback") !== "auto") return []
+    if (rollbackBarrier(draft.state, serving, draft.at)) return []
+    return [{ region, serving, to: fallbackPool(draft.state, serving) }]
+  })
+}
+
+function rollBackOther(
+  draft: Draft,
+  { region, serving, to }: OtherRegion,
+  because: string,
+  automatic: boolean,
+): void {
+  if (to === undefined) return restorePrevious(draft, region, because)
+  draft.add(
+    { type: "abort-started", rollout: serving.number, because, to, then: "rolled-back", automatic },
+    because,
+  )
 }
 
 /** For a region whose previous pool is no longer running. */
@@ -135,12 +144,8 @@ function restorePrevious(draft: Draft, region: Region, reason: string): void {
   draft.add({ type: "restore-requested", region: region.name, restore }, reason)
 }
 
-/**
- * Waits for an operator when the rollback budget is exhausted. Canary traffic returns to the old pool
- * meanwhile, but a whole region moves only on command.
- */
-function ask(draft: Draft, rollout: Rollout, because: string): void {
-  const isShared = underway(rollout.phase)?.name !== "baking"
+/** An exhausted rollback budget delays the lock and the quarantine, but traffic returns to the old pool at once. */
+function awaitBudget(draft: Draft, rollout: Rollout, because: string): void {
   const then = "it is rolled back when the rollback budget allows, unless an operator does so first"
   holdRollout(draft, rollout, {
     why: "proposal",
@@ -148,7 +153,7 @@ function ask(draft: Draft, rollout: Rollout, because: string): void {
     until: undefined,
     then,
     proposal: "rollback",
-    weight: isShared ? "zero" : "frozen",
+    weight: "zero",
   })
 }
 

@@ -78,7 +78,7 @@ export function generate(seed: number): Scenario {
   const storm = chance.chance("storm", 0.01)
   const number = storm ? 5 : chance.chance("apps", 0.08) ? 2 : 1
   const apps = Array.from({ length: number }, (_, i) =>
-    storm ? inAStorm(planOf(chance, i)) : planOf(chance, i),
+    storm ? inAStorm(chance, planOf(chance, i)) : planOf(chance, i),
   )
   // While the first release is on its way nothing is compared yet: few worlds begin their faults there.
   const from = chance.chance("early", 0.25) ? 0 : settled - 2_000
@@ -117,6 +117,13 @@ export function generate(seed: number): Scenario {
       pick: 0,
     })
   if (!quiet && !storm && chance.chance("swarm operations", 0.15)) happenings.push(...operationsOf(chance))
+  if (
+    !quiet &&
+    !storm &&
+    apps.some(({ gate, secondGate }) => gate || secondGate) &&
+    chance.chance("swarm gates", 0.2)
+  )
+    happenings.push(...aroundGates(chance))
   const managed = chance.chance("managed", 0.2)
   const resizes =
     managed && !quiet && chance.chance("swarm autoscale", 0.5) ? chance.between("count autoscale", 1, 5) : 0
@@ -165,10 +172,31 @@ const operationsOf = (chance: Chance): readonly ScenarioEvent[] =>
     pick: chance.between(`operation ${i} pick`, 0, 1_000),
   }))
 
+/** A new value, followed closely by commands that could carry it, or a rejected commit, past a gate. */
+function aroundGates(chance: Chance): readonly ScenarioEvent[] {
+  let at = chance.between("gates at", settled, settled + 3 * troubles)
+  return Array.from({ length: chance.between("count gates", 2, 6) }, (_, i) => {
+    at += chance.between(`gates ${i} after`, 200, 8_000)
+    const order = chance.pick(`gates ${i}`, [
+      "rollback-keep-config",
+      "rollback-keep-config",
+      "rollback-to",
+      "reject",
+      "configure",
+      "restore-configuration",
+      "retry",
+      "hotfix",
+    ] as const)
+    const pick = chance.between(`gates ${i} pick`, 0, 1_000)
+    return { at, kind: "operator", order: i === 0 ? "configure" : order, pick }
+  })
+}
+
 function planOf(chance: Chance, index: number): AppPlan {
   const name = ["papi", "mami", "nuki", "lilo", "suse"][index] ?? `app${index}`
   const site = (what: string): string => `${what} ${name}`
   const sandbox = chance.chance(site("sandbox"), 0.7)
+  const secondRegion = chance.chance(site("region"), 0.25)
   const releases: ReleasePlan[] = [{ at: 0, nature: "good", irreversible: false }]
   let at = settled
   for (let i = chance.between(site("releases"), 1, 2); i > 0; i--) {
@@ -186,7 +214,8 @@ function planOf(chance: Chance, index: number): AppPlan {
     size: chance.between(site("size"), 1, 3),
     gate: chance.chance(site("gate"), 0.4),
     mirror: sandbox && chance.chance(site("mirror"), 0.25),
-    secondRegion: chance.chance(site("region"), 0.25),
+    secondRegion,
+    secondGate: secondRegion && chance.chance(site("second gate"), 0.4),
     sandbox,
     freeze: chance.chance(site("freeze"), 0.15)
       ? [settled + chance.between(site("freeze from"), 0, apart), settled + apart + 10_000]
@@ -197,16 +226,21 @@ function planOf(chance: Chance, index: number): AppPlan {
 }
 
 /** All applications get a bad release at once, which suggests wrong metrics rather than bad releases. */
-const inAStorm = (plan: AppPlan): AppPlan => ({
+const inAStorm = (chance: Chance, plan: AppPlan): AppPlan => ({
   ...plan,
   size: 1,
-  strategy: "immutable",
+  strategy: chance.pick(`storm strategy ${plan.name}`, ["immutable", "blue-green"] as const),
   gate: false,
+  secondGate: false,
   mirror: false,
   freeze: undefined,
   releases: [
     { at: 0, nature: "good", irreversible: false },
-    { at: settled, nature: "errors", irreversible: false },
+    {
+      at: settled,
+      nature: chance.pick(`storm nature ${plan.name}`, ["errors", "errors", "bad-later"] as const),
+      irreversible: false,
+    },
   ],
 })
 

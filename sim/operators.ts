@@ -11,7 +11,15 @@ import { author } from "./source.ts"
 const patience = 10_000
 const tries = 4
 /** These can make their sender an author of a release, who may then not approve it. */
-const configuring: readonly OperatorOrder[] = ["configure", "deploy", "hotfix", "retry", "rollback-to"]
+const configuring: readonly OperatorOrder[] = [
+  "configure",
+  "deploy",
+  "hotfix",
+  "retry",
+  "rollback-to",
+  "rollback-keep-config",
+  "restore-configuration",
+]
 
 /** Gives an order to any control plane, or always to the same one, and repeats it until it is answered. */
 export function submit(
@@ -115,6 +123,18 @@ function commandFor(order: OperatorOrder, state: Application, pick: number): Com
         keepConfig: pick % 3 === 0,
         reason,
       }
+    case "rollback-keep-config": {
+      const served = rollouts.filter(
+        ({ region, phase }) => region !== "sandbox" && phase.name === "succeeded",
+      )
+      return { type: "rollback-app", to: served[pick % served.length]?.release, keepConfig: true, reason }
+    }
+    case "reject": {
+      const waiting = running.findLast(({ phase }) => phase.name === "queued" && phase.gate)
+      return waiting && { type: "reject", rollout: waiting.number, reason }
+    }
+    case "restore-configuration":
+      return { type: "restore-configuration", version: pick % (state.configuration.version + 1), reason }
     case "configure":
       return {
         type: "configure",

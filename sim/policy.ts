@@ -18,15 +18,20 @@ export function policyOf(plan: AppPlan): Policy {
     compare: plan.mirror ? compare("prod") : undefined,
   })
   const holdback = plan.size > 1 && !["blue-green", "recreate"].includes(plan.strategy) ? true : undefined
-  const gate = plan.gate ? { expires: 3_600_000, notAuthor: true } : undefined
+  const gate = { expires: 3_600_000, notAuthor: true }
   const prod = region("prod", plan, {
     production: true,
-    gate,
+    gate: plan.gate ? gate : undefined,
     compare: compare("previous", plan),
     bake: 8_000,
     holdback,
   })
-  const next = region("prod2", plan, { production: true, compare: compare("previous", plan), bake: 4_000 })
+  const next = region("prod2", plan, {
+    production: true,
+    gate: plan.secondGate ? gate : undefined,
+    compare: compare("previous", plan),
+    bake: 4_000,
+  })
   return papiPolicy({
     app: plan.name,
     regions: [...(plan.sandbox === false ? [] : [sandbox]), prod, ...(plan.secondRegion ? [next] : [])],

@@ -60,6 +60,8 @@ export type AppPlan = {
   readonly gate: boolean
   readonly mirror: boolean
   readonly secondRegion: boolean
+  /** Whether the second production region has a gate of its own. */
+  readonly secondGate?: boolean | undefined
   /** Whether there is a region below production; absent: true. */
   readonly sandbox?: boolean | undefined
   /** A freeze of production, in virtual milliseconds. */
@@ -147,6 +149,11 @@ export type OperatorOrder =
   | "hotfix"
   | "rollback-app"
   | "rollback-to"
+  /** Rolls back to a release that succeeded in production, with `--keep-config`. */
+  | "rollback-keep-config"
+  /** Rejects the last rollout that waits at a gate. */
+  | "reject"
+  | "restore-configuration"
   | "configure"
   | "scale"
   | "maintenance"

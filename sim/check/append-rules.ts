@@ -230,7 +230,9 @@ export class AppendRules {
           !log.quarantined.has(`${stream}/${rollout?.release}`)
         )
           report("I13", `rollout ${event.rollout} goes back without a quarantine`)
-        if (event.automatic) this.#spend(stream, report)
+        // A rollback of several regions is exempt from the budget (I37), but counts towards it.
+        const isExempt = batch.filter((other) => other.event.type === "abort-started").length > 1
+        if (event.automatic) this.#spend(stream, isExempt ? () => undefined : report)
         if (rollout && event.automatic) {
           this.#checkFalseAlarm(rollout, report)
           if (rollout.hadTraffic && state?.releases[rollout.release]?.irreversible)

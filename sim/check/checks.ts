@@ -13,6 +13,7 @@ import type { World } from "../world.ts"
 import { AppendRules } from "./append-rules.ts"
 import { CommandRules } from "./command-rules.ts"
 import { Findings } from "./findings.ts"
+import { GateRules } from "./gate-rules.ts"
 import { IntentRules } from "./intent-rules.ts"
 import { TimedRules, type WorldWithPlanes } from "./timed-rules.ts"
 
@@ -31,6 +32,7 @@ export class Checks extends Findings {
   readonly #world: World
   readonly #appends: AppendRules
   readonly #commandRules: CommandRules
+  readonly #gates: GateRules
   readonly #timed: TimedRules
 
   constructor(world: WorldWithPlanes) {
@@ -39,6 +41,7 @@ export class Checks extends Findings {
     this.intents = new IntentRules(world, this)
     this.#appends = new AppendRules(world, this)
     this.#commandRules = new CommandRules(world, this)
+    this.#gates = new GateRules(world, this)
     this.#timed = new TimedRules(world, this)
   }
 
@@ -57,6 +60,7 @@ export class Checks extends Findings {
         )
     for (const event of stored) this.#world.digest.add(event.hash)
     this.#appends.appended(plane, append, stored)
+    this.#gates.appended(stored)
     this.#timed.appended(stored)
     this.intents.appended(append, stored)
   }
@@ -111,6 +115,7 @@ export class Checks extends Findings {
     this.mutations++
     this.mutatedAt = this.#world.timeline.now
     this.#commandRules.sent(plane, verb, fence, what)
+    this.#gates.sent(verb, fence.app, what)
     if (verb === "routes") {
       const routes = what as readonly RouteSpec[]
       this.#commandRules.tableSent(plane, fence, routes)

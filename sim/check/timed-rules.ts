@@ -45,7 +45,27 @@ export class TimedRules {
           at: this.#world.timeline.now,
           heldAt: at,
         })
-      if (goes) this.#leaving.push({ app: stream, rollout: event.rollout, at: this.#world.timeline.now })
+      if (event.type === "held" && event.hold.proposal === "rollback")
+        this.#awaitsBudget(stream, event.rollout)
+      else if (goes) this.#leaving.push({ app: stream, rollout: event.rollout, at: this.#world.timeline.now })
+    }
+  }
+
+  /** I37. Every simulated rollback is automatic, so one that is only proposed waits for the shared budget. */
+  #awaitsBudget(app: string, rollout: number): void {
+    this.#leaving.push({ app, rollout, at: this.#world.timeline.now })
+    const state = this.#findings.log.state(app)
+    const failed = state?.rollouts[rollout]
+    if (!failed || !regionPolicy(failed).production) return
+    for (const { name, policy, stable = 0, active, kept } of state.regions) {
+      const serving = state.rollouts[stable]
+      const baseline = kept.find((pool) => pool === serving?.from)
+      const isHealthy = baseline !== undefined && !state.quarantine[state.rollouts[baseline]?.release ?? ""]
+      if (policy.production && active === undefined && serving?.release === failed.release && isHealthy)
+        this.#findings.violated(
+          "I37",
+          `${app}: ${name} stays on the release that failed in rollout ${rollout}`,
+        )
     }
   }
 
@@ -109,7 +129,9 @@ export class TimedRules {
     const past = log.past(app, rollout)
     const state = log.state(app)
     const phase = state?.rollouts[rollout]?.phase
+    const awaitsBudget = phase?.name === "holding" && phase.hold.proposal === "rollback"
     const stillGoing =
+      awaitsBudget ||
       (phase?.name === "holding" && phase.hold.weight === "zero") ||
       phase?.name === "aborting" ||
       phase?.name === "rolling-back"
@@ -132,6 +154,9 @@ export class TimedRules {
     )
     const weight = route?.pools.find((pool) => pool.pool === `r${rollout}`)?.weight ?? 0
     if (weight > 0)
-      this.#findings.violated("I6", `${app}: rollout ${rollout} still has ${weight} % after ${goneWithin} ms`)
+      this.#findings.violated(
+        awaitsBudget ? "I37" : "I6",
+        `${app}: rollout ${rollout} still has ${weight} % after ${goneWithin} ms`,
+      )
   }
 }

@@ -32,7 +32,32 @@ export const coreMutants: readonly Mutant[] = [
       { needs: ['"gate":true'] },
     ],
   }),
+  ...mutantsOf("src/core/releases/restore-destination.ts", {
+    "a rollback keeps values that wait at a gate": [
+      "keepConfig ? withServingConfiguration(draft, region, stored, selected) : stored",
+      "keepConfig ? selected : stored",
+      {
+        needs: ['"rollback-keep-config"'],
+        scenario: "a rollback keeps the configuration while a value is pending",
+      },
+    ],
+    "a rollback restores what a gate rejected": [
+      "if (!needsApproval(app, policies, region.name)) return target",
+      "if (policies) return target",
+      { needs: ['"secondGate":true'], scenario: "a rollback names a release that the second gate rejected" },
+    ],
+  }),
   ...mutantsOf("src/core/rollout/rollback.ts", {
+    "a baking release keeps its traffic while the rollback budget is spent": [
+      '    weight: "zero",\n',
+      '    weight: ("during" in rollout.phase ? rollout.phase.during : rollout.phase).name === "baking" ? "frozen" : "zero",\n',
+      { needs: ['"suse"'], scenario: "five applications fail during their bake" },
+    ],
+    "other regions stay on a bad release while the rollback budget is spent": [
+      "spent && canWait)",
+      "spent)",
+      { needs: ['"suse"', '"secondRegion":true', '"bad-later"'] },
+    ],
     "a rollback does not lock": ['  lock(draft, rollout, "rollback", why)\n', ""],
     "a rollback does not quarantine": [
       '    { type: "quarantined", release: rollout.release, rollout: rollout.number, because: why.because },',

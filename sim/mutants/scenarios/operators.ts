@@ -13,6 +13,8 @@ import {
 
 const good = (moment: number): ReleasePlan => ({ at: moment, nature: "good", irreversible: false })
 
+const failsInBake = planned(world("errors"), { strategy: "blue-green", size: 1 })
+
 const gated = planned(world("good", [unusual]), { gate: true })
 
 /** Submits a command as soon as the second release waits for its approval. */
@@ -72,6 +74,34 @@ export const operatorScenarios = {
   })),
   "a person says no at the gate": atTheGate((number) => ({ type: "reject", rollout: number, reason })),
 
+  "a rollback keeps the configuration while a value is pending": {
+    scenario: planned(
+      world("good", [
+        { at: 55_000, kind: "operator", order: "configure", pick: 1 },
+        { at: 55_500, kind: "operator", order: "rollback-keep-config", pick: 0 },
+      ]),
+      { gate: true },
+    ),
+  },
+  "a rollback names a release that the second gate rejected": {
+    scenario: planned(world("good", [{ at: 120_000, kind: "operator", order: "rollback-app", pick: 0 }]), {
+      secondRegion: true,
+      secondGate: true,
+      releases: [good(0), good(30_000), good(70_000)],
+    }),
+    also: (cluster) =>
+      when(
+        cluster,
+        () => rollout(cluster, 2, "prod2") !== undefined,
+        () =>
+          submitCommand(cluster, {
+            type: "reject",
+            rollout: rollout(cluster, 2, "prod2")?.number ?? 0,
+            reason,
+          }),
+      ),
+  },
+
   "older evidence is approved in a hold": {
     scenario: planned(world("good", [{ at: 28_000, kind: "traffic", factor: 0.01, forMs: 40_000 }]), {
       undecided: "ask",
@@ -111,6 +141,13 @@ export const operatorScenarios = {
         () => submitCommand(cluster, { type: "rollback", rollout: rollout(cluster, 2)?.number ?? 0, reason }),
         200,
       ),
+  },
+
+  "five applications fail during their bake": {
+    scenario: {
+      ...failsInBake,
+      apps: ["papi", "mami", "nuki", "lilo", "suse"].flatMap((name) => planned(failsInBake, { name }).apps),
+    },
   },
 
   "three commits come at once": {

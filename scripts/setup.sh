@@ -12,6 +12,8 @@
 #   scripts/setup.sh analyze  also Prometheus and Traefik, for test:analyze
 #   scripts/setup.sh apps     also Django, pip, PostgreSQL, Chromium and Podman, for test:apps
 #   scripts/setup.sh aws      also moto, an emulator of AWS, for test:aws
+#   scripts/setup.sh browsers  also Chromium and nginx, for test:frontends
+#   scripts/setup.sh jvm      also Java and Tomcat, for test:cold-start
 #   scripts/setup.sh docker   also Docker, to run the tests with containers on it (IMMUNITY_OWN_ENGINE=docker)
 set -eu
 cd "$(dirname "$0")/.."
@@ -34,12 +36,12 @@ if [ ! -f dist/.built ] || [ -n "$newer" ]; then
 fi
 
 what=${1:-}
-case $what in tests | analyze | apps | aws | routers | containers | faults | docker | kubernetes) ;; *) exit 0 ;; esac
+case $what in tests | analyze | apps | aws | browsers | jvm | routers | containers | faults | docker | kubernetes) ;; *) exit 0 ;; esac
 missing=
 if [ "$what" = tests ] || [ "$what" = routers ] || [ "$what" = faults ]; then
   [ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || missing="$missing haproxy"
 fi
-if [ "$what" = tests ] || [ "$what" = routers ]; then
+if [ "$what" = tests ] || [ "$what" = routers ] || [ "$what" = browsers ]; then
   [ -x /usr/sbin/nginx ] || command -v nginx >/dev/null 2>&1 || missing="$missing nginx-light"
 fi
 if [ "$what" = routers ] || [ "$what" = faults ]; then
@@ -61,8 +63,12 @@ fi
 if [ "$what" = apps ]; then
   /usr/bin/python3 -c "import pip" 2>/dev/null || missing="$missing python3-pip"
 fi
-if [ "$what" = tests ] || [ "$what" = apps ]; then
+if [ "$what" = tests ] || [ "$what" = apps ] || [ "$what" = browsers ]; then
   command -v chromium >/dev/null 2>&1 || missing="$missing chromium"
+fi
+if [ "$what" = jvm ]; then
+  command -v java >/dev/null 2>&1 || missing="$missing default-jre-headless"
+  [ -d /usr/share/tomcat10-examples ] || missing="$missing tomcat10-examples"
 fi
 if [ "$what" = tests ]; then
   command -v pebble >/dev/null 2>&1 || missing="$missing pebble"

@@ -52,6 +52,7 @@ export async function runBuild(
     image: spec.image,
     workspace: tree,
     scratch,
+    jobFolder: workspace,
     command: spec.command,
     output: spec.output,
     network: spec.network,

@@ -1,15 +1,19 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process"
-import { constants } from "node:os"
+import { mkdtempSync, rmSync } from "node:fs"
+import { constants, tmpdir } from "node:os"
+import { dirname, join } from "node:path"
 import type { Sandbox, SandboxOutcome, SandboxSpec } from "../ports/sandbox.ts"
 
 /** The kinds of confinement, strongest first; the first one that works on this machine is used. */
 type Confinement = {
   readonly name: string
   /** The command prefix. */
-  readonly argv: (network: SandboxSpec["network"]) => readonly string[]
+  readonly argv: (request: Request) => readonly string[]
   readonly uid: number | undefined
-  readonly cutsNetwork: boolean
+  readonly hasNamespaces: boolean
 }
+
+type Request = Pick<SandboxSpec, "network" | "jobFolder">
 
 /** User ids that distributions leave free, between systemd's users and those of our instances. */
 const free = Array.from({ length: 22 }, (_, i) => 60_578 + i)
@@ -35,15 +39,29 @@ const withUs = ["setpriv", "--pdeathsig=KILL"]
  */
 const first = ["sh", "-c", 'ip link set lo up 2>/dev/null; "$@"; exit $?', "immunity"]
 
+/**
+ * Covers the parent of a job's folder with an empty one that contains only this job's. The working folder is
+ * entered again, because `..` would otherwise lead to the real parent.
+ */
+const hideOtherJobs = (folder: string): readonly string[] => [
+  "sh",
+  "-ec",
+  'here=$PWD; cd "$1"; mount -n -t tmpfs -o mode=755,size=64k tmpfs "$2"; mkdir "$1"; mount -nc --bind . "$1"; cd "$here"; unset OLDPWD; shift 2; exec "$@"',
+  "immunity",
+  folder,
+  dirname(folder),
+]
+
 const inNamespaces =
   (user: readonly string[], then: readonly string[]) =>
-  (network: SandboxSpec["network"]): readonly string[] => [
+  ({ network, jobFolder }: Request): readonly string[] => [
     ...withUs,
     "unshare",
     ...user,
     ...(network === "none" ? ["--net"] : []),
     ...["--pid", "--fork", "--kill-child", "--mount-proc"],
     ...first,
+    ...(jobFolder === undefined ? [] : hideOtherJobs(jobFolder)),
     ...then,
   ]
 
@@ -61,7 +79,7 @@ const ofOwnUser = (uid: number): Confinement => ({
   name: "own user, own processes",
   argv: inNamespaces([], asUser(uid)),
   uid,
-  cutsNetwork: true,
+  hasNamespaces: true,
 })
 
 /** Tools such as pnpm name shared files after the user id, so a command must not believe that it is root. */
@@ -77,17 +95,17 @@ const weaker: readonly Confinement[] = [
     name: "own processes",
     argv: inNamespaces(["--user", "--map-root-user"], [...asSameUser, ...limits]),
     uid: undefined,
-    cutsNetwork: true,
+    hasNamespaces: true,
   },
   // For versions of unshare without --map-user.
   {
     name: "own processes",
     argv: inNamespaces(["--user", "--map-root-user"], limits),
     uid: undefined,
-    cutsNetwork: true,
+    hasNamespaces: true,
   },
-  { name: "limits only", argv: () => [...withUs, ...limits], uid: undefined, cutsNetwork: false },
-  { name: "process group only", argv: () => [], uid: undefined, cutsNetwork: false },
+  { name: "limits only", argv: () => [...withUs, ...limits], uid: undefined, hasNamespaces: false },
+  { name: "process group only", argv: () => [], uid: undefined, hasNamespaces: false },
 ]
 
 let chosen: Confinement | undefined
@@ -98,10 +116,25 @@ function confinement(): Confinement {
   const uid = process.getuid?.() === 0 ? unusedUser() : undefined
   const all = [...(uid === undefined ? [] : [ofOwnUser(uid)]), ...weaker]
   chosen = all.find(({ argv }) => {
-    const [file, ...args] = [...argv("none"), process.execPath, "--version"]
+    const [file, ...args] = [...argv({ network: "none" }), process.execPath, "--version"]
     return file !== undefined && spawnSync(file, args, { timeout: 10_000, stdio: "ignore" }).status === 0
   })
   return chosen ?? (weaker.at(-1) as Confinement)
+}
+
+let isHiding: boolean | undefined
+
+/** Whether a command can be given a view without the folders of other jobs. Tried once. */
+export function hidesOtherJobs(): boolean {
+  if (isHiding !== undefined) return isHiding
+  const { argv, hasNamespaces } = confinement()
+  const parent = mkdtempSync(join(tmpdir(), "immunity-probe-"))
+  const jobFolder = mkdtempSync(join(parent, "job-"))
+  const [file = "", ...args] = [...argv({ network: "allowed", jobFolder }), "true"]
+  isHiding =
+    hasNamespaces && spawnSync(file, args, { cwd: "/", timeout: 10_000, stdio: "ignore" }).status === 0
+  rmSync(parent, { recursive: true, force: true })
+  return isHiding
 }
 
 /** The user that runs confined commands and must own their workspace; undefined: the agent's own user. */
@@ -112,8 +145,8 @@ export const confinedUser = (): number | undefined => confinement().uid
  */
 export const processSandbox: Sandbox = {
   run(request, log, signal) {
-    const { argv, cutsNetwork, name } = confinement()
-    if (request.network === "none" && !cutsNetwork)
+    const { argv, hasNamespaces, name } = confinement()
+    if (request.network === "none" && !hasNamespaces)
       log(
         Buffer.from(
           `immunity: network access cannot be blocked on this machine (isolation level: "${name}")\n`,
@@ -121,7 +154,7 @@ export const processSandbox: Sandbox = {
       )
     const { env, restore } = deferred(request.env)
     const [file, ...args] = [
-      ...argv(request.network),
+      ...argv({ network: request.network, jobFolder: hidesOtherJobs() ? request.jobFolder : undefined }),
       "sh",
       "-c",
       `${restore}exec sh -c "$1"`,

@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawnSync } from "node:child_process"
 import { createHash } from "node:crypto"
 import {
   existsSync,
@@ -250,6 +250,26 @@ describe("builds and tests", () => {
     expect(log(id)).toContain(String(confinedUser()))
     expect(log(id)).not.toContain("secret\n")
     expect(log(id)).toContain("Permission denied")
+  })
+
+  it.runIf(namespaces)("cannot read or change the files of a running job", async () => {
+    const first = await start(
+      'echo token > ~/.npmrc; echo "folder $(dirname $HOME)"; until [ -e finish ]; do sleep 0.05; done; grep listen server.js',
+    )
+    while (!log(first).includes("\n")) await new Promise((resolve) => setTimeout(resolve, 20))
+    const folder = /folder (.+)/.exec(log(first))?.[1] ?? ""
+    const attempt = [folder, `../../${first}`]
+      .map((other) => `cat ${other}/scratch/.npmrc; echo changed > ${other}/tree/server.js; `)
+      .join("")
+    const second = await start(`${attempt}true`, { commit: "b".repeat(40) })
+    await end(second)
+    expect(log(second)).not.toContain("token")
+    if (confinedUser() !== undefined) {
+      const instance = { uid: 60_600, gid: 60_600, encoding: "utf8" } as const
+      expect(spawnSync("cat", [`${folder}/scratch/.npmrc`], instance).stderr).toContain("Permission denied")
+    }
+    writeFileSync(join(folder, "tree", "finish"), "")
+    expect(because(await end(first))).toBe("built")
   })
 
   it("rejects an output folder outside the workspace, including through a symlink", async () => {

@@ -25,7 +25,7 @@ import { configVariables, secretValues } from "./config-variables.ts"
 import { JobRecords, logPath } from "./job-records.ts"
 import { failingLine, LogFile } from "./log-file.ts"
 import { PackageCache } from "./package-cache.ts"
-import { chownToConfinedUser } from "./workspace-owner.ts"
+import { chownToConfinedUser, createJobFolder, createWorkFolder } from "./workspace-owner.ts"
 
 export type JobParts = {
   readonly dir: string
@@ -89,7 +89,7 @@ export class Jobs {
     await mkdir(join(parts.dir, "packages"), { recursive: true, mode: 0o700 })
     await forgetOldSources(join(parts.dir, "sources"), parts.clock.now())
     await discard(jobs.#work)
-    await mkdir(jobs.#work, { mode: 0o711 })
+    createWorkFolder(jobs.#work)
     for (const job of jobs.list().filter(({ state }) => state === "running"))
       await jobs.#end(job, { kind: "failed", because: "its agent was restarted while it ran" })
     return jobs
@@ -209,20 +209,28 @@ export class Jobs {
     url: string | undefined,
     log: LogFile,
   ): Promise<JobOutcome | BrowserOutcome> {
-    if ("browser" in spec) {
-      const { sandbox, path } = this.#parts
-      return runBrowserCheck(
-        { ...spec.browser, candidate: url ?? "" },
-        { sandbox, path, workspace, timeout: spec.timeout, log: log.write, signal: this.#stop.signal },
-      )
-    }
     try {
-      await mkdir(workspace, { recursive: true })
+      await createJobFolder(workspace)
+      if ("browser" in spec) {
+        const { sandbox, path } = this.#parts
+        return await runBrowserCheck(
+          { ...spec.browser, candidate: url ?? "" },
+          {
+            sandbox,
+            path,
+            workspace,
+            jobFolder: workspace,
+            timeout: spec.timeout,
+            log: log.write,
+            signal: this.#stop.signal,
+          },
+        )
+      }
       return spec.kind === "build"
         ? await this.#build(app, spec, workspace, log)
         : await this.#test(app, spec, workspace, url, log)
     } catch (error) {
-      return { kind: "failed", because: errorText(error) }
+      return { kind: "browser" in spec ? "unavailable" : "failed", because: errorText(error) }
     }
   }
 
@@ -277,7 +285,14 @@ export class Jobs {
     }
     const outcome = await this.#parts.sandbox.run(
       // A test calls its region's address, which is on this machine's loopback.
-      { command: spec.command, cwd: tree, env, timeout: spec.timeout, network: "allowed" },
+      {
+        command: spec.command,
+        cwd: tree,
+        jobFolder: workspace,
+        env,
+        timeout: spec.timeout,
+        network: "allowed",
+      },
       log.write,
       this.#stop.signal,
     )

@@ -25,6 +25,8 @@ export type BuildSpec = BuildVariables & {
   readonly workspace: string
   /** A folder for HOME and temporary files, which are not part of the artifact; used once, then removed. */
   readonly scratch: string
+  /** Contains `workspace` and `scratch`; the folders of other jobs are beside it. */
+  readonly jobFolder?: string | undefined
   readonly command: string | undefined
   readonly output: string
   readonly network: "none" | "allowed"

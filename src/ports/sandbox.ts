@@ -4,6 +4,8 @@ export type SandboxSpec = {
   /** Run through `sh -c`. */
   readonly command: string
   readonly cwd: string
+  /** The job's own folder, which contains `cwd`. Where possible, the command sees nothing else in its parent. */
+  readonly jobFolder?: string | undefined
   /** The whole environment; nothing else is inherited. */
   readonly env: Readonly<Record<string, string>>
   readonly timeout: Duration

@@ -17,6 +17,8 @@ type Environment = {
   readonly sandbox: Sandbox
   /** A folder that the caller removes afterwards. */
   readonly workspace: string
+  /** The same folder, where it lies beside those of other jobs. */
+  readonly jobFolder?: string
   readonly path: string
   readonly timeout: Duration
   readonly log: (chunk: Uint8Array) => void
@@ -49,7 +51,7 @@ async function copyRunner(workspace: string): Promise<void> {
 
 async function run(
   request: CheckRequest,
-  { sandbox, workspace, path, timeout, log, signal }: Environment,
+  { sandbox, workspace, jobFolder, path, timeout, log, signal }: Environment,
 ): Promise<BrowserOutcome> {
   const env = {
     PATH: path,
@@ -64,7 +66,7 @@ async function run(
     tail = Buffer.concat([tail, chunk]).subarray(-4_096)
   }
   const outcome = await sandbox.run(
-    { command, cwd: workspace, env, timeout, network: "allowed" },
+    { command, cwd: workspace, jobFolder, env, timeout, network: "allowed" },
     record,
     signal,
   )

@@ -22,6 +22,7 @@ export async function runCommand(
       {
         command: spec.command,
         cwd: spec.workspace,
+        jobFolder: spec.jobFolder,
         env: {
           ...(spec.network === "allowed" ? networkEnvironment(process.env) : {}),
           CI: "true",

@@ -5,6 +5,7 @@ import { scheduleFor } from "../core/rollout/schedule.ts"
 import { actions, requiresAnalysis } from "./pins.ts"
 import type { File, Pins } from "./schema.ts"
 import { testNames } from "./tests.ts"
+import { weakenings } from "./weakened-analysis.ts"
 
 type PinProblem = { readonly path: readonly (string | number)[]; readonly message: string }
 
@@ -41,29 +42,48 @@ export function missingPinTargets(file: File, pins: Pins): readonly PinProblem[]
 const orUnpin = "or ask an administrator to change the pin with `immunity app policy`"
 
 /** Settings of the file that leave a pin in place but without effect. Paths point into the file. */
-export function bypassedPins(policy: Policy, pins: Pins): readonly PinProblem[] {
-  return policy.regions.flatMap((region, i) => {
+export function bypassedPins(file: File, policy: Policy, pins: Pins): readonly PinProblem[] {
+  const bypasses = policy.regions.flatMap((region, i) => {
     const setting = bypassIn(region, policy, pins)
     if (setting === undefined) return []
     const message = `${setting} would bypass the server's pinned policy in region "${region.name}". Change that setting, ${orUnpin}`
     return [{ path: ["regions", i], message }]
   })
+  const guarded = policy.regions.find((region) => pinnedIn(region, policy, pins) !== "nothing")
+  if (bypasses.length > 0 || !guarded) return bypasses
+  return weakenings(file, pins, policy).map(({ path, setting, pin }) => ({
+    path,
+    message: `${setting} would weaken the analysis that the server pins in region "${guarded.name}". Remove it, or ask an administrator to pin \`${pin}\` to this value with \`immunity app policy\``,
+  }))
 }
 
-function bypassIn(region: RegionPolicy, policy: Policy, pins: Pins): string | undefined {
-  const pin = pins.regions?.[region.name] ?? {}
-  const pinned = (action: (typeof actions)[number]) =>
-    pins.autonomy?.regions?.[region.name]?.[action] ?? pins.autonomy?.[action] ?? pins.autonomy?.default
-  const hasSteps = scheduleFor(region, true).some(({ analysis }) => analysis)
-  if (pin.strategy === "canary" && !pin.canary && !hasSteps) return "a canary without a weight below 100%"
+const pinnedMode = (
+  { autonomy }: Pins,
+  region: RegionPolicy,
+  action: (typeof actions)[number],
+): string | undefined => autonomy?.regions?.[region.name]?.[action] ?? autonomy?.[action] ?? autonomy?.default
 
+/** `stop`: a failing release must be stopped. `analysis`: in addition, the analysis decides every step. */
+function pinnedIn(region: RegionPolicy, policy: Policy, pins: Pins): "analysis" | "stop" | "nothing" {
+  const pin = pins.regions?.[region.name] ?? {}
+  if (pin.compare === "none") return "nothing"
   // A file that declares no production region still serves its users from the last one.
   const servesUsers = policy.regions.some(({ production }) => production)
     ? region.production
     : region === policy.regions.at(-1) && pin.traffic !== "none"
-  const isAnalysisPinned = requiresAnalysis(pin) || (servesUsers && pins.decisions !== undefined)
-  const isStopPinned = servesUsers && (pinned("halt") === "auto" || pinned("rollback") === "auto")
-  if (pin.compare === "none" || (!isAnalysisPinned && !isStopPinned)) return undefined
+  if (requiresAnalysis(pin) || (servesUsers && pins.decisions !== undefined)) return "analysis"
+  const isStopPinned =
+    [pinnedMode(pins, region, "halt"), pinnedMode(pins, region, "rollback")].includes("auto") ||
+    [pins.metrics, pins.signals, pins.responses, pins.judge].some((value) => value && value !== "none")
+  return servesUsers && isStopPinned ? "stop" : "nothing"
+}
+
+function bypassIn(region: RegionPolicy, policy: Policy, pins: Pins): string | undefined {
+  const pin = pins.regions?.[region.name] ?? {}
+  const hasSteps = scheduleFor(region, true).some(({ analysis }) => analysis)
+  if (pin.strategy === "canary" && !pin.canary && !hasSteps) return "a canary without a weight below 100%"
+  const pinned = pinnedIn(region, policy, pins)
+  if (pinned === "nothing") return undefined
 
   if (policy.metrics.length === 0) return "having no metrics"
   if (!region.compare) return region.production ? "`compare: none`" : "`traffic: none`"
@@ -71,8 +91,10 @@ function bypassIn(region: RegionPolicy, policy: Policy, pins: Pins): string | un
   if (requiresAnalysis(pin) && !hasSteps && !region.mirror && !pin.strategy && !pin.canary)
     return "a strategy that shifts all traffic at once"
   // A rollback outranks a halt in the decision table, so a dry-run rollback would hide a pinned halt.
-  const ignored = (isAnalysisPinned ? actions : (["rollback"] as const)).find(
-    (action) => pinned(action) === undefined && autonomyFor(policy, region.name, action) === "dry-run",
+  const ignored = (pinned === "analysis" ? actions : (["rollback"] as const)).find(
+    (action) =>
+      pinnedMode(pins, region, action) === undefined &&
+      autonomyFor(policy, region.name, action) === "dry-run",
   )
   if (ignored) return `\`dry-run\` for \`autonomy.${ignored}\``
   return !pins.decisions && passesRegressions(policy)

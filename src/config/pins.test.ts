@@ -2,7 +2,7 @@ import fc from "fast-check"
 import { expect, it } from "vitest"
 import { autonomyFor } from "../core/decision/autonomy.ts"
 import type { Policy } from "../core/model/policy.ts"
-import { readPolicy } from "./read-policy.ts"
+import { pinsProblem, readPolicy } from "./read-policy.ts"
 import { FileSchema, PinsSchema } from "./schema.ts"
 
 const sandbox = { name: "sandbox", listen: 8100 }
@@ -37,6 +37,15 @@ const topLevel: Values = {
   drift: ["replace", "report"],
   surge: [{ budget: "1h", then: "ask" }, { budget: "90h" }],
   freeze: [[freeze], []],
+  metrics: [
+    { http: true, list: { error_rate: { tolerate: "1%" } } },
+    "none",
+    { http: false, list: { error_rate: { tolerate: "90%" } } },
+  ],
+  signals: [{ cpu_usage: false }, "none", { endpoints: false }],
+  responses: [{ accept: ["memory"] }, { accept: ["GET /items status"] }],
+  judge: ["sequential", "kayenta"],
+  gateway: [{ preset: "istio" }, { preset: "otel", delay: "9m" }],
 }
 const regional: Values = {
   name: ["live", "live", "renamed"],
@@ -107,12 +116,61 @@ it("covers every pinnable key", () => {
   )
 })
 
+/** The keys that no pin covers, by the reason why. Every other key must be in `PinsSchema`. */
+const unpinnable = {
+  "identifies the file": ["version", "app"],
+  "is the release itself, which the analysis measures": [
+    ...["command", "output", "timeout", "env", "config", "by"].map((key) => `build.${key}`),
+    ...["protocol", "health", "drain", "memory", "cpus", "env", "config", "pod", "data", "writable"].map(
+      (key) => `run.${key}`,
+    ),
+    "start",
+    "static",
+    "release",
+    "processes",
+    "timeouts",
+    "skewProtection",
+  ],
+  "runs or names code of the commit, which only a review can protect": ["test", "tests", "browser", "hooks"],
+  "does not affect a verdict or the action on it": [
+    "run.keep",
+    "run.keepFor",
+    "previews",
+    "failures",
+    "maxAge",
+    "drill",
+    "notify",
+  ],
+}
+
+type Schema = { readonly properties?: Readonly<Record<string, object>> }
+
+it("classifies every key of immunity.yaml as pinnable or as unable to weaken the analysis", () => {
+  const listed = Object.values(unpinnable).flat()
+  const uncovered = (file: Schema, pins: Schema, prefix: string): readonly string[] =>
+    Object.entries(file.properties ?? {}).flatMap(([key, schema]) => {
+      const [path, pin] = [`${prefix}${key}`, pins.properties?.[key]]
+      const hasListedParts = listed.some((other) => other.startsWith(`${path}.`))
+      return pin || hasListedParts ? uncovered(schema, pin ?? {}, `${path}.`) : [path]
+    })
+  expect(
+    uncovered(FileSchema, PinsSchema, "").toSorted(),
+    "Add the key to PinsSchema and, if it can weaken the analysis, to weakened-analysis.ts; or list it here",
+  ).toEqual(listed.toSorted())
+})
+
+/** The effect of a pinned key, where it is not the field of the same name. */
+const effects: Record<string, (policy: Policy) => unknown> = {
+  freeze: ({ freeze, regions }) => freeze[0]?.regions?.includes(regions[1]?.name ?? ""),
+  metrics: ({ metrics }) => metrics.map(({ name, tolerateRatio }) => [name, tolerateRatio]),
+  signals: ({ signals }) => signals?.enabled.filter((name) => name !== "endpoints"),
+  responses: ({ signals }) => signals?.accept,
+  gateway: ({ regions }) => regions[1]?.platform,
+}
+
 it.each(Object.keys(topLevel))("no file changes the effect of a pinned %s", (key) => {
-  expectUnchanged({ [key]: topLevel[key]?.[0] }, (policy) =>
-    key === "freeze"
-      ? policy.freeze[0]?.regions?.includes(policy.regions[1]?.name ?? "")
-      : Reflect.get(policy, key),
-  )
+  const pins = { [key]: topLevel[key]?.[0] }
+  expectUnchanged(pins, effects[key] ?? ((policy) => Reflect.get(policy, key)))
 })
 
 it.each(Object.keys(regional))("no file changes the effect of a region's pinned %s", (key) => {
@@ -185,6 +243,56 @@ it.each([
   expect(read(file, {})).toHaveProperty("policy")
   expect(read({}, pins)).toHaveProperty("policy")
   expect(read(file, pins)).toHaveProperty("problems")
+})
+
+it.each([
+  ["signals", { signals: "none" }],
+  ["signals", { signals: { log_errors: false } }],
+  ["responses.accept", { responses: { accept: ["status"] } }],
+  ["responses.accept", { responses: { accept: ["GET /* errors"] } }],
+  ["responses.accept", { responses: { accept: ["GET /:any/* latency"] } }],
+  ["responses.accept", { responses: { accept: ["memory"] } }],
+  ["responses.accept", { responses: { accept: ["log Error"] } }],
+  ["judge", { judge: { type: "kayenta", pass: 0 } }],
+  ["metrics.http", { metrics: { http: false, list: { other: {} } } }],
+  ["metrics.list.error_rate", { metrics: { list: { error_rate: { tolerate: "900%" } } } }],
+  ["metrics.list.error_rate", { metrics: { list: { error_rate: { worse: "down" } } } }],
+  ["metrics.list.crashes", { metrics: { list: { crashes: { critical: false } } } }],
+  ["metrics.list.endpoints", { metrics: { list: { endpoints: {} } } }],
+])("under a pinned analysis, allows a weaker %s only if it is pinned too: %j", (key, file) => {
+  expect(read(file, {})).toHaveProperty("policy")
+  for (const pins of [compared, automatic]) {
+    expect(read(file, pins)).toMatchObject({
+      problems: expect.arrayContaining([
+        expect.objectContaining({ code: "C206", message: expect.stringContaining(`to pin \`${key}\``) }),
+      ]),
+    })
+    expect(resolved(file, { ...pins, ...file })).toEqual(resolved({}, { ...pins, ...file }))
+  }
+})
+
+it.each([
+  {
+    responses: {
+      accept: [
+        "GET /legacy/:id status",
+        "GET /docs/* status",
+        "GET / body",
+        "body.total",
+        "log cache is off",
+      ],
+    },
+  },
+  { metrics: { list: { latency_p99: { critical: true }, error_rate: { tolerate: "10%" }, own: {} } } },
+  { signals: { endpoints: true } },
+])("under a pinned analysis, accepts specific changes and stricter settings: %j", (file) => {
+  expect(read(file, compared)).toHaveProperty("policy")
+})
+
+it("rejects a pinned metric whose source a commit could define", () => {
+  expect(pinsProblem("metrics: { list: { sales: { source: shop } } }")).toContain(
+    'unknown metrics source "shop"',
+  )
 })
 
 it("marks pinned windows, so that a failing baseline cannot shorten them automatically", () => {

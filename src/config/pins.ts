@@ -7,9 +7,15 @@ export const actions = ["advance", "halt", "rollback"] as const
 export function applyPins(file: File, pins: Pins): File {
   const { build, regions, autonomy, rollback, lock, freeze } = pins
   const { router, decisions, migrations, drift, surge } = pins
+  const { gateway, metrics, signals, responses, judge } = pins
   return {
     ...file,
     ...(router === undefined ? {} : { router }),
+    ...(gateway && { gateway }),
+    ...(metrics && { metrics: pinMetrics(file.metrics, metrics) }),
+    ...(signals && { signals }),
+    ...(responses && { responses: { ...file.responses, ...responses } }),
+    ...(judge && { judge }),
     ...(decisions && { decisions }),
     ...(migrations && { migrations }),
     ...(drift && { drift }),
@@ -51,6 +57,23 @@ function pinRegion(region: RegionFile, pin: Partial<RegionFile>): RegionFile {
   if (pin.gate && own.traffic === "none") delete own.traffic
   if (requiresAnalysis(pin) && typeof own.compare !== "object") own.compare = {}
   return { ...own, ...pin, name: region.name }
+}
+
+type MetricsFile = NonNullable<File["metrics"]>
+
+export const longForm = (metrics: MetricsFile | undefined): Exclude<MetricsFile, string> =>
+  typeof metrics === "string" ? { http: metrics === "http" } : (metrics ?? {})
+
+/** A file can add metrics and sources to the pinned ones. */
+function pinMetrics(file: MetricsFile | undefined, pin: MetricsFile): MetricsFile {
+  if (pin === "none") return pin
+  const [own, pinned] = [longForm(file), longForm(pin)]
+  return {
+    ...own,
+    ...pinned,
+    sources: { ...own.sources, ...pinned.sources },
+    list: { ...own.list, ...pinned.list },
+  }
 }
 
 type AutonomyFile = NonNullable<File["autonomy"]>

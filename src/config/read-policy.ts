@@ -55,6 +55,7 @@ export function readPolicy(
   const pinned = (pins.value ?? {}) as Pins
   const effective = applyPins(file, pinned)
   references(yaml, file)
+  metricReferences(yaml, effective)
   addressConflicts(yaml, effective)
   checkRuntime(yaml, file)
   checkTypography(yaml, file)
@@ -65,11 +66,11 @@ export function readPolicy(
     pins.problem("C206", path, message, "error", true)
   if (yaml.hasErrors || pins.hasErrors) return { problems: [...yaml.problems, ...pins.problems] }
   const policy = markPinnedSteps(resolvePolicy(effective), pinned)
-  for (const { path, message } of bypassedPins(policy, pinned))
+  for (const { path, message } of bypassedPins(file, policy, pinned))
     yaml.problem("C206", path, message, "error", true)
   checkRecreate(yaml, effective, policy)
   checkDecisions(yaml, file, policy)
-  for (const { path, message } of responsesProblems(file))
+  for (const { path, message } of responsesProblems(effective))
     yaml.problem("C202", ["responses", ...path], message, "error", true)
   unguarded(yaml, policy)
   ramps(yaml, effective, policy)
@@ -81,7 +82,7 @@ export function readPolicy(
     yaml.problem("C309", path, message, "warning", true)
   for (const { code, path, message } of podWarnings(file)) yaml.problem(code, path, message, "warning", true)
   const names = policy.metrics.map(({ name }) => name)
-  for (const { path, message } of judgeProblems(file.judge, names))
+  for (const { path, message } of judgeProblems(effective.judge, names))
     yaml.problem("C202", ["judge", ...path], message, "error", true)
   for (const { path, message, severity = "warning" } of routerWarnings(file, policy.router))
     yaml.problem("C209", path, message, severity, true)
@@ -96,6 +97,7 @@ export function pinsProblem(text: string): string | undefined {
   const pins = new Yaml(text, "policy")
   applyAliases(pins)
   pins.checkWith(PinsSchema)
+  if (!pins.hasErrors) metricReferences(pins, (pins.value ?? {}) as Pins)
   const [first] = pins.problems
   return first && `line ${first.line}, column ${first.column}: ${first.message}`
 }
@@ -155,7 +157,6 @@ function references(yaml: Yaml, file: File): void {
         true,
       )
   }
-  metricReferences(yaml, file)
   file.notify?.forEach((target, i) => {
     const wrong = notifyProblem(target)
     if (wrong) yaml.problem("C102", ["notify", i], wrong)
@@ -238,7 +239,7 @@ function unguarded(yaml: Yaml, policy: Policy): void {
   })
 }
 
-function metricReferences(yaml: Yaml, file: File): void {
+function metricReferences(yaml: Yaml, file: Pick<File, "metrics">): void {
   if (typeof file.metrics !== "object") return
   for (const [name, source] of Object.entries(file.metrics.sources ?? {})) {
     const wrong = sourceProblem(source)

@@ -144,6 +144,19 @@ const RegionSchema = Type.Object(
   strict,
 )
 
+const MetricsSchema = Type.Union([
+  Type.Literal("http"),
+  Type.Literal("none"),
+  Type.Object(
+    {
+      sources: maybe(named(anyName, "up to 100 characters on one line", SourceSchema)),
+      http: maybe(Type.Boolean()),
+      list: maybe(named(anyName, "up to 100 characters on one line", MetricSchema)),
+    },
+    strict,
+  ),
+])
+
 const ResponsesSchema = Type.Object(
   {
     paths: maybe(
@@ -421,20 +434,7 @@ export const FileSchema = Type.Object(
     hooks: maybe(HooksSchema),
     previews: maybe(PreviewsSchema),
     regions: Type.Array(RegionSchema, { minItems: 1, maxItems: most.regions }),
-    metrics: maybe(
-      Type.Union([
-        Type.Literal("http"),
-        Type.Literal("none"),
-        Type.Object(
-          {
-            sources: maybe(named(anyName, "up to 100 characters on one line", SourceSchema)),
-            http: maybe(Type.Boolean()),
-            list: maybe(named(anyName, "up to 100 characters on one line", MetricSchema)),
-          },
-          strict,
-        ),
-      ]),
-    ),
+    metrics: maybe(MetricsSchema),
     signals: maybe(SignalsSchema),
     responses: maybe(ResponsesSchema),
     judge: maybe(JudgeSchema),
@@ -467,6 +467,11 @@ export const PinsSchema = Type.Object(
     build: maybe(Type.Object({ network: maybe(network) }, strict)),
     router: maybe(router),
     regions: maybe(Type.Record(Type.String(), Type.Partial(RegionSchema, strict))),
+    gateway: maybe(GatewaySchema),
+    metrics: maybe(MetricsSchema),
+    signals: maybe(SignalsSchema),
+    responses: maybe(ResponsesSchema),
+    judge: maybe(JudgeSchema),
     decisions: maybe(DecisionsSchema),
     autonomy: maybe(AutonomySchema),
     rollback: maybe(RollbackSchema),

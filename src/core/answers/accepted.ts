@@ -18,6 +18,16 @@ function coversEndpoint(template: string, endpoint: string): boolean {
     .every((segment, i) => segment === actual[i] || (segment.startsWith(":") && actual[i] !== ""))
 }
 
+/** Whether an entry switches a whole check off, instead of naming a path, a field or a message that changed. */
+export function isBlanket(pattern: string): boolean {
+  if (pattern.startsWith("log "))
+    return ["error:", "exception", "fatal", "panic"].some((word) =>
+      word.includes(pattern.slice(4).trim().toLowerCase()),
+    )
+  const [, template = "/*", bare = pattern] = /^[A-Z-]+ (\/\S*) (.*)$/s.exec(pattern) ?? []
+  return /^(\/(:[^/]*|\*))+$/.test(template) && !/^(header |body[.[])/.test(bare)
+}
+
 /** The entry of `responses.accept` that accepts exactly this change. */
 export const acceptEntry = ({
   endpoint,

@@ -1,0 +1,75 @@
+import { isBlanket } from "../core/answers/accepted.ts"
+import { httpMetrics } from "../core/model/http-metrics.ts"
+import type { MetricPolicy, Policy } from "../core/model/policy.ts"
+import { signalNames } from "../core/model/signals.ts"
+import { longForm } from "./pins.ts"
+import type { File, Pins } from "./schema.ts"
+
+/** `pin`: the key that an administrator pins to allow the setting. */
+type Weakening = {
+  readonly path: readonly (string | number)[]
+  readonly setting: string
+  readonly pin: string
+}
+
+/** The settings of a file that make the analysis less strict than the default one, unless the server pins them. */
+export const weakenings = (file: File, pins: Pins, policy: Policy): readonly Weakening[] => [
+  ...(pins.signals === undefined ? ofSignals(file) : []),
+  ...(pins.responses?.accept === undefined ? ofAcceptedChanges(file) : []),
+  ...(pins.judge === undefined && policy.judge
+    ? [{ path: ["judge"], setting: "the Kayenta judge", pin: "judge" }]
+    : []),
+  ...ofMetrics(file, pins, policy),
+]
+
+function ofSignals({ signals = {} }: File): readonly Weakening[] {
+  if (signals === "none") return [{ path: ["signals"], setting: "`signals: none`", pin: "signals" }]
+  return signalNames
+    .filter((name) => signals[name] === false)
+    .map((name) => ({ path: ["signals", name], setting: `\`signals.${name}: false\``, pin: "signals" }))
+}
+
+const ofAcceptedChanges = ({ responses }: File): readonly Weakening[] =>
+  (responses?.accept ?? []).flatMap((entry, i) =>
+    isBlanket(entry)
+      ? [
+          {
+            path: ["responses", "accept", i],
+            setting: `accepting every change of "${entry}"`,
+            pin: "responses.accept",
+          },
+        ]
+      : [],
+  )
+
+function ofMetrics({ metrics }: File, pins: Pins, policy: Policy): readonly Weakening[] {
+  const [own, pinned] = [longForm(metrics), longForm(pins.metrics)]
+  const dropsDefaults = own.http === false && pinned.http === undefined
+  const replaced = policy.metrics.filter(
+    (metric) => own.list?.[metric.name] && !pinned.list?.[metric.name] && !isAsStrictAsDefault(metric),
+  )
+  return [
+    ...(dropsDefaults
+      ? [{ path: ["metrics"], setting: "turning off the default metrics", pin: "metrics.http" }]
+      : []),
+    // Without the default metrics, their names are free.
+    ...(pinned.http === false ? [] : replaced).map(({ name }) => ({
+      path: ["metrics", "list", name],
+      setting: `this definition of ${name}`,
+      pin: `metrics.list.${name}`,
+    })),
+  ]
+}
+
+/** A metric replaces the default metric or the signal of the same name; any other one only adds to the analysis. */
+function isAsStrictAsDefault(metric: MetricPolicy): boolean {
+  const usual = httpMetrics.find(({ name }) => name === metric.name)
+  if (!usual) return !signalNames.some((name) => name === metric.name)
+  return (
+    metric.source.type === usual.source.type &&
+    (["kind", "worse", "quantile", "per"] as const).every((key) => metric[key] === usual[key]) &&
+    (metric.critical || !usual.critical) &&
+    metric.tolerateRatio <= usual.tolerateRatio &&
+    metric.tolerateDelta <= usual.tolerateDelta
+  )
+}

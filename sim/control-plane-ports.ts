@@ -256,6 +256,8 @@ function agentOf(cluster: Connected, plane: ControlPlane, life: number): Agent {
         : Promise.reject(new Error("agent: no answer")),
     runJob: (fence, job, _url, signal) =>
       order("run-job", fence, job, signal, () => server.runJob(fence, job)),
+    stopTask: (fence, job, reason, signal) =>
+      order("stop-task", fence, job, signal, () => server.stopTask(fence, job, reason)),
     startInstance: (fence, spec, signal) =>
       order("start", fence, spec, signal, () => server.startInstance(fence, spec)),
     stopInstance: (fence, id, _grace, signal) =>

@@ -187,6 +187,15 @@ export class Server {
     return { kind: "done" }
   }
 
+  stopTask(fence: Fence, id: string, because: string): AgentResult {
+    const stale = this.#guard(fence)
+    if (stale) return refused(stale)
+    const known = this.jobs.get(id)
+    if (known && known.endsAt > this.#now())
+      this.jobs.set(id, { ...known, endsAt: this.#now(), outcome: { kind: "failed", because } })
+    return { kind: "done" }
+  }
+
   /** Deletes artifacts that are neither on the list nor in use; nothing can start from them afterwards. */
   keepArtifacts(fence: Fence, keep: readonly Digest[] | "nothing"): Pruned {
     const stale = this.#guard(fence)

@@ -169,6 +169,7 @@ const agent: Agent = {
     await new Promise((resolve) => tar.once("end", resolve))
     return done
   },
+  stopTask: async () => ({ kind: "done" }),
   async runJob({ app }, job) {
     const place = placeOf(app)
     const running = { id: job.id, app, state: "running", startedAt: Date.now(), outcome: undefined } as const

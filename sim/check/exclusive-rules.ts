@@ -1,3 +1,4 @@
+import { commitOf } from "../../src/core/model/configuration.ts"
 import type { InstanceSpec } from "../../src/core/state/effects.ts"
 import type { World } from "../world.ts"
 
@@ -19,15 +20,21 @@ export function prematureStart(
   skipsMigration: boolean,
 ): string | undefined {
   const policy = policies.get(app)
-  const isMigrated = (): boolean =>
-    [...server.jobs.values()].some(
-      ({ job, endsAt, outcome }) =>
-        job.kind === "task" &&
-        job.instance.release === release &&
-        job.instance.region === region &&
-        endsAt <= timeline.now &&
-        outcome.kind === "passed",
+  const isMigrated = (): boolean => {
+    const tasks = [...server.jobs.values()].flatMap(({ job, endsAt, outcome, ...known }) =>
+      job.kind === "task" && known.app === app
+        ? [{ ...job.instance, passed: endsAt <= timeline.now && outcome.kind === "passed" }]
+        : [],
     )
+    // Once another commit may have changed the data, it is enough that this commit has migrated before.
+    const isOvertaken = tasks.some((task) => commitOf(task.release) !== commitOf(release))
+    return tasks.some(
+      (task) =>
+        task.passed &&
+        task.region === region &&
+        (task.release === release || (isOvertaken && commitOf(task.release) === commitOf(release))),
+    )
+  }
   if (policy?.releaseCommand && !skipsMigration && !isMigrated())
     return `${id} started before its release command had succeeded`
   const isSingleton = run.health.runs

@@ -369,6 +369,11 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
         const problem = await jobs.run(fence.app, job, url)
         return problem === undefined ? { kind: "done" } : refused(`on server ${parts.server}, ${problem}`)
       }),
+    stopTask: (fence, job, reason) =>
+      guarded(fence, async () => {
+        const problem = tasks.cancel(fence.app, job, reason)
+        return problem === undefined ? { kind: "done" } : refused(problem)
+      }),
     session: (job, request) => tasks.exchange(job, request),
     startInstance: (fence, spec, signal) =>
       guarded(fence, () =>

@@ -92,6 +92,8 @@ function agentOver(server: string, transport: Transport, sessions: Transport = t
     },
     runJob: (fence, job, url, signal) =>
       call<AgentResult>("POST", "/v1/run-job", { fence, job, url }, signal),
+    stopTask: (fence, job, reason, signal) =>
+      call<AgentResult>("POST", "/v1/stop-task", { fence, job, reason }, signal),
     async session(job, request, signal) {
       const body = JSON.stringify({ job, request })
       return (

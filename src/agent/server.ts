@@ -169,6 +169,10 @@ async function handle(
       const { fence, job, url: address } = parse(bodies.runJob, await readBody(request, maxBody))
       return agent.runJob(fence, asJob(job), address, signal)
     }
+    case "POST /v1/stop-task": {
+      const { fence, job, reason } = parse(bodies.stopTask, await readBody(request, maxBody))
+      return agent.stopTask(fence, job, reason, signal)
+    }
     case "POST /v1/session": {
       const body = parse(bodies.session, await readBody(request, maxBody))
       return { response: await agent.session?.(body.job, body.request, signal) }

@@ -199,6 +199,16 @@ for (const provider of ["process", "script", "docker"] as const)
       expect(await log()).toBe("up\n")
     })
 
+    it("is stopped only for its own application, and fails even if it then exits with code 0", async () => {
+      await run()
+      await listening()
+      expect((await agent.stopTask({ ...fence, app: "mami" }, id, "wrong", signal)).kind).toBe("refused")
+      expect(await agent.stopTask(fence, id, "stopped by Mira", signal)).toEqual({ kind: "done" })
+      expect((await finished()).outcome).toMatchObject({
+        because: expect.stringContaining("stopped by Mira"),
+      })
+    })
+
     it("fails at its timeout, even if it then exits with code 0", async () => {
       await run()
       await listening()

@@ -1,5 +1,5 @@
 import { constants } from "node:os"
-import type { JobId } from "../core/model/ids.ts"
+import type { AppName, JobId } from "../core/model/ids.ts"
 import type { RunResult, SessionRequest, SessionResponse } from "../core/model/session.ts"
 import type { Duration } from "../core/model/time.ts"
 import type { JobSpec } from "../core/state/effects.ts"
@@ -150,6 +150,14 @@ export class Tasks {
     })
     if (session) this.#sessions.set(id, new Session(clock))
     this.#activate(id, { phase: "pending", request, maskedLog })
+    return undefined
+  }
+
+  /** Begins to kill a task if it is still running, or returns the reason to refuse. */
+  cancel(app: AppName, id: JobId, reason: string): string | undefined {
+    if ((this.#records.get(id)?.app ?? app) !== app) return `${id} belongs to another application`
+    const active = this.#active.get(id)
+    if (active) active.progress.cancelled = reason
     return undefined
   }
 

@@ -198,6 +198,7 @@ export const bodies = {
       }),
     ]),
   }),
+  stopTask: Type.Object({ fence: Fence, job: id, reason: Type.String() }),
   session: Type.Object({ job: id, request: SessionRequestBody }),
   startInstance: Type.Object({
     fence: Fence,

@@ -6,7 +6,7 @@ import { command, duration, maybe, memory, named, strict } from "./values.ts"
 
 export const ReleaseSchema = Type.Union([
   command,
-  Type.Object({ run: command, timeout: maybe(duration) }, strict),
+  Type.Object({ run: command, timeout: maybe(duration), interruptible: maybe(Type.Boolean()) }, strict),
 ])
 
 const ProcessSchema = Type.Object(
@@ -32,8 +32,14 @@ export function releaseCommandPolicy(
   release: Static<typeof ReleaseSchema> | undefined,
 ): Pick<Policy, "releaseCommand"> {
   if (release === undefined) return {}
-  const { run, timeout = "30m" } = typeof release === "string" ? { run: release } : release
-  return { releaseCommand: { command: run, timeout: durationOf(timeout) } }
+  const { run, timeout = "30m", interruptible } = typeof release === "string" ? { run: release } : release
+  return {
+    releaseCommand: {
+      command: run,
+      timeout: durationOf(timeout),
+      ...(interruptible === false && { interruptible }),
+    },
+  }
 }
 
 export function processesPolicy(declared: Static<typeof ProcessesSchema> = {}): Pick<Policy, "processes"> {

@@ -20,8 +20,10 @@ import {
   counted,
   inState,
   knownPolicy,
+  migrated,
   onBranch,
   releaseCommandEnded,
+  releaseCommandStarted,
   released,
   selected,
   withCommit,
@@ -190,14 +192,15 @@ function happened(app: Application, recorded: Recorded): Application {
       }))
     case "maintenance-ended":
       return inRegion(app, event.region, ({ maintenance: _, ...region }) => region)
-    case "release-command-started": {
-      const { type: _, ...releaseJob } = event
-      return { ...inRollout(app, event.rollout, recorded), releaseJob }
-    }
+    case "release-command-started":
+      return releaseCommandStarted(inRollout(app, event.rollout, recorded), event, at)
+    case "release-command-skipped":
+      return migrated(app, event.rollout)
     case "release-command-ended":
       return releaseCommandEnded(inRollout(app, event.rollout, recorded), event)
     case "pools-released":
       return inRegion(app, event.region, (region) => ({ ...region, kept: [] }))
+    case "release-command-interrupted":
     case "rollout-expedited":
     case "contract-held":
     case "room-lacking":

@@ -177,7 +177,12 @@ export function createEngine(world: Dependencies): Engine {
       if (leases.problem !== undefined) problems.set("lease", leases.problem)
       const slower = moving.has(app) ? budget.slower(parts.clock.now()) : undefined
       if (slower !== undefined) problems.set("pace", slower)
-      for (const [region, errors] of userErrors.of(app)) problems.set(`errors ${region}`, errors)
+      for (const [region, errors] of userErrors.of(app)) {
+        problems.set(`errors ${region}`, errors)
+        const releaseJob = loops.get(app)?.ledger.peek().releaseJob
+        if (releaseJob && userErrors.beganAfter(app, region, releaseJob.startedAt))
+          problems.set(`release command ${region}`, `requests began to fail after ${releaseJob.job} started`)
+      }
       for (const [region, because] of unreachable(loops.get(app), problems))
         problems.set(`unreachable ${region}`, because)
       for (const [part, trouble] of certificateProblems(app, loops.get(app)?.world, parts.clock.now()))

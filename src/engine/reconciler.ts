@@ -202,6 +202,16 @@ export class Reconciler {
         const response = await this.#runJob(state, whereItRuns(effect.job, world), world, signal)
         return response && because(response)
       }
+      case "stop-task": {
+        const { agent, seen } = this.#at(effect.server, world)
+        if (!agent || !seen?.jobs.some(({ id, state }) => id === effect.job && state === "running"))
+          return undefined
+        return because(
+          await this.#timed(signal, (limit) =>
+            agent.stopTask(this.#next(state.app), effect.job, effect.reason, limit),
+          ),
+        )
+      }
       case "start-instance": {
         const { agent, seen } = this.#at(effect.instance.server, world)
         if (!agent || !seen) return undefined
@@ -479,7 +489,11 @@ const isHandledElsewhere = ({ kind }: Effect): boolean =>
   kind === "set-routes" || kind === "measure" || kind === "ask-hook"
 
 const isSlow = ({ kind }: Effect): boolean =>
-  kind === "stop-instance" || kind === "run-job" || kind === "apply-group" || kind === "remove-group"
+  kind === "stop-instance" ||
+  kind === "stop-task" ||
+  kind === "run-job" ||
+  kind === "apply-group" ||
+  kind === "remove-group"
 
 const because = (
   sent: { readonly kind: "done" } | { readonly kind: "refused"; readonly because: string },
@@ -489,6 +503,8 @@ function labelOf(effect: Effect): string {
   switch (effect.kind) {
     case "run-job":
       return `job ${effect.job.id}`
+    case "stop-task":
+      return `stop ${effect.job}`
     case "start-instance":
       return `start ${effect.instance.id}`
     case "release-instance":

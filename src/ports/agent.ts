@@ -119,6 +119,8 @@ export interface Agent extends RouterFiles {
    */
   keepArtifacts?(fence: Fence, keep: readonly Digest[] | "nothing", signal: AbortSignal): Promise<Pruned>
   runJob(fence: Fence, job: JobSpec, url: string | undefined, signal: AbortSignal): Promise<AgentResult>
+  /** Begins to kill a running task, which then fails with this reason. Older agents reject the call. */
+  stopTask(fence: Fence, job: JobId, reason: string, signal: AbortSignal): Promise<AgentResult>
   /** The input and output of a one-off command; undefined until `runJob` has delivered it. */
   session?(job: JobId, request: SessionRequest, signal: AbortSignal): Promise<SessionResponse | undefined>
   startInstance(fence: Fence, instance: InstanceSpec, signal: AbortSignal): Promise<AgentResult>

@@ -263,6 +263,12 @@ export class CoreWorld {
         this.give({ type: "job-ended", job: job.id, outcome }, "immunity")
         return
       }
+      case "stop-task":
+        this.give(
+          { type: "job-ended", job: effect.job, outcome: { kind: "failed", because: effect.reason } },
+          "immunity",
+        )
+        return
       case "start-instance": {
         const { id, release } = effect.instance
         if (this.#instances.has(id) || this.faults.nothingStarts || this.silent.has(effect.instance.server))

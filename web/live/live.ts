@@ -113,6 +113,8 @@ for (const type of [
   "maintenance-started",
   "maintenance-ended",
   "release-command-started",
+  "release-command-interrupted",
+  "release-command-skipped",
   "release-command-ended",
   "rollout-expedited",
   "rollout-queued",

@@ -2,11 +2,13 @@ import { changedKeys } from "../../core/model/configuration.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { undoingSettings } from "../../core/releases/revert-configuration.ts"
+import { isInterruptible } from "../../core/rollout/release-command.ts"
 import { fallbackPool } from "../../core/rollout/rollback.ts"
-import { type Rollout, regionPolicy } from "../../core/rollout/rollout.ts"
+import { type Rollout, regionPolicy, terminal } from "../../core/rollout/rollout.ts"
 import { instancesFor } from "../../core/rollout/schedule.ts"
 import type { Application } from "../../core/state/application.ts"
 import { costView } from "./cost.ts"
+import { releaseCommandConsequences } from "./release-command.ts"
 import { rollbackPlan } from "./rollback-plan.ts"
 import { percent } from "./words.ts"
 
@@ -25,12 +27,16 @@ export function consequencesOf(app: Application, rollout: Rollout, action: strin
       return [
         ...trafficBack(app, rollout),
         "its instances keep running for debugging",
+        ...releaseCommandConsequences(app, rollout, false, at),
         ...locks(rollout, "halt"),
       ]
     case "rollback":
+      if (terminal(phase) && phase.name !== "succeeded")
+        return [...releaseCommandConsequences(app, rollout, isInterruptible(app, rollout, at), at)]
       return (
         fromArtifact(app, rollout, at) ?? [
           ...trafficBack(app, rollout),
+          ...releaseCommandConsequences(app, rollout, isInterruptible(app, rollout, at), at),
           ...elsewhere(app, rollout),
           `${commit} is quarantined: it will not be redeployed automatically`,
           ...locks(rollout, "rollback"),

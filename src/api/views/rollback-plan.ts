@@ -12,6 +12,7 @@ import type { Event } from "../../core/state/events.ts"
 import type { Command } from "../../core/state/input.ts"
 import { activeIn, productionRegions, stableIn } from "../../core/state/places.ts"
 import type { RollbackPlan } from "../contract/rollback-plan.ts"
+import { releaseCommandConsequences } from "./release-command.ts"
 
 type Rollback = Extract<Command, { type: "rollback" | "rollback-app" }>
 
@@ -39,6 +40,7 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
   const { commits, keys } = target ? differences(app, after, replaced, target) : { commits: [], keys: [] }
   const release = target && shortCommit(target.id)
   const kept = Object.values(app.releases).filter(({ id }) => id === selected?.release)
+  const migrating = after.rollouts[app.releaseJob?.rollout ?? 0]
   const names = regions.map(({ name }) => name)
   return {
     release,
@@ -55,6 +57,9 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
       keys.length === 0
         ? "the configuration does not change"
         : `configuration keys that change: ${keys.join(", ")}${"keepConfig" in command && command.keepConfig ? "" : " (--keep-config keeps the values that are serving)"}`,
+      ...(migrating
+        ? releaseCommandConsequences(app, migrating, migrating.releaseCommand?.stoppedBy !== undefined, at)
+        : []),
       ...(replaced.some(({ policy }) => policy.releaseCommand) ? ["migrations are not undone"] : []),
       ...(replaced.some(({ irreversible, id }) => irreversible && id !== target?.id)
         ? ["CAREFUL: a change that is marked as irreversible stays in the data"]

@@ -196,7 +196,10 @@ function actionsFor(app: Application, rollout: Rollout): string[] {
   const wasRolledBack = app.quarantine[rollout.release]?.rollout === rollout.number
   if (phase.name === "succeeded") return back ? ["rollback"] : wasRolledBack ? ["retry"] : []
   const search = whyNotBisect(app, rollout) === undefined ? ["bisect"] : []
-  return ["rolled-back", "failed", "not-proven", "cancelled"].includes(phase.name) ? ["retry", ...search] : []
+  const stop = app.releaseJob?.rollout === rollout.number ? ["rollback"] : []
+  return ["rolled-back", "failed", "not-proven", "cancelled"].includes(phase.name)
+    ? ["retry", ...search, ...stop]
+    : stop
 }
 
 /** The time from the decision until the release stopped receiving traffic. */

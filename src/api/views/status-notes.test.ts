@@ -28,6 +28,27 @@ it("reports a rollback that waits for the budget, also while requests fail", () 
   )
 })
 
+it("names a running release command, and suspects it if the errors began with it", () => {
+  const policy = oneRegion({ releaseCommand: { command: "migrate", timeout: 600_000 } })
+  const world = served(policy)
+  world.faults = { slowTasks: true }
+  world.push("b2", policy)
+  world.settle()
+  const running = /release command of b200000 has been running in prod.*immunity rollback papi#2/
+  const errors = { "errors prod": "89% failed" }
+  expect(status(world, errors)).toMatch(running)
+  const suspected = status(world, { ...errors, "release command prod": "" })
+  expect(suspected).toMatch(running)
+  expect(suspected).toContain("may be the cause")
+  expect(suspected).not.toContain("previous release")
+  world.give({ type: "halt", rollout: 2, reason: "test" })
+  expect(status(world)).toMatch(running)
+  world.give({ type: "rollback", rollout: 2, reason: "test" })
+  expect(status(world, { "stop papi-release-r2-0": "unknown endpoint" })).toContain(
+    "could not be stopped yet",
+  )
+})
+
 it("names a failing baseline, and does not suggest rolling back the fix", () => {
   const world = served(oneRegion({ metrics: [metricOf("error_rate", "error-proportion")] }))
   setKey(world, "PASSWORD", "new")

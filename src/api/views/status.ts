@@ -23,6 +23,7 @@ import { heldByHook } from "./hooks.ts"
 import { stuckNewest } from "./newest-commit.ts"
 import { isDown, outageOf } from "./outage.ts"
 import { crashLoopIn, crashLoopOf } from "./processes.ts"
+import { runningReleaseCommand } from "./release-command.ts"
 import { removalStatus } from "./removal.ts"
 import { summaryOf } from "./rollout-view.ts"
 import { maintenanceOf, statusNotes } from "./status-notes.ts"
@@ -60,10 +61,25 @@ export function statusMessage(
     heldByHook(app) ??
     crashLoopOf(app, app.regions, at) ??
     idle(app, problems, at, besides)
+  const notes = [...releaseCommandNote(app, status, problems, at), ...statusNotes(app)]
   const maintenance = maintenanceOf(app)
-  if (!maintenance) return withNotes(status, statusNotes(app), problems)
-  const others = [status.sentence, status.todo.replace(nothingToDo, "").trim(), ...statusNotes(app)]
+  if (!maintenance) return withNotes(status, notes, problems)
+  const others = [status.sentence, status.todo.replace(nothingToDo, "").trim(), ...notes]
   return withNotes(maintenance, others.filter(Boolean), problems)
+}
+
+/** Names a running release command wherever the headline is about something else. */
+function releaseCommandNote(
+  app: Application,
+  { sentence }: StatusMessage,
+  problems: ReadonlyMap<string, string>,
+  at: Instant,
+): readonly string[] {
+  const running = runningReleaseCommand(app, problems, at)
+  const rollout = app.rollouts[app.releaseJob?.rollout ?? 0]
+  if (!running || !rollout || sentence.includes(running.sentence)) return []
+  const isHeadline = rollout.phase.name === "provisioning" && sentence === summaryOf(app, rollout).sentence
+  return isHeadline ? [] : [`${running.sentence} ${running.todo}`]
 }
 
 /** A rollback runs under a lock, and matters more than the lock does. */

@@ -12,6 +12,7 @@ import { activeIn, stableIn } from "../../core/state/places.ts"
 import type { AppSummary } from "../contract/views.ts"
 import { formatCommand } from "./format-command.ts"
 import { heldByHook } from "./hooks.ts"
+import { runningReleaseCommand } from "./release-command.ts"
 import { formatDuration } from "./words.ts"
 
 type StatusMessage = Pick<AppSummary, "sentence" | "todo">
@@ -117,7 +118,7 @@ export function errorsOf(
   if (other || !region) return other
   const { name } = region
   const problem = problems.get(`errors ${name}`) ?? ""
-  const side = failingSide(app, region)
+  const side = suspectedReleaseCommand(app, region, problems, at) ?? failingSide(app, region)
   if (side)
     return {
       sentence: `Requests in ${name} are failing: ${clause(problem)}. ${side.sentence}`,
@@ -135,6 +136,24 @@ export function errorsOf(
       `Check the instance logs (immunity servers ${app.app}, immunity logs), then push a fix.` +
       (command ? ` If that release is the cause, run: ${formatCommand(app.app, command)}` : ""),
   }
+}
+
+/** A migration can lock the data of the release that is serving. */
+function suspectedReleaseCommand(
+  app: Application,
+  { name }: Region,
+  problems: ReadonlyMap<string, string>,
+  at: Instant,
+): StatusMessage | undefined {
+  const running = problems.has(`release command ${name}`)
+    ? runningReleaseCommand(app, problems, at)
+    : undefined
+  return (
+    running && {
+      ...running,
+      sentence: `${running.sentence} The errors began after it started, so it may be the cause.`,
+    }
+  )
 }
 
 /** During a rollout, says so if the errors do not come from the new release, which may well be the fix. */

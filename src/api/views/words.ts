@@ -100,6 +100,10 @@ export function titleOf(event: Event): string {
       return `Maintenance ended in ${event.region}`
     case "release-command-started":
       return `Release command started on ${event.server}`
+    case "release-command-interrupted":
+      return "Stopping the release command before it has finished"
+    case "release-command-skipped":
+      return "Release command skipped"
     case "release-command-ended":
       return `Release command ${event.failure === undefined ? "succeeded" : "failed"}`
     case "rollout-expedited":

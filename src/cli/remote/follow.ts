@@ -37,10 +37,10 @@ export async function followRollout(
   await until(limit, `${app}#${number}`, async () => {
     view = await client(options).get<RolloutView>(`/v1/apps/${app}/rollouts/${number}`)
     tell(options, `${app}#${number}`, view.summary)
-    return ended(view.summary, ordered) !== undefined
+    return codeOf(view, ordered) !== undefined
   })
   await printReleaseLog(options, view)
-  const code = ended(view.summary, ordered) ?? exit.running
+  const code = codeOf(view, ordered) ?? exit.running
   print(options, view, () => undefined)
   process.exitCode = code
 }
@@ -133,6 +133,12 @@ async function printReleaseLog(options: Common, { releaseCommand }: RolloutView)
   if (releaseCommand?.passed !== false) return
   const lines = await tailOfJob(releaseCommand.job, logTailLines, options)
   process.stderr.write(lines.map((text) => `  | ${text}\n`).join(""))
+}
+
+/** A rollback is not complete while the release command that it stops is still running. */
+function codeOf({ summary, releaseCommand }: RolloutView, ordered: string): number | undefined {
+  const isStopping = releaseCommand?.stoppedBy !== undefined && releaseCommand.passed === undefined
+  return isStopping ? undefined : ended(summary, ordered)
 }
 
 /** The exit code for a rollout's phase; undefined while it is in progress. */

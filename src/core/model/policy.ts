@@ -10,7 +10,14 @@ export type Policy = {
   readonly build: BuildPolicy
   readonly run: RunPolicy
   /** Runs once per release and region before its instances start, typically to migrate a database. */
-  readonly releaseCommand?: { readonly command: string; readonly timeout: Duration } | undefined
+  readonly releaseCommand?:
+    | {
+        readonly command: string
+        readonly timeout: Duration
+        /** A rollback stops it only while an override is active. */
+        readonly interruptible?: false | undefined
+      }
+    | undefined
   /** Process types besides the one that receives traffic. */
   readonly processes?: readonly ProcessPolicy[] | undefined
   /** How long previous pools keep running after a rollout has succeeded; absent: until they are displaced. */

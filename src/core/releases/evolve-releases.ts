@@ -1,5 +1,7 @@
 import { commitOf as commitOfRelease, configuredRelease, reconfigured } from "../model/configuration.ts"
+import type { RolloutNumber } from "../model/ids.ts"
 import type { Policy } from "../model/policy.ts"
+import type { Instant } from "../model/time.ts"
 import { isOpen } from "../rollout/rollout.ts"
 import type { Application, Commit, CommitState, Region } from "../state/application.ts"
 import type { Recorded } from "../state/events.ts"
@@ -151,12 +153,29 @@ export function selected(
     })
 }
 
+export function releaseCommandStarted(
+  app: Application,
+  { job, rollout, server }: Extract<Recorded["event"], { type: "release-command-started" }>,
+  startedAt: Instant,
+): Application {
+  const builtAt = app.releases[app.rollouts[rollout]?.release ?? ""]?.builtAt ?? 0
+  return {
+    ...app,
+    releaseJob: { job, rollout, server, startedAt },
+    migratedUpTo: Math.max(app.migratedUpTo ?? 0, builtAt),
+  }
+}
+
 export function releaseCommandEnded(
   { releaseJob: _, ...app }: Application,
   event: Extract<Recorded["event"], { type: "release-command-ended" }>,
 ): Application {
-  const rollout = app.rollouts[event.rollout]
-  if (!rollout || event.failure !== undefined) return app
+  return event.failure === undefined ? migrated(app, event.rollout) : app
+}
+
+export function migrated(app: Application, number: RolloutNumber): Application {
+  const rollout = app.rollouts[number]
+  if (!rollout) return app
   return inRelease(app, rollout.release, (release) => ({
     ...release,
     migratedIn: [...(release.migratedIn ?? []), rollout.region],

@@ -3,6 +3,7 @@ import { shortCommit } from "../model/ids.ts"
 import { rollback } from "../rollout/commands.ts"
 import { underway } from "../rollout/evolve-rollout.ts"
 import { lock } from "../rollout/lock.ts"
+import { interruptReleaseCommand } from "../rollout/release-command.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
 import { isOpen, type Rollout } from "../rollout/rollout.ts"
 import { allTraffic } from "../rollout/schedule.ts"
@@ -21,6 +22,14 @@ type Request = Omit<Extract<Command, { type: "rollback-app" }>, "type">
 
 /** Returns production to the named release. Without a name, it undoes the latest change there. */
 export function rollbackApp(draft: Draft, request: Request): Refusal | undefined {
+  const refused = rollbackProduction(draft, request)
+  const migrating = draft.rollout(draft.state.releaseJob?.rollout ?? 0)
+  if (!refused && migrating && productionRegions(draft.state).some(({ name }) => name === migrating.region))
+    interruptReleaseCommand(draft, migrating.number, request.reason)
+  return refused
+}
+
+function rollbackProduction(draft: Draft, request: Request): Refusal | undefined {
   const { state } = draft
   const regions = productionRegions(state)
   if (request.to !== undefined) {
@@ -56,7 +65,11 @@ export function rollbackRollout(draft: Draft, rollout: Rollout, reason: string):
   const own = draft.region(rollout.region)
   const needsArtifact =
     own?.stable === rollout.number && own.active === undefined && fallbackPool(state, rollout) === undefined
-  if (!needsArtifact || !productionRegions(state).includes(own)) return rollback(draft, rollout, reason)
+  if (!needsArtifact || !productionRegions(state).includes(own)) {
+    const refused = rollback(draft, rollout, reason)
+    // A release command outlives a cancelled rollout, so it may be all that is left to stop.
+    return interruptReleaseCommand(draft, rollout.number, reason) ? undefined : refused
+  }
   const isAffected = (region: Region): boolean =>
     region === own ||
     (rollout.policy.rollback.scope === "production" && stableIn(state, region)?.release === rollout.release)

@@ -103,8 +103,15 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
       return { ...ended({ name: "succeeded", at }), ...(event.stopgap ? { stopgap: true } : {}) }
     case "release-command-started":
       return { ...rollout, releaseCommand: { job: event.job, passed: undefined } }
+    case "release-command-interrupted":
+      return { ...rollout, releaseCommand: { job: event.job, passed: undefined, stoppedBy: by } }
     case "release-command-ended": {
-      const releaseCommand = { job: event.job, passed: event.failure === undefined, because: event.failure }
+      const releaseCommand = {
+        ...rollout.releaseCommand,
+        job: event.job,
+        passed: event.failure === undefined,
+        because: event.failure,
+      }
       // The time that the command took does not count towards the deadline of the instances.
       const deadline = at + regionPolicy(rollout).deadline
       return during({ ...rollout, releaseCommand }, (now) =>

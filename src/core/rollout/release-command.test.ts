@@ -1,6 +1,15 @@
-import { expect, it } from "vitest"
-import { newest, oneRegion, release, running, served, unlockAll } from "../../testing/core-scenarios.ts"
-import { type CoreWorld, verdict } from "../../testing/core-world.ts"
+import { describe, expect, it } from "vitest"
+import {
+  newest,
+  oneRegion,
+  release,
+  running,
+  served,
+  setKey,
+  unlockAll,
+} from "../../testing/core-scenarios.ts"
+import { type CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
+import type { Command } from "../state/input.ts"
 
 const reason = "test"
 const releaseCommand = { command: "migrate", timeout: 3_600_000 }
@@ -11,10 +20,10 @@ const tasks = (world: CoreWorld) =>
     .flatMap((effect) => (effect.kind === "run-job" && effect.job.kind === "task" ? [effect.job.id] : []))
 const job = "papi-release-r2-0"
 
-function migrating(changed?: string[]) {
+function migrating(changed?: string[], next = policy) {
   const world = served(policy)
   world.faults = { slowTasks: true }
-  world.push("b2", policy, changed)
+  world.push("b2", next, changed)
   world.settle()
   return world
 }
@@ -49,12 +58,88 @@ it.each([
 
 it("waits for the command of a rollout that was cancelled", () => {
   const world = migrating()
-  world.give({ type: "rollback", rollout: 2, reason })
   world.push("c3", policy)
+  world.give({ type: "deploy", commit: "c3", hotfix: true, reason })
   world.turns(100)
   expect(tasks(world)).toEqual([])
   world.give({ type: "job-ended", job, outcome: { kind: "passed" } })
   expect(tasks(world)).toEqual(["papi-release-r3-0"])
+})
+
+describe("an operator", () => {
+  const isRunning = (world: CoreWorld): boolean => {
+    world.settle()
+    return world.state.releaseJob?.job === job
+  }
+
+  it.each<Command>([
+    { type: "rollback", rollout: 2, reason },
+    { type: "rollback-app", reason },
+    { type: "rollback-app", to: "a100", reason },
+  ])("stops it with %j but not with a halt, and a retry runs it again", (command) => {
+    const world = migrating()
+    world.give({ type: "halt", rollout: 2, reason })
+    expect(isRunning(world)).toBe(true)
+    world.give(command)
+    expect(isRunning(world)).toBe(false)
+    expect(world.state.rollouts[2]?.releaseCommand).toMatchObject({ passed: false, stoppedBy: "Mira" })
+    unlockAll(world)
+    world.give({ type: "retry", rollout: 2, reason })
+    expect(tasks(world)).toEqual(["papi-release-r3-0"])
+  })
+
+  it("stops it after a hotfix has cancelled its rollout", () => {
+    const world = migrating()
+    world.push("c3", policy)
+    world.give({ type: "deploy", commit: "c3", hotfix: true, reason })
+    expect(isRunning(world)).toBe(true)
+    expect(world.give({ type: "rollback", rollout: 2, reason }).refused).toBeUndefined()
+    world.settle()
+    expect(tasks(world)).toEqual(["papi-release-r3-0"])
+  })
+
+  it("needs an override to stop one that is not interruptible", () => {
+    const world = migrating(
+      undefined,
+      oneRegion({ releaseCommand: { ...releaseCommand, interruptible: false } }),
+    )
+    world.give({ type: "rollback", rollout: 2, reason })
+    expect(isRunning(world)).toBe(true)
+    world.give({ type: "override", region: undefined, duration: 60_000, reason })
+    world.give({ type: "rollback", rollout: 2, reason })
+    expect(isRunning(world)).toBe(false)
+  })
+})
+
+describe("for a configuration change", () => {
+  it("runs while its commit is the newest to have migrated", () => {
+    const world = served(policy)
+    setKey(world, "DATABASE_URL", "new")
+    expect(tasks(world)).toEqual([job])
+  })
+
+  it("is skipped in every region after a rollback past a newer commit, until the next commit", () => {
+    const pipeline = papiPolicy({ releaseCommand })
+    const world = served(pipeline)
+    release(world, "b2", pipeline)
+    world.give({ type: "rollback-app", reason })
+    world.settle()
+    world.faults = { slowTasks: true }
+    setKey(world, "API_KEY", "new")
+    unlockAll(world)
+    world.allTheWay()
+    expect(world.stableRelease("prod4")).toMatch(/^a1.*c1$/)
+    release(world, "c3", pipeline)
+    expect(tasks(world)).toHaveLength(1)
+  })
+
+  it("is skipped after a newer commit's command failed halfway", () => {
+    const world = migrating()
+    world.give({ type: "job-ended", job, outcome: { kind: "failed", because: "exit code 1" } })
+    setKey(world, "API_KEY", "new")
+    world.allTheWay()
+    expect(world.stableRelease("prod")).toMatch(/^a1.*c1$/)
+  })
 })
 
 it("does not run a contract step while an older release can come back", () => {

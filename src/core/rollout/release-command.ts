@@ -1,13 +1,14 @@
 import { instanceSpec } from "../instances/instance-spec.ts"
 import { isLeft, isLost } from "../instances/servers.ts"
-import type { JobId } from "../model/ids.ts"
-import type { Duration } from "../model/time.ts"
+import { commitOf } from "../model/configuration.ts"
+import type { JobId, ReleaseId, RolloutNumber } from "../model/ids.ts"
+import type { Duration, Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
 import type { Draft } from "../state/draft.ts"
 import type { Effect } from "../state/effects.ts"
 import type { JobOutcome, ServerFacts } from "../state/input.ts"
-import { blockerOf } from "./blockers.ts"
-import { type Rollout, regionPolicy } from "./rollout.ts"
+import { blockerOf, isOverridden } from "./blockers.ts"
+import { isOpen, type Rollout, regionPolicy } from "./rollout.ts"
 
 /** Longer than any request to an agent can be in transit. */
 const inTransit: Duration = 60_000
@@ -25,6 +26,11 @@ export const awaitsReleaseCommand = (
 /** Regions may share a database, so an application runs one release command at a time. */
 export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
   const { state } = draft
+  if (isBehindTheData(state, rollout))
+    return draft.conclude(
+      { type: "release-command-skipped", rollout: rollout.number },
+      "this commit has run here before, and the release command of a newer commit has started since",
+    )
   if (state.releaseJob || draft.limits.killed || blockerOf(state, rollout, draft.at)) return
   const server = regionPolicy(rollout).servers.find((name) => !isLeft(state, name))
   if (server === undefined) return
@@ -36,12 +42,44 @@ export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
   )
 }
 
+/**
+ * Whether the commit has nothing left to migrate, while the data may have migrations that it does not know. Many
+ * tools fail on those. Any region counts for the newer migration, because regions may share a database.
+ */
+function isBehindTheData(app: Application, { release, region, from }: Rollout): boolean {
+  const isSameCommit = (id: ReleaseId): boolean => commitOf(id) === commitOf(release)
+  const hasRunHere =
+    isSameCommit(app.rollouts[from ?? 0]?.release ?? "") ||
+    Object.values(app.releases).some(({ id, migratedIn }) => isSameCommit(id) && migratedIn?.includes(region))
+  return hasRunHere && (app.migratedUpTo ?? 0) > (app.releases[release]?.builtAt ?? 0)
+}
+
+export const isInterruptible = (app: Application, { policy, region }: Rollout, at: Instant): boolean =>
+  policy.releaseCommand?.interruptible !== false || isOverridden(app, region, at)
+
+/**
+ * Stops the running release command of a rollout that is not going to continue; returns whether there is one to
+ * stop. A migration may be left half done, so only an operator's rollback calls this.
+ */
+export function interruptReleaseCommand(draft: Draft, number: RolloutNumber, reason: string): boolean {
+  const { releaseJob } = draft.state
+  const rollout = draft.rollout(number)
+  if (releaseJob?.rollout !== number || !rollout || isOpen(rollout)) return false
+  if (rollout.releaseCommand?.stoppedBy !== undefined) return true
+  if (!isInterruptible(draft.state, rollout, draft.at)) return false
+  draft.add({ type: "release-command-interrupted", rollout: number, job: releaseJob.job }, reason)
+  return true
+}
+
 export function releaseCommandEffects(app: Application): readonly Effect[] {
   const rollout = app.releaseJob && app.rollouts[app.releaseJob.rollout]
   const release = rollout && app.releases[rollout.release]
-  if (!app.releaseJob || !release || !rollout.policy.releaseCommand || rollout.phase.name !== "provisioning")
-    return []
+  if (!app.releaseJob || !release || !rollout.policy.releaseCommand) return []
   const { job: id, server } = app.releaseJob
+  const stoppedBy = rollout.releaseCommand?.stoppedBy
+  if (stoppedBy !== undefined)
+    return [{ kind: "stop-task", server, job: id, reason: `stopped by ${stoppedBy} before it had finished` }]
+  if (rollout.phase.name !== "provisioning") return []
   const { command, timeout } = rollout.policy.releaseCommand
   const instance = instanceSpec(
     release,

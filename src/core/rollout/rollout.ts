@@ -42,7 +42,8 @@ export type Rollout = {
   readonly scale?: Scale | undefined
   /** The size for which the current step was provisioned, if the pool has been scaled since. */
   readonly stepSize?: number | undefined
-  readonly releaseCommand?: Omit<TestRun, "name"> | undefined
+  /** `stoppedBy`: the operator who asked for it to be stopped. */
+  readonly releaseCommand?: (Omit<TestRun, "name"> & { readonly stoppedBy?: string | undefined }) | undefined
   /** A rollback to the release of this earlier rollout: no gate, release command, test or analysis applies. */
   readonly restores?: RolloutNumber | undefined
   /** An operator selected its release after it was over, so it does not prevent another attempt. */

@@ -47,6 +47,8 @@ export type Application = {
   readonly revertedRelease?: ReleaseId | undefined
   /** The one release command that may be running. It outlives a rollout that is cancelled. */
   readonly releaseJob?: ReleaseJob | undefined
+  /** The build time of the newest commit whose release command has ever started. */
+  readonly migratedUpTo?: Instant | undefined
   /** One-off commands that are running or finished recently. */
   readonly runs?: readonly Run[] | undefined
   /** In pipeline order, as the newest accepted commit lists them. */
@@ -95,7 +97,12 @@ export type Ahead = {
   readonly latest: RolloutNumber
 }
 
-export type ReleaseJob = { readonly job: JobId; readonly rollout: RolloutNumber; readonly server: ServerName }
+export type ReleaseJob = {
+  readonly job: JobId
+  readonly rollout: RolloutNumber
+  readonly server: ServerName
+  readonly startedAt: Instant
+}
 
 export type Removed = {
   readonly at: Instant
@@ -197,7 +204,7 @@ export type Release = {
   readonly selected?: true | undefined
   /** It carries settings that were reverted, so it is not promoted. */
   readonly reverted?: true | undefined
-  /** The regions in which its release command has succeeded. */
+  /** The regions in which its release command has succeeded, or was skipped. */
   readonly migratedIn?: readonly RegionName[] | undefined
   readonly digest: Digest
   /** Belongs to the release, so that a rollback restores the configuration too. */

@@ -32,6 +32,7 @@ export type Wanted = { readonly effects: readonly Effect[]; readonly wakeAt: Ins
 /** An effect is idempotent: it describes a desired state, not a change. */
 export type Effect =
   | { readonly kind: "run-job"; readonly job: JobSpec }
+  | { readonly kind: "stop-task"; readonly server: ServerName; readonly job: JobId; readonly reason: string }
   | { readonly kind: "start-instance"; readonly instance: InstanceSpec }
   | {
       readonly kind: "release-instance"

@@ -182,6 +182,9 @@ export type Event =
       readonly job: JobId
       readonly server: ServerName
     }
+  /** An operator asked for it to be stopped; `release-command-ended` follows once it has exited. */
+  | { readonly type: "release-command-interrupted"; readonly rollout: RolloutNumber; readonly job: JobId }
+  | { readonly type: "release-command-skipped"; readonly rollout: RolloutNumber }
   | {
       readonly type: "release-command-ended"
       readonly rollout: RolloutNumber

@@ -56,7 +56,7 @@ async function after(
     } as unknown as Dependencies["log"],
   })
   await errors.watch(() => ["papi"], until.signal)
-  return { told: errors.of("papi"), traffic: errors.traffic("papi") }
+  return { told: errors.of("papi"), traffic: errors.traffic("papi"), errors }
 }
 
 const toldAfter = async (...given: Parameters<typeof after>) => (await after(...given)).told
@@ -69,6 +69,16 @@ it("reports failing requests even without a comparison or an instance", async ()
   const told = new Map([["prod", "22% of 500 requests failed in the last 10s"]])
   expect(await toldAfter(counts)).toEqual(told)
   expect(await toldAfter(counts, true)).toEqual(told)
+})
+
+it("knows whether the errors began before or after a given time", async () => {
+  const { errors } = await after([
+    [0, 0],
+    [100, 1],
+    [200, 80],
+    [300, 160],
+  ])
+  expect([15_000, 25_000].map((time) => errors.beganAfter("papi", "prod", time))).toEqual([true, false])
 })
 
 it("ignores occasional failures and counts from before a router restart", async () => {

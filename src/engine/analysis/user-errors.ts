@@ -16,7 +16,14 @@ const enough = { bad: 5, share: 0.05 }
 /** Live requests and failures among them, since this control plane began to count. */
 export type Traffic = { readonly requests: number; readonly bad: number }
 
-type Count = { readonly at: Instant; readonly boot: string; readonly requests: number; readonly bad: number }
+type Count = {
+  readonly at: Instant
+  readonly boot: string
+  readonly requests: number
+  readonly bad: number
+  /** The first of the consecutive readings, up to this one, in which too many requests failed. */
+  readonly failingSince?: Instant | undefined
+}
 
 /**
  * Reports where requests fail, also while nothing is compared: a first release has no baseline, and a running
@@ -46,6 +53,11 @@ export class UserErrors {
       messages.set(region, `${share}% of ${requests} requests failed in the last ${seconds}s`)
     }
     return messages
+  }
+
+  /** Whether a region's present errors began after this time. */
+  beganAfter(app: AppName, region: RegionName, time: Instant): boolean {
+    return (this.#counts.get(app)?.get(region)?.at(-1)?.failingSince ?? time) > time
   }
 
   /** By region; never falls, whatever a router's restart does to its own counters. */
@@ -93,10 +105,16 @@ export class UserErrors {
         const before = (regions.get(region) ?? []).filter(
           (known) => known.boot === count.boot && known.requests <= count.requests && at - known.at <= lately,
         )
-        regions.set(region, [...before, count])
+        regions.set(region, [...before, { ...count, failingSince: failingSince(before.at(-1), count) }])
       }
     }
   }
+}
+
+function failingSince(before: Count | undefined, now: Count): Instant | undefined {
+  if (!before || now.requests === before.requests) return before?.failingSince
+  const share = (now.bad - before.bad) / (now.requests - before.requests)
+  return share < enough.share ? undefined : (before.failingSince ?? now.at)
 }
 
 function grown(known: Traffic = { requests: 0, bad: 0 }, before: Count | undefined, now: Count): Traffic {

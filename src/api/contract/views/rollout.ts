@@ -112,7 +112,12 @@ export const RolloutView = Type.Object({
   ),
   /** `job` names its log; `passed` is absent while it runs. */
   releaseCommand: maybe(
-    Type.Object({ job: Type.String(), passed: maybe(Type.Boolean()), because: maybe(Type.String()) }),
+    Type.Object({
+      job: Type.String(),
+      passed: maybe(Type.Boolean()),
+      because: maybe(Type.String()),
+      stoppedBy: maybe(Type.String()),
+    }),
   ),
   /** Each hook's latest result, as text. */
   hooks: Type.Array(Type.String()),

@@ -198,10 +198,12 @@ export class CommandRules {
       }
       const [, region = ""] = route.route.split("/")
       const itself = believed?.regions.find(({ name }) => name === region)
+      const baking =
+        believed?.rollouts[itself?.active ?? 0]?.phase.name === "baking" ? itself?.active : undefined
       const left = Object.values(itself?.instances ?? {}).find(
         ({ pool, state, address, retired, process }) =>
           !process &&
-          pool === itself?.stable &&
+          (pool === itself?.stable || pool === baking) &&
           state !== "ended" &&
           state !== "starting" &&
           address &&
@@ -372,7 +374,7 @@ export class CommandRules {
     return prematureStart(this.#world, app, spec, Boolean(restores ?? bisects))
   }
 
-  /** A pool names only ready instances; the stable pool may name running ones if none is ready. */
+  /** A pool names only ready instances; the stable or only pool may name running ones if none is ready. */
   #named(
     plane: string,
     route: RouteSpec,
@@ -383,7 +385,8 @@ export class CommandRules {
     const { now } = this.#world.timeline
     const wellJustNow = ({ id }: { readonly id: string }): boolean =>
       this.#known.get(plane)?.stateOf(id, now) === "ready"
-    const lastResort = pool.pool === route.stable && !pool.instances.some(wellJustNow)
+    const isLast = pool.pool === route.stable || route.pools.length === 1
+    const lastResort = isLast && !pool.instances.some(wellJustNow)
     for (const { id } of pool.instances) {
       if (this.#knows(plane, id) === "ended") report("I1", `${route.route} names ${id}, which ended`)
       if (failing(id) && !lastResort) report("I1", `${route.route} names ${id}, whose probe fails`)

@@ -107,13 +107,13 @@ export const coreMutants: readonly Mutant[] = [
       { needs: ["instance-flap"] },
     ],
     "the last of the old pool loses its users when its probe fails": [
-      'inRoute(app, region, region.stable, "unready")',
+      'inRoute(app, region, pool, "unready")',
       "[]",
       { needs: ["instance-flap"], scenario: "all that serve fail their probes" },
     ],
     "what ended keeps its users": [
-      'inRoute(app, region, region.stable, "unready")',
-      'inRoute(app, region, region.stable, "ended")',
+      'inRoute(app, region, pool, "unready")',
+      'inRoute(app, region, pool, "ended")',
       { needs: ["instance-flap"], scenario: "all that serve fail their probes" },
     ],
     "users go back to a pool with nobody in it": [

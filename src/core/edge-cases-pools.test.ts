@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest"
-import { active, atProd3, newest, served, weights } from "../testing/core-scenarios.ts"
-import { type CoreWorld, papiPolicy, verdict } from "../testing/core-world.ts"
+import { active, atProd3, newest, oneRegion, served, weights } from "../testing/core-scenarios.ts"
+import { CoreWorld, papiPolicy, verdict } from "../testing/core-world.ts"
 import { previewName, routeName } from "./state/input.ts"
 
 const ok = verdict("ok", true)
@@ -186,6 +186,42 @@ describe("pools and traffic", () => {
     world.crash(only?.id ?? "")
     world.observe()
     expect(routed(world, "prod3")).toEqual([])
+  })
+
+  it("a first release keeps its traffic while all its instances miss their probes, but does not succeed", () => {
+    const world = new CoreWorld()
+    world.push("a1", oneRegion())
+    world.settle()
+    for (const { id } of world.instances("prod")) world.fail(id)
+    world.observe()
+    world.look([ok])
+    expect(routed(world, "prod")).toMatchObject([{ weight: 100, instances: [{}, {}] }])
+    expect(active(world, "prod")?.phase.name).toBe("baking")
+  })
+
+  it("a canary that recovers before the baseline stays at its weight while the baseline runs", () => {
+    const world = atProd4()
+    const before = routed(world, "prod4")
+    const baseline = world.instances("prod4").filter(({ pool }) => pool === active(world, "prod4")?.from)
+    for (const { id } of baseline) world.fail(id)
+    world.observe()
+    expect(routed(world, "prod4")).toEqual(before)
+    for (const { id } of baseline) world.crash(id)
+    world.observe()
+    expect(routed(world, "prod4")).toMatchObject([{ weight: 0 }, { weight: 100 }])
+  })
+
+  it("a held-back baseline serves with all its instances when the new pool fails, even unhealthy ones", () => {
+    const world = served(oneRegion())
+    world.push("b2", oneRegion({}, { holdback: true }))
+    world.settle()
+    world.look([ok])
+    world.settle()
+    for (const pool of [2, 1]) {
+      for (const instance of world.instances("prod")) if (instance.pool === pool) world.fail(instance.id)
+      world.observe()
+      expect(routed(world, "prod")?.[0]).toMatchObject({ pool: "r1", weight: 100, instances: [{}, {}] })
+    }
   })
 
   it("E38: a regression at 100% of traffic is still rolled back", () => {

@@ -36,8 +36,8 @@ function check(world: CoreWorld): void {
           )
         for (const { id } of pool.instances) {
           const routed = find(state, id)
-          const lastResort =
-            routed?.state === "unready" && pool.pool === route.stable && !othersWell(state, id)
+          const isLast = pool.pool === route.stable || route.pools.length === 1
+          const lastResort = routed?.state === "unready" && isLast && !othersWell(state, id)
           expect(lastResort ? "ready" : routed?.state, id).toBe("ready")
           expect(routed?.retired, id).toBeUndefined()
         }
@@ -97,7 +97,7 @@ const lockedThenAddedAgain = [
 const crashedTwice = ["crash", "turns", "crash", "turn", "turn"].map((kind) => [kind, 0] as [string, number])
 
 describe("after any events in any order", () => {
-  it("traffic goes to healthy instances, the last of the old pool excepted; pools are never emptied under their users, one rollout a region", () => {
+  it("traffic goes to healthy instances, the last ones excepted; pools are never emptied under their users, one rollout a region", () => {
     fc.assert(
       fc.property(randomSteps, (acted) => {
         runSteps(acted, check)

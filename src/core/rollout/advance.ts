@@ -74,7 +74,8 @@ function succeed(draft: Draft, rollout: Rollout, because: string): void {
   const asked = region ? (targetWeights(draft.state, region)[rollout.number] ?? 0) : 0
   const all = lastWeight(rollout.schedule) * 100
   if (Math.min(observed, asked) < all - 0.01 || !region || !agreed(region)) return
-  if (!workersAreReady(rollout, region)) return
+  if (!live(rollout, region).some(({ state }) => state === "ready") || !workersAreReady(rollout, region))
+    return
   draft.conclude({ type: "rollout-succeeded", rollout: rollout.number }, because)
 }
 

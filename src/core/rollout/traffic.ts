@@ -9,14 +9,11 @@ import { lastWeight } from "./schedule.ts"
 const servingInstances = (app: Application, region: Region, pool: RolloutNumber) =>
   inRoute(app, region, pool, "ready")
 
-/** Unhealthy instances of the old pool that still run. */
-const lastResort = (app: Application, region: Region): readonly Instance[] =>
-  region.stable === undefined ? [] : inRoute(app, region, region.stable, "unready")
+/** Unhealthy instances of a pool that still run. A failed probe may only mean a slow response. */
+const lastResort = (app: Application, region: Region, pool: RolloutNumber): readonly Instance[] =>
+  inRoute(app, region, pool, "unready")
 
-/**
- * The routed instances of a pool at this weight. As a last resort, an old pool uses unhealthy instances; a
- * canary never does.
- */
+/** The routed instances of a pool at this weight; unhealthy ones only if it has traffic and no others. */
 export function routedInstances(
   app: Application,
   region: Region,
@@ -25,9 +22,9 @@ export function routedInstances(
 ): readonly Instance[] {
   const healthy = servingInstances(app, region, pool)
   const rollout = region.active === undefined ? undefined : app.rollouts[region.active]
-  if (pool === region.stable && rollout && !isLeaving(rollout) && holdsBack(rollout))
-    return healthy.slice(0, 1)
-  return healthy.length === 0 && weight > 0 && pool === region.stable ? lastResort(app, region) : healthy
+  if (healthy.length === 0 && weight > 0) return lastResort(app, region, pool)
+  const isHeldBack = pool === region.stable && rollout && !isLeaving(rollout) && holdsBack(rollout)
+  return isHeldBack && weight < 100 ? healthy.slice(0, 1) : healthy
 }
 
 function inRoute(
@@ -91,13 +88,16 @@ export function holdsBack({ phase, schedule }: Rollout): boolean {
 
 /**
  * The wanted weights in percent by pool; they sum to 100, or there are none. A weight never exceeds its
- * pool's healthy share. Without any healthy instance, the old pool keeps its traffic.
+ * pool's healthy share.
+ * Without any healthy instance, the old pool gets the traffic while it runs, or else the new one keeps it.
  */
 export function targetWeights(app: Application, region: Region): Readonly<Record<RolloutNumber, number>> {
   const weights = healthyWeights(app, region)
-  const { stable } = region
-  if (stable === undefined || Object.keys(weights).length > 0) return weights
-  return lastResort(app, region).length > 0 ? { [stable]: 100 } : {}
+  if (Object.keys(weights).length > 0) return weights
+  const active = activeIn(app, region)
+  const pools = [region.stable, active && desiredWeight(active) > 0 ? active.number : undefined]
+  const alive = pools.find((pool) => pool !== undefined && lastResort(app, region, pool).length > 0)
+  return alive === undefined ? {} : { [alive]: 100 }
 }
 
 /** Scaling up during a step must not move traffic while the additional instances are starting. */
@@ -115,7 +115,10 @@ function healthyWeights(app: Application, region: Region): Readonly<Record<Rollo
   if (isLeaving(rollout)) return leavingWeights(app, region, rollout, stable, active, old, fresh)
   const size = provisionedSize(rollout)
   let share = Math.min(desiredWeight(rollout), fresh / size)
-  if (old === 0 && fresh > 0 && desiredWeight(rollout) > 0) share = 1
+  // Pools often miss their probes together, so recovering first earns a canary no more traffic.
+  const isProven = desiredWeight(rollout) >= lastWeight(rollout.schedule)
+  const mayTakeOver = isProven || lastResort(app, region, stable).length === 0
+  if (old === 0 && mayTakeOver && desiredWeight(rollout) > 0) share = 1
   if (fresh === 0) share = 0
   if (share === 0 && old === 0) return {}
   const percent = Math.round(share * 10_000) / 100
@@ -138,7 +141,7 @@ function leavingWeights(
   const size = provisionedSize(rollout)
   const had = region.weights[active] ?? 0
   if (old * 2 >= size || fresh === 0 || had === 0) return old > 0 ? { [stable]: 100, [active]: 0 } : {}
-  const takers = old + lastResort(app, region).length
+  const takers = old + lastResort(app, region, stable).length
   const percent = takers === 0 ? 100 : Math.min(had, Math.round((1 - old / size) * 100))
   return { [stable]: 100 - percent, [active]: percent }
 }

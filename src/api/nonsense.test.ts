@@ -1,4 +1,5 @@
-import { afterAll, expect, it } from "vitest"
+import { afterAll, expect, it, vi } from "vitest"
+import { StoreFull } from "../ports/store-full.ts"
 import type { ApiParts } from "./parts.ts"
 import { createApi } from "./server.ts"
 
@@ -41,6 +42,14 @@ it("an origin that is no address is another one", async () => {
       expect.objectContaining({ code: "cross-origin", status: 403 }),
     ])
   expect((await order({ origin: "http://here" })).statusCode).toBe(200)
+})
+
+it("a command that cannot be stored names the full disk", async () => {
+  vi.spyOn(killSwitch, "set").mockRejectedValueOnce(new StoreFull("/data/immunity.db"))
+  expect((await order({})).json()).toMatchObject({
+    code: "no-room",
+    detail: expect.stringContaining("/data/immunity.db is full"),
+  })
 })
 
 it("a body may have a byte order mark and CRLF line endings", async () => {

@@ -124,8 +124,8 @@ export const problems = {
   "no-room": {
     status: 409,
     means:
-      "The control plane's disk is nearly full, so new builds and rollouts are blocked. Running instances and rollbacks are unaffected.",
-    next: "Free disk space. Deployments resume automatically, unless the error detail asks you to restart the control plane.",
+      "The control plane's disk is nearly full, so new builds and rollouts are blocked. Running instances are unaffected, and rollbacks work until the disk reserve is used up.",
+    next: "Free disk space. Deployments resume automatically.",
   },
   "too-large": {
     status: 413,

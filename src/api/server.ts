@@ -3,6 +3,7 @@ import type { TypeBoxTypeProvider } from "@fastify/type-provider-typebox"
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify"
 import type { TSchema } from "typebox"
 import { most } from "../core/model/most.ts"
+import { StoreFull } from "../ports/store-full.ts"
 import { authorise, permit, sameOrigin } from "./access.ts"
 import { check } from "./check.ts"
 import { tokenFor } from "./contract/operation.ts"
@@ -143,6 +144,8 @@ function sendError(
 ): FastifyReply {
   if (error instanceof ApiError)
     return problem(parts, request, reply, error.status, error.code, error.message)
+  if (error instanceof StoreFull)
+    return problem(parts, request, reply, problems["no-room"].status, "no-room", error.message)
   const status = error.statusCode ?? 500
   if (status >= 500) parts.log.warn({ url: request.url }, error.message)
   return problem(parts, request, reply, status, codeOf(status), detailOf(status, request, error))

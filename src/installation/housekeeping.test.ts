@@ -7,6 +7,7 @@ import type { StoreHealth } from "../store/store.ts"
 import { testFolder } from "../testing/folders.ts"
 import { startHousekeeping } from "./housekeeping.ts"
 
+const restoreDiskReserve = async (): Promise<void> => {}
 const MiB = 1024 * 1024
 const well: StoreHealth = {
   readOnly: false,
@@ -52,7 +53,12 @@ it("rotates the control plane's log", async () => {
   writeFileSync(file, "a line\n".repeat(1_000_000))
   const { clock, tick } = handClock()
   const until = new AbortController()
-  const store = { health: async () => well, pruneIntervals: async () => 0, audit: async () => undefined }
+  const store = {
+    restoreDiskReserve,
+    health: async () => well,
+    pruneIntervals: async () => 0,
+    audit: async () => undefined,
+  }
   const log = { info: () => undefined, warn: () => undefined, error: () => undefined }
   startHousekeeping(store, clock, log, until.signal, () => undefined, file)
   await tick()
@@ -67,16 +73,16 @@ describe("housekeeping", () => {
     const { clock, tick } = handClock()
     const ending = new AbortController()
     let health: StoreHealth = { ...well, diskFree: 3 * MiB }
-    const store = { health: async () => health, pruneIntervals: async () => 0, audit }
+    const restoreDiskReserve = async (): Promise<void> => {
+      if (health.diskFree === well.diskFree) health = well
+    }
+    const store = { restoreDiskReserve, health: async () => health, pruneIntervals: async () => 0, audit }
     const house = startHousekeeping(store, clock, log, ending.signal, () => {})
     await tick()
     expect(house.room()).toContain("has only 3 MiB left, so new builds")
-    health = well
-    await tick()
-    expect(house.room()).toBeUndefined()
     health = { ...well, diskReserve: "spent" }
     await tick()
-    expect(house.room()).toContain("restart the control plane")
+    expect(house.room()).toBeUndefined()
     ending.abort()
     await house.finished
   })
@@ -85,7 +91,12 @@ describe("housekeeping", () => {
     const { clock, tick } = handClock()
     const ending = new AbortController()
     const before: number[] = []
-    const store = { health: async () => well, pruneIntervals: async (at: number) => before.push(at), audit }
+    const store = {
+      restoreDiskReserve,
+      health: async () => well,
+      pruneIntervals: async (at: number) => before.push(at),
+      audit,
+    }
     const house = startHousekeeping(store, clock, log, ending.signal, () => {})
     await tick()
     await tick()
@@ -97,7 +108,12 @@ describe("housekeeping", () => {
   it("exits when the database disk fails", async () => {
     const { clock } = handClock()
     const failure = new StoreFailed("immunity.db", "an input/output error")
-    const store = { health: () => Promise.reject(failure), pruneIntervals: async () => 0, audit }
+    const store = {
+      restoreDiskReserve,
+      health: () => Promise.reject(failure),
+      pruneIntervals: async () => 0,
+      audit,
+    }
     const gone: unknown[] = []
     await startHousekeeping(store, clock, log, new AbortController().signal, (error) => gone.push(error))
       .finished
@@ -109,6 +125,7 @@ describe("housekeeping", () => {
     const damage = new StoreDamaged("immunity.db", { stream: "papi", version: 3, because: "it was changed" })
     let pages = 0
     const store = {
+      restoreDiskReserve,
       health: async () => well,
       pruneIntervals: async () => 0,
       audit: async (pause: () => Promise<void>) => {

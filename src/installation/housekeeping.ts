@@ -30,7 +30,7 @@ export type Housekeeping = {
  * disk fails or the journal was changed: the process must end then, since lost writes cannot be known.
  */
 export function startHousekeeping(
-  store: Pick<Store, "health" | "pruneIntervals" | "audit">,
+  store: Pick<Store, "health" | "restoreDiskReserve" | "pruneIntervals" | "audit">,
   clock: Clock,
   log: Log,
   until: AbortSignal,
@@ -46,6 +46,7 @@ export function startHousekeeping(
   }
   const poll = async (): Promise<void> => {
     if (ownLog !== undefined) shortenQuietly(ownLog)
+    await store.restoreDiskReserve()
     const { diskReserve, diskFree } = await store.health()
     const low = diskFree !== undefined && diskFree < leastFree
     because = low || diskReserve === "spent" ? messageOf(diskFree) : undefined
@@ -94,6 +95,6 @@ function messageOf(free: number | undefined): string {
   const left = free === undefined ? "little" : `${Math.floor(free / 1024 / 1024)} MiB`
   return (
     `the database disk has only ${left} left, so new builds and rollouts are paused; running instances and rollbacks are unaffected. ` +
-    "Free some space. If the disk was completely full, restart the control plane to recreate its disk reserve"
+    "Free some space, and they resume automatically"
   )
 }

@@ -1,8 +1,9 @@
 import type { Clock } from "../ports/clock.ts"
 import type { Append, AppendOutcome } from "../ports/journal.ts"
+import { StoreFull } from "../ports/store-full.ts"
 import { appendBatch, type Decided } from "./append-batch.ts"
 import type { Dialect } from "./dialect.ts"
-import { StoreFailed, StoreFull, StoreReadOnly, StoreUnreachable } from "./errors.ts"
+import { StoreFailed, StoreReadOnly, StoreUnreachable } from "./errors.ts"
 
 /** Called around each commit of an append, so that a test can end the process exactly there. */
 export type OnPersisted = (point: "before-append" | "after-append", version: number) => void

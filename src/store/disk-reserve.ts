@@ -1,34 +1,68 @@
-import { closeSync, fsyncSync, openSync, rmSync, statSync, writeSync } from "node:fs"
-import { statfs } from "node:fs/promises"
+import { rmSync, statSync, truncateSync } from "node:fs"
+import { open, statfs } from "node:fs/promises"
 import { dirname } from "node:path"
+import { StoreFull } from "../ports/store-full.ts"
 
 const size = 16 * 1024 * 1024
+/** Space is freed in small parts, because whatever has filled the disk also takes what is left over. */
+const slice = 64 * 1024
 
-/**
- * A 16 MiB reserve file. On a full disk SQLite cannot even delete, so the reserve is freed to let rollbacks
- * be recorded. The next start with enough space recreates it.
- */
+/** `decision`: may use the whole reserve. `measurement`: leaves half of it, and is refused below that. */
+export type Priority = "decision" | "measurement"
+
+/** A 16 MiB file that is shortened on a full disk, so that rollbacks can still be recorded. */
 export type DiskReserve = {
   readonly state: () => "kept" | "spent"
-  /** Frees the reserve; false when it was used before. */
-  readonly release: () => boolean
+  /** Repeats a write that finds the disk full, after making room. `compact` lets the database reuse its log. */
+  readonly write: <T>(
+    priority: Priority,
+    write: () => Promise<T>,
+    compact: () => Promise<unknown>,
+  ) => Promise<T>
+  /** Recreates the reserve if the disk has enough space again. */
+  readonly restore: () => Promise<void>
 }
 
-/** For a store in memory or a read-only one. */
-export const noDiskReserve: DiskReserve = { state: () => "spent", release: () => false }
+/** For a store in memory, on PostgreSQL, or opened read-only. */
+export const noDiskReserve: DiskReserve = {
+  state: () => "spent",
+  write: (_, write) => write(),
+  restore: async () => {},
+}
 
-/** Creates the reserve if there is enough space; frees it at once on a disk too full to open a database. */
+/** Creates the reserve if there is enough space; frees a part of it on a disk too full to open a database. */
 export async function openDiskReserve(storePath: string): Promise<DiskReserve> {
   const path = `${storePath}.ballast`
-  const free = await freeBytes(path)
-  if (sizeOf(path) !== size && free > 4 * size) fill(path)
-  if (free < size / 16) rmSync(path, { force: true })
+  const restore = async (): Promise<void> => {
+    if (sizeOf(path) < size && (await freeBytes(storePath)) > 4 * size) await fill(path)
+  }
+  const release = (bytes: number): void => {
+    const left = sizeOf(path) - bytes
+    if (left > 0) truncateSync(path, left)
+    else rmSync(path, { force: true })
+  }
+  await restore()
+  if ((await freeBytes(storePath)) < size / 16) release(size / 4)
   return {
-    state: () => (sizeOf(path) === size ? "kept" : "spent"),
-    release: () => {
-      const kept = sizeOf(path) > 0
-      rmSync(path, { force: true })
-      return kept
+    state: () => (sizeOf(path) >= size ? "kept" : "spent"),
+    restore,
+    async write(priority, write, compact) {
+      const floor = priority === "decision" ? 0 : size / 2
+      // These writes would fit into the reused log, and then take the rest of the reserve from the next decision.
+      if (floor > 0 && sizeOf(path) <= floor && (await freeBytes(storePath)) < size / 16)
+        throw new StoreFull(storePath)
+      for (let attempt = 0; ; attempt++) {
+        try {
+          if (attempt > 0) await compact()
+          return await write()
+        } catch (error) {
+          if (!(error instanceof StoreFull)) throw error
+          if (attempt === 0) continue
+          const available = sizeOf(path) - floor
+          if (available <= 0) throw error
+          release(Math.min(available, slice * attempt))
+        }
+      }
     },
   }
 }
@@ -43,16 +77,15 @@ function sizeOf(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0
 }
 
-function fill(path: string): void {
-  const file = openSync(path, "w", 0o600)
+async function fill(path: string): Promise<void> {
+  const file = await open(path, "a", 0o600)
   try {
     // Written with data, because a sparse file reserves no space.
-    const block = Buffer.alloc(1024 * 1024)
-    for (let written = 0; written < size; written += block.length) writeSync(file, block)
-    fsyncSync(file)
+    await file.appendFile(Buffer.alloc(size - sizeOf(path)))
+    await file.sync()
   } catch {
-    rmSync(path, { force: true })
+    // The disk has filled up again. What was written is a smaller reserve, and the next call completes it.
   } finally {
-    closeSync(file)
+    await file.close()
   }
 }

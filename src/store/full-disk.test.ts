@@ -1,19 +1,19 @@
 import { execFileSync } from "node:child_process"
-import { statfsSync, writeFileSync } from "node:fs"
+import { statfsSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { afterAll, describe, expect, it } from "vitest"
 import type { Clock } from "../ports/clock.ts"
+import { StoreFull } from "../ports/store-full.ts"
 import { sharedFolder } from "../testing/folders.ts"
-import { StoreFull } from "./errors.ts"
 import { openStore } from "./store.ts"
 
 const clock: Clock = { now: () => 0, mono: () => 0, sleep: async () => {} }
 const folder = sharedFolder()
 
-/** A separate disk of 80 MiB; only root can mount one. */
+/** A separate disk of 96 MiB; only root can mount one. */
 const mounted = ((): boolean => {
   try {
-    execFileSync("mount", ["-t", "tmpfs", "-o", "size=80m", "tmpfs", folder], { stdio: "ignore" })
+    execFileSync("mount", ["-t", "tmpfs", "-o", "size=96m", "tmpfs", folder], { stdio: "ignore" })
     return true
   } catch {
     console.warn(
@@ -43,7 +43,9 @@ describe.skipIf(!mounted)("a store on a full disk", () => {
   it("uses its reserve for decisions, then rejects writes without data loss", async () => {
     const path = join(folder, "immunity.db")
     const store = await openStore({ path, clock })
-    const epoch = (await store.leases.acquire("app/papi", "one", 8_000))?.epoch ?? 0
+    const lease = await store.leases.acquire("app/papi", "one", 8_000)
+    if (!lease) throw new Error("the lease was not granted")
+    const { epoch } = lease
     let version = 0
     const append = async (because: string): Promise<void> => {
       const outcome = await store.journal.append({
@@ -60,7 +62,7 @@ describe.skipIf(!mounted)("a store on a full disk", () => {
     expect((await store.health()).diskReserve).toBe("kept")
     fill()
 
-    // Only decisions may use the reserve: other writes are refused and leave it in place.
+    // Measurements leave half of the reserve to decisions.
     const measure = async (): Promise<void> => {
       for (let from = 0; ; from += 5)
         await store.evidence.addInterval({ app: "papi", epoch }, 7, {
@@ -73,10 +75,15 @@ describe.skipIf(!mounted)("a store on a full disk", () => {
         })
     }
     await expect(measure()).rejects.toThrow(StoreFull)
-    expect((await store.health()).diskReserve).toBe("kept")
+    expect(statSync(`${path}.ballast`).size).toBe(8 * 1024 * 1024)
 
     const large = "x".repeat(500_000)
-    while ((await store.health()).diskReserve === "kept") await append(large)
+    // Another writer takes whatever becomes free, while the lease is renewed.
+    for (let i = 0; i < 1_000; i++) {
+      fill()
+      await store.leases.renew(lease, "one", 8_000)
+    }
+    await append(large)
     await append("a rollback on the reserve")
     const acknowledged = version
     fill()
@@ -98,5 +105,18 @@ describe.skipIf(!mounted)("a store on a full disk", () => {
     expect(await again.journal.read("papi", 0)).toHaveLength(version)
     expect((await again.health()).damage).toBeUndefined()
     await again.close()
+  })
+
+  it("restores its reserve without a restart once there is space", async () => {
+    execFileSync("sh", ["-c", 'rm -f "$0"/*', folder])
+    const store = await openStore({ path: join(folder, "immunity.db"), clock })
+    fill()
+    await store.killSwitch.set("eva", "x".repeat(1_000_000))
+    await store.restoreDiskReserve()
+    expect((await store.health()).diskReserve).toBe("spent")
+    execFileSync("sh", ["-c", 'rm -f "$0"/filler-*', folder])
+    await store.restoreDiskReserve()
+    expect((await store.health()).diskReserve).toBe("kept")
+    await store.close()
   })
 })

@@ -8,9 +8,10 @@ import {
   sql,
 } from "kysely"
 import pg from "pg"
+import { StoreFull } from "../ports/store-full.ts"
 import type { Dialect, Timeline } from "./dialect.ts"
 import { leastEpoch } from "./epochs.ts"
-import { StoreFull, StoreReadOnly, StoreUnreachable } from "./errors.ts"
+import { StoreReadOnly, StoreUnreachable } from "./errors.ts"
 import type { Tables } from "./tables.ts"
 
 export type PostgresOptions = {

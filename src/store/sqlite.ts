@@ -2,9 +2,10 @@ import { DatabaseSync, type SQLInputValue, type StatementSync } from "node:sqlit
 import { Kysely, type SqliteDatabase, SqliteDialect, type SqliteStatement, sql } from "kysely"
 import { errorText } from "../lib/error-text.ts"
 import type { Clock } from "../ports/clock.ts"
+import { StoreFull } from "../ports/store-full.ts"
 import type { Dialect } from "./dialect.ts"
 import { leastEpoch } from "./epochs.ts"
-import { StoreDamaged, StoreFailed, StoreFull, StoreInUse, StoreReadOnly } from "./errors.ts"
+import { StoreDamaged, StoreFailed, StoreInUse, StoreReadOnly } from "./errors.ts"
 import type { Tables } from "./tables.ts"
 
 /**

@@ -1,6 +1,6 @@
 import { closeSync, existsSync, mkdirSync, openSync, realpathSync, statSync } from "node:fs"
 import { dirname, resolve } from "node:path"
-import type { Kysely } from "kysely"
+import { type Kysely, sql } from "kysely"
 import type { Clock } from "../ports/clock.ts"
 import type { CommandQueue } from "../ports/command-queue.ts"
 import type { Evidence } from "../ports/evidence.ts"
@@ -17,7 +17,7 @@ import { sqlOrders } from "./command-queue.ts"
 import { createTables, migrateTables } from "./create-tables.ts"
 import type { Dialect, Timeline } from "./dialect.ts"
 import { type DiskReserve, freeBytes, noDiskReserve, openDiskReserve } from "./disk-reserve.ts"
-import { type Damage, StoreDamaged, StoreFull, StoreReadOnly, StoreTooNew } from "./errors.ts"
+import { type Damage, StoreDamaged, StoreReadOnly, StoreTooNew } from "./errors.ts"
 import { type PruneIntervals, sqlEvidence } from "./evidence.ts"
 import { sqlJournal } from "./journal.ts"
 import { sqlKillSwitch } from "./kill-switch.ts"
@@ -57,6 +57,8 @@ export type Store = {
   /** Restores backup lines, without line ends, into an empty store; the row count. Throws BackupRefused. */
   restore(lines: AsyncIterable<string>): Promise<number>
   health(): Promise<StoreHealth>
+  /** Recreates the reserve for a full disk, if it was used and there is enough space again. */
+  restoreDiskReserve(): Promise<void>
   timeline(): Promise<Timeline>
   /** Why a write has waited for seconds, and how to fix it; undefined when no reason is known. */
   waitsFor(): Promise<string | undefined>
@@ -78,7 +80,7 @@ export type StoreHealth = {
   readonly schema: number
   /** Free bytes on its disk; undefined for a store in memory. */
   readonly diskFree: number | undefined
-  /** `spent`: the reserve for decisions on a full disk is used up, so nothing new may start. */
+  /** `spent`: the reserve for decisions on a full disk has been used, so nothing new may start. */
   readonly diskReserve: "kept" | "spent"
   /** Notifications that will not be retried. */
   readonly deadLetters: number
@@ -171,18 +173,18 @@ type Opened = {
 function storeOver(dialect: Dialect, opened: Opened): Store {
   const { path, clock, readOnly, onDisk, schema, damage, diskReserve, onPersisted, stateCodeHash, lock } =
     opened
-  /** Lets decisions and their evidence use the reserve; other writes must not. */
-  const withRoom = async <T>(write: () => Promise<T>): Promise<T> => {
-    try {
-      return await write()
-    } catch (error) {
-      if (!(error instanceof StoreFull) || !diskReserve.release()) throw error
-      return write()
-    }
-  }
+  // After a complete checkpoint, SQLite overwrites its write-ahead log instead of extending it.
+  const checkpoint = (): Promise<unknown> => sql`pragma wal_checkpoint(passive)`.execute(dialect.db)
+  const withRoom = <T>(write: () => Promise<T>): Promise<T> =>
+    diskReserve.write("decision", write, checkpoint)
+  const ifRoom = <T>(write: () => Promise<T>): Promise<T> =>
+    diskReserve.write("measurement", write, checkpoint)
   const journal = sqlJournal(dialect, clock, onPersisted, withRoom)
   const leases = sqlLeases(dialect, clock)
   const evidence = sqlEvidence(dialect, clock)
+  const killSwitch = sqlKillSwitch(dialect, clock)
+  const traffic = sqlTrafficHistory(dialect, clock)
+  const snapshots = stateCodeHash === undefined ? noSnapshots : sqlSnapshots(dialect, stateCodeHash)
 
   return {
     journal: {
@@ -199,13 +201,22 @@ function storeOver(dialect: Dialect, opened: Opened): Store {
       take: (keys, owner) => withRoom(() => leases.take(keys, owner)),
       renew: (lease, owner, ttl) => withRoom(() => leases.renew(lease, owner, ttl)),
     },
-    evidence: { ...evidence, put: (by, bundle) => withRoom(() => evidence.put(by, bundle)) },
+    evidence: {
+      ...evidence,
+      put: (by, bundle) => withRoom(() => evidence.put(by, bundle)),
+      addInterval: (...interval) => ifRoom(() => evidence.addInterval(...interval)),
+    },
     policies: sqlPolicies(dialect, clock),
-    killSwitch: sqlKillSwitch(dialect, clock),
+    killSwitch: {
+      ...killSwitch,
+      set: (by, reason) => withRoom(() => killSwitch.set(by, reason)),
+      lift: () => withRoom(() => killSwitch.lift()),
+    },
     settings: sqlSharedSettings(dialect),
-    traffic: sqlTrafficHistory(dialect, clock),
+    traffic: { ...traffic, add: (app, points) => ifRoom(() => traffic.add(app, points)) },
     orders: sqlOrders(dialect, clock),
-    snapshots: stateCodeHash === undefined ? noSnapshots : sqlSnapshots(dialect, stateCodeHash),
+    snapshots: { ...snapshots, keep: (states) => ifRoom(() => snapshots.keep(states)) },
+    restoreDiskReserve: diskReserve.restore,
     pruneIntervals: evidence.pruneIntervals,
     timeline: dialect.timeline,
     waitsFor: dialect.waitsFor,

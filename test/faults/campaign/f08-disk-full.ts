@@ -37,9 +37,6 @@ async function fillDisk(findings: Findings, scale: Scale): Promise<void> {
       const room = performance.now()
       await trial.unlock()
       findings.recoveries.push(performance.now() - room)
-      // The control plane asks for this restart, which reserves disk space again.
-      await cluster.plane.end("SIGTERM")
-      cluster.serve()
       await cluster.climb(next, "succeeded")
       await trial.looksForStrays()
     })

@@ -107,6 +107,8 @@ export type RouteTable = {
   readonly always?: readonly Always[]
   /** The only pools that release cookies and fallbacks may reach; absent: no version-skew protection. */
   readonly skew?: readonly ReachablePool[]
+  /** Pages get the release cookie even while only one release is reachable. */
+  readonly pinsAtRest?: true
   /** Maximum hold of new requests during a swap of this route, in ms; absent: as in `TableOrder`. */
   readonly pauseMs?: number
   /** How long a request waits while the route has no pools, in ms; absent: it gets a 503 immediately. */
@@ -125,8 +127,13 @@ export type RouteTable = {
   readonly expose?: boolean
 }
 
-/** `until`: Unix time in milliseconds, present for the pools of previous releases. */
-export type ReachablePool = { readonly pool: string; readonly until?: number }
+export type ReachablePool = {
+  readonly pool: string
+  /** Unix time in milliseconds, present for the pools of previous releases. */
+  readonly until?: number
+  /** A secret from which the pool's cookie is derived; absent: the cookie depends on its name alone. */
+  readonly key?: string
+}
 
 export type Always = { readonly pool: string; readonly keys: readonly string[] }
 

@@ -26,7 +26,7 @@ it.skipIf(noBrowser).each(["http/1.1", "h2"])(
   async (protocol) => {
     const pem = join(testFolder(), "site.pem")
     writeFileSync(pem, first.cert + first.key)
-    const { router, address, promote } = await openSite(
+    const { router, address, shift, promote } = await openSite(
       {},
       protocol === "h2" ? { tls: { cert: pem, key: pem } } : {},
     )
@@ -38,6 +38,8 @@ it.skipIf(noBrowser).each(["http/1.1", "h2"])(
     const api = "fetch('/api').then((response) => response.text())"
     await oldTab.goto(url)
 
+    await shift(99)
+    expect(await oldTab.evaluate(api)).toBe("r1")
     await promote()
     expect(await oldTab.evaluate(api)).toBe("r1")
 

@@ -115,6 +115,7 @@ export function readRoute(value: unknown, where: string): RouteTable {
     ...readDurations(route, where),
     ...readMaintenance(route.maintenance, `${where}.maintenance`),
     ...readSkew(route.skew, `${where}.skew`),
+    ...(route.pinsAtRest === true ? { pinsAtRest: true } : {}),
     ...(route.expose === true ? { expose: true } : {}),
   }
 }
@@ -181,10 +182,11 @@ function readPool(value: unknown, where: string): PoolTable {
 function readSkew(value: unknown, where: string): Pick<RouteTable, "skew"> {
   if (value === undefined) return {}
   const skew = list(value, where).map((one, at): ReachablePool => {
-    const { pool, until } = record(one, `${where}[${at}]`)
+    const { pool, until, key } = record(one, `${where}[${at}]`)
     return {
       pool: text(pool, `${where}[${at}].pool`),
       ...(until === undefined ? {} : { until: number(until, `${where}[${at}].until`, 0, Number.MAX_VALUE) }),
+      ...(key === undefined ? {} : { key: text(key, `${where}[${at}].key`) }),
     }
   })
   return { skew }

@@ -112,12 +112,6 @@ export class CountedRequest {
     if (counts) increment(counts, "hanging")
   }
 
-  /** The release lacks an asset of its own, and another release served it. */
-  lostAsset(ms: number): void {
-    this.#discountRepeats(404, ms)
-    this.#count(outcomes.rejected, 404)
-  }
-
   #count(outcome: number, feature: string | number): FeatureCounts | undefined {
     const counts = this.#countsFor(outcome)
     this.#template = undefined

@@ -82,7 +82,7 @@ describe("counting by endpoint", () => {
     expect((await countsOf(router))["GET /"]?.["status:200"]).toBeGreaterThanOrEqual(92)
   })
 
-  it("counts an asset that the canary lost once per browser, although the baseline serves it", async () => {
+  it("counts an asset that the canary lost once per browser", async () => {
     const { address, router, shift } = await openSite()
     await fetchFrom(address, { path: "/logo.png" })
     await shift(99)
@@ -93,7 +93,7 @@ describe("counting by endpoint", () => {
       return headers["x-immunity-pool"] === "r2" && String(headers["set-cookie"]).split(";")[0]
     })
     for (let i = 0; i < 5; i++)
-      expect((await fetchFrom(address, { path: "/logo.png", headers: { cookie } })).status).toBe(200)
+      expect((await fetchFrom(address, { path: "/logo.png", headers: { cookie } })).status).toBe(404)
     expect((await countsOf(router))["GET /*.png"]).toEqual({ "status:404": 1, prompt: 1 })
   })
 })

@@ -12,8 +12,13 @@ const table = routeTo([pool("r1", 50), pool("r2", 50)], {
   stable: "r1",
   skew: [{ pool: "r2" }, { pool: "r1" }],
 })
+const requestWith = (headers: string) =>
+  readRequestHead(Buffer.from(`GET / HTTP/1.1\r\nHost: a\r\n${headers}\r\n\r\n`), 0)?.head ??
+  expect.unreachable()
 const cookie = (id?: string, salt = table.salt) =>
-  new ReleasePins({ ...table, salt }).write("r1", id, undefined).replace(/^Set-([^;]+).*/s, "$1")
+  new ReleasePins({ ...table, salt })
+    .write({ pool: "r1", id, isProof: true }, requestWith("Accept: */*"), false)
+    .replace(/^Set-([^;]+).*/s, "$1")
 const sticky = { by: "header", name: "X-User" } as const
 
 it.each<[string, string, Partial<RouteTable>, string | undefined, boolean, string | undefined]>([
@@ -36,7 +41,6 @@ it.each<[string, string, Partial<RouteTable>, string | undefined, boolean, strin
 ])("assigns %s", (_, headers, more, ...expected) => {
   const route = new Route(table, new RouteCounters(), defaultLimits, Math.random)
   route.apply({ ...table, ...more }, () => expect.unreachable(), 0)
-  const read = readRequestHead(Buffer.from(`GET / HTTP/1.1\r\nHost: a\r\n${headers}\r\n\r\n`), 0)
-  const assignment = read && new Assignment(route, read.head, "10.0.0.7", () => "new")
-  expect([assignment?.client, assignment?.randomized, assignment?.pinnedPool]).toEqual(expected)
+  const assignment = new Assignment(route, requestWith(headers), "10.0.0.7", () => "new")
+  expect([assignment.client, assignment.randomized, assignment.pinnedPool]).toEqual(expected)
 })

@@ -2,7 +2,7 @@ import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import { isAsset } from "../skew/assets.ts"
-import { asPrivate, isForSharedCache, withoutValidators } from "../skew/caching.ts"
+import { asPrivate, isFingerprinted, mayBeStored, withoutValidators } from "../skew/caching.ts"
 import type { Pin, ReleasePins } from "../skew/release-pins.ts"
 import { isHtml, isPage, type RequestKind, requestKind } from "../skew/request-kind.ts"
 import { isServerAction, maxActionBytes } from "../skew/server-action.ts"
@@ -11,11 +11,14 @@ import { RecordedBody } from "./recorded-body.ts"
 import type { Chosen, Member, Route } from "./route.ts"
 import { maySetStickyCookie } from "./sticky-cookie.ts"
 
+/** A slower response to a tab without a cookie sets none, since another tab may have received one meanwhile. */
+const maxAdoptionMs = 1_000
+
 /** How one request is assigned to a pool, and the cookies that make the assignment last. */
 export class Assignment {
   /** The unit of assignment: the sticky key or the browser's id in this rollout. Undefined: split per request. */
   readonly client: string | undefined
-  /** The pool to which the release cookie sends this request. */
+  /** The pool that served the page from which this request comes. */
   readonly pinnedPool: string | undefined
   readonly kind: RequestKind
   /** The request as it is forwarded. */
@@ -25,8 +28,10 @@ export class Assignment {
   /** Whether the current attempt goes to another release after a miss. */
   isFallback = false
   readonly #route: Route
+  /** Undefined while only one release is reachable. */
   readonly #pins: ReleasePins | undefined
   readonly #pin: Pin | undefined
+  readonly #at: number
   readonly #id: string | undefined
   readonly #key: string | undefined
   readonly #stickyCookie: string | undefined
@@ -34,17 +39,18 @@ export class Assignment {
   readonly #isByWeight: boolean
 
   constructor(route: Route, head: RequestHead, address: string | undefined, newId: () => string) {
-    const { pins, table } = route
+    const { table } = route
+    this.#at = route.pins ? Date.now() : 0
+    const pins = route.pins?.isActive(this.#at) ? route.pins : undefined
     const { key, assign } = stickyKey(table.sticky, (name) => headerValue(head.headers, name), address, newId)
-    const cookies = pins && headerValue(head.headers, "cookie")
     if (table.sticky.by === "address") route.counters.sawAddress(address)
     this.#route = route
     this.#pins = pins
     this.#key = key
     this.#stickyCookie = assign
-    this.#pin = cookies === undefined ? undefined : pins?.read(cookies)
-    this.kind = pins ? requestKind(head) : "other"
-    this.pinnedPool = this.#poolOfPin(head)
+    this.#pin = pins && honouredPin(pins, route, head, this.#at)
+    this.kind = route.pins ? requestKind(head) : "other"
+    this.pinnedPool = this.#poolOfPage(head)
     this.#id = this.#browserId(newId)
     const unit = key ?? this.#id
     this.#point = unit === undefined ? route.nextPoint() : route.pointOf(unit)
@@ -72,41 +78,69 @@ export class Assignment {
     return route.choose(this.#point, tried, rescue, tick, this.#forcedPool(), this.#key)
   }
 
+  /** Lets the route learn where its pages are, and whether a cache may serve them. */
+  observe(response: ResponseHead): void {
+    if (this.#showsPage(response)) this.#route.pageLoads.observe(this.request, response)
+  }
+
   /** The Set-Cookie lines for a response from this pool. */
-  cookies(response: ResponseHead, pool: string): string {
+  cookies(response: ResponseHead, pool: string, isSecure: boolean): string {
     const { sticky } = this.#route.table
     const line = this.#stickyCookie
     const own =
       line && sticky.by === "cookie" && maySetStickyCookie(sticky.name, this.request, response) ? line : ""
-    if (!this.#pins || this.pinnedPool !== undefined || !this.#showsPage(response)) return own
-    // A CDN may drop cookies, and would then never be allowed to cache a page again.
-    if (!this.#pins.isRollout && !this.#pin && isForSharedCache(this.request, response)) return own
-    return own + this.#pins.write(pool, this.#id, this.#pin)
+    if (!this.#pins || !this.#setsPin(response, pool, this.#pins)) return own
+    return (
+      own +
+      this.#pins.write({ pool, id: this.#id, isProof: !isBehindCache(this.#route) }, this.request, isSecure)
+    )
   }
 
-  /** Shared caches must store neither the router's cookies nor a page that depends on the assignment. */
-  withCacheControl(response: ResponseHead, cookies: string): ResponseHead {
-    return cookies !== "" || (this.#pins?.isRollout && this.#showsPage(response))
+  /** Shared caches must store neither the router's cookies nor a response that depends on the release. */
+  withCacheControl(response: ResponseHead, pool: string, cookies: string): ResponseHead {
+    if (cookies !== "") return asPrivate(response)
+    const pins = this.#pins
+    if (!pins) return response
+    const dependsOnRelease =
+      pins.isSplit || !pins.hasTraffic(pool) || (pins.marksPages && this.#showsPage(response))
+    return dependsOnRelease && mayBeStored(this.request, response) && !isFingerprinted(this.request, response)
       ? asPrivate(response)
       : response
+  }
+
+  #setsPin(response: ResponseHead, pool: string, pins: ReleasePins): boolean {
+    if (this.pinnedPool !== undefined) {
+      const isAdopted = !this.#pin && pool === this.pinnedPool
+      return isAdopted && Date.now() - this.#at < maxAdoptionMs && !isFingerprinted(this.request, response)
+    }
+    if (this.kind !== "service-worker" && !this.#showsPage(response)) return false
+    if (pins.marksPages) return true
+    const held = pins.read(this.request)
+    return held?.isProof === true && held.pool !== pool && pins.isReachable(held.pool, this.#at)
   }
 
   #showsPage(response: ResponseHead): boolean {
     return this.kind !== "other" && isPage(response) && (isHtml(response) || !isAsset(this.request))
   }
 
-  #poolOfPin({ headers: fields }: RequestHead): string | undefined {
-    if (!this.#pin || this.kind === "navigation") return undefined
-    const { sticky } = this.#route.table
+  /** While traffic is split, a page without a cookie was loaded before, so it came from the stable pool. */
+  #poolOfPage(head: RequestHead): string | undefined {
+    if (!this.#pins || this.kind === "navigation" || this.kind === "service-worker") return undefined
+    const { table, pageLoads } = this.#route
     // Navigations cannot carry a custom header, so a pin that took precedence would disable this setting.
-    if (sticky.by === "header" && headerValue(fields, sticky.name.toLowerCase()) !== undefined)
+    if (
+      table.sticky.by === "header" &&
+      headerValue(head.headers, table.sticky.name.toLowerCase()) !== undefined
+    )
       return undefined
-    return this.#pins?.isReachable(this.#pin.pool, Date.now()) ? this.#pin.pool : undefined
+    if (this.#pin) return this.#pin.pool
+    const isOldTab = this.#pins.isSplit && pageLoads.sent(head, this.kind === "dependent-page")
+    return isOldTab ? (table.stable ?? undefined) : undefined
   }
 
   #browserId(newId: () => string): string | undefined {
-    const needsId = this.kind !== "other" && this.pinnedPool === undefined && this.#pins?.isRollout
-    return this.#pin?.id ?? (needsId ? newId() : undefined)
+    if (!this.#pins?.isSplit) return undefined
+    return this.#pin?.id ?? (this.kind !== "other" && this.pinnedPool === undefined ? newId() : undefined)
   }
 
   #forcedPool(): string | undefined {
@@ -119,7 +153,16 @@ export class Assignment {
 
   /** Whether the browser may have cached this page from a release other than the one that serves it now. */
   #mayHaveOtherPage(): boolean {
-    if (this.kind !== "navigation" || !this.#pins) return false
-    return this.#pins.alternativesTo(this.#pin?.pool, Date.now()).length > 0
+    if (!this.#pins || (this.kind !== "navigation" && this.kind !== "service-worker")) return false
+    return this.#pins.alternativesTo(this.#pin?.pool, this.#at).length > 0
   }
+}
+
+/** Behind a cache, a pin must end with its pool's traffic: the router would not see the page that ends it. */
+const isBehindCache = ({ pageLoads, table }: Route): boolean => pageLoads.isCached && !table.pinsAtRest
+
+function honouredPin(pins: ReleasePins, route: Route, head: RequestHead, now: number): Pin | undefined {
+  const pin = pins.read(head)
+  if (!pin || !pins.isReachable(pin.pool, now)) return undefined
+  return pins.hasTraffic(pin.pool) || (pin.isProof && !isBehindCache(route)) ? pin : undefined
 }

@@ -4,6 +4,7 @@ import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import type { Origin } from "../http/write-head.ts"
 import { Fallback } from "../skew/fallback.ts"
+import { servesPage } from "../skew/server-action.ts"
 import { Assignment } from "./assignment.ts"
 import type { ClientSide } from "./client-side.ts"
 import type { Slot } from "./dense-set.ts"
@@ -176,9 +177,10 @@ export class Exchange implements Receiver, Ticking {
     this.#recorded = undefined
     if (this.#record.responded(head)) this.kind = "stream"
     const pool = this.#member?.pool ?? ""
-    const cookies = this.#assignment.cookies(head, pool)
+    this.#assignment.observe(head)
+    const cookies = this.#assignment.cookies(head, pool, this.#record.origin.isSecure === true)
     const exposed = this.#route.table.expose ? `x-immunity-pool: ${pool}\r\n` : ""
-    this.#client.respond(this.#assignment.withCacheControl(head, cookies), exposed + cookies)
+    this.#client.respond(this.#assignment.withCacheControl(head, pool, cookies), exposed + cookies)
   }
 
   /** Returns true if the response is discarded, uncounted, because the request goes to another release. */
@@ -188,11 +190,7 @@ export class Exchange implements Receiver, Ticking {
       this.#fallback = this.#member && Fallback.after(head, this.#member, assignment, this.#route)
       return this.#tryNextRelease()
     }
-    if (!assignment.isFallback) return false
-    if (!this.#fallback.accepts(head, assignment)) return this.#tryNextRelease()
-    if (this.#isAssetFallback)
-      this.#record.assetMissResolved(this.#fallback.outcome(assignment, head), assignment)
-    return false
+    return assignment.isFallback && !this.#fallback.accepts(head, assignment) && this.#tryNextRelease()
   }
 
   /** After the last release, the request returns to its own pool. Returns false if it never left that pool. */
@@ -202,9 +200,20 @@ export class Exchange implements Receiver, Ticking {
     if (!member && !this.#assignment.isFallback) return false
     this.#endAttempt()
     this.#assignment.isFallback = member !== undefined
-    if (member) this.#sendTo(member, this.#context.now())
-    else this.#attempt(this.#context.now())
+    if (!member) this.#attempt(this.#context.now())
+    else if (this.#fallback.kind === "asset") this.#sendTo(member, this.#context.now())
+    else void this.#replayAction(member)
     return true
+  }
+
+  async #replayAction(member: Member): Promise<void> {
+    this.#phase = "connecting"
+    const { request, origin } = this.#record
+    const isPage = await servesPage(member.instance.address, request, origin.isSecure === true)
+    if (!this.awaitsResponse) return
+    if (isPage && this.#route.pins?.isReachable(member.pool, Date.now()))
+      this.#sendTo(member, this.#context.now())
+    else this.#tryNextRelease()
   }
 
   content(content: Buffer): void {

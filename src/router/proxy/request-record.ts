@@ -5,7 +5,6 @@ import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import type { Origin } from "../http/write-head.ts"
 import { type GrpcStatus, grpcStatus, isGrpc } from "../http2/grpc.ts"
-import type { AssetMiss } from "../skew/fallback.ts"
 import type { AccessEntry } from "./access-log.ts"
 import type { Assignment } from "./assignment.ts"
 import type { Failure } from "./counters.ts"
@@ -136,14 +135,6 @@ export class RequestRecord implements AccessEntry {
     else if (when !== "during-response") this.aborted()
     this.mirrored?.primary("gone")
     this.#counted?.abandoned()
-  }
-
-  /** If no other release served the asset, `responded` counts the response. */
-  assetMissResolved({ member, lostOwnAsset }: AssetMiss, { client }: Unit): void {
-    if (!lostOwnAsset) return
-    const ms = this.#context.now() - this.#attemptAt
-    member.counters.responded(404, ms)
-    this.#countOn(member, { client, randomized: client !== undefined })?.lostAsset(ms)
   }
 
   /** Logs only one of many such responses. */

@@ -1,4 +1,5 @@
 import type { PoolTable, RouteTable } from "../../ports/router-wire.ts"
+import { PageLoads } from "../skew/page-loads.ts"
 import { ReleasePins } from "../skew/release-pins.ts"
 import type { Counters, RouteCounters } from "./counters.ts"
 import { pointOf } from "./hash-point.ts"
@@ -35,6 +36,7 @@ export class Route {
   readonly counters: RouteCounters
   /** Undefined while version-skew protection is off. */
   pins: ReleasePins | undefined
+  readonly pageLoads = new PageLoads()
   /** Undefined unless the route names any. */
   proxies: TrustedProxies | undefined
   readonly #limits: Limits

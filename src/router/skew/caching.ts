@@ -1,6 +1,9 @@
-import { asHeader, type Header } from "../http/headers.ts"
+import { asHeader, type Header, headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
+import { isAsset } from "./assets.ts"
+import { isBuildOutput } from "./build-output.ts"
+import { isHtml } from "./request-kind.ts"
 
 const directivesOf = ({ headers: fields }: ResponseHead): readonly string[] =>
   fields.flatMap(({ lower, value }) =>
@@ -12,14 +15,47 @@ const allowsSharing = (directive: string): boolean => /^(?:public$|s-maxage=)/i.
 export const isPubliclyCacheable = (response: ResponseHead): boolean =>
   directivesOf(response).some(allowsSharing)
 
-/** Whether a CDN or caching proxy forwarded the request and may store the response. */
-export const isForSharedCache = ({ headers: fields }: RequestHead, response: ResponseHead): boolean =>
-  fields.some(({ lower }) => ["via", "cdn-loop", "x-varnish"].includes(lower)) &&
-  isPubliclyCacheable(response)
-
-/** Includes the headers that CDNs prefer to Cache-Control, such as CDN-Cache-Control. */
+/** Includes the headers that CDNs and nginx prefer to Cache-Control, such as CDN-Cache-Control. */
 const controlsCaches = ({ lower }: Header): boolean =>
-  lower.endsWith("cache-control") || lower === "surrogate-control"
+  lower.endsWith("cache-control") || lower === "surrogate-control" || lower === "x-accel-expires"
+
+const forbidsStoring = /(?:^|,)\s*(?:private|no-store)\s*(?:,|$)/i
+
+/** Whether the response tells a shared cache to reuse it without asking. */
+export function isFreshInSharedCache({ headers }: ResponseHead): boolean {
+  const rules = headers.filter(controlsCaches)
+  if (rules.length === 0) return Date.parse(headerValue(headers, "expires") ?? "") > Date.now()
+  return rules.some(({ value }) => /(?:^|max-?age=)0*[1-9]/i.test(value) && !forbidsStoring.test(value))
+}
+
+/** Whether a shared cache could store the response. Many store pages and files even without being told to. */
+export function mayBeStored(request: RequestHead, response: ResponseHead): boolean {
+  if (request.method !== "GET" && request.method !== "HEAD") return false
+  const rules = response.headers.filter(controlsCaches)
+  if (rules.length > 0) return !rules.every(({ value }) => forbidsStoring.test(value))
+  return (
+    response.headers.some(({ lower }) => lower === "expires" || lower === "last-modified") ||
+    isHtml(response) ||
+    isAsset(request)
+  )
+}
+
+/** Whether the response is the same in every release that has it. */
+export const isFingerprinted = (request: RequestHead, response: ResponseHead): boolean =>
+  isBuildOutput(request, response) ||
+  (response.status === 200 && !isHtml(response) && directivesOf(response).includes("immutable"))
+
+const proxyHeaders: ReadonlySet<string> = new Set([
+  "via",
+  "cdn-loop",
+  "forwarded",
+  "x-forwarded-for",
+  "x-varnish",
+])
+
+/** False only for a browser's own connection. By default, nginx adds no header but does not ask for keep-alive. */
+export const mayComeFromCache = ({ headers, isHttp2, connection }: RequestHead): boolean =>
+  !(isHttp2 || connection.includes("keep-alive")) || headers.some(({ lower }) => proxyHeaders.has(lower))
 
 /** Forbids shared caches to store the response, and keeps the directives for the browser's own cache. */
 export function asPrivate(response: ResponseHead): ResponseHead {

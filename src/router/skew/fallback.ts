@@ -2,29 +2,17 @@ import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import type { Assignment } from "../proxy/assignment.ts"
 import type { Member, Route } from "../proxy/route.ts"
-import { isAsset, isAssetMiss, isFingerprinted } from "./assets.ts"
+import { isAssetMiss } from "./assets.ts"
+import { isBuildOutput, namesBuildOutput } from "./build-output.ts"
 import { isUnknownAction } from "./server-action.ts"
 
-/** The outcome of a request for an asset that the first pool did not have. */
-export type AssetMiss = {
-  /** The instance that did not have it. */
-  readonly member: Member
-  readonly servedByOther: boolean
-  /** Whether the client's last page came from the pool that missed. */
-  readonly pinned: boolean
-  /** Whether the fallback hid the loss of an asset that the pool's own pages probably reference. */
-  readonly lostOwnAsset: boolean
-}
-
-/** The search of the other releases for an asset or a server action that the first pool did not have. */
+/** The search of the other releases for build output or a server action that the first pool did not have. */
 export class Fallback {
   readonly kind: "asset" | "action"
-  readonly missed: Member
   readonly #remaining: string[]
 
-  private constructor(kind: Fallback["kind"], missed: Member, pools: readonly string[]) {
+  private constructor(kind: Fallback["kind"], pools: readonly string[]) {
     this.kind = kind
-    this.missed = missed
     this.#remaining = [...pools]
   }
 
@@ -37,7 +25,7 @@ export class Fallback {
   ): Fallback | undefined {
     if (!route.pins || route.table.pools.length < 2) return undefined
     const kind = missKind(response, assignment)
-    return kind && new Fallback(kind, member, route.pins.alternativesTo(member.pool, Date.now()))
+    return kind && new Fallback(kind, route.pins.alternativesTo(member.pool, Date.now()))
   }
 
   /** An instance of the next pool that the current table still allows. */
@@ -50,16 +38,9 @@ export class Fallback {
   }
 
   /** Whether this response of another release goes to the client. */
-  accepts(response: ResponseHead, { recordedBody }: Assignment): boolean {
+  accepts(response: ResponseHead, { request, recordedBody }: Assignment): boolean {
     if (this.kind === "action") return !isUnknownAction(response) || !recordedBody?.isReplayable
-    return (response.status < 300 || response.status === 304) && !isAssetMiss(response)
-  }
-
-  /** Older tabs share the cookie and request old fingerprinted names, so only other names indicate a loss. */
-  outcome({ request, pinnedPool }: Assignment, served: ResponseHead | undefined): AssetMiss {
-    const pinned = pinnedPool === this.missed.pool
-    const lostOwnAsset = pinned && served !== undefined && !isFingerprinted(request, served)
-    return { member: this.missed, servedByOther: served !== undefined, pinned, lostOwnAsset }
+    return isBuildOutput(request, response)
   }
 }
 
@@ -68,10 +49,10 @@ function missKind(
   { kind, request, recordedBody }: Assignment,
 ): Fallback["kind"] | undefined {
   if (recordedBody) return recordedBody.isReplayable && isUnknownAction(response) ? "action" : undefined
-  return kind === "other" && isAssetMiss(response) && isRepeatable(request) && isAsset(request)
+  return kind === "other" && isAssetMiss(response) && isRepeatable(request) && namesBuildOutput(request)
     ? "asset"
     : undefined
 }
 
-const isRepeatable = ({ framing, upgrade }: RequestHead): boolean =>
-  framing.kind === "none" && upgrade === undefined
+const isRepeatable = ({ method, framing, upgrade }: RequestHead): boolean =>
+  (method === "GET" || method === "HEAD") && framing.kind === "none" && upgrade === undefined

@@ -4,14 +4,17 @@ import type { ResponseHead } from "../http/response-head.ts"
 
 /**
  * `navigation` replaces the page in a tab. `dependent-page` is HTML requested on behalf of an open page: a form
- * submission, a frame or a prefetch.
+ * submission, a frame or a prefetch. `service-worker` is the update check of a worker, which replaces the pages
+ * that it serves.
  */
-export type RequestKind = "navigation" | "dependent-page" | "other"
+export type RequestKind = "navigation" | "service-worker" | "dependent-page" | "other"
 
 export function requestKind({ method, headers: fields }: RequestHead): RequestKind {
   const destination = headerValue(fields, "sec-fetch-dest")
+  if (destination === "serviceworker") return "service-worker"
   let isTopLevel: boolean
   if (destination === undefined) {
+    if (headerValue(fields, "service-worker") === "script") return "service-worker"
     // Browsers send no Sec-Fetch headers over plain HTTP.
     if (headerValue(fields, "accept")?.slice(0, 9) !== "text/html") return "other"
     isTopLevel =

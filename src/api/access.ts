@@ -1,6 +1,6 @@
 import { createHash, createHmac, timingSafeEqual } from "node:crypto"
 import type { FastifyRequest } from "fastify"
-import { mayDo, type Role } from "../core/model/permissions.ts"
+import { mayDo, type Permissions, type Role } from "../core/model/permissions.ts"
 import type { User, UserDirectory } from "../ports/users.ts"
 import { ApiError, type ApiParts } from "./parts.ts"
 
@@ -74,13 +74,16 @@ export function permit(
   )
 }
 
-/** A preview inherits the role for its application, unless the user has one for the preview itself. */
-export function hasRole({ engine }: ApiParts, user: User, role: Role, app: string | undefined): boolean {
-  const named = Object.keys(user.apps ?? {})
-  if (app === undefined || named.includes(app)) return mayDo(user, role, app)
+export const hasRole = (parts: ApiParts, user: User, role: Role, app: string | undefined): boolean =>
+  grants(parts, user, role, app) && (!user.token || grants(parts, user.token, role, app))
+
+/** A preview inherits the role for its application, unless there is one for the preview itself. */
+function grants({ engine }: ApiParts, held: Permissions, role: Role, app: string | undefined): boolean {
+  const named = Object.keys(held.apps ?? {})
+  if (app === undefined || named.includes(app)) return mayDo(held, role, app)
   // Checking the name first keeps lists from loading the state of every application.
   const parent = named.find((name) => app.startsWith(name) && engine.state(app)?.source.preview?.of === name)
-  return mayDo(user, role, parent ?? app)
+  return mayDo(held, role, parent ?? app)
 }
 
 export const cookie = ({ headers }: FastifyRequest, name: string): string | undefined =>

@@ -2,6 +2,9 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { afterEach, beforeEach, expect, it } from "vitest"
+import { hasRole } from "../api/access.ts"
+import type { ApiParts } from "../api/parts.ts"
+import { roles } from "../core/model/permissions.ts"
 import { TooManyAttempts } from "../ports/users.ts"
 import { type Access, writeAccess } from "./access-file.ts"
 import { hashOf } from "./passwords.ts"
@@ -67,16 +70,26 @@ it("a user's token has the lower of both roles and is revoked with the user", as
   const tokens = [
     token("mine", { role: "administer", person: "Mira Okafor" }),
     token("less", { role: "approve", apps: { web: "administer" }, person: "Mira Okafor" }),
+    token("preview", { role: "approve", apps: { "web-fix": "approve" }, person: "Mira Okafor" }),
+    token("reader", { apps: { web: "look" }, person: "Mira Okafor" }),
     token("ci", { apps: { papi: "release" } }),
   ] as Access["tokens"]
   await writeAccess(file, { people: [await miraWith({ apps: { web: "release" } })], tokens })
   const people = open()
-  expect(people.ofToken("mine")).toMatchObject({
-    name: "Mira Okafor",
-    role: "approve",
-    apps: { web: "release" },
-  })
-  expect(people.ofToken("less")).toMatchObject({ role: "approve", apps: { web: "release" } })
+  const parts = {
+    engine: { state: (app: string) => ({ source: app === "web-fix" ? { preview: { of: "web" } } : {} }) },
+  } as unknown as ApiParts
+  const highest = (token: string, app: string) => {
+    const user = people.ofToken(token)
+    return roles.findLast((role) => user && hasRole(parts, user, role, app))
+  }
+  expect(people.ofToken("mine")?.name).toBe("Mira Okafor")
+  for (const name of ["mine", "less", "preview"])
+    expect(
+      ["papi", "web", "web-fix"].map((app) => highest(name, app)),
+      name,
+    ).toEqual(["approve", "release", "release"])
+  expect(["papi", "web", "web-fix"].map((app) => highest("reader", app))).toEqual([undefined, "look", "look"])
   expect(people.ofToken("ci")).toMatchObject({ name: "ci", program: true, apps: { papi: "release" } })
   expect(people.ofToken("another")).toBeUndefined()
   await writeAccess(file, { people: [], tokens })

@@ -1,6 +1,5 @@
 import { createHash, createHmac } from "node:crypto"
 import { sameText } from "../api/access.ts"
-import { mayDo, type Permissions, roles } from "../core/model/permissions.ts"
 import { type SignInProvider, TooManyAttempts, type User, type UserDirectory } from "../ports/users.ts"
 import { type Access, type Account, followAccess, type TokenEntry } from "./access-file.ts"
 import { groupSession, groupSessionPrefix, userOfGroupSession } from "./group-sessions.ts"
@@ -92,19 +91,10 @@ export const hashOfToken = (token: string): string => createHash("sha256").updat
 
 const userOf = ({ name, addresses, role, apps }: Account): User => ({ name, addresses, role, apps })
 
-/** A service token, or a user token with the lower of both roles. */
+/** A service token, or a token that acts for a user. */
 function bearerOf(entry: TokenEntry, { people }: Access): User | undefined {
   const { name, role, apps, person } = entry
   if (person === undefined) return { program: true, name, addresses: [], role, apps }
   const account = people.find((one) => one.name === person)
-  return account && { ...userOf(account), ...lesser(entry, account) }
-}
-
-/** No application's name, so that the role for all others holds. */
-const noApp = ""
-
-function lesser(one: Permissions, other: Permissions): Permissions {
-  const both = (app: string) => roles.findLast((role) => mayDo(one, role, app) && mayDo(other, role, app))
-  const named = [...Object.keys(one.apps ?? {}), ...Object.keys(other.apps ?? {})]
-  return { role: both(noApp), apps: Object.fromEntries(named.map((app) => [app, both(app)])) }
+  return account && { ...userOf(account), token: { role, apps } }
 }

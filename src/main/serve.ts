@@ -11,11 +11,12 @@ import { exposureOf } from "../auth/exposure.ts"
 import { peopleIn } from "../auth/users.ts"
 import { pinsProblem, readPolicy } from "../config/read-policy.ts"
 import { defaultPace, type Pace } from "../engine/dependencies.ts"
-import { createEngine } from "../engine/engine.ts"
+import { createEngine, type Engine } from "../engine/engine.ts"
 import { FalseAlarmBudget } from "../engine/false-alarm-budget.ts"
 import { keepRunning } from "../engine/keep-running.ts"
 import { earnAutomation } from "../engine/learning/earn-automation.ts"
 import { Histories } from "../engine/learning/histories.ts"
+import { reservingRollbackHooks } from "../engine/rollback-hooks.ts"
 import { chart } from "../installation/chart/names.ts"
 import { readPodCredentials } from "../installation/chart/pod-credentials.ts"
 import { type ComputeChoice, computeFlags } from "../installation/compute-choice.ts"
@@ -193,7 +194,7 @@ export async function serve(options: ServeOptions): Promise<Served> {
     publicUrl,
   }
   const traffic = new TrafficRecorder(store.traffic, clock)
-  const engine = createEngine({
+  const engine: Engine = createEngine({
     clock,
     journal: timed(store.journal, clock, appends),
     leases: store.leases,
@@ -204,8 +205,11 @@ export async function serve(options: ServeOptions): Promise<Served> {
     source,
     metrics: metricsSources(push.source, keyOf, agents),
     requests: presetSource(keyOf),
-    notifier: channels(webhooks),
-    hooks: webhookHooks(webhooks),
+    ...reservingRollbackHooks(
+      { notifier: channels(webhooks), hooks: webhookHooks(webhooks) },
+      () => engine,
+      clock,
+    ),
     sealer,
     agents,
     drained: (server) => servers.fleet.drained(server)?.because,

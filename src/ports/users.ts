@@ -3,6 +3,8 @@ import type { Permissions } from "../core/model/permissions.ts"
 export type User = Permissions & {
   /** A service account, which cannot pass a gate that requires an identified approver. */
   readonly program?: true
+  /** The roles of the token that acts for this user. An action needs both these and the user's own. */
+  readonly token?: Permissions
   readonly name: string
   /** Email addresses, including those used in commits. */
   readonly addresses: readonly string[]

@@ -4,6 +4,7 @@ import { settingsProblem } from "../../core/external/settings.ts"
 import type { Command } from "../../core/state/input.ts"
 import { configPurpose } from "../../ports/sealer.ts"
 import { actorOf } from "../access.ts"
+import { checkClaimedNames } from "../claimed-names.ts"
 import type { Definition, PathParameters } from "../contract/definition.ts"
 import type { Done } from "../contract/fields.ts"
 import { ApiError, type ApiParts } from "../parts.ts"
@@ -39,6 +40,7 @@ export async function submit(
   // Checked here too, because the engine would list a new application even if it refused the command.
   const problem = command.type === "protect" && settingsProblem(command.protection.settings)
   if (problem) throw new ApiError("bad-request", problem)
+  await checkClaimedNames(parts, request, app, command)
   const match = request.headers["if-match"]
   if (match !== undefined && match !== `"${parts.engine.version(app)}"`) {
     throw new ApiError("changed", "the application has changed since you loaded it; reload and retry")

@@ -1,4 +1,6 @@
 import { expect, it } from "vitest"
+import type { StoredEvent } from "../../ports/journal.ts"
+import type { User } from "../../ports/users.ts"
 import { openStore, type Store } from "../../store/store.ts"
 import type { ApiParts } from "../parts.ts"
 import { createApi } from "../server.ts"
@@ -43,6 +45,37 @@ async function told({ journal }: Store, after: string, events: number): Promise<
   await api.close()
   return text.split("\n\n").slice(1, -1)
 }
+
+it.each([
+  ["its token is revoked", undefined, ""],
+  ["its role is withdrawn", { web: "look" }, "id: 2-"],
+] as const)("sends an open stream nothing more of an application once %s", async (_, apps, rest) => {
+  const [event] = await (await journalOf(["private"])).journal.feed(0, 1)
+  if (!event) throw new Error("the journal is empty")
+  let user: User | undefined = { name: "ci", addresses: [], role: "look" }
+  const listening = Promise.withResolvers<(event: StoredEvent) => void>()
+  const listen = (listener: (event: StoredEvent) => void) => {
+    listening.resolve(listener)
+    return () => undefined
+  }
+  const people = { isPrivate: () => true, ofToken: () => user }
+  const api = await createApi({ clock, token: "t", people, engine: { listen } } as unknown as ApiParts)
+  const address = await api.listen({ host: "127.0.0.1", port: 0 })
+  const response = await fetch(`${address}/v1/events`, { headers: { authorization: "Bearer imm_ci" } })
+  const publish = await listening.promise
+
+  user = apps && { name: "ci", addresses: [], apps }
+  publish(event)
+  publish({ ...event, sequence: 2, stream: "web" })
+
+  let text = ""
+  for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    text += chunk
+    if (text.includes("id: ")) break
+  }
+  await api.close()
+  expect(text.replace("retry: 2000\n\n", "").slice(0, 6)).toBe(rest)
+})
 
 it("makes a client reconnect if the store is unavailable", async () => {
   const store = await journalOf(["a"])

@@ -2,7 +2,7 @@ import type { Journal, StoredEvent } from "../../ports/journal.ts"
 import type { Api } from "../api.ts"
 import { reads } from "../contract/reads.ts"
 import { ApiError, type ApiParts } from "../parts.ts"
-import { maySee } from "../private-reading.ts"
+import { guardReading, maySee } from "../private-reading.ts"
 import { entryOf } from "../views/rollout-view.ts"
 import { routeOf } from "./route.ts"
 
@@ -34,10 +34,20 @@ export function eventRoutes(api: Api, parts: ApiParts): void {
         "x-accel-buffering": "no",
       })
       raw.write("retry: 2000\n\n")
+      // A credential may be revoked, expire or lose a role while the stream is open.
+      const staysOpen = (): boolean => {
+        try {
+          guardReading(request, parts)
+        } catch {
+          raw.end()
+        }
+        return !raw.writableEnded
+      }
+      const send = (text: string): boolean => staysOpen() && raw.write(text)
       let sent = 0
       const write = (stored: StoredEvent) => {
         if (stored.sequence <= sent || (request.query.app && stored.stream !== request.query.app)) return
-        if (!maySee(request, parts, stored.stream)) return
+        if (!staysOpen() || !maySee(request, parts, stored.stream)) return
         sent = stored.sequence
         if (raw.writableLength > 1_000_000) raw.destroy()
         else
@@ -49,7 +59,7 @@ export function eventRoutes(api: Api, parts: ApiParts): void {
       const waiting: StoredEvent[] = []
       let live = false
       const stop = parts.engine.listen((stored) => (live ? write(stored) : waiting.push(stored)))
-      const beat = setInterval(() => raw.write(": still here\n\n"), heartbeatEvery)
+      const beat = setInterval(() => send(": still here\n\n"), heartbeatEvery)
       raw.on("close", () => {
         clients--
         clearInterval(beat)
@@ -57,10 +67,10 @@ export function eventRoutes(api: Api, parts: ApiParts): void {
       })
       const after = placeIn(String(request.headers["last-event-id"] ?? request.query.after ?? ""))
       try {
-        if (after && !(await isCursorValid(parts.journal, after))) raw.write(await anew(parts.journal))
+        if (after && !(await isCursorValid(parts.journal, after))) send(await anew(parts.journal))
         else if (after) {
           const missed = await parts.journal.feed(after.sequence, mostBehind, request.query.app)
-          if (missed.length === mostBehind) raw.write("event: reset\ndata: {}\n\n")
+          if (missed.length === mostBehind) send("event: reset\ndata: {}\n\n")
           for (const stored of missed) write(stored)
         }
       } catch {

@@ -130,6 +130,7 @@ const unpinnable = {
     "processes",
     "timeouts",
     "skewProtection",
+    "skewCookie",
   ],
   "runs or names code of the commit, which only a review can protect": ["test", "tests", "browser", "hooks"],
   "does not affect a verdict or the action on it": [

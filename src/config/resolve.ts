@@ -71,7 +71,9 @@ function policyOf(file: File): Policy {
     ...failuresOf(file),
     ...drillOf(file),
     ...timeoutsOf(file),
-    ...(file.skewProtection === "none" ? {} : { skewProtection: duration(file.skewProtection, "12h") }),
+    ...(file.skewProtection === "none"
+      ? {}
+      : { skewProtection: duration(file.skewProtection, "12h"), skewCookie: file.skewCookie ?? "rollouts" }),
     freeze: (file.freeze ?? []).map((window) => ({
       ...window,
       spans: [],

@@ -455,6 +455,16 @@ export const FileSchema = Type.Object(
         duration,
       ]),
     ),
+    skewCookie: maybe(
+      Type.Union([
+        Type.Literal("rollouts", {
+          description: "rollouts: pages get the release cookie while traffic is split",
+        }),
+        Type.Literal("always", {
+          description: "always: every page gets it, so no shared cache stores pages",
+        }),
+      ]),
+    ),
     freeze: maybe(FreezeSchema),
     notify: maybe(NotifySchema),
   },

@@ -16,6 +16,7 @@ import { deploy } from "./releases/deploy.ts"
 import { releaseImage } from "./releases/release-image.ts"
 import { rollbackApp, rollbackRollout } from "./releases/restore.ts"
 import { approve, haltRollout, reject, resume, retry, withRollout } from "./rollout/commands.ts"
+import { closeOlderPools, currentCommits } from "./rollout/reachable-pools.ts"
 import { startRun } from "./runs/runs.ts"
 import { type Source, sameSource } from "./state/application.ts"
 import { type Draft, type Refusal, refuse } from "./state/draft.ts"
@@ -110,6 +111,9 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
       return requestDrill(draft, command.region, command.reason)
     case "release-pools":
       return releasePools(draft, command.region, command.reason)
+    case "close-pools":
+      closeOlderPools(draft, currentCommits(draft.state), command.reason)
+      return undefined
     case "replace-instance":
       return replaceInstance(draft, command.instance, command.reason)
     default:

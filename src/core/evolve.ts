@@ -198,6 +198,8 @@ function happened(app: Application, recorded: Recorded): Application {
       return migrated(app, event.rollout)
     case "release-command-ended":
       return releaseCommandEnded(inRollout(app, event.rollout, recorded), event)
+    case "older-pools-closed":
+      return { ...app, closesOlderPools: [...(app.closesOlderPools ?? []), ...event.commits].slice(-100) }
     case "pools-released":
       return inRegion(app, event.region, (region) => ({ ...region, kept: [] }))
     case "release-command-interrupted":

@@ -21,7 +21,7 @@ import { contractWait } from "./releases/migrations.ts"
 import { previewEnd } from "./releases/preview.ts"
 import { underway } from "./rollout/evolve-rollout.ts"
 import { measurements } from "./rollout/measurements.ts"
-import { reachablePools } from "./rollout/reachable-pools.ts"
+import { cookieKeyOf, reachablePools } from "./rollout/reachable-pools.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
 import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
 import { isLeaving, routedInstances, targetWeights, trafficStep } from "./rollout/traffic.ts"
@@ -200,7 +200,7 @@ function servingRollout(app: Application, { stable, active }: Region): Rollout |
   return shown === undefined ? undefined : app.rollouts[shown]
 }
 
-function regionRoute(app: Application, region: Region): RouteSpec | undefined {
+export function regionRoute(app: Application, region: Region): RouteSpec | undefined {
   const rollout = servingRollout(app, region)
   if (!rollout) return undefined
   const policy = regionPolicy(rollout)
@@ -268,10 +268,16 @@ function handoverOf(
 function skewOf(app: Application, region: Region, { policy }: Rollout): Pick<RouteSpec, "skew"> {
   if (policy.skewProtection === undefined) return {}
   const { current, kept } = reachablePools(app, region, policy.skewProtection)
+  const keys = [...current, ...kept.map(({ pool }) => pool)].flatMap((pool) => {
+    const key = cookieKeyOf(app, pool)
+    return key === undefined ? [] : [[poolName(pool), key] as const]
+  })
   return {
     skew: {
       current: current.map(poolName),
       kept: kept.map(({ pool, until }) => ({ ...poolSpec(app, region, pool, 0), until })),
+      ...(keys.length > 0 && { keys: Object.fromEntries(keys) }),
+      ...(policy.skewCookie === "always" && { pinsAtRest: true }),
     },
   }
 }

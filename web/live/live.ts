@@ -120,6 +120,7 @@ for (const type of [
   "rollout-queued",
   "contract-held",
   "pools-released",
+  "older-pools-closed",
   "gate-approved",
   "gate-rejected",
   "gate-expired",

@@ -42,6 +42,9 @@ export function AppPage(props: PageProps<"app">): VNode {
             </a>
           )}
           {app.external?.canRollBack && <CommandForm app={app.app} command="rollback-analysis" primary />}
+          {app.regions.some(({ reachable }) => reachable) && (
+            <CommandForm app={app.app} command="close-pools" />
+          )}
           {app.resume && !app.removed && (
             <CommandForm app={app.app} command="resume" consequences={app.resume} primary />
           )}

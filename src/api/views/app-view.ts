@@ -9,6 +9,7 @@ import { terminal } from "../../core/rollout/rollout.ts"
 import { treatmentOf } from "../../core/rollout/treatment.ts"
 import type { Application, Commit, Region } from "../../core/state/application.ts"
 import { webInstances } from "../../core/state/places.ts"
+import { regionRoute } from "../../core/wanted.ts"
 import type { AppSummary, AppView, CommitView, LockView, RegionView, Tone } from "../contract/views.ts"
 import { costNow } from "./cost.ts"
 import { drillView, drillViews, lastDrill, resultView } from "./drills.ts"
@@ -107,6 +108,7 @@ function regionView(app: Application, region: Region, at: Instant): RegionView {
       rollout: stable.number,
       blocked: blockedIn(app, stable.release),
     },
+    reachable: reachableReleases(app, region, at),
     ready: webInstances(region).filter(
       (instance) => instance.pool === region.stable && instance.state === "ready" && !instance.retired,
     ).length,
@@ -123,6 +125,13 @@ function regionView(app: Application, region: Region, at: Instant): RegionView {
     active: running && summaryOf(app, running),
     last: last && summaryOf(app, last),
   }
+}
+
+function reachableReleases(app: Application, region: Region, at: Instant): RegionView["reachable"] {
+  const reachable = (regionRoute(app, region)?.skew?.kept ?? [])
+    .filter(({ until, instances }) => until > at && instances.length > 0)
+    .map(({ release = "", until }) => ({ commit: shortCommit(release), until }))
+  return reachable.length > 0 ? reachable : undefined
 }
 
 /** The router chooses a preview's port; workers receive no traffic. */

@@ -116,6 +116,8 @@ export function titleOf(event: Event): string {
       return event.gate ? `Waiting for approval in ${event.region}` : `Queued for ${event.region}`
     case "contract-held":
       return `Contract migration waiting: ${event.because}`
+    case "older-pools-closed":
+      return `Releases before ${event.commits.map(shortCommit).join(", ")} closed to open tabs`
     case "pools-released":
       return `Standby pools released in ${event.region}`
     case "gate-approved":

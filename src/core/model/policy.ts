@@ -49,6 +49,8 @@ export type Policy = {
   readonly timeouts?: TimeoutPolicy | undefined
   /** How long an open tab keeps reaching the release that served its page; absent: no skew protection. */
   readonly skewProtection?: Duration | undefined
+  /** When pages get the release cookie. Absent in a policy from before pools had keys; it then means `rollouts`. */
+  readonly skewCookie?: "rollouts" | "always" | undefined
   readonly freeze: readonly FreezeWindow[]
   readonly notify: readonly NotifyPolicy[]
 }

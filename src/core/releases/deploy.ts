@@ -3,6 +3,7 @@ import { type ReleaseId, shortCommit } from "../model/ids.ts"
 import { blocker } from "../rollout/blockers.ts"
 import { rollback } from "../rollout/commands.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
+import { closeOlderPools } from "../rollout/reachable-pools.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
 import type { Rollout } from "../rollout/rollout.ts"
 import { supersede } from "../rollout/supersede.ts"
@@ -52,6 +53,8 @@ export function deploy(
   if (gone) return refuse("not-allowed", gone)
   if (hotfix && reason.trim() === "")
     return refuse("reason-missing", "a hotfix needs a reason for the audit log: add --reason")
+  // A hotfix may close a security hole, which an old tab must not get around.
+  if (hotfix) closeOlderPools(draft, [commit.id], reason)
   if (commit.state.name === "built")
     return release
       ? deployBuilt(draft, release, reason, hotfix)

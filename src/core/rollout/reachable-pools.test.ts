@@ -96,3 +96,34 @@ it("applies sticky and skewProtection to the rollout that changes them, until it
   world.give({ type: "rollback", rollout: 2, reason: "broken" })
   expect(route()).toMatchObject({ sticky: { by: "none" }, skew: { current: ["r1"] } })
 })
+
+it("closes previous releases on request, and keeps them running for a rollback", () => {
+  const { world, route } = secondRelease()
+  world.allTheWay()
+  world.give({ type: "close-pools", reason: "security fix" })
+  expect([route()?.skew?.kept, world.region("prod")?.kept]).toEqual([[], [1]])
+  world.push("c3", policyWith())
+  world.allTheWay()
+  expect(route()?.skew?.kept).toMatchObject([{ pool: "r2" }])
+})
+
+it.each([
+  { type: "close-pools", reason: "security fix" },
+  { type: "deploy", commit: "b2", hotfix: true, reason: "security fix" },
+] as const)("after $type, the previous release is reachable only while it has traffic", (command) => {
+  const { world, route } = secondRelease()
+  world.settle()
+  world.give(command)
+  expect(route()?.skew?.current).toEqual(["r2", "r1"])
+  world.allTheWay()
+  expect([route()?.skew, world.region("prod")?.kept]).toEqual([{ current: ["r2"], kept: [] }, [1]])
+})
+
+it("gives a pool one key for its lifetime, unless its policy predates keys", () => {
+  const { world, route } = secondRelease(policyWith({ skewCookie: "rollouts" }))
+  world.settle()
+  const keys = route()?.skew?.keys
+  expect(Object.keys(keys ?? {})).toEqual(["r2"])
+  world.allTheWay()
+  expect(route()?.skew?.keys).toEqual(keys)
+})

@@ -1,8 +1,9 @@
 import { commitOf } from "../model/configuration.ts"
-import type { RolloutNumber } from "../model/ids.ts"
+import type { CommitId, RolloutNumber } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { receivedTraffic } from "../releases/soundness.ts"
 import type { Application, Region } from "../state/application.ts"
+import type { Draft } from "../state/draft.ts"
 import { type Rollout, regionPolicy } from "./rollout.ts"
 import { isLeaving, targetWeights } from "./traffic.ts"
 
@@ -26,6 +27,30 @@ export function reachablePools(app: Application, region: Region, lifetime: Durat
   return { current, kept: mayOverlap ? keptPools(app, region, stable, lifetime) : [] }
 }
 
+/**
+ * A secret that the pool's clients cannot guess, so that only a browser that used the pool has its cookie.
+ * Undefined for a pool from before keys existed, whose tabs must keep working with the cookie that they have.
+ */
+export function cookieKeyOf(app: Application, pool: RolloutNumber): string | undefined {
+  const rollout = app.rollouts[pool]
+  const release = rollout && app.releases[rollout.release]
+  if (!release || rollout.policy.skewCookie === undefined) return undefined
+  return [release.digest, release.builtAt, rollout.queuedAt, rollout.startedAt].join("/")
+}
+
+/** Makes older releases unreachable wherever these commits have all the traffic, now or later. */
+export function closeOlderPools(draft: Draft, commits: readonly CommitId[], reason: string): void {
+  const open = [...new Set(commits)].filter((commit) => !draft.state.closesOlderPools?.includes(commit))
+  if (open.length > 0) draft.add({ type: "older-pools-closed", commits: open }, reason)
+}
+
+/** The commits that serve or are being rolled out in any region. */
+export const currentCommits = (app: Application): readonly CommitId[] =>
+  app.regions
+    .flatMap(({ stable, active }) => [stable, active])
+    .flatMap((pool = 0) => app.rollouts[pool] ?? [])
+    .map(({ release }) => commitOf(release))
+
 function keptPools(
   app: Application,
   region: Region,
@@ -46,6 +71,7 @@ function keptPools(
 /** Whether older releases may still handle requests once this one has all the traffic. */
 const allowsOlderReleases = (app: Application, rollout: Rollout): boolean =>
   !regionPolicy(rollout).holdRequests &&
+  !app.closesOlderPools?.includes(commitOf(rollout.release)) &&
   !app.releases[rollout.release]?.irreversible &&
   !rollout.migrations?.contract.length
 

@@ -64,6 +64,8 @@ export type Application = {
   readonly automaticRollbacks: readonly Instant[]
   /** Expected false alarms of its comparisons, which count towards the shared budget. */
   readonly falseAlarms?: Spent | undefined
+  /** The latest hotfixes and commits named by an operator, after which open tabs cannot reach older releases. */
+  readonly closesOlderPools?: readonly CommitId[] | undefined
   /** The search for a commit at fault, while it lasts. */
   readonly bisection?: Bisection | undefined
   /** The latest run of each hook, per commit and rollout. */

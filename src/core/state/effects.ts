@@ -218,6 +218,10 @@ export type SkewSpec = {
   readonly current: readonly string[]
   /** Pools of previous releases, which have weight 0 and are not among the route's `pools`. */
   readonly kept: readonly (PoolSpec & { readonly until: Instant })[]
+  /** By pool: the secret from which its cookie is derived. */
+  readonly keys?: Readonly<Record<string, string>> | undefined
+  /** Pages get the cookie even while only one release is reachable. */
+  readonly pinsAtRest?: true | undefined
 }
 
 export type MirrorSpec = {

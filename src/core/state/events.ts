@@ -205,6 +205,8 @@ export type Event =
     }
   /** The region's standby pools are released. */
   | { readonly type: "pools-released"; readonly region: RegionName }
+  /** Where one of these commits has all the traffic, open tabs no longer reach older releases. */
+  | { readonly type: "older-pools-closed"; readonly commits: readonly CommitId[] }
   /** `saw`: the artifact and the evidence that the actor approved. `signedIn`: the actor's name is proven. */
   | {
       readonly type: "gate-approved"

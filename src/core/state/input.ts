@@ -139,6 +139,7 @@ export type Command =
   | { readonly type: "drill"; readonly region: RegionName | undefined; readonly reason: string }
   /** Releases the region's standby pools. */
   | { readonly type: "release-pools"; readonly region: RegionName; readonly reason: string }
+  | { readonly type: "close-pools"; readonly reason: string }
   | { readonly type: "replace-instance"; readonly instance: InstanceId; readonly reason: string }
 
 /** Reports from servers, repositories and the judge. */

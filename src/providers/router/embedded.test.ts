@@ -77,7 +77,12 @@ it("reports an unreachable router", async () => {
 it("reports kept pools as they were sent, apart from the pools that have weights", async () => {
   const router = embeddedRouter(await TestRouter.open())
   const signal = AbortSignal.timeout(30_000)
-  const skew = { current: ["r2"], kept: [{ ...pool("r1", 0, {}), until: 5_000 }] }
+  const skew = {
+    current: ["r2"],
+    kept: [{ ...pool("r1", 0, {}), until: 5_000 }],
+    keys: { r2: "secret" },
+    pinsAtRest: true as const,
+  }
   const route = routeTo([pool("r2", 100, {})], { skew })
   await router.setRoutes({ app: "papi", epoch: 1, generation: 1 }, [route], signal)
   expect((await router.state(signal)).apps.papi?.routes).toEqual([route])

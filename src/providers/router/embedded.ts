@@ -227,27 +227,35 @@ const checkTarget = ({ path, host, service }: Pick<RouteHealth, "path" | "host" 
 })
 
 /** Kept pools are sent as pools of weight 0, which a router that does not know `skew` accepts and never uses. */
-function poolsToWire({ pools, skew }: RouteSpec): Pick<RouteTable, "pools" | "skew"> {
+function poolsToWire({ pools, skew }: RouteSpec): Pick<RouteTable, "pools" | "skew" | "pinsAtRest"> {
   // Kept pools alone would be rejected, because their weights do not add up to 100.
   if (!skew || pools.length === 0) return { pools }
+  const keyOf = (pool: string) => (skew.keys?.[pool] === undefined ? {} : { key: skew.keys[pool] })
   return {
     pools: [...pools, ...skew.kept.map(({ until: _, ...pool }) => pool)],
     skew: [
-      ...skew.current.map((pool) => ({ pool })),
-      ...skew.kept.map(({ pool, until }) => ({ pool, until })),
+      ...skew.current.map((pool) => ({ pool, ...keyOf(pool) })),
+      ...skew.kept.map(({ pool, until }) => ({ pool, until, ...keyOf(pool) })),
     ],
+    ...(skew.pinsAtRest && { pinsAtRest: true }),
   }
 }
 
-function poolsFromWire({ pools, skew }: RouteTable): Pick<RouteSpec, "pools" | "skew"> {
+function poolsFromWire({ pools, skew, pinsAtRest }: RouteTable): Pick<RouteSpec, "pools" | "skew"> {
   if (!skew) return { pools }
   const kept = pools.flatMap((pool) => {
     const until = skew.find((one) => one.pool === pool.pool)?.until
     return until === undefined ? [] : [{ ...pool, until }]
   })
+  const keys = skew.flatMap(({ pool, key }) => (key === undefined ? [] : [[pool, key] as const]))
   return {
     pools: pools.filter(({ pool }) => !kept.some((one) => one.pool === pool)),
-    skew: { current: skew.flatMap(({ pool, until }) => (until === undefined ? [pool] : [])), kept },
+    skew: {
+      current: skew.flatMap(({ pool, until }) => (until === undefined ? [pool] : [])),
+      kept,
+      ...(keys.length > 0 && { keys: Object.fromEntries(keys) }),
+      ...(pinsAtRest && { pinsAtRest }),
+    },
   }
 }
 

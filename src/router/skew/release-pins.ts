@@ -35,10 +35,10 @@ export class ReleasePins {
   readonly #activeUntil: number
   readonly #domains: ReadonlyMap<string, string>
 
-  constructor({ route, salt, pools, hosts = [], skew = [], pinsAtRest = false }: RouteTable) {
+  constructor({ route, salt, pools, hosts = [], skew = [], pinsAtRest }: RouteTable) {
     this.#withTraffic = new Set(pools.flatMap(({ pool, weight }) => (weight > 0 ? [pool] : [])))
     this.isSplit = this.#withTraffic.size > 1
-    this.marksPages = this.isSplit || pinsAtRest
+    this.marksPages = this.isSplit || pinsAtRest === true
     // Browsers share cookies between the ports of a host, so each route needs its own name.
     this.#name = `immunity-${digest(route)}`
     this.#rollout = digest(salt)
@@ -49,7 +49,7 @@ export class ReleasePins {
         key === undefined ? digest(pool) : digest(`${route} ${pool} ${key}`, 32),
       ]),
     )
-    this.#tokens = new Map([
+    this.#tokens = new Map<string, Omit<Pin, "id">>([
       ...skew.map(({ pool }) => [digest(pool), { pool, isProof: false }] as const),
       ...[...this.#proofs].map(([pool, token]) => [token, { pool, isProof: true }] as const),
     ])

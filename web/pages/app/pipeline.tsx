@@ -61,10 +61,15 @@ function Stage({ app, urls, now, stage }: PageProps<"app"> & { readonly stage: S
 }
 
 function Notes({ region, now }: { readonly region: RegionView; readonly now: number }): VNode {
-  const { serving, strength, drill } = region
+  const { serving, reachable, strength, drill } = region
   return (
     <>
       {serving?.blocked && <small>Quarantined: {serving.blocked}</small>}
+      {reachable?.map(({ commit, until }) => (
+        <small>
+          Open tabs can reach <code>{commit}</code> until <Time at={until} now={now} />
+        </small>
+      ))}
       {strength && (
         <small>
           {strength.attention && <Badge tone="bad" word="reduced capacity" />} {strength.sentence}

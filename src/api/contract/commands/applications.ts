@@ -370,6 +370,22 @@ export const applicationCommands = {
       "any contract migration that is waiting for them continues",
     ],
   }),
+  "close-pools": define({
+    method: "post",
+    role: "release",
+    path: "/v1/apps/{app}/close-pools",
+    summary: "Stop open tabs from reaching previous releases, which keep running for instant rollback",
+    body: Reason,
+    answer: Done,
+    order: (_, { reason }) => ({ type: "close-pools", reason }),
+    cli: { usage: "pools close <app>" },
+    label: "Close previous releases",
+    consequences: () => [
+      "in every region, a release that no longer has traffic handles no more requests",
+      "a tab that is still open on such a release may need a reload",
+      "a rollback is still instant",
+    ],
+  }),
   "replace-instance": define({
     method: "post",
     role: "release",

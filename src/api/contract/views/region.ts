@@ -134,6 +134,8 @@ export const RegionView = Type.Object({
       blocked: maybe(Type.String()),
     }),
   ),
+  /** Previous releases that open tabs can still reach, newest first. */
+  reachable: maybe(Type.Array(Type.Object({ commit: Type.String(), until: Type.Number() }))),
   ready: Type.Number(),
   size: Type.Number(),
   gate: Type.Boolean(),

@@ -10,6 +10,8 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   if (!["EPIPE", "EIO", "ERR_STREAM_DESTROYED"].includes(error.code ?? "")) throw error
   if (/^(logs|(app )?watch)\b/.test(process.argv.slice(2).join(" "))) process.exit()
 })
+// There is nowhere to report this failure, and a full disk must not end a server.
+process.stderr.on("error", () => undefined)
 
 try {
   await (await createProgram(process.argv.slice(2))).parseAsync()

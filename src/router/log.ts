@@ -5,9 +5,10 @@ export type Log = (
   more?: Readonly<Record<string, unknown>>,
 ) => void
 
-/** Writes JSON lines to standard output. A closed output does not stop the router. */
+/** Writes JSON lines to standard output. A closed output or a full disk does not stop the router. */
 export function logToStdout(): Log {
-  process.stdout.on("error", () => undefined)
+  // The command line has its own listener, which ends the process.
+  process.stdout.removeAllListeners("error").on("error", () => undefined)
   return (level, message, more) => {
     process.stdout.write(`${JSON.stringify({ at: new Date().toISOString(), level, message, ...more })}\n`)
   }

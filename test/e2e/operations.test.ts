@@ -71,6 +71,17 @@ describe("a singleton application with a worker and migrations", () => {
     expect(await served()).toMatchObject({ version: "v2" })
   })
 
+  it("stops a migration that hangs, and waits until it has exited", async () => {
+    commit("v4", { "migrate.sh": "trap 'exit 0' TERM; echo waiting for a lock; sleep 600 & wait" })
+    const log = async () => (await run("logs", "papi-release-r5-0")).stdout
+    await eventually(log).toContain("waiting for a lock")
+    const { code, stderr } = await run("rollback", "papi", "--yes")
+    expect([code, stderr]).toEqual([0, expect.stringContaining("is stopped before it has finished")])
+    expect((await cluster.timeline()).map(({ title }) => title).slice(0, 4)).toContain(
+      "Release command failed",
+    )
+  })
+
   it("rolls back by two releases under a lock, after listing the commits and keys", async () => {
     await run("config", "set", "papi", "COLOR=red", "--reason", "test", "--yes")
     await eventually(served).toMatchObject({ version: "v2", color: "red" })

@@ -9,7 +9,12 @@ import { blockerOf } from "./blockers.ts"
 import { endTrial } from "./end-trial.ts"
 import { expedite } from "./failing-baseline.ts"
 import { awaitsRollbackBudget, holdRollout } from "./hold.ts"
-import { awaitsReleaseCommand, startReleaseCommand } from "./release-command.ts"
+import {
+  awaitsReleaseCommand,
+  isBehindTheData,
+  skipReleaseCommand,
+  startReleaseCommand,
+} from "./release-command.ts"
 import { rollBack, rollBackAtLast } from "./rollback.ts"
 import { type Rollout, regionPolicy, type TestRun, type Underway } from "./rollout.ts"
 import { instancesFor, lastWeight } from "./schedule.ts"
@@ -104,6 +109,12 @@ function runReleaseCommand(draft: Draft, rollout: Rollout): void {
   const run = rollout.releaseCommand
   if (!run) return startReleaseCommand(draft, rollout)
   if (run.passed !== false) return
+  if (isBehindTheData(draft.state, rollout))
+    return skipReleaseCommand(
+      draft,
+      rollout,
+      "the unfinished migration of a newer commit may explain the failure",
+    )
   const because = `the release command failed: ${run.because} (log: immunity logs ${run.job})`
   rollBack(draft, rollout, { because, automatic: true, judged: false })
 }

@@ -112,12 +112,6 @@ describe("an operator", () => {
 })
 
 describe("for a configuration change", () => {
-  it("runs while its commit is the newest to have migrated", () => {
-    const world = served(policy)
-    setKey(world, "DATABASE_URL", "new")
-    expect(tasks(world)).toEqual([job])
-  })
-
   it("is skipped in every region after a rollback past a newer commit, until the next commit", () => {
     const pipeline = papiPolicy({ releaseCommand })
     const world = served(pipeline)
@@ -133,12 +127,19 @@ describe("for a configuration change", () => {
     expect(tasks(world)).toHaveLength(1)
   })
 
-  it("is skipped after a newer commit's command failed halfway", () => {
-    const world = migrating()
-    world.give({ type: "job-ended", job, outcome: { kind: "failed", because: "exit code 1" } })
+  it.each([
+    ["stops the change", () => served(policy), /^a10+$/],
+    ["does not stop the change after a newer commit's command failed halfway", migrating, /^a10+\.c1$/],
+  ])("a failure %s", (_, start, expected) => {
+    const world = start()
+    const outcome = { kind: "failed", because: "exit code 1" } as const
+    world.faults = { slowTasks: true }
+    world.give({ type: "job-ended", job, outcome })
     setKey(world, "API_KEY", "new")
+    world.settle()
+    world.give({ type: "job-ended", job: tasks(world)[0] ?? "", outcome })
     world.allTheWay()
-    expect(world.stableRelease("prod")).toMatch(/^a1.*c1$/)
+    expect(world.stableRelease("prod")).toMatch(expected)
   })
 })
 

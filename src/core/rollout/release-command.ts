@@ -26,11 +26,12 @@ export const awaitsReleaseCommand = (
 /** Regions may share a database, so an application runs one release command at a time. */
 export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
   const { state } = draft
-  if (isBehindTheData(state, rollout))
-    return draft.conclude(
-      { type: "release-command-skipped", rollout: rollout.number },
-      "this commit has run here before, and the release command of a newer commit has started since",
-    )
+  const builtAt = state.releases[rollout.release]?.builtAt ?? 0
+  const isOvertaken = Object.values(state.releases).some(
+    (other) => other.builtAt > builtAt && other.migratedIn,
+  )
+  if (isOvertaken && isBehindTheData(state, rollout))
+    return skipReleaseCommand(draft, rollout, "a newer commit has migrated the data since")
   if (state.releaseJob || draft.limits.killed || blockerOf(state, rollout, draft.at)) return
   const server = regionPolicy(rollout).servers.find((name) => !isLeft(state, name))
   if (server === undefined) return
@@ -46,12 +47,19 @@ export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
  * Whether the commit has nothing left to migrate, while the data may have migrations that it does not know. Many
  * tools fail on those. Any region counts for the newer migration, because regions may share a database.
  */
-function isBehindTheData(app: Application, { release, region, from }: Rollout): boolean {
+export function isBehindTheData(app: Application, { release, region, from }: Rollout): boolean {
   const isSameCommit = (id: ReleaseId): boolean => commitOf(id) === commitOf(release)
   const hasRunHere =
     isSameCommit(app.rollouts[from ?? 0]?.release ?? "") ||
     Object.values(app.releases).some(({ id, migratedIn }) => isSameCommit(id) && migratedIn?.includes(region))
   return hasRunHere && (app.migratedUpTo ?? 0) > (app.releases[release]?.builtAt ?? 0)
+}
+
+export function skipReleaseCommand(draft: Draft, { number }: Rollout, because: string): void {
+  draft.conclude(
+    { type: "release-command-skipped", rollout: number },
+    `this commit has run here before, and ${because}`,
+  )
 }
 
 export const isInterruptible = (app: Application, { policy, region }: Rollout, at: Instant): boolean =>

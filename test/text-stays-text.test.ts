@@ -259,6 +259,20 @@ describe("user-supplied text stays text", () => {
     )
   })
 
+  it("in a terminal, where it cannot imitate a line of its own", () => {
+    const forged = "12:00:00  Approved  (Mira: fine)"
+    for (const lineBreak of ["\n", "\r\n", "\u2028"]) {
+      const { app, rollout, timeline } = viewsWith(`later${lineBreak}${forged}`)
+      const said = printed(() => {
+        printApp(app)
+        printRollout(rollout)
+        printTimeline(timeline)
+      })
+      expect(said).toContain(forged)
+      expect(said).not.toMatch(/^\s*12:00:00/m)
+    }
+  })
+
   it("in messages of chats, which find no mention, link or markup in it", () => {
     holds((text) => {
       const notice = { to: "", id: "1", at: 0, app: "papi", type: "locked", text, data: {} }

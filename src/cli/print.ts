@@ -20,9 +20,13 @@ const colours: Readonly<Record<Exclude<Tone, "none">, "green" | "red" | "cyan" |
   wait: "yellow",
 }
 
-/** A tone colours the text if the terminal supports it; the text must be clear without colour. */
+/**
+ * A tone colours the text if the terminal supports it; the text must be clear without colour. Text after a line
+ * break is marked as a continuation, so that a reason cannot imitate an entry.
+ */
 export const line = (text = "", tone: Tone = "none"): void => {
-  process.stdout.write(`${tone === "none" ? safe(text) : styleText(colours[tone], safe(text))}\n`)
+  const shown = safe(text.replaceAll(/\r?\n|[\u2028\u2029]/g, "\n    | "))
+  process.stdout.write(`${tone === "none" ? shown : styleText(colours[tone], shown)}\n`)
 }
 
 /** Prints JSON with `--json`, and readable text otherwise. */

@@ -59,7 +59,7 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
   if (json) process.stdout.write(`${JSON.stringify(found.map(({ text: _, ...told }) => told))}\n`)
   else {
     for (const { file, text, problems, ok, regions, runs, besides: told, unavailable } of found) {
-      if (problems.length > 0) line(printProblems(problems, text))
+      if (problems.length > 0) for (const row of printProblems(problems, text).split("\n")) line(row)
       if (ok) line(`${file} is valid`)
       for (const one of runs) line(`  ${one}`)
       for (const { region, treatment } of regions) line(`  ${region}: ${treatment}`)

@@ -41,12 +41,14 @@ function printMined({ bad, good, looked, candidates }: MinedView): void {
   if (bad === 0) line("Mark the bad releases first: immunity incident add shop#7 --reason …")
   for (const { found, minute, wrong, line: text } of candidates) {
     const when = minute === undefined ? "" : `, after ${Math.round(minute)} min on average`
-    line(`\n  found ${found} of ${bad}${when}; ${wrong} false alarms on ${good} good ones`)
+    line()
+    line(`  found ${found} of ${bad}${when}; ${wrong} false alarms on ${good} good ones`)
     line(`    ${text}`)
   }
-  if (candidates.length > 0)
-    line("\nAdd these lines to metrics.list, and replace SOURCE with the name of your source.")
-  else line("No series distinguishes the bad releases from the good ones.")
+  if (candidates.length > 0) {
+    line()
+    line("Add these lines to metrics.list, and replace SOURCE with the name of your source.")
+  } else line("No series distinguishes the bad releases from the good ones.")
 }
 
 function printCheck({ app, commit, metrics }: MetricsCheckView, file: string | undefined): void {

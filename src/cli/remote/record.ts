@@ -62,7 +62,8 @@ function printRecord({ metrics, actions, decisions, flaky, falseAlarms }: Record
   for (const { action, sentence } of actions) line(`${action.padEnd(9)} ${sentence}`)
   for (const { test, flaky: times, runs } of flaky)
     line(`test ${test} is flaky: ${times} of ${runs} runs failed first and passed when repeated`)
-  line(`\n${falseAlarms.sentence}`)
+  line()
+  line(falseAlarms.sentence)
   for (const decision of decisions.slice(0, 10)) printDecision(decision)
 }
 

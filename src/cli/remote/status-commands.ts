@@ -34,8 +34,10 @@ export function addStatusCommands(program: Command): void {
       const { app, number } = await rolloutTarget(target, "show", options)
       const errors = await client(options).get<LoggedErrorView[]>(`/v1/apps/${app}/rollouts/${number}/errors`)
       print(options, errors, () => {
-        for (const { message, path = "", at = "", count, isNew } of errors)
-          line(`${isNew ? "!" : "-"} ${String(count).padStart(5)} times  ${path} ${at}\n  ${message}`)
+        for (const { message, path = "", at = "", count, isNew } of errors) {
+          line(`${isNew ? "!" : "-"} ${String(count).padStart(5)} times  ${path} ${at}`)
+          line(`  ${message}`)
+        }
         if (errors.length === 0) line("No errors were found in the logs of this rollout's instances.")
       })
     },
@@ -74,13 +76,14 @@ async function why(target: string | undefined, options: Common): Promise<void> {
   const app = name === undefined ? undefined : await client(options).get<AppView>(`/v1/apps/${name}`)
   if (app?.external)
     return print(options, app.external, () => {
-      line(`${app.sentence}\n${app.todo}`)
+      line(app.sentence)
+      line(app.todo)
       for (const { metric, because } of app.external?.analyses[0]?.verdicts ?? [])
         line(`  ${metric}: ${because}`)
     })
   const view = await rolloutOf(options, app ? relevantRollout(app) : String(target))
   print(options, view, () => {
-    if (app) line(`${app.sentence}\n${app.todo}\n`)
+    if (app) for (const text of [app.sentence, app.todo, ""]) line(text)
     printRollout(view)
   })
   const { phase } = view.summary

@@ -41,6 +41,12 @@ it.each([
     "Error: cannot reach postgres://app:secret@db with password swordfish",
     "Error: cannot reach with password",
   ],
+  ["Error: wrong user password swordfish for db", "Error: wrong user password for db"],
+  ["Error: the DB_PASSWORD is swordfish", "Error: the DB_PASSWORD"],
+  ["Error: rejected apiKey = swordfish twice", "Error: rejected apiKey twice"],
+  ["Error: rejected Authorization: Basic dXNlcjpwYXNz", "Error: rejected Authorization: Basic"],
+  ["Error: session xKqPZrTwLmNbVc ended in getUserByID", "Error: session ended in getUserByID"],
+  ["Error: authorization failed in basic mode", "Error: authorization failed in basic mode"],
   ["java.lang.NullPointerException: `$(id)` 'x'", "error java.lang.NullPointerException:"],
   ['{"level":"error","msg":"constructor"}', "error constructor"],
 ])("the signature of %s holds no values", (line, signature) => {

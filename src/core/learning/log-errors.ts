@@ -75,6 +75,21 @@ const linesOf = (log: string): readonly string[] =>
         errorPattern.test(line.replace(notAnError, "")),
     )
 
+const passwordLabel = "(?:pass(?:word|wd|phrase)|pwd|secret)"
+const label = `(?:${passwordLabel}|token|(?:\\b|_|api)key|\\b(?:bearer|user|name|username))`
+/** The word after a label, unless it is a label itself, as in `user password swordfish`. */
+const labelledValue = new RegExp(
+  `(?<=${passwordLabel}) +(?:is|was|of):? +\\S+|(?<=${label})(?: *[:=])? +(?!\\w*${label}\\b)\\S+`,
+  "gi",
+)
+
+/** Base64 and tokens have far more capitals than an identifier does. */
+const looksRandom = (word: string): boolean =>
+  word.length >= 12 &&
+  /[a-z]/.test(word) &&
+  word.replaceAll(/[^A-Z]/g, "").length >= 0.4 * word.length &&
+  !/(Error|Exception):?$/.test(word)
+
 /**
  * The signature of an error: the first plain words of its message. Values of any kind are left out, because they
  * vary and may be personal or secret, and signatures are stored.
@@ -83,9 +98,11 @@ function kindOf(line: string): string {
   const words = messageOf(line)
     .replace(time, "")
     .replace(/"[^"]*"|`[^`]*`|(?<!\w)'[^']*'/g, " ")
-    .replace(/\b(password|secret|token|key|bearer|user|name):? +\S+/gi, "$1")
+    .replace(labelledValue, "")
+    .replace(/\bBasic +\S+[A-Z]\S*/g, "Basic")
     .split(/[\s()[\]{},;]+/)
     .filter((word) => /^[A-Za-z_]{1,24}[:.]?$|^[A-Za-z.]*(Error|Exception):?$/.test(word))
+    .filter((word) => !looksRandom(word))
   const signature = words.slice(0, 12).join(" ").slice(0, 120)
   // A single word could collide with a property of every object, such as `constructor`.
   return words.length > 1 ? signature : `error ${signature}`.trim()

@@ -32,7 +32,7 @@ const limits = { templates: 1_000, depth: 8, candidates: 200, wordsBelowPrefix: 
 
 const prefix = /^(api|rest|rpc|trpc|admin|v\d{1,2})$/
 const sensitive =
-  /^(u|people|(user|profile|member|author|customer|patient|employee|org|team|tenant|key|secret|share)s?|accounts)$|token|reset|invit|verif|confirm|unsubscribe|activat/i
+  /^(u|people|staff|(user|profile|member|author|customer|patient|employee|org|team|tenant|key|secret|share)s?|(account|person|contact|client|owner|student|teacher|doctor|candidate|speaker|friend|follower)s)$|token|reset|invit|verif|confirm|unsubscribe|activat/i
 const action = /^(|me|new|edit|list|search|settings|password|register|(log|sign)[-_]?(in|out|up))$/i
 /** Up to three words in kebab, snake or camel case, or a version. Slugs, hashes and tokens look different. */
 const words = /^(?:[._]?[A-Za-z][a-z]{0,15}(?:[-_][a-z]{1,15}|[A-Z][a-z]{1,15}){0,2}|v\d{1,2}|oauth2|2fa|)$/

@@ -1,3 +1,5 @@
+import { globSync, readFileSync } from "node:fs"
+import { join } from "node:path"
 import { expect, it } from "vitest"
 import { clusterForTests } from "../support/for-tests.ts"
 import { minutes } from "../support/until.ts"
@@ -9,7 +11,8 @@ app: papi
 build:
   command: >-
     cp -r site dist && cp immunity.yaml dist && seq 1000 > dist/assets/index-BQ7x_k2a.js &&
-    ln -s .env dist/env.txt && ln -s assets dist/latest
+    ln -s .env dist/env.txt && ln -s assets dist/latest &&
+    ln -s ../index.html dist/assets/home.html && for n in $(seq 12); do ln -s . dist/assets/l$n; done
 static: { root: dist, fallback: index.html }
 run: { health: { every: 200ms, healthy: 1 }, drain: 1s }
 regions: [{ name: production, listen: ${port}, compare: none, strategy: blue-green, bake: 0s }]
@@ -41,10 +44,15 @@ it(
     await cluster.add()
     await cluster.until("v1", async () => (await summary("/")) === "200 v1" || undefined, minutes)
 
+    const artifacts = join(cluster.dir, "server/agent/artifacts")
+    const [manifest = ""] = globSync("**/.immunity-site/manifest.json", { cwd: artifacts })
+    expect(Object.keys(JSON.parse(readFileSync(join(artifacts, manifest), "utf8")))).toHaveLength(7)
+
     expect(await summary("/cart/7")).toBe("200 v1")
     expect(await summary("/.well-known/security.txt")).toBe("200 contact")
     expect(await summary(`/${encodeURIComponent("100% é#.txt")}`)).toBe("200 odd")
     expect(await summary("/latest/Font-SemiBold.ttf")).toBe("200 font")
+    expect(await summary("/latest/l1/l9/l1/home.html")).toBe("200 v1")
     for (const path of [
       "/assets/old.js",
       "/.env",

@@ -13,4 +13,8 @@ export type SiteFile = {
 /** Every file that may be served, by its decoded URL path. */
 export type Manifest = Readonly<Record<string, SiteFile>>
 
+/** The real URL path of each link to a folder, both without a final slash. */
+export type FolderLinks = Readonly<Record<string, string>>
+
 export const manifestName = "manifest.json"
+export const linksName = "links.json"

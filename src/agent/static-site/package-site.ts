@@ -1,6 +1,6 @@
 import { createReadStream, createWriteStream } from "node:fs"
 import { copyFile, lstat, mkdir, realpath, rm, writeFile } from "node:fs/promises"
-import { basename, extname, join, relative } from "node:path"
+import { basename, extname, join } from "node:path"
 import { pipeline } from "node:stream/promises"
 import { constants, createBrotliCompress, createGzip } from "node:zlib"
 import { contentType } from "mime-types"
@@ -8,11 +8,12 @@ import { sha256 } from "../../lib/file-hash.ts"
 import { staticSite } from "../../ports/builder.ts"
 import { walk } from "../artifacts.ts"
 import { isFingerprinted } from "./fingerprint.ts"
-import { type Encoding, manifestName, type SiteFile } from "./manifest.ts"
+import { type Encoding, type FolderLinks, linksName, manifestName, type SiteFile } from "./manifest.ts"
 
 /** Written by scripts/bundle-static-server.ts. */
 const serverBundle = new URL("./server.bundle.mjs", import.meta.url)
 const unpublished = /(^|\/)(\.(?!well-known\/)|immunity\.ya?ml$)|^(node_modules\/|Dockerfile$)/
+const maxLinks = 100_000
 const compressible = /^text\/|^font\/[ot]tf|[/+](json|xml|javascript|wasm)\b/
 
 /**
@@ -43,7 +44,7 @@ export async function packageSite(output: string, root: string, sources: readonl
       immutable: isFingerprinted(path, sourceNames),
     })
   }
-  for (const link of links) await addAliases(files, site, link)
+  await writeFile(join(folder, linksName), JSON.stringify(await indexLinks(files, site, links)))
   await writeFile(join(folder, manifestName), JSON.stringify(Object.fromEntries(files)))
   await copyFile(serverBundle, join(output, staticSite.server))
 }
@@ -67,12 +68,27 @@ async function indexFile(
   return { hash, type, encodings }
 }
 
-/** A link only gives another URL to files that are already published. */
-async function addAliases(files: Map<string, SiteFile>, site: string, link: string): Promise<void> {
-  const real = await realpath(join(site, link)).catch(() => undefined)
-  if (real === undefined) return
-  const target = `/${relative(site, real)}`
-  for (const [url, file] of [...files])
-    if (`${url}/`.startsWith(`${target}/`))
-      files.set(`/${link}${url.slice(target.length)}`, { ...file, immutable: false })
+/**
+ * A link only gives another URL to files that are published. The server resolves links to folders, because the
+ * URLs that they create multiply with each link.
+ */
+async function indexLinks(
+  files: Map<string, SiteFile>,
+  site: string,
+  links: readonly string[],
+): Promise<FolderLinks> {
+  if (links.length > maxLinks)
+    throw new Error(
+      `static: the site has ${links.length} symbolic links, but the limit is ${maxLinks}; link to folders instead of single files`,
+    )
+  const folders: Record<string, string> = {}
+  for (const link of links) {
+    const real = await realpath(join(site, link)).catch(() => undefined)
+    if (real === undefined || !`${real}/`.startsWith(`${site}/`)) continue
+    const target = real.slice(site.length)
+    const file = files.get(target)
+    if (file) files.set(`/${link}`, { ...file, immutable: false })
+    else folders[`/${link}`] = target
+  }
+  return folders
 }

@@ -5,11 +5,13 @@ import { join } from "node:path"
 import Negotiator from "negotiator"
 import send from "send"
 import { staticSite } from "../../ports/builder.ts"
-import { type Manifest, manifestName, type SiteFile } from "./manifest.ts"
+import { type FolderLinks, linksName, type Manifest, manifestName, type SiteFile } from "./manifest.ts"
 import { fallbackOf, route } from "./route.ts"
 
-const files = JSON.parse(readFileSync(join(staticSite.folder, manifestName), "utf8")) as Manifest
-const fallback = fallbackOf(files, process.argv[2])
+const read = (name: string): unknown => JSON.parse(readFileSync(join(staticSite.folder, name), "utf8"))
+const files = read(manifestName) as Manifest
+const links = read(linksName) as FolderLinks
+const fallback = fallbackOf(files, process.argv[2], links)
 
 // The router closes idle connections; closing them here too would race with its next request.
 const server = createServer({ keepAliveTimeout: 0 }, respond)
@@ -21,7 +23,7 @@ function respond(request: IncomingMessage, response: ServerResponse): void {
     response.writeHead(405, { allow: "GET, HEAD" }).end()
     return
   }
-  const result = route(files, fallback, request.url ?? "/", request.headers.accept ?? "")
+  const result = route(files, fallback, request.url ?? "/", request.headers.accept ?? "", links)
   response.statusCode = result.status
   response.setHeader("cache-control", "no-cache").setHeader("x-content-type-options", "nosniff")
   if ("location" in result) response.setHeader("location", result.location)

@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { join } from "node:path"
 import { decodeText } from "../core/model/decode-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
+import { readStandardInput } from "../lib/standard-input.ts"
 
 /** Secrets of this server that immunity.yaml names: one file each, in a folder for each sort of secret. */
 export const isSecretName = (text: string): boolean => /^[a-z][a-z0-9-]{0,39}$/.test(text)
@@ -43,5 +44,5 @@ export function secretFromInput(name: string, what: string, command: string): st
 export function fromInput(what: string, command: string): string {
   if (process.stdin.isTTY)
     throw new Stop(exit.usage, `${what} is read from standard input; run: ${command} < file`)
-  return decodeText(readFileSync(0)).trim()
+  return decodeText(readStandardInput()).trim()
 }

@@ -99,6 +99,35 @@ describe("the configuration of an application", () => {
     expect(same.stderr).toContain("nothing changes")
   })
 
+  it.each(["я", "😀"])(
+    "accepts 20,000 characters such as %s, and names that limit above it",
+    async (character) => {
+      const file = (count: number) =>
+        `SECRET="${character.repeat(count)}"\nPLAIN=${character.repeat(count)}\n`
+      const args = [
+        "import",
+        "papi",
+        "-",
+        "--plain",
+        "PLAIN",
+        "--region",
+        "sandbox",
+        "--reason",
+        "x",
+        "--yes",
+      ]
+      expect((await config(args, file(20_001))).stderr).toContain(
+        "SECRET has 20001 characters; shorten it to at most 20000",
+      )
+      expect(await config(args, file(20_000))).toMatchObject({ code: 0 })
+      await cluster.until(
+        "the value",
+        async () => (await served(1)).values.SECRET === character.repeat(20_000) || undefined,
+        minutes,
+      )
+    },
+  )
+
   it("keeps a secret in a crash message out of the journal and the logs", async () => {
     await config(["set", "papi", "CRASH=1", "--region", "production", "--reason", "x", "--yes"])
     await cluster.until(

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs"
 import { configurationLimits } from "../../api/contract/configuration.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import { readStandardInput } from "../../lib/standard-input.ts"
 import { parseEnvFile } from "./env-file.ts"
 
 type Imported = {
@@ -26,22 +27,29 @@ export function importChanges(file: string, plain: readonly string[]): Imported 
 }
 
 function problemsOf(values: ReadonlyMap<string, string>, plain: readonly string[]): readonly string[] {
-  const { changes, valueLength } = configurationLimits
+  const { changes } = configurationLimits
   if (values.size === 0) return ["it has no KEY=VALUE lines"]
   if (values.size > changes) return [`it has ${values.size} keys; split it into files of at most ${changes}`]
   return [
     ...plain
       .filter((key) => !values.has(key))
       .map((key) => `--plain ${key}: the file has no such key; check the spelling`),
-    ...[...values]
-      .filter(([, value]) => value.length > valueLength)
-      .map(([key, value]) => `${key} has ${value.length} characters; shorten it to at most ${valueLength}`),
+    ...[...values].flatMap(([key, value]) => valueProblem(key, value) ?? []),
   ]
+}
+
+export function valueProblem(key: string, value: string): string | undefined {
+  const { valueLength } = configurationLimits
+  // A character outside the basic plane, such as an emoji, is two UTF-16 units.
+  const length = value.replaceAll(/[\u{10000}-\u{10ffff}]/gu, "_").length
+  return length > valueLength
+    ? `${key} has ${length} characters; shorten it to at most ${valueLength}`
+    : undefined
 }
 
 function readInput(file: string): Buffer {
   try {
-    return readFileSync(file === "-" ? 0 : file)
+    return file === "-" ? readStandardInput() : readFileSync(file)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     throw new Stop(

@@ -1,12 +1,12 @@
-import { readFileSync } from "node:fs"
 import type { Command } from "commander"
 import type { ConfigurationView } from "../../api/contract/configuration.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import { readStandardInput } from "../../lib/standard-input.ts"
 import { consent } from "../consent.ts"
 import { group } from "../groups.ts"
 import { line, print, safe } from "../print.ts"
 import { secretText } from "../secret-text.ts"
-import { importChanges } from "./config-import.ts"
+import { importChanges, valueProblem } from "./config-import.ts"
 import { configNotes } from "./config-notes.ts"
 import { send } from "./declared.ts"
 import { appName, base, type Common, client } from "./target.ts"
@@ -68,7 +68,7 @@ function secretOf(key: string | undefined): readonly Wanted[] {
   }
   if (process.stdin.isTTY)
     throw new Stop(exit.usage, `a secret is read from the standard input, as in: --secret ${key} < file`)
-  const value = secretText(readFileSync(0))
+  const value = secretText(readStandardInput())
   if (value === undefined)
     throw new Stop(
       exit.usage,
@@ -80,6 +80,8 @@ function secretOf(key: string | undefined): readonly Wanted[] {
 
 async function change(app: string, wanted: readonly Wanted[], options: Change): Promise<void> {
   if (wanted.length === 0) throw new Stop(exit.usage, "specify at least one KEY=VALUE, or --secret KEY")
+  const [tooLong] = wanted.flatMap(({ key, value = "" }) => valueProblem(key, value) ?? [])
+  if (tooLong !== undefined) throw new Stop(exit.usage, tooLong)
   const { region, reason } = options
   const view = await confirmChange(
     options,

@@ -22,6 +22,17 @@ it.each([
     })
 })
 
+it.each(['"', "'", "`"])(
+  "reads a value of 10 MB in %s quotes, or reports that they are never closed",
+  (quote) => {
+    const value = "a\\b ".repeat(2_500_000)
+    expect(parseEnvFile(Buffer.from(`A=${quote}${value}${quote}`)).values.get("A")?.length).toBe(value.length)
+    expect(parseEnvFile(Buffer.from(`A=${quote}${value}`)).errors).toEqual([
+      expect.stringContaining("never closed"),
+    ])
+  },
+)
+
 it("warns about duplicates and unexpanded references", () => {
   const { values, warnings } = parseEnvFile(Buffer.from("A=1\nA=$HOST/x\n"))
   expect(values.get("A")).toBe("$HOST/x")

@@ -14,7 +14,8 @@ type Entry = { readonly length: number } & (
 )
 
 const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]{0,99})\s*=(\s*)/
-const quotedValue = /^(?:"(?:\\.|[^"\\])*"|'(?:'\\''|[^'])*'|`[^`]*`)/s
+/** How a shell writes a single quote between single quotes. */
+const escapedQuote = "'\\''"
 const blankOrComment = /^\s*(#|$)/
 const reference = /(?<!\\)\$(\{|\(|[A-Z][A-Z_]+\b)/
 const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r" }
@@ -61,7 +62,7 @@ function readEntry(text: string): Entry {
     const value = `${gap}${raw}`.replace(/\s#.*/s, "").trim()
     return { length, key, value, hasReference: reference.test(value) }
   }
-  const [quoted] = quotedValue.exec(text.slice(prefix.length)) ?? []
+  const quoted = quotedValue(text.slice(prefix.length))
   if (quoted === undefined) return { length, error: "the quote is never closed; add the closing quote" }
   const end = prefix.length + quoted.length
   const after = firstLine(text.slice(end))
@@ -78,9 +79,20 @@ function readEntry(text: string): Entry {
   }
 }
 
+/** The text up to its closing quote. A regular expression would overflow the stack on a long value. */
+function quotedValue(text: string): string | undefined {
+  const [quote] = text
+  for (let at = 1; at < text.length; at++) {
+    if (quote === '"' && text[at] === "\\") at++
+    else if (quote === "'" && text.startsWith(escapedQuote, at)) at += escapedQuote.length - 1
+    else if (text[at] === quote) return text.slice(0, at + 1)
+  }
+  return undefined
+}
+
 function unquote(quoted: string): string {
   const inner = quoted.slice(1, -1)
-  if (quoted.startsWith("'")) return inner.replaceAll("'\\''", "'")
+  if (quoted.startsWith("'")) return inner.replaceAll(escapedQuote, "'")
   return quoted.startsWith('"')
     ? inner.replaceAll(/\\([nr"\\$])/g, (_, char: string) => escapes[char] ?? char)
     : inner

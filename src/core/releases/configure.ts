@@ -7,7 +7,8 @@ import { type Draft, type Refusal, refuse } from "../state/draft.ts"
 
 /** Keys that programs can use: letters, digits, `_`, `.` and `-`. */
 const keyPattern = /^[A-Za-z_][A-Za-z0-9_.-]{0,99}$/
-const longestValue = 32_768
+/** The length of the longest value once it is sealed: four bytes per character, in Base64, after a header. */
+const longestSealed = Math.ceil((most.variable * 4 * 4) / 3) + 64
 
 /** Changes the configuration, which creates a new release that is rolled out like a build. */
 export function configure(
@@ -71,8 +72,8 @@ function problemOf(app: Application, { key, region, value }: ConfigChange): Refu
     const has = app.regions.map(({ name }) => name).join(", ")
     return refuse("unknown", `${app.app} has no region ${region}; it has ${has}`)
   }
-  if (value !== undefined && lengthOf(value) > longestValue) {
-    return refuse("bad-request", `the value of ${key} is longer than ${longestValue} characters`)
+  if (value !== undefined && isTooLong(value)) {
+    return refuse("bad-request", `the value of ${key} is longer than ${most.variable} characters; shorten it`)
   }
   const { common, regions } = app.configuration
   const values = region === undefined ? common : (regions[region] ?? {})
@@ -81,6 +82,9 @@ function problemOf(app: Application, { key, region, value }: ConfigChange): Refu
   }
   return undefined
 }
+
+const isTooLong = (value: ConfigValue): boolean =>
+  "plain" in value ? [...value.plain].length > most.variable : value.sealed.length > longestSealed
 
 const lengthOf = (value: NonNullable<ConfigChange["value"]>): number =>
   "plain" in value ? value.plain.length : value.sealed.length

@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs"
 import { isName } from "../../../api/access.ts"
 import type { Account, GroupRole } from "../../../auth/access-file.ts"
 import { hashOf } from "../../../auth/passwords.ts"
@@ -6,6 +5,7 @@ import { decodeText } from "../../../core/model/decode-text.ts"
 import { roles } from "../../../core/model/permissions.ts"
 import { fromInput } from "../../../installation/secret-files.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
+import { readStandardInput } from "../../../lib/standard-input.ts"
 import {
   type Asked,
   accessIn,
@@ -49,7 +49,7 @@ export async function setUser(
 /** Takes a password from the standard input; at a terminal, a random one is printed. */
 export async function setPassword(name: string, options: Where): Promise<void> {
   if (!accountOf(accessIn(options), name)) unknown("person", name, "user")
-  const given = process.stdin.isTTY ? "" : decodeText(readFileSync(0)).replace(/\r?\n$/, "")
+  const given = process.stdin.isTTY ? "" : decodeText(readStandardInput()).replace(/\r?\n$/, "")
   if (given !== "" && given.length < 10)
     throw new Stop(
       exit.usage,

@@ -1,17 +1,11 @@
 import { readdir, readFile, writeFile } from "node:fs/promises"
 import { join } from "node:path"
-import type { InstanceConfiguration } from "../core/state/effects.ts"
+import type { InstanceSpec } from "../core/state/effects.ts"
 import type { AgentInstance } from "../ports/agent.ts"
 import type { AgentState } from "./agent-state.ts"
 import { SecretMask } from "./secret-mask.ts"
 
 type Values = Readonly<Record<string, string>>
-
-type Started = {
-  readonly id: string
-  /** `secrets`: the keys whose values were sealed; an older control plane omits them. */
-  readonly configuration?: (InstanceConfiguration & { readonly secrets?: readonly string[] }) | undefined
-}
 
 type Parts = {
   readonly logs: string
@@ -35,7 +29,10 @@ export class InstanceSecrets {
   }
 
   /** Runs the start of an instance or a group, whose error may quote the environment. */
-  async starting(spec: Started, start: () => Promise<void>): Promise<void> {
+  async starting(
+    spec: Pick<InstanceSpec, "id" | "configuration">,
+    start: () => Promise<void>,
+  ): Promise<void> {
     const { values = {}, secrets: keys = [] } = spec.configuration ?? {}
     if (keys.length === 0) return start()
     const plain = Object.entries(values).map(([key, value]) => [key, "plain" in value ? value.plain : ""])

@@ -160,6 +160,8 @@ export type GroupSpec = Omit<InstanceSpec, "session"> & {
 export type InstanceConfiguration = {
   readonly version: number
   readonly values: Readonly<Record<string, ConfigValue>>
+  /** The keys whose values were unsealed for the agent, which masks them. Older agents ignore it. */
+  readonly secrets?: readonly string[] | undefined
 }
 
 export type RouteSpec = {

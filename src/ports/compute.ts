@@ -16,7 +16,7 @@ export type RunningInstance = {
   readonly address: string | undefined
   readonly startedAt: Instant
   readonly exit: Exit | undefined
-  /** Resident bytes; undefined when it cannot be read. */
+  /** Resident bytes, in which shared pages count once; undefined when it cannot be read. */
   readonly memory: number | undefined
   /** CPU time of all its processes since it started; absent when it cannot be read. */
   readonly cpuSeconds?: number | undefined

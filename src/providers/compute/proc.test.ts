@@ -4,19 +4,20 @@ import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
 import { usageByGroup } from "./proc.ts"
 
-it("reports an instance's memory correctly for any page size", async () => {
-  const child = spawn(process.execPath, ["-e", "console.log(1); setInterval(() => {}, 1000)"], {
-    detached: true,
-  })
+/** Five processes that share one large value. */
+const forking =
+  "x=$(head -c 64000000 /dev/zero | tr '\\0' a); for n in 1 2 3 4; do (read -r _ <&3) & done; echo ready; wait"
+
+it("counts the pages that an instance's processes share once", async () => {
+  const child = spawn("sh", ["-c", `exec 3<&0; ${forking}`], { detached: true })
+  const pid = child.pid ?? Number.NaN
   try {
     await once(child.stdout, "data")
-    const pid = child.pid ?? 0
-    const told = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]
-    const share = (usageByGroup().get(pid)?.memory ?? 0) / (Number(told) * 1_024)
-    // A wrong page size would change the result by a factor of four or more.
-    expect(share).toBeGreaterThan(0.5)
-    expect(share).toBeLessThan(2)
+    const resident = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]
+    const share = (usageByGroup(new Set([pid])).get(pid)?.memory ?? 0) / (Number(resident) * 1_024)
+    expect(share).toBeGreaterThan(0.8)
+    expect(share).toBeLessThan(1.5)
   } finally {
-    child.kill("SIGKILL")
+    process.kill(-pid, "SIGKILL")
   }
 })

@@ -30,22 +30,36 @@ export type Usage = { readonly memory: number; readonly cpuSeconds: number }
 const ticksPerSecond = 100
 
 /**
- * Resident bytes and CPU time of each process group, by its leader's pid, so that an instance's child processes
- * count. Shared pages count more than once. Empty without /proc.
+ * Memory and CPU time of these process groups, by the leader's pid, so that an instance's child processes count.
+ * Empty without /proc.
  */
-export function usageByGroup(): ReadonlyMap<number, Usage> {
+export function usageByGroup(leaders: ReadonlySet<number>): ReadonlyMap<number, Usage> {
   const usage = new Map<number, Usage>()
   for (const pid of pids()) {
     const fields = statOf(pid)
     if (!fields || isDead(fields)) continue
     const group = Number(fields[2])
+    if (!leaders.has(group)) continue
     const { memory = 0, cpuSeconds = 0 } = usage.get(group) ?? {}
     usage.set(group, {
-      memory: memory + Number(fields[21]) * pageBytes(),
+      memory: memory + (proportionalBytes(pid, ["Pss"]) ?? Number(fields[21]) * pageBytes()),
       cpuSeconds: cpuSeconds + cpuSecondsIn(fields),
     })
   }
   return usage
+}
+
+/**
+ * The sum of these proportional set sizes, in which a page is divided among the processes that share it. Undefined
+ * where the kernel lacks them, or where the agent may not inspect the process.
+ */
+export function proportionalBytes(pid: number, names: readonly string[]): number | undefined {
+  const text = textOf(pid, "smaps_rollup") ?? ""
+  const total = names.reduce(
+    (sum, name) => sum + Number(new RegExp(`^${name}: +(\\d+) kB`, "m").exec(text)?.[1]),
+    0,
+  )
+  return Number.isNaN(total) ? undefined : total * 1_024
 }
 
 /** 0 for a process that has exited. */
@@ -114,9 +128,9 @@ function statOf(pid: number): readonly string[] | undefined {
   return stat === undefined ? undefined : fieldsOf(stat)
 }
 
-function textOf(pid: number): string | undefined {
+function textOf(pid: number, file = "stat"): string | undefined {
   try {
-    return readFileSync(`/proc/${pid}/stat`, "utf8")
+    return readFileSync(`/proc/${pid}/${file}`, "utf8")
   } catch {
     return undefined
   }

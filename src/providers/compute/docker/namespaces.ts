@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs"
-import { cpuSecondsOf } from "../proc.ts"
+import { cpuSecondsOf, proportionalBytes } from "../proc.ts"
 
 export type Process = {
   readonly name: string
-  /** Bytes of its own memory, without pages of files. */
+  /** Its share of memory in bytes, without pages of files. */
   readonly memory: number
   readonly cpuSeconds: number
   /** The process does not descend from the container's first one: it entered from outside. */
@@ -39,7 +39,10 @@ export function processesByNamespace(): Namespaces {
       const inside = new Set(found.map(({ pid }) => pid))
       return found.map(({ pid, parent, name, memory }) => ({
         name,
-        memory,
+        // Reading it walks the page tables, and a single process shares nothing.
+        get memory(): number {
+          return (found.length > 1 ? proportionalBytes(pid, ["Pss_Anon", "Pss_Shmem"]) : undefined) ?? memory
+        },
         cpuSeconds: cpuSecondsOf(pid),
         entered: pid !== first && !inside.has(parent),
       }))

@@ -236,7 +236,9 @@ class ProcessCompute implements Compute {
     await this.#load()
     // Without instances, the scan of all processes is skipped.
     if (this.#known.size === 0) return []
-    const usage = this.#usage.get(usageByGroup)
+    const usage = this.#usage.get(() =>
+      usageByGroup(new Set([...this.#known.values()].map(({ pid }) => pid))),
+    )
     return Promise.all(
       [...this.#known.values()].map((record) => this.#describe(record, usage.get(record.pid))),
     )

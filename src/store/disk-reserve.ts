@@ -84,7 +84,7 @@ async function fill(path: string): Promise<void> {
     await file.appendFile(Buffer.alloc(size - sizeOf(path)))
     await file.sync()
   } catch {
-    // The disk has filled up again. What was written is a smaller reserve, and the next call completes it.
+    // The disk has filled up again. The partial file is a smaller reserve, which the next call completes.
   } finally {
     await file.close()
   }

@@ -23,9 +23,10 @@ it("reports a rollback that waits for the budget, also while requests fail", () 
   world.settle()
   world.limits = { noAutomaticRollback: "3 automatic rollbacks in ten minutes" }
   world.look([verdict("worse", true)])
-  expect(status(world, { "errors prod": "34% failed" })).toContain(
-    "rollback of b200000 in prod (papi#2) is pending",
-  )
+  world.settle()
+  const text = status(world, { "errors prod": "34% failed" })
+  expect(text).toContain("rollback of b200000 in prod (papi#2) is pending")
+  expect(text).not.toContain("would not help")
 })
 
 it("names a running release command, and suspects it if the errors began with it", () => {

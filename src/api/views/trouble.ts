@@ -4,6 +4,7 @@ import type { Instant } from "../../core/model/time.ts"
 import { blockerOf } from "../../core/rollout/blockers.ts"
 import { underway } from "../../core/rollout/evolve-rollout.ts"
 import { errorVerdict } from "../../core/rollout/failing-baseline.ts"
+import { awaitsRollbackBudget } from "../../core/rollout/hold.ts"
 import { awaitsReleaseCommand } from "../../core/rollout/release-command.ts"
 import type { Rollout } from "../../core/rollout/rollout.ts"
 import type { Application, Region } from "../../core/state/application.ts"
@@ -162,6 +163,11 @@ function failingSide(app: Application, region: Region): StatusMessage | undefine
   if (!active || !stable || !underway(active.phase)) return undefined
   const [next, previous] = [shortCommit(active.release), shortCommit(stable.release)]
   const details = `immunity why ${app.app}#${active.number}`
+  if (awaitsRollbackBudget(active))
+    return {
+      sentence: `This includes the time before ${next} failed its analysis and lost its traffic.`,
+      todo: `To complete its rollback now, run: immunity rollback ${app.app}#${active.number} --reason WHY`,
+    }
   const { canary, control } = errorVerdict(active, active.lastLook?.verdicts ?? []) ?? {}
   const isBaseline =
     active.expedited ||

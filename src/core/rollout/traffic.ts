@@ -87,9 +87,8 @@ export function holdsBack({ phase, schedule }: Rollout): boolean {
 }
 
 /**
- * The wanted weights in percent by pool; they sum to 100, or there are none. A weight never exceeds its
- * pool's healthy share.
- * Without any healthy instance, the old pool gets the traffic while it runs, or else the new one keeps it.
+ * The wanted weights in percent by pool; they sum to 100, or there are none. A weight never exceeds its pool's
+ * healthy share. Without any healthy instance, the old pool gets the traffic while it runs, or else the new one.
  */
 export function targetWeights(app: Application, region: Region): Readonly<Record<RolloutNumber, number>> {
   const weights = healthyWeights(app, region)

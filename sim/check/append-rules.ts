@@ -258,18 +258,16 @@ export class AppendRules {
         if (instance.process || region.policy.strategy === "recreate" || has("scaled")) return
         // An instance that ended on a lost server may be retired.
         if (state?.left?.[instance.server]?.lost !== undefined && this.#gone(event.instance)) return
-        const ready = Object.values(region.instances).some(
-          (other) =>
-            other.pool === instance.pool &&
-            other.id !== instance.id &&
-            other.state === "ready" &&
-            !other.retired,
+        const others = Object.values(region.instances).filter(
+          (other) => other.pool === instance.pool && other.id !== instance.id && !other.retired,
         )
+        const ready = others.some((other) => other.state === "ready")
         if (instance.condemned && instance.pool === region.stable && !ready)
           report("I2", `${event.instance} leaves before another one can serve in its place`)
         if (instance.condemned) return
         // A group is drained down to its size before the platform is asked to shrink it.
-        if (instance.group && ready && event.because === "its group is being scaled down") return
+        const isSurplus = ready || (instance.state === "starting" && others.length > 0)
+        if (instance.group && isSurplus && event.because === "its group is being scaled down") return
         // A planned failure may end an instance while another one of its pool is ready.
         const planned = batch.some(({ event: { type } }) => type === "failure-planned")
         if (planned && ready) return

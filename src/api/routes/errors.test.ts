@@ -13,7 +13,7 @@ it("recent errors are those at the end of a log, however long it is", async () =
   }
   const requested = { type: "instance-requested", pool: 7, instance: "papi-r7-1" }
   const parts = {
-    engine: { state: () => ({ rollouts: {} }) },
+    engine: { apps: () => ["papi"], state: () => ({ rollouts: {} }) },
     agents: new Map([["local", agent]]),
   } as unknown as ApiParts
   const errors = await readErrors(parts, "papi", 7, [{ event: requested } as unknown as Recorded])

@@ -3,8 +3,13 @@ import type { Recorded } from "../../core/state/events.ts"
 import type { ApiParts } from "../parts.ts"
 import { readLastLines } from "./log-end.ts"
 
-const partsWith = (logs: Readonly<Record<string, string>>) =>
+const partsWith = (
+  logs: Readonly<Record<string, string>>,
+  journals: Readonly<Record<string, readonly Recorded[]>> = {},
+) =>
   ({
+    engine: { apps: () => Object.keys(journals) },
+    journal: { read: async (app: string) => journals[app] },
     agents: new Map([
       [
         "local",
@@ -29,6 +34,15 @@ it("shows the newest instance's last lines without terminal control codes", asyn
   expect(shown?.instance).toBe("papi-r7-2")
   expect(shown?.lines).toHaveLength(20)
   expect(shown?.lines.slice(-2)).toEqual(["line 49", "red"])
+})
+
+it("shows no log under an ID that the names of two applications and their regions both produce", async () => {
+  const instance = "shop-billing-live-r7-1"
+  const own = [{ event: { type: "instance-requested", pool: 7, instance } } as unknown as Recorded]
+  const read = (other: readonly Recorded[]) =>
+    readLastLines(partsWith({ [instance]: "private\n" }, { shop: own, "shop-billing": other }), 7, own)
+  expect((await read(events))?.lines).toEqual(["private"])
+  expect(await read(own)).toBeUndefined()
 })
 
 it("shows nothing of an instance that logged nothing, and of a rollout without instances", async () => {

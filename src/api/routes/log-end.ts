@@ -3,6 +3,7 @@ import type { InstanceId, RolloutNumber } from "../../core/model/ids.ts"
 import type { Recorded } from "../../core/state/events.ts"
 import type { Agent } from "../../ports/agent.ts"
 import type { ApiParts } from "../parts.ts"
+import { possibleOwners } from "./log.ts"
 
 /** Only the tail of a log reflects the current state. */
 const mostBytes = 1024 * 1024
@@ -36,14 +37,15 @@ export const instancesOf = (
     event.type === "instance-requested" && event.pool === pool ? [event.instance] : [],
   )
 
-/** Empty if no server returns the log in time. */
+/** Empty if no server returns the log in time, or if it may be another application's. */
 export async function endOfLog(
-  { agents }: ApiParts,
+  parts: ApiParts,
   log: Parameters<Agent["log"]>[0],
   signal: AbortSignal,
   most = mostBytes,
 ): Promise<string> {
-  for (const agent of agents.values()) {
+  if (await isShared(parts, "job" in log ? log.job : log.instance)) return ""
+  for (const agent of parts.agents.values()) {
     const read = (from: number, limit: number) => agent.log(log, from, limit, signal).catch(() => undefined)
     // Beyond its end a log has no text, and says where that is.
     const end = (await read(Number.MAX_SAFE_INTEGER, 1))?.next
@@ -58,4 +60,14 @@ export async function endOfLog(
     return text
   }
   return ""
+}
+
+/** The region `billing-live` of `shop` and the region `live` of `shop-billing` give their instances the same IDs. */
+async function isShared(parts: ApiParts, id: string): Promise<boolean> {
+  const apps = possibleOwners(parts, id)
+  if (apps.length < 2) return false
+  const journals = await Promise.all(apps.map((app) => parts.journal.read(app, 0)))
+  const uses = ({ event }: Recorded): boolean =>
+    ("instance" in event && event.instance === id) || ("job" in event && event.job === id)
+  return journals.filter((events) => events.some(uses)).length > 1
 }

@@ -11,7 +11,9 @@ const Query = Type.Record(Type.String(), Type.String())
 export async function readLog(parts: ApiParts, request: FastifyRequest): Promise<LogChunk> {
   const { job, instance, from = "0" } = check(Query, request.query)
   const id = job || instance
-  for (const app of ownersOf(parts, id)) permit(request, parts, "look", app)
+  const owners = possibleOwners(parts, id ?? "")
+  if (owners.length === 0) permit(request, parts, "look", undefined)
+  for (const app of owners) permit(request, parts, "look", app)
   if (!id) throw new ApiError("bad-request", "specify a log with ?job=… or ?instance=…")
   for (const agent of parts.agents.values()) {
     const chunk = await agent
@@ -22,8 +24,6 @@ export async function readLog(parts: ApiParts, request: FastifyRequest): Promise
   throw new ApiError("unknown-log", "no reachable server has this log; check the ID and immunity servers")
 }
 
-/** Every application whose name the ID begins with, as `papi-web-r1-1` does with two; else the whole server. */
-function ownersOf({ engine }: ApiParts, id = ""): readonly (string | undefined)[] {
-  const owners = engine.apps().filter((app) => id.startsWith(`${app}-`))
-  return owners.length > 0 ? owners : [undefined]
-}
+/** Every application whose name the ID begins with, as `papi-web-r1-1` does with two. */
+export const possibleOwners = ({ engine }: ApiParts, id: string): readonly string[] =>
+  engine.apps().filter((app) => id.startsWith(`${app}-`))

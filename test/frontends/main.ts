@@ -1,4 +1,5 @@
-// Releases generated Vite and Next.js applications while Chromium uses them; `--only vite-shop` runs one.
+// Releases generated Vite and Next.js applications, and the shops of `shops/`, while Chromium uses them.
+// `--only vite-shop` runs one.
 // `--window 1m` shortens the analysis and the bake. With `--skew-protection none`, the run must fail.
 import { deepEqual, equal, ok } from "node:assert/strict"
 import { parseArgs } from "node:util"
@@ -8,6 +9,7 @@ import { noBrowser, openBrowser } from "../support/browser.ts"
 import { Cluster } from "../support/cluster.ts"
 import { pause, until } from "../support/until.ts"
 import { frontends, thrownMessage } from "./frontends.ts"
+import { shopScenario, shops } from "./shops/scenario.ts"
 import { Site } from "./site.ts"
 import { Tab } from "./tab.ts"
 
@@ -18,9 +20,10 @@ const { values: options } = parseArgs({
   options: { only: { type: "string" }, window: { type: "string" }, "skew-protection": { type: "string" } },
 })
 if (noBrowser) throw new Error(noBrowser)
-const chosen = frontends.filter(({ name }) => (options.only ?? name) === name)
-if (chosen.length === 0)
-  throw new Error(`--only must be one of ${frontends.map(({ name }) => name)}, not "${options.only}"`)
+const isChosen = ({ name }: { readonly name: string }): boolean => (options.only ?? name) === name
+const all = [...frontends, ...shops]
+if (!all.some(isChosen))
+  throw new Error(`--only must be one of ${all.map(({ name }) => name)}, not "${options.only}"`)
 /** Shorter windows leave no time for 200 loads. */
 const minLoads = options.window === undefined ? 200 : 20
 const report = new Report()
@@ -30,7 +33,9 @@ const cluster = await Cluster.open(0, () => "")
 try {
   cluster.serve()
   await until("the control plane", () => cluster.ask("GET", "/v1/apps"))
-  await Promise.all(chosen.map((frontend) => scenario(new Site(frontend, cluster))))
+  const settings = options["skew-protection"] ? `skewProtection: ${options["skew-protection"]}\n` : ""
+  for (const shop of shops.filter(isChosen)) await shopScenario(shop, { cluster, browser, report }, settings)
+  await Promise.all(frontends.filter(isChosen).map((frontend) => scenario(new Site(frontend, cluster))))
 } finally {
   await browser.close()
   for (const left of await cluster.close()) print(`left behind: ${left}`)
@@ -58,9 +63,12 @@ async function scenario(site: Site): Promise<void> {
     return summary
   })
   await report.check(site.name, "old tab", async () => {
-    deepEqual(new Set(await alone.use(interactions)), new Set(["v1"]))
+    const versions = await alone.use(interactions)
+    // The tab was idle during the rollout, so it has no cookie: only its chunks and actions come from v1.
+    const fromOwnRelease = versions.filter((_, i) => interactions[i] !== "navigate")
+    deepEqual(new Set(fromOwnRelease), new Set(["v1"]))
     equal(await alone.load(site.url), "v2")
-    return `${interactions.join(", ")} on v1; v2 after a reload`
+    return `${interactions.map((name, i) => `${name} on ${versions[i]}`).join(", ")}; v2 after a reload`
   })
   await report.check(site.name, "old tab beside a new tab", async () => {
     equal(await (await Tab.open(shared)).load(site.url), "v2")

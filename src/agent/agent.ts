@@ -68,7 +68,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
   const agentState = await AgentState.open(dir)
   const changeSignal = new ChangeSignal(clock)
   const jobs = await Jobs.open(
-    parts,
+    { ...parts, hasArtifacts: (app) => agentState.ownedBy(app).length > 0 },
     (app, digest) => agentState.addOwner(app, [digest]),
     () => changeSignal.notify(),
   )

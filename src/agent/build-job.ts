@@ -5,6 +5,7 @@ import type { AppName } from "../core/model/ids.ts"
 import type { JobSpec, JobVariables } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
 import type { Builder, BuildSpec, BuildVariables } from "../ports/builder.ts"
+import type { NodeRuntimes } from "../ports/node-runtimes.ts"
 import { walk } from "./artifacts.ts"
 import { configVariables } from "./config-variables.ts"
 import { failingLine, type LogFile } from "./log-file.ts"
@@ -15,6 +16,8 @@ import { chownToConfinedUser } from "./workspace-owner.ts"
 
 type BuildContext = {
   readonly builder: Builder
+  readonly runtimes: NodeRuntimes | undefined
+  readonly hasArtifacts: boolean
   readonly packages: PackageCache
   /** The path of the commit's tar archive. */
   readonly source: string
@@ -27,7 +30,7 @@ type BuildContext = {
 export async function runBuild(
   app: AppName,
   spec: Extract<JobSpec, { kind: "build" }>,
-  { builder, packages: cache, source, workspace, log, logFile }: BuildContext,
+  { builder, runtimes, hasArtifacts, packages: cache, source, workspace, log, logFile }: BuildContext,
   signal: AbortSignal,
 ): Promise<JobOutcome> {
   const [tree, scratch] = [join(workspace, "tree"), join(workspace, "scratch")]
@@ -36,7 +39,10 @@ export async function runBuild(
   await untar(source, tree)
   const site = spec.static === undefined ? undefined : siteOf(spec.static, await walk(tree))
   const { variables, secrets = {} } = variablesOf(spec)
-  const packages = await cache.find(tree, spec.command, variables)
+  const runtime = await runtimes?.forBuild({ app, tree, variables: variables ?? {}, hasArtifacts }, signal)
+  if (runtime?.kind === "failed") return runtime
+  if (runtime) log.write(Buffer.from(`immunity: using Node ${runtime.version}, because ${runtime.because}\n`))
+  const packages = await cache.find(tree, spec.command, variables, runtime?.version)
   if (packages && (await cache.restore(app, packages, tree, workspace)))
     log.write(
       Buffer.from(
@@ -53,6 +59,7 @@ export async function runBuild(
     workspace: tree,
     scratch,
     jobFolder: workspace,
+    path: runtime?.path,
     command: spec.command,
     output: spec.output,
     network: spec.network,
@@ -64,7 +71,7 @@ export async function runBuild(
   const built = await builder.build(request, log.write, signal)
   if (built.kind === "built") {
     if (packages) await cache.save(app, packages, built.digest)
-    return built
+    return runtime ? { ...built, node: runtime.version } : built
   }
   // An engine's error may quote the build's output, which has not passed through the log.
   const reason = new SecretMask(Object.values(secrets)).replace(built.because)

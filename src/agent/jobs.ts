@@ -7,6 +7,7 @@ import type { Readable } from "node:stream"
 import { pipeline } from "node:stream/promises"
 import { commitOf } from "../core/model/configuration.ts"
 import type { AppName, CommitId, Digest, JobId } from "../core/model/ids.ts"
+import { nodeVariable } from "../core/model/node-variable.ts"
 import type { Instant } from "../core/model/time.ts"
 import type { JobSpec } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
@@ -16,6 +17,7 @@ import type { Trees } from "../ports/artifacts.ts"
 import type { Builder } from "../ports/builder.ts"
 import type { Clock } from "../ports/clock.ts"
 import type { Log } from "../ports/log.ts"
+import type { NodeRuntimes } from "../ports/node-runtimes.ts"
 import type { Sandbox } from "../ports/sandbox.ts"
 import { discard } from "./artifacts.ts"
 import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts"
@@ -34,6 +36,9 @@ export type JobParts = {
   readonly sandbox: Sandbox
   readonly artifacts: Trees
   readonly path: string
+  /** Absent where instances do not run on this server's Node. */
+  readonly runtimes?: NodeRuntimes | undefined
+  readonly hasArtifacts?: (app: AppName) => boolean
   /** Absent: nothing is logged. */
   readonly log?: Log | undefined
 }
@@ -245,9 +250,11 @@ export class Jobs {
       throw new Error(
         `the commit's files exceed ${maxSource / 1024 ** 2} MiB in total; move large files out of the repository`,
       )
-    const { builder, dir } = this.#parts
+    const { builder, dir, runtimes, hasArtifacts } = this.#parts
     const context = {
       builder,
+      runtimes,
+      hasArtifacts: hasArtifacts?.(app) ?? false,
       packages: this.#packages,
       source,
       workspace,
@@ -272,10 +279,12 @@ export class Jobs {
     } else await this.#parts.artifacts.copy(spec.digest, tree)
     await mkdir(home)
     await chownToConfinedUser(home)
+    const version = spec.env?.[nodeVariable]
+    const runtime = version === undefined ? undefined : await this.#parts.runtimes?.forRelease(version)
     const env = {
       ...spec.env,
       ...configVariables(spec.configuration),
-      PATH: this.#parts.path,
+      PATH: runtime?.path ?? this.#parts.path,
       HOME: home,
       TMPDIR: home,
       CI: "true",

@@ -42,13 +42,14 @@ export class PackageCache {
     tree: string,
     command: string | undefined,
     variables: Readonly<Record<string, string>> = {},
+    node: string = process.versions.node,
   ): Promise<PackageFolder | undefined> {
     for (const { folder, locks, others } of kinds) {
       if (!command?.includes(folder) || (await exists(join(tree, folder)))) continue
       const read = (name: string) => plainFile(join(tree, name))
       if ((await Promise.all(locks.map(read))).every((text) => text === undefined)) continue
       const hash = createHash("sha256").update(
-        JSON.stringify([process.version, command, ...Object.entries(variables).sort()]),
+        JSON.stringify([`v${node}`, command, ...Object.entries(variables).sort()]),
       )
       for (const name of [...locks, ...others]) hash.update(`\0${name}\0`).update((await read(name)) ?? "")
       return { folder, key: hash.digest("hex") }

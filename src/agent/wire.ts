@@ -52,7 +52,8 @@ const Health = Type.Object(
 const variable = Type.String({ pattern: "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$" })
 const Env = Type.Record(variable, Type.String({ maxLength: 20_000, pattern: "^[^\\u0000]*$" }), {
   ...only,
-  maxProperties: 500,
+  // Those of immunity.yaml, and the release's Node.
+  maxProperties: 501,
 })
 const folders = Type.Array(Type.String({ pattern: dataFolder }), { maxItems: 20 })
 const Run = Type.Object(

@@ -55,6 +55,12 @@ export function printApp(app: AppView): void {
   for (const { name, strength } of app.regions)
     if (strength)
       line(`  ${strength.attention ? "!" : "-"} ${strength.attention ?? `${name}: ${strength.sentence}`}`)
+  const runtimes = Map.groupBy(app.regions, ({ serving }) => serving?.node)
+  for (const [node, regions] of runtimes)
+    if (node)
+      line(
+        `  runtime: Node ${node}${runtimes.size > 1 ? ` in ${regions.map(({ name }) => name).join(", ")}` : ""}`,
+      )
   for (const { name, reachable = [] } of app.regions)
     for (const { commit, until } of reachable)
       line(`  - ${name}: open tabs can still reach ${commit}${untilWhen(until)}`)

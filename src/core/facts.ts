@@ -164,7 +164,14 @@ function jobEnded(draft: Draft, fact: Extract<Fact, { type: "job-ended" }>): und
       const isTried = commit.state.name === "building" && commit.state.bisects
       const order = isTried && bisection ? orderBetween(draft.state, bisection) : nextRelease
       draft.conclude(
-        { type: "build-succeeded", commit: commit.id, digest: outcome.digest, bytes: outcome.bytes, order },
+        {
+          type: "build-succeeded",
+          commit: commit.id,
+          digest: outcome.digest,
+          bytes: outcome.bytes,
+          order,
+          ...(outcome.node && { node: outcome.node }),
+        },
         "the build succeeded",
       )
     } else {

@@ -150,8 +150,11 @@ export const ownArgv = (...args: readonly string[]): readonly string[] => [
   ...args,
 ]
 
-/** The PATH of builds, tests and instances: this Node, the system's folders, then the agent's own PATH. */
-export function toolPath(): string {
-  const folders = `${dirname(process.execPath)}:/usr/local/bin:/usr/bin:/bin:${process.env.PATH ?? ""}`
-  return [...new Set(folders.split(":").filter(isAbsolute))].join(":")
-}
+/** The PATH of jobs and instances without a Node of their own: this Node, then the server's programs. */
+export const toolPath = (): string => asPath(`${dirname(process.execPath)}:${serverPath()}`)
+
+/** The system's folders, then the agent's own PATH. */
+export const serverPath = (): string => asPath(`/usr/local/bin:/usr/bin:/bin:${process.env.PATH ?? ""}`)
+
+export const asPath = (folders: string): string =>
+  [...new Set(folders.split(":").filter(isAbsolute))].join(":")

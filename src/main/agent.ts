@@ -10,6 +10,7 @@ import { joinFleet, joinOnce, readIdentity } from "../agent/trust/identity.ts"
 import type { GatewayMetrics } from "../core/model/policy.ts"
 import { type ComputeChoice, noEngine } from "../installation/compute-choice.ts"
 import { agentFolderMode, keyIn, makeFolder, ownArgv, toolPath } from "../installation/folders.ts"
+import { serverNodes } from "../installation/server-nodes.ts"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
 import { program } from "../lib/version.ts"
@@ -146,13 +147,15 @@ async function providersFor(choice: ComputeChoice, dir: string, path: string, ho
       dir: join(dir, "driver"),
       path,
     })
+    const runtimes = choice.kind === "process" ? serverNodes(resolve(dir)) : undefined
     return {
       artifacts,
+      runtimes,
       transfer: artifacts,
       builder: processBuilder({ sandbox, artifacts, path }),
       compute:
         choice.kind === "process"
-          ? processCompute({ dir, artifacts, clock, path, host })
+          ? processCompute({ dir, artifacts, clock, path, runtimes, host })
           : scriptCompute({ dir, driver: driver(), clock, artifactAt: artifacts.at, host }),
     }
   }

@@ -27,6 +27,8 @@ export type BuildSpec = BuildVariables & {
   readonly scratch: string
   /** Contains `workspace` and `scratch`; the folders of other jobs are beside it. */
   readonly jobFolder?: string | undefined
+  /** The PATH of the command, with the release's Node; absent: the builder's own. */
+  readonly path?: string | undefined
   readonly command: string | undefined
   readonly output: string
   readonly network: "none" | "allowed"

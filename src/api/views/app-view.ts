@@ -2,6 +2,7 @@ import { nextDrillAt } from "../../core/drills/drill.ts"
 import { activeRollouts } from "../../core/lifecycle/operator-actions.ts"
 import { whyBehind } from "../../core/lifecycle/stale-journal.ts"
 import { shortCommit } from "../../core/model/ids.ts"
+import type { Policy } from "../../core/model/policy.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { newestRelease } from "../../core/releases/newest-release.ts"
 import { blockOf, releaseOf } from "../../core/releases/soundness.ts"
@@ -106,6 +107,7 @@ function regionView(app: Application, region: Region, at: Instant): RegionView {
       commit: shortCommit(stable.release),
       subject: app.releases[stable.release]?.subject ?? "",
       rollout: stable.number,
+      node: usesNode(stable.policy) ? app.releases[stable.release]?.node : undefined,
       blocked: blockedIn(app, stable.release),
     },
     reachable: reachableReleases(app, region, at),
@@ -126,6 +128,11 @@ function regionView(app: Application, region: Region, at: Instant): RegionView {
     last: last && summaryOf(app, last),
   }
 }
+
+const usesNode = ({ run, build }: Policy): boolean =>
+  /\b(?:node|node_modules|npm|npx|pnpm|yarn)\b/.test(
+    `${build.static === undefined ? run.start : ""} ${build.command ?? ""}`,
+  )
 
 function reachableReleases(app: Application, region: Region, at: Instant): RegionView["reachable"] {
   const reachable = (regionRoute(app, region)?.skew?.kept ?? [])

@@ -1,5 +1,6 @@
 import { valuesIn } from "../model/configuration.ts"
 import type { RegionName } from "../model/ids.ts"
+import { nodeVariable } from "../model/node-variable.ts"
 import type { HealthPolicy, Policy, RunPolicy } from "../model/policy.ts"
 import type { Release } from "../state/application.ts"
 import type { InstanceSpec } from "../state/effects.ts"
@@ -25,7 +26,21 @@ export function instanceSpec(
   const { version } = release.configuration
   const configuration =
     version > 0 ? { configuration: { version, values: valuesIn(release.configuration, region) } } : {}
-  return { id, server, region, release: release.id, digest: release.digest, run, ...configuration }
+  return {
+    id,
+    server,
+    region,
+    release: release.id,
+    digest: release.digest,
+    run: withRuntime(release, run),
+    ...configuration,
+  }
+}
+
+/** The server of a static site is Immunity's own code, so it runs on Immunity's own Node. */
+function withRuntime({ node, policy }: Release, run: RunPolicy): RunPolicy {
+  const isSiteServer = policy.build.static !== undefined && run.start === policy.run.start
+  return node === undefined || isSiteServer ? run : { ...run, env: { ...run.env, [nodeVariable]: node } }
 }
 
 export function runPolicyOf(policy: Policy, type: string): RunPolicy {

@@ -69,7 +69,7 @@ export function onBranch(app: Application, ids: readonly string[], has: boolean)
 
 export function built(
   app: Application,
-  event: { commit: string; digest: `sha256:${string}`; bytes: number; order: number },
+  event: Extract<Recorded["event"], { type: "build-succeeded" }>,
   at: number,
 ): Application {
   const commit = app.commits.find((known) => known.id === event.commit)
@@ -90,6 +90,7 @@ export function built(
         configuredBy: [],
         bytes: event.bytes,
         builtAt: at,
+        ...(event.node && { node: event.node }),
         irreversible: commit.irreversible,
         policy,
         subject: commit.subject,

@@ -1,5 +1,6 @@
 import { type Configuration, type ConfigValue, secretKeys, valuesIn } from "../model/configuration.ts"
 import type { RegionName } from "../model/ids.ts"
+import { nodeVariable } from "../model/node-variable.ts"
 import type { BuildPolicy } from "../model/policy.ts"
 import type { Release } from "../state/application.ts"
 import type { JobVariables } from "../state/effects.ts"
@@ -18,10 +19,11 @@ export function buildVariables(
 }
 
 /** Tests and hooks get the application's environment only where it has opted in with `run.config: env`. */
-export function testVariables({ policy, configuration }: Release, region: RegionName): JobVariables {
-  if (policy.run.config !== "env") return {}
+export function testVariables({ policy, configuration, node }: Release, region: RegionName): JobVariables {
+  const runtime = node === undefined ? undefined : { [nodeVariable]: node }
+  if (policy.run.config !== "env") return runtime ? { env: runtime } : {}
   return {
-    env: policy.run.env,
+    env: { ...policy.run.env, ...runtime },
     ...fromEntries(configuration.version, Object.entries(valuesIn(configuration, region))),
   }
 }

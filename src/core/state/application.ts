@@ -215,6 +215,8 @@ export type Release = {
   readonly configuredBy: readonly string[]
   readonly bytes: number
   readonly builtAt: Instant
+  /** The version of Node that it runs on. Absent: its image's, or for older builds Immunity's own. */
+  readonly node?: string | undefined
   readonly irreversible: boolean
   readonly policy: Policy
   readonly subject: string

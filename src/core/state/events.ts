@@ -117,6 +117,7 @@ export type Event =
       readonly digest: Digest
       readonly bytes: number
       readonly order: number
+      readonly node?: string | undefined
     }
   | {
       readonly type: "build-failed"

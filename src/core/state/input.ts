@@ -200,7 +200,8 @@ export type Fact =
   | { readonly type: "tick" }
 
 export type JobOutcome =
-  | { readonly kind: "built"; readonly digest: Digest; readonly bytes: number }
+  /** `node`: the version of Node that the artifact was built for, where the server provides it. */
+  | { readonly kind: "built"; readonly digest: Digest; readonly bytes: number; readonly node?: string }
   | { readonly kind: "passed" }
   | { readonly kind: "failed"; readonly because: string }
 

@@ -30,7 +30,7 @@ export async function runCommand(
           SOURCE_DATE_EPOCH: String(Math.floor(Math.max(spec.origin?.committedAt ?? 0, zipEpoch) / 1_000)),
           ...spec.variables,
           ...spec.secrets,
-          PATH: parts.path,
+          PATH: spec.path ?? parts.path,
           HOME: spec.scratch,
           TMPDIR: spec.scratch,
           IMMUNITY_COMMIT: spec.commit,

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process"
-import { realpathSync, statSync } from "node:fs"
-import { dirname } from "node:path"
+import { realpathSync } from "node:fs"
 import { shellQuoted } from "../../core/model/shell.ts"
+import { closedAbove } from "../../lib/closed-folders.ts"
 import { idsInUse } from "./machine-inspection.ts"
 
 /** Distributions agree that ids from 60578 to 61183 are unassigned. */
@@ -36,11 +36,6 @@ export function isolationIn(folder: string): Isolation {
     hasAccounts: false,
     warning: `Instances run as root because ${cause}, then restart the agent and deploy again.`,
   }
-}
-
-function closedAbove(path: string): readonly string[] {
-  const above = dirname(path) === path ? [] : closedAbove(dirname(path))
-  return statSync(path).mode & 0o001 ? above : [...above, path]
 }
 
 const quoted = (path: string): string => (/^[\w./-]+$/.test(path) ? path : shellQuoted(path))

@@ -18,7 +18,6 @@ const Package = Type.Partial(
     scripts: words,
     dependencies: words,
     devDependencies: words,
-    engines: Type.Partial(Type.Object({ node: Type.String() })),
   }),
 )
 type Package = Static<typeof Package>
@@ -57,7 +56,7 @@ export function nodeProject(project: Project, given?: string): Found | undefined
     build,
     buildConfig: output.scripts?.build ? publicVariables(project) : [],
     adapt: (command: string): string => withInstalledPrograms(viaNpm(command, output)),
-    notes: [...engineNotes(output), ...dependent],
+    notes: dependent,
   }
   if (site !== undefined)
     return { ...common, start: { static: site }, env: {}, health: "/healthz", isFrontend: true }
@@ -213,13 +212,4 @@ function buildOf(
   // Yarn would look for Plug'n'Play files, which the install does not write.
   if (builds) steps.push(`${manager === "yarn" ? "npm" : manager} run build`)
   return { build: steps.length > 0 ? steps.join(" && ") : undefined, dependent: notes }
-}
-
-/** Instances run with the same Node as this program. */
-function engineNotes({ engines }: Package): readonly string[] {
-  const wanted = engines?.node?.trim().match(/^[\^~=v]*(\d+)(?:\.[\dx*]+){0,2}$/)?.[1]
-  const [ours = ""] = process.versions.node.split(".")
-  return wanted === undefined || wanted === ours
-    ? []
-    : [`package.json requires Node ${wanted}, but instances will run Node ${ours}`]
 }

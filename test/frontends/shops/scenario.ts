@@ -83,7 +83,7 @@ export async function shopScenario(
     await report.check(name, "canary of a security fix", () => canary({ version: "v4", isFixed: true }, "v2"))
     await report.check(name, "protected file", async () => {
       await promote()
-      for (const headers of [{}, { "sec-fetch-dest": "script" }])
+      for (const headers of [{ "sec-fetch-dest": "image" }, { "sec-fetch-dest": "script" }])
         equal((await fetch(new URL(protectedPath, url), { headers })).status, 404)
       ok((await project.immunity("status", name)).includes("open tabs can still reach"))
       await project.immunity("pools", "close", name, "--reason", "security fix", "--yes")

@@ -64,6 +64,7 @@ function Notes({ region, now }: { readonly region: RegionView; readonly now: num
   const { serving, reachable, strength, drill } = region
   return (
     <>
+      {serving?.node && <small>Node {serving.node}</small>}
       {serving?.blocked && <small>Quarantined: {serving.blocked}</small>}
       {reachable?.map(({ commit, until }) => (
         <small>

@@ -130,6 +130,8 @@ export const RegionView = Type.Object({
       commit: Type.String(),
       subject: Type.String(),
       rollout: Type.Number(),
+      /** The version of Node, if its commands use one that the server provides. */
+      node: maybe(Type.String()),
       /** Why the release would not be deployed again: it failed, or its commit was withdrawn. */
       blocked: maybe(Type.String()),
     }),

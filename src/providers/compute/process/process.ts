@@ -3,6 +3,7 @@ import { chmod, chown, mkdir, readdir, readFile } from "node:fs/promises"
 import { constants } from "node:os"
 import { join } from "node:path"
 import type { AppName } from "../../../core/model/ids.ts"
+import { nodeVariable } from "../../../core/model/node-variable.ts"
 import type { Difference, Exit } from "../../../core/state/events.ts"
 import { writeAtomically } from "../../../lib/atomic-file.ts"
 import { discard } from "../../../lib/file-trees.ts"
@@ -10,6 +11,7 @@ import { PortRange } from "../../../lib/port-range.ts"
 import type { Artifacts, SharedCopies } from "../../../ports/artifacts.ts"
 import type { Clock } from "../../../ports/clock.ts"
 import type { Compute, ComputeSpec, RunningInstance, TaskStreams } from "../../../ports/compute.ts"
+import type { NodeRuntimes } from "../../../ports/node-runtimes.ts"
 import type { Fence } from "../../../ports/router.ts"
 import { type Account, become, freeAccountId, type Isolation, isolationIn } from "../accounts.ts"
 import { DataFolders } from "../data-folders.ts"
@@ -50,8 +52,9 @@ export type ProcessComputeParts = {
   readonly dir: string
   readonly artifacts: Artifacts & SharedCopies
   readonly clock: Clock
-  /** The PATH of instances. */
+  /** The PATH of instances whose release names no Node. */
   readonly path: string
+  readonly runtimes?: NodeRuntimes | undefined
   /** The address on which instances listen, passed to them as HOST; absent: loopback, without HOST. */
   readonly host?: string | undefined
   /** How long a new instance may open ports and set itself up, in milliseconds; a minute by default. */
@@ -141,6 +144,8 @@ class ProcessCompute implements Compute {
 
   async #startIn(home: string, { secretEnv, ...spec }: ComputeSpec, app: AppName): Promise<void> {
     await mkdir(join(this.#parts.dir, "logs"), { recursive: true })
+    const version = spec.run.env[nodeVariable]
+    const runtime = version === undefined ? undefined : await this.#parts.runtimes?.forRelease(version)
     const prepared = await this.#prepare(home, spec, app)
     const account = accountOf(prepared)
     const port = await this.#ports.free(
@@ -161,7 +166,7 @@ class ProcessCompute implements Compute {
           METRICS_PORT: String(port + 1),
           ...spec.run.env,
           ...secretEnv,
-          PATH: this.#parts.path,
+          PATH: runtime?.path ?? this.#parts.path,
           HOME: join(home, "tmp"),
           TMPDIR: join(home, "tmp"),
           PORT: String(port),
@@ -187,6 +192,7 @@ class ProcessCompute implements Compute {
         port,
         pid,
         ...prepared,
+        ...(runtime?.warning && { warnings: [...(prepared.warnings ?? []), runtime.warning] }),
         start: startOf(pid),
         scope: pidScope(),
         startedAt,

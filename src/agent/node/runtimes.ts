@@ -1,0 +1,157 @@
+import { execFile } from "node:child_process"
+import { lstat, mkdir, readFile } from "node:fs/promises"
+import { dirname, join } from "node:path"
+import { promisify } from "node:util"
+import type { AppName } from "../../core/model/ids.ts"
+import { readJson, writeAtomically } from "../../lib/atomic-file.ts"
+import { errorText } from "../../lib/error-text.ts"
+import { Turns } from "../../lib/turns.ts"
+import type { BuildRuntime, NodeRuntimes, RuntimeRequest } from "../../ports/node-runtimes.ts"
+import { type InstalledNode, installedNodes } from "./installed.ts"
+import { type Declarations, firstSuitable, majorToFetch, requirementIn } from "./requirement.ts"
+
+export type NodeRuntimeParts = {
+  /** The agent's folder, which holds each application's default version. */
+  readonly dir: string
+  /** Where to look for a Node, in order of preference. A folder may contain `*`. */
+  readonly folders: readonly string[]
+  /** The PATH without a chosen Node. */
+  readonly path: string
+  /** The script that fetches a Node, and the folder in which it installs them. */
+  readonly fetch: { readonly script: string; readonly into: string }
+}
+
+const fetchTimeoutMs = 10 * 60_000
+/** An instance that is being restarted must not wait for a fetch that has just failed. */
+const refetchAfterMs = 10 * 60_000
+const maxDeclarationBytes = 1024 ** 2
+
+const own: InstalledNode = { version: process.versions.node, folder: dirname(process.execPath) }
+const majorOf = (version: string): number => Number.parseInt(version, 10)
+
+/** Chooses the Node of a build from the commit's own files, and finds the same one again for its instances. */
+export class ServerNodes implements NodeRuntimes {
+  readonly #parts: NodeRuntimeParts
+  readonly #turns = new Turns()
+  readonly #fetchFailedAt = new Map<number, number>()
+
+  constructor(parts: NodeRuntimeParts) {
+    this.#parts = parts
+  }
+
+  async forBuild(request: RuntimeRequest, signal: AbortSignal): Promise<BuildRuntime> {
+    try {
+      const installed = await this.#installed()
+      const usual = await this.#usualNode(request, installed)
+      const required = requirementIn(await declarationsIn(request))
+      if (!required) return this.#chosen(usual, "the commit names no version in .nvmrc or package.json")
+      const { source, text, range } = required
+      const node =
+        firstSuitable([usual, ...installed], range) ??
+        (await this.#fetch(majorToFetch(range), signal).then(async () =>
+          firstSuitable(await this.#installed(), range),
+        ))
+      if (node) return this.#chosen(node, `${source} asks for ${text}`)
+      const available = [...new Set(installed.map(({ version }) => version))].join(", ")
+      return {
+        kind: "failed",
+        because: `${source} asks for Node ${text}, but this server has only ${available} and could not fetch it. Install it where all users can run it, or choose another version with NODE_VERSION in build.env`,
+      }
+    } catch (error) {
+      return { kind: "failed", because: errorText(error) }
+    }
+  }
+
+  async forRelease(version: string): Promise<{ readonly path: string; readonly warning?: string }> {
+    const major = majorOf(version)
+    const find = async (): Promise<InstalledNode | undefined> => {
+      const installed = await this.#installed()
+      return (
+        installed.find((node) => node.version === version) ??
+        installed.find((node) => majorOf(node.version) === major)
+      )
+    }
+    const mayFetch = Date.now() > (this.#fetchFailedAt.get(major) ?? 0) + refetchAfterMs
+    const node = (await find()) ?? (mayFetch ? await this.#fetch(major).then(find) : undefined)
+    if (node) return { path: await this.#pathWith(node) }
+    // Refusing to start would turn an upgrade of the operating system into an outage.
+    return {
+      path: await this.#pathWith(own),
+      warning: `An instance runs on Node ${own.version}, because its release was built with ${version}, which its server lacks. Install Node ${major} there, or release a commit that names another version in .nvmrc.`,
+    }
+  }
+
+  async #installed(): Promise<readonly InstalledNode[]> {
+    const { folders, fetch } = this.#parts
+    return [...(await installedNodes([...folders, join(fetch.into, ".node.v[0-9]*", "bin")])), own]
+  }
+
+  /**
+   * The Node for a commit that names none: the server's at the application's first build, from then on the same
+   * major version. An application that was built before versions were recorded has always had Immunity's own.
+   */
+  #usualNode(
+    { app, hasArtifacts }: RuntimeRequest,
+    installed: readonly InstalledNode[],
+  ): Promise<InstalledNode> {
+    const file = join(this.#parts.dir, "node-versions.json")
+    return this.#turns.run("defaults", async () => {
+      const stored = ((await readJson(file)) ?? {}) as Readonly<Record<AppName, number>>
+      const known = Object.hasOwn(stored, app) ? stored[app] : hasArtifacts ? majorOf(own.version) : undefined
+      const node = installed.find(({ version }) => majorOf(version) === known) ?? installed[0] ?? own
+      const major = majorOf(node.version)
+      if (stored[app] !== major) await writeAtomically(file, JSON.stringify({ ...stored, [app]: major }))
+      return node
+    })
+  }
+
+  async #chosen(node: InstalledNode, because: string): Promise<BuildRuntime> {
+    return { kind: "chosen", version: node.version, path: await this.#pathWith(node), because }
+  }
+
+  /** A system folder is not moved forward needlessly, because it would hide other programs. */
+  async #pathWith({ folder }: InstalledNode): Promise<string> {
+    const { path } = this.#parts
+    const [first] = await installedNodes(path.split(":"))
+    return first?.folder === folder ? path : `${folder}:${path}`
+  }
+
+  #fetch(major: number, signal?: AbortSignal): Promise<void> {
+    const { script, into } = this.#parts.fetch
+    return this.#turns.run(`fetch ${major}`, async () => {
+      try {
+        await mkdir(into, { recursive: true })
+        const args = [join(into, `.node.v${major}`), String(major), String(major)]
+        await promisify(execFile)(script, args, { timeout: fetchTimeoutMs, ...(signal && { signal }) })
+      } catch {
+        this.#fetchFailedAt.set(major, Date.now())
+      }
+    })
+  }
+}
+
+async function declarationsIn({ tree, variables }: RuntimeRequest): Promise<Declarations> {
+  // A link could lead to a file of the server, whose first line an error would quote.
+  const read = async (name: string): Promise<string | undefined> => {
+    const file = await lstat(join(tree, name)).catch(() => undefined)
+    if (!file?.isFile() || file.size > maxDeclarationBytes) return undefined
+    const bytes = await readFile(join(tree, name))
+    return new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8").decode(bytes)
+  }
+  return {
+    "build.env.NODE_VERSION": variables.NODE_VERSION,
+    ".nvmrc": await read(".nvmrc"),
+    ".node-version": await read(".node-version"),
+    "engines.node in package.json": enginesIn(await read("package.json")),
+  }
+}
+
+/** The package manager reports a file that is not valid. */
+function enginesIn(text: string | undefined): string | undefined {
+  try {
+    const { engines } = JSON.parse(text ?? "{}") as { readonly engines?: { readonly node?: unknown } }
+    return typeof engines?.node === "string" ? engines.node : undefined
+  } catch {
+    return undefined
+  }
+}

@@ -52,7 +52,7 @@ const Health = Type.Object(
 const variable = Type.String({ pattern: "^(?!LD_)[A-Za-z_][A-Za-z0-9_]{0,200}$" })
 const Env = Type.Record(variable, Type.String({ maxLength: 20_000, pattern: "^[^\\u0000]*$" }), {
   ...only,
-  // Those of immunity.yaml, and the release's Node.
+  // The 500 variables of immunity.yaml, and the release's Node.
   maxProperties: 501,
 })
 const folders = Type.Array(Type.String({ pattern: dataFolder }), { maxItems: 20 })

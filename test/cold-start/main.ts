@@ -7,7 +7,7 @@ import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { Project } from "../apps/project.ts"
 import { print, Report } from "../apps/report.ts"
 import { Cluster } from "../support/cluster.ts"
-import { until } from "../support/until.ts"
+import { pause, until } from "../support/until.ts"
 import { type Service, services } from "./services.ts"
 
 const { values: options } = parseArgs({
@@ -54,9 +54,18 @@ async function scenario({ name, run, files, paths, slower, needs }: Service, por
     }
     project.write(slower)
     await report.check(name, "release that stays slow", async () => {
-      const { phase, sentence } = (await project.follow(project.commit("Become slower"))).summary
-      ok(phase === "rolled-back" || phase === "halted", sentence)
-      return sentence
+      const commit = project.commit("Become slower")
+      const stopped = await until(
+        "the end of the rollout",
+        async () => {
+          await pause(1_000)
+          const app = await cluster.plane.app(name)
+          return (app.locks.length > 0 || app.regions[0]?.serving?.commit === commit) && app
+        },
+        30 * 60_000,
+      )
+      ok(stopped.locks.length > 0, stopped.sentence)
+      return stopped.sentence
     })
   } finally {
     clearInterval(traffic)

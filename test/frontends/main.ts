@@ -1,6 +1,5 @@
-// Releases generated Vite and Next.js applications, and the shops of `shops/`, while Chromium uses them.
-// `--only vite-shop` runs one.
-// `--window 1m` shortens the analysis and the bake. With `--skew-protection none`, the run must fail.
+// Releases Vite and Next.js applications and the shops of `shops/` while Chromium uses them; `--only vite-shop`
+// runs one. `--window 1m` shortens the first two. With `--skew-protection none`, the run must fail.
 import { deepEqual, equal, ok } from "node:assert/strict"
 import { parseArgs } from "node:util"
 import type { RolloutView } from "../../src/api/contract/views.ts"

@@ -17,8 +17,7 @@ import { amountsIn } from "./statistic.ts"
 
 /**
  * The start of the canary's instances, as one latency metric shows it. While they are cold, evidence of a
- * slowdown is discarded unless a second, lenient test proves more than a start explains. Discarding evidence
- * cannot add false alarms.
+ * slowdown is discarded, which cannot add false alarms, unless a lenient test proves more than a start explains.
  */
 export type ColdStart = {
   /** The beginning of the latest warm-up, since each step may add instances. */
@@ -34,14 +33,14 @@ export type ColdStart = {
 }
 
 /** For this long after a step, any instance may be mildly slower. */
-const graceTime: Duration = 2 * 60_000
+export const graceTime: Duration = 2 * 60_000
 const mild = { ratio: 2, ms: 50 }
 /** Without a record of the previous start, an instance may be this much slower for this many requests. */
 const unknownStart = { ms: 1_000, requests: 300 }
 /** The canary may be this many times as slow as the previous release was, and take as many times as long. */
 const slack = 2
 /** The time that a slowdown which persists gets to show again, before a window may end. */
-const recheckTime: Duration = 60_000
+export const recheckTime: Duration = 60_000
 
 type Fold = {
   readonly policy: MetricPolicy

@@ -101,3 +101,53 @@ describe("a canary that starts cold", () => {
     expect(because).toContain("(during the warm-up)")
   })
 })
+
+describe("a single endpoint that starts cold", () => {
+  /** The verdict on it every five seconds. `bits`: its response time as a power of two, in milliseconds. */
+  function verdictsOn(bits: (second: number) => number) {
+    const signals = { enabled: ["endpoints"], accept: [] } as const
+    const comparison = new Comparison({
+      metrics: [],
+      signals,
+      minSamples: 0,
+      compared: true,
+      answersWithin: 0,
+      allowsColdStart: true,
+    })
+    const counts = (n: number, ms: number) => ({
+      "GET /report": { "status:200": n, prompt: n, [`ms:${ms}`]: n },
+    })
+    return Array.from({ length: 60 }, (_, i) => {
+      const [from, to] = [5_000 * i, 5_000 * (i + 1)]
+      const signal = {
+        kind: "endpoints",
+        weight: 0.25,
+        canary: counts(3, bits(5 * i)),
+        baseline: counts(9, 4),
+      } as const
+      comparison.hear({
+        stage: "shifting",
+        step: 0,
+        from,
+        to,
+        judged: true,
+        measurements: [{ metric: "signal:endpoints", from, to, signal }],
+      })
+      return comparison.verdicts()[0]
+    })
+  }
+  const secondsUntilWorse = (verdicts: (Verdict | undefined)[]) =>
+    5 * verdicts.findIndex((one) => one?.kind === "worse")
+
+  it("passes if it is slow for its first minute only", () => {
+    const verdicts = verdictsOn((second) => (second < 60 ? 9 : 4))
+    expect(verdicts.map((one) => one?.kind)).not.toContain("worse")
+    expect([verdicts[12]?.pending, verdicts.at(-1)?.kind]).toEqual([true, "ok"])
+  })
+
+  it("is stopped if it stays slow, and at once if it takes seconds", () => {
+    expect(secondsUntilWorse(verdictsOn(() => 9))).toBeGreaterThanOrEqual(120)
+    expect(secondsUntilWorse(verdictsOn(() => 9))).toBeLessThan(160)
+    expect(secondsUntilWorse(verdictsOn(() => 12))).toBe(25)
+  })
+})

@@ -1,5 +1,6 @@
+import { graceTime } from "../../core/judge/cold-start.ts"
 import { recordStarts, type StartRecord } from "../../core/judge/previous-start.ts"
-import { withoutLatencies } from "../../core/judge/signals/endpoints.ts"
+import type { ColdAllowance } from "../../core/judge/signals/cold-endpoints.ts"
 import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
@@ -68,13 +69,11 @@ export class Comparison {
     if (intervals.length > 0) this.#judge.tryAgain()
   }
 
-  hear({ judged, measurements: all, step, from }: Interval): void {
+  hear({ judged, measurements: all, step, from, to }: Interval): void {
     // Default signals are collected after the warm-up only.
-    for (const { signal } of all) {
-      if (!signal) continue
-      const isCold = signal.kind === "endpoints" && this.#judge.isCanaryCold()
-      this.#signals = observeSignal(this.#signals, isCold ? withoutLatencies(signal) : signal, this.#basis)
-    }
+    for (const { signal } of all)
+      if (signal)
+        this.#signals = observeSignal(this.#signals, signal, this.#basis, this.#coldAllowance(step, to))
     this.#isWarmUp = !judged
     const measurements = all.filter(({ signal }) => !signal)
     if (!judged) {
@@ -86,6 +85,12 @@ export class Comparison {
       this.#measured.add(measurement.metric)
       this.#judge.observe(measurement)
     }
+  }
+
+  #coldAllowance(step: number, at: Instant): ColdAllowance | undefined {
+    if (!this.#basis.allowsColdStart) return undefined
+    const isYoung = at < (this.#judgedSince.get(step) ?? at) + graceTime
+    return { at, slowdown: this.#judge.isCanaryCold() ? "any" : isYoung ? "under-a-second" : "none" }
   }
 
   verdicts(): readonly Verdict[] {

@@ -6,7 +6,7 @@ import { isFreshInSharedCache, mayComeFromCache } from "./caching.ts"
 
 const maxSections = 256
 
-/** What a route has seen of its pages. It is kept in memory, so each worker learns it from its own requests. */
+/** The pages that a route has served. They are kept in memory, so each worker learns from its own requests. */
 export class PageLoads {
   /** Whether a shared cache may serve pages, so that a browser can change release without the router's knowledge. */
   isCached = false

@@ -3,9 +3,8 @@ import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 
 /**
- * `navigation` replaces the page in a tab. `dependent-page` is HTML requested on behalf of an open page: a form
- * submission, a frame or a prefetch. `service-worker` is the update check of a worker, which replaces the pages
- * that it serves.
+ * `navigation` replaces the page in a tab, and a `service-worker` update the pages that the worker serves.
+ * `dependent-page` is HTML requested on behalf of an open page: a form submission, a frame or a prefetch.
  */
 export type RequestKind = "navigation" | "service-worker" | "dependent-page" | "other"
 

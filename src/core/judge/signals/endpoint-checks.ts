@@ -52,6 +52,7 @@ const rejections = anyOf(
 export const failures: Features = anyOf(serverErrors, rejections, is("loop"))
 export const responses: Features = anyOf(successes, failures)
 export const responseTimes: Features = bitsIn("ms:")
+export const responseTimesFromASecond: Features = bitsIn("ms:", 11)
 const redirects = statuses([301, 302, 303, 307, 308])
 
 export const checksFor = (tolerances: Tolerances): readonly Check[] => [

@@ -1,7 +1,16 @@
 import { isAccepted } from "../../answers/accepted.ts"
 import type { Counts, Sides, SignalData } from "../../model/signals.ts"
+import type { Instant } from "../../model/time.ts"
 import type { Summary } from "../../model/verdict.ts"
 import { formatCount } from "../format-numbers.ts"
+import {
+  type ColdAllowance,
+  type Excused,
+  isExplained,
+  isSlowdown,
+  pendingSlowdown,
+  withoutResponseTimes,
+} from "./cold-endpoints.ts"
 import {
   type Check,
   checksFor,
@@ -19,9 +28,14 @@ import { excessLogE, type Proportion, rateOf } from "./two-proportions.ts"
 export type EndpointsState = {
   readonly checks?: readonly Check[]
   readonly intervals: number
+  /** The end of the last interval, where cold instances are allowed for. */
+  readonly at?: Instant | undefined
   readonly endpoints: ReadonlyMap<string, Endpoint>
 }
-export type EndpointOptions = Tolerances & { readonly alpha: number }
+export type EndpointOptions = Tolerances & {
+  readonly alpha: number
+  readonly cold?: ColdAllowance | undefined
+}
 
 type Endpoint = {
   readonly name: string
@@ -32,6 +46,7 @@ type Endpoint = {
   /** By feature, the last intervals in which the canary showed it. */
   readonly seenIn: Readonly<Record<string, readonly number[]>>
   readonly regressions: readonly Regression[]
+  readonly excused?: Excused | undefined
 }
 
 export const noEndpoints: EndpointsState = { intervals: 0, endpoints: new Map() }
@@ -64,21 +79,39 @@ export function observeEndpoints(
       strata: { ...known?.strata, [weight]: addSides(known?.strata[weight] ?? nothing, counts) },
       total: addSides(known?.total ?? nothing, counts),
       seenIn,
+      excused: known?.excused,
     }
-    endpoints.set(name, { ...endpoint, regressions: regressionsOf(endpoint, checks, options.alpha) })
+    endpoints.set(
+      name,
+      excuse({ ...endpoint, regressions: regressionsOf(endpoint, checks, options.alpha) }, options.cold),
+    )
   }
-  return { checks, intervals: past.intervals + 1, endpoints }
+  return { checks, intervals: past.intervals + 1, at: options.cold?.at, endpoints }
 }
 
-/** The same interval without the canary's response times. Requests that hang still count. */
-export function withoutLatencies(data: Extract<SignalData, { kind: "endpoints" }>): SignalData {
-  const others = (counts: Counts): Counts =>
-    Object.fromEntries(Object.entries(counts).filter(([feature]) => !responseTimes.has(feature)))
-  const canary = Object.entries(data.canary).map(([name, counts]) => [name, others(counts)] as const)
-  return { ...data, canary: Object.fromEntries(canary) }
+/** Discards the canary's response times if they show a slowdown that cold instances explain. */
+function excuse(endpoint: Endpoint, cold: ColdAllowance | undefined): Endpoint {
+  const regression = endpoint.regressions.find(isSlowdown)
+  if (!regression || !cold || !isExplained(endpoint.total.canary, cold)) return endpoint
+  const strata = Object.entries(endpoint.strata).map(([weight, counts]) => [
+    weight,
+    withoutResponseTimes(counts),
+  ])
+  const seenIn = Object.entries(endpoint.seenIn).filter(([feature]) => !responseTimes.has(feature))
+  return {
+    ...endpoint,
+    strata: Object.fromEntries(strata),
+    total: withoutResponseTimes(endpoint.total),
+    seenIn: Object.fromEntries(seenIn),
+    regressions: endpoint.regressions.filter((other) => other !== regression),
+    excused: { at: cold.at, regression },
+  }
 }
 
-export function endpointsResult({ endpoints }: EndpointsState, accept: readonly string[]): SignalResult {
+export function endpointsResult(
+  { endpoints, at = 0 }: EndpointsState,
+  accept: readonly string[],
+): SignalResult {
   const compared = [...endpoints.values()].filter(isComparable)
   const failureRate = (side: keyof Sides<Counts>): Summary => {
     const counts = compared
@@ -98,7 +131,9 @@ export function endpointsResult({ endpoints }: EndpointsState, accept: readonly 
     canary,
     baseline,
     regressions: compared
-      .flatMap(({ regressions }) => regressions)
+      .flatMap(({ regressions, excused }) =>
+        regressions.some(isSlowdown) ? regressions : [...regressions, ...pendingSlowdown(excused, at)],
+      )
       .map((found) => (isWidespread && found.path === "status" ? { ...found, isClear: true } : found)),
     summary:
       compared.length === 0

@@ -2,6 +2,7 @@ import type { MetricPolicy } from "../../model/policy.ts"
 import type { SignalData, SignalName, SignalsPolicy } from "../../model/signals.ts"
 import { unreachable } from "../../model/unreachable.ts"
 import { defaultAlpha, type Verdict } from "../../model/verdict.ts"
+import type { ColdAllowance } from "./cold-endpoints.ts"
 import { type EndpointsState, endpointsResult, noEndpoints, observeEndpoints } from "./endpoints.ts"
 import { type LogsState, logsResult, noLogs, observeLogs } from "./logs.ts"
 import { type SignalResult, verdictOf } from "./regression.ts"
@@ -41,7 +42,12 @@ const alphaShares: Readonly<Record<SignalName, number>> = {
 export const alphaOfMetrics = ({ signals, alpha = defaultAlpha }: Settings): number =>
   alpha * (signals?.enabled ?? []).reduce((rest, name) => rest - alphaShares[name], 1)
 
-export function observeSignal(past: SignalsState, data: SignalData, settings: Settings): SignalsState {
+export function observeSignal(
+  past: SignalsState,
+  data: SignalData,
+  settings: Settings,
+  cold?: ColdAllowance,
+): SignalsState {
   const { alpha = defaultAlpha, metrics, signals } = settings
   switch (data.kind) {
     case "endpoints": {
@@ -49,6 +55,7 @@ export function observeSignal(past: SignalsState, data: SignalData, settings: Se
         alpha: alpha * alphaShares.endpoints,
         errorRate: toleratedBy(metrics, "error-proportion"),
         latencyMs: toleratedBy(metrics, "latency-quantile"),
+        cold,
       })
       const results = { ...past.results, endpoints: endpointsResult(endpoints, signals?.accept ?? []) }
       return { ...past, endpoints, results }

@@ -16,7 +16,7 @@ const { values: given } = parseArgs({
   options: { from: { type: "string" }, rate: { type: "string", default: "50" } },
 })
 /** Add the commit of every release. */
-const released = ["9769001", "73b371d"]
+const released = ["9769001", "73b371d", "a87d8e2"]
 const say = (line: string): void =>
   void process.stderr.write(`${new Date().toISOString().slice(11, 19)}  ${line}\n`)
 

@@ -2,7 +2,7 @@ import type { GroupSpec } from "../src/core/state/effects.ts"
 import type { AgentGroup } from "../src/ports/agent.ts"
 import type { SimInstance } from "./instance.ts"
 
-type SimGroup = { readonly app: string; spec: GroupSpec; size: number; created: number }
+type SimGroup = { readonly app: string; epoch: number; spec: GroupSpec; size: number; created: number }
 
 type Host = {
   readonly instances: ReadonlyMap<string, SimInstance>
@@ -27,9 +27,10 @@ export class Platform {
     return [...this.#host.instances.values()].filter((one) => one.group === group && !one.stopped)
   }
 
-  apply(app: string, spec: GroupSpec): void {
+  apply({ app, epoch }: { readonly app: string; readonly epoch: number }, spec: GroupSpec): void {
     const group = this.groups.get(spec.id) ?? {
       app,
+      epoch,
       spec,
       size: spec.size,
       created: this.#host.instances.size,
@@ -37,6 +38,7 @@ export class Platform {
     this.groups.set(spec.id, group)
     if (spec.revision !== group.spec.revision) group.size = spec.size
     group.spec = spec
+    group.epoch = epoch
     for (const id of spec.without) this.#host.stop(id)
     this.converge()
   }

@@ -228,7 +228,10 @@ export class Server {
     if (refusal) return refused(refusal)
     if (this.pruned.has(spec.digest) && !this.platform?.groups.has(spec.id))
       return refused(`there is no artifact ${spec.digest} on this server`)
-    this.platform?.apply(fence.app, spec)
+    const newest = this.platform?.groups.get(spec.id)
+    if (newest?.epoch === fence.epoch && spec.revision < newest.spec.revision)
+      return refused(`revision ${spec.revision} of ${spec.id} is older than ${newest.spec.revision}`)
+    this.platform?.apply(fence, spec)
     return { kind: "done" }
   }
 

@@ -28,6 +28,8 @@ export class ManagedGroups {
   readonly #parts: Parts
   /** Only until a member has passed once; from then on the platform's own check decides. */
   readonly #probes = new Map<InstanceId, Probe>()
+  /** The newest request for each group, so that a delayed copy of an earlier one cannot resize it. */
+  readonly #requested = new Map<GroupId, { readonly epoch: number; readonly revision: number }>()
   #last: readonly RunningGroup[] = []
   #summary = ""
 
@@ -51,7 +53,10 @@ export class ManagedGroups {
     const found = await this.#parts.platform.list(signal)
     const gone = found ? this.#last.filter(({ id }) => !found.some((group) => group.id === id)) : []
     this.#last = found ?? []
-    for (const { id } of gone) await this.#parts.secrets.forget(id)
+    for (const { id } of gone) {
+      this.#requested.delete(id)
+      await this.#parts.secrets.forget(id)
+    }
     const running = new Set(this.running)
     for (const [id, probe] of this.#probes) {
       if (running.has(id)) continue
@@ -80,6 +85,13 @@ export class ManagedGroups {
   async apply(fence: Fence, spec: GroupSpec, signal: AbortSignal): Promise<AgentResult> {
     const refusal = await this.#reasonToRefuse(fence, spec.id, spec.without, signal)
     if (refusal !== undefined) return { kind: "refused", because: refusal }
+    const newest = this.#requested.get(spec.id)
+    if (newest?.epoch === fence.epoch && spec.revision < newest.revision)
+      return {
+        kind: "refused",
+        because: `revision ${spec.revision} of ${spec.id} is older than ${newest.revision}`,
+      }
+    this.#requested.set(spec.id, { epoch: fence.epoch, revision: spec.revision })
     const variables = spec.run.config === "env" ? { secretEnv: configVariables(spec.configuration) } : {}
     const run = { ...spec.run, env: { ...spec.run.env, IMMUNITY_CACHE_NAMESPACE: spec.release } }
     try {
@@ -99,6 +111,7 @@ export class ManagedGroups {
     const refusal = await this.#reasonToRefuse(fence, id, members, signal)
     if (refusal !== undefined) return { kind: "refused", because: refusal }
     await this.#parts.platform.remove(id, reason, signal)
+    this.#requested.delete(id)
     return { kind: "done" }
   }
 

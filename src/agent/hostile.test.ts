@@ -65,7 +65,7 @@ const hostile: readonly (readonly [string, unknown])[] = [
   ["a value with an end in it", running({ env: { A: "1\u0000B=2" } })],
   [
     "more variables than sense",
-    running({ env: Object.fromEntries(Array.from({ length: 501 }, (_, i) => [`A${i}`, ""])) }),
+    running({ env: Object.fromEntries(Array.from({ length: 502 }, (_, i) => [`A${i}`, ""])) }),
   ],
   ["a command with an end in it", running({ start: "node\u0000 server.js" })],
   ["a command that is none", running({ start: "" })],

@@ -45,6 +45,8 @@ export type { JudgeOptions } from "./options.ts"
 export type JudgeState = {
   readonly options: JudgeOptions
   readonly metrics: readonly MetricState[]
+  /** Set while the last interval belongs to a warm-up. */
+  readonly isWarmUp?: true
 }
 
 type MetricState = Basis & {
@@ -131,7 +133,7 @@ const isLate = ({ until }: MetricState, { from }: Measurement): boolean => from 
  * teaches how events vary but counts as no measurement. Throws as `observe` does.
  */
 export function observeWarmUp(state: JudgeState, measurement: Measurement): JudgeState {
-  return change(state, measurement, warmedUp)
+  return { ...change(state, measurement, warmedUp), isWarmUp: true }
 }
 
 const warmedUp = (options: JudgeOptions, metric: MetricState, measurement: Measurement): MetricState =>
@@ -296,7 +298,7 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
       kind,
       // A proven change in response structure needs no second metric.
       critical: policy.critical || summary.proven !== undefined,
-      because,
+      because: kind === "worse" && state.isWarmUp ? `${because} (during the warm-up)` : because,
       unit: summary.unit,
       canary: summary.canary,
       control: summary.control,

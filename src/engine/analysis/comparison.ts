@@ -34,7 +34,6 @@ export class Comparison {
   readonly #basis: Basis
   readonly #judge: Judge
   #signals = noSignals
-  #isWarmUp = false
   /** Metrics with at least one measurement, including one that only says why there is no data. */
   readonly #measured = new Set<string>()
   readonly #judgedSince = new Map<number, Instant>()
@@ -74,7 +73,6 @@ export class Comparison {
     for (const { signal } of all)
       if (signal)
         this.#signals = observeSignal(this.#signals, signal, this.#basis, this.#coldAllowance(step, to))
-    this.#isWarmUp = !judged
     const measurements = all.filter(({ signal }) => !signal)
     if (!judged) {
       for (const measurement of measurements) this.#judge.observeWarmUp(measurement)
@@ -94,8 +92,7 @@ export class Comparison {
   }
 
   verdicts(): readonly Verdict[] {
-    const all = [...this.#judge.verdicts(), ...signalVerdicts(this.#signals, this.#basis)]
-    return this.#isWarmUp ? all.map(duringWarmUp) : all
+    return [...this.#judge.verdicts(), ...signalVerdicts(this.#signals, this.#basis)]
   }
 
   /** The verdicts, with "unsure" instead of "nodata" while a source's first response is pending. */
@@ -130,9 +127,6 @@ export class Comparison {
     return this.#judge.sourceBroken()
   }
 }
-
-const duringWarmUp = (verdict: Verdict): Verdict =>
-  verdict.kind === "worse" ? { ...verdict, because: `${verdict.because} (during the warm-up)` } : verdict
 
 /** A warm-up is reported only when a metric is worse than a warm-up can explain. */
 export const isReported = ({ judged }: Pick<Interval, "judged">, verdicts: readonly Verdict[]): boolean =>

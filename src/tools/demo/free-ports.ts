@@ -1,11 +1,26 @@
+import { createServer } from "node:net"
 import { PortRange } from "../../lib/port-range.ts"
 
 /** A range apart from that of instances. */
 const range = new PortRange(10_000, 10_000)
 
-/** Loopback ports that are free at the moment. Throws when there are too few. */
+/** Loopback ports that are free, and that no other running process got here. Throws when there are too few. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const found: number[] = []
-  while (found.length < count) found.push(await range.free("127.0.0.1", new Set(found)))
+  const tried = new Set<number>()
+  while (found.length < count) {
+    const port = await range.free("127.0.0.1", tried)
+    tried.add(port)
+    if (await reserve(port)) found.push(port)
+  }
   return found
 }
+
+/** A port looks free until its owner listens. An abstract socket marks it as taken until this process ends. */
+const reserve = (port: number): Promise<boolean> =>
+  new Promise((resolve) => {
+    createServer()
+      .once("error", (error: NodeJS.ErrnoException) => resolve(error.code !== "EADDRINUSE"))
+      .listen(`\0immunity-port-${port}`, () => resolve(true))
+      .unref()
+  })

@@ -270,7 +270,14 @@ export class CommandRules {
           !instance.spec.run.health.runs &&
           instance.differences.length === 0 &&
           !server.released.has(instance.spec.id) &&
-          !log.state(app)?.regions.some((known) => known.instances[instance.spec.id]?.retired) &&
+          // An autoscaler can add a member to a group that is already being removed.
+          !log
+            .state(app)
+            ?.regions.some(
+              (known) =>
+                known.instances[instance.spec.id]?.retired ||
+                known.groups?.[instance.group ?? ""]?.retired !== undefined,
+            ) &&
           this.#knows(plane, instance.spec.id) === "ready",
       )
       if (idle) report("I2", `${route.route} goes to nobody while ${idle.spec.id} could serve`)

@@ -28,6 +28,8 @@ export type ColdStart = {
   readonly lenient: LatencyState
   /** Whether the lenient test was proven; no evidence is discarded after that. */
   readonly isExceeded: boolean
+  /** The latency that the lenient test last tolerated for the slower requests. */
+  readonly toleratedMs?: number | undefined
   /** The last slowdown that was put down to the start. */
   readonly excused?: { readonly at: Instant; readonly numbers: string } | undefined
 }
@@ -62,13 +64,15 @@ export function foldColdStart(past: ColdStart | undefined, statistic: LatencySta
   if (!margins) return { statistic, start }
   const lenient = foldLatency(start.lenient, margins, options, paceOf(options, to - from), seen)
   const isExceeded = logEvidenceOf(lenient, policy) >= -Math.log(options.alpha)
-  const next = { statistic, start: { ...start, lenient, isExceeded } }
+  const toleratedMs =
+    (typicalLatencies(statistic.control).at(-1) ?? 0) * (1 + margins.tolerateRatio) + margins.tolerateDelta
+  const next = { statistic, start: { ...start, lenient, isExceeded, toleratedMs } }
   return isExceeded ? next : excuse(next, fold)
 }
 
-/** Whether a slowdown was put down to the start so recently that it may still persist. */
-export const isWarmingUp = (start: ColdStart | undefined, now: Instant): boolean =>
-  start?.excused !== undefined && !start.isExceeded && now < start.excused.at + recheckTime
+/** The latency that the start explains while a slowdown that was put down to it may persist; otherwise 0. */
+export const explainedMs = (start: ColdStart | undefined, now: Instant): number =>
+  start?.excused && !start.isExceeded && now < start.excused.at + recheckTime ? (start.toleratedMs ?? 0) : 0
 
 /** The verdict, with what the start explains or fails to explain. */
 export function explainStart(verdict: Verdict, start: ColdStart | undefined, now: Instant): Verdict {

@@ -2,7 +2,7 @@ import type { Measurement, Observation } from "../model/measurement.ts"
 import type { MetricPolicy, MetricSourcePolicy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Verdict, VerdictKind } from "../model/verdict.ts"
-import { type ColdStart, explainStart, foldColdStart, isWarmingUp } from "./cold-start.ts"
+import { type ColdStart, explainedMs, explainStart, foldColdStart } from "./cold-start.ts"
 import type { RegressionFinding } from "./combine.ts"
 import { flagRegressions } from "./combine.ts"
 import { addCopies, noCopies } from "./copies.ts"
@@ -315,9 +315,9 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
   })
 }
 
-/** Whether some latency is currently put down to cold instances. */
-export const isCanaryCold = ({ metrics }: JudgeState): boolean =>
-  metrics.some(({ start, until }) => isWarmingUp(start, until))
+/** The highest latency that is currently put down to cold instances; 0 if none is. */
+export const coldLatencyMs = ({ metrics }: JudgeState): number =>
+  Math.max(0, ...metrics.map(({ start, until }) => explainedMs(start, until)))
 
 /** A new metric does not delay its first release: only its targets count until the next one. */
 const withoutComparable = (policy: MetricPolicy, summary: MetricSummary): MetricSummary =>

@@ -88,6 +88,29 @@ describe("a canary that starts cold", () => {
     expect(judge(curve, rollout).stoppedAt).toBeLessThan(withinSeconds)
   })
 
+  it.each([
+    ["is stopped early if the previous release started fast", warm, "worse"],
+    ["is awaited if that is unknown", undefined, "unsure"],
+  ])("with one endpoint that takes seconds %s", (_, previous, kind) => {
+    const comparison = new Comparison({
+      metrics,
+      signals: { enabled: ["endpoints"], accept: [] },
+      minSamples: 100,
+      compared: true,
+      answersWithin: 0,
+      allowsColdStart: true,
+      previousStarts: startsIn(previous ? intervalsOf(previous, {}) : []),
+    })
+    const counts = (bits: number) => ({ "GET /report": { "status:200": 1, prompt: 1, [`ms:${bits}`]: 1 } })
+    const signal = { kind: "endpoints", weight: 0.5, canary: counts(12), baseline: counts(4) } as const
+    for (const interval of intervalsOf(() => 80, {}).slice(0, 60)) {
+      const { from, to, judged, measurements } = interval
+      const more = judged ? [{ metric: "signal:endpoints", from, to, signal }] : []
+      comparison.hear({ ...interval, measurements: [...measurements, ...more] })
+    }
+    expect(comparison.verdicts().at(-1)).toMatchObject({ metric: "endpoints", kind })
+  })
+
   it("keeps the window open, and says why, until a slowdown is decided", () => {
     const { seconds, because } = judge(() => 80, { previous: warm })
     expect(seconds.slice(15, -1).every((verdicts) => verdicts.some(({ pending }) => pending))).toBe(true)

@@ -88,7 +88,8 @@ export class Comparison {
   #coldAllowance(step: number, at: Instant): ColdAllowance | undefined {
     if (!this.#basis.allowsColdStart) return undefined
     const isYoung = at < (this.#judgedSince.get(step) ?? at) + graceTime
-    return { at, slowdown: this.#judge.isCanaryCold() ? "any" : isYoung ? "under-a-second" : "none" }
+    const coldMs = this.#judge.coldLatencyMs()
+    return { at, slowdown: coldMs >= 1_000 ? "any" : isYoung || coldMs > 0 ? "under-a-second" : "none" }
   }
 
   verdicts(): readonly Verdict[] {

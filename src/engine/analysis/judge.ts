@@ -1,5 +1,5 @@
 import {
-  isCanaryCold,
+  coldLatencyMs,
   type JudgeOptions,
   type JudgeState,
   observe,
@@ -36,8 +36,8 @@ export interface Judge {
   tryAgain(): void
   verdicts(): readonly Verdict[]
   sourceBroken(): boolean
-  /** Whether it currently puts a slowdown down to cold instances. */
-  isCanaryCold(): boolean
+  /** The highest latency that it currently puts down to cold instances; 0 for none. */
+  coldLatencyMs(): number
 }
 
 /** The built-in judge, or the one that the policy names. Kayenta needs a baseline. */
@@ -70,7 +70,7 @@ export function judgeFor({
       tryAgain,
       verdicts,
       sourceBroken,
-      isCanaryCold,
+      coldLatencyMs,
     })
   return folding(startKayenta(own, judge), names, {
     observe: observeKayenta,
@@ -79,7 +79,7 @@ export function judgeFor({
     tryAgain: tryKayentaAgain,
     verdicts: kayentaVerdicts,
     sourceBroken: (state) => sourceBroken(state.own),
-    isCanaryCold: () => false,
+    coldLatencyMs: () => 0,
   })
 }
 
@@ -93,7 +93,7 @@ function folding<S>(
     readonly tryAgain: (state: S) => S
     readonly verdicts: (state: S) => readonly Verdict[]
     readonly sourceBroken: (state: S) => boolean
-    readonly isCanaryCold: (state: S) => boolean
+    readonly coldLatencyMs: (state: S) => number
   },
 ): Judge {
   let state = first
@@ -113,6 +113,6 @@ function folding<S>(
     },
     verdicts: () => how.verdicts(state),
     sourceBroken: () => how.sourceBroken(state),
-    isCanaryCold: () => how.isCanaryCold(state),
+    coldLatencyMs: () => how.coldLatencyMs(state),
   }
 }

@@ -62,7 +62,7 @@ function queriesOf(
   return [{}, ...mixed]
 }
 
-/** The event stream is read from its beginning until `last` arrives; a refusal ends by itself. */
+/** The event stream is read from its beginning until `last` arrives; an error response is read to its end. */
 async function read(url: string, token: string, last: string): Promise<string> {
   const headers = { authorization: `Bearer ${token}`, "last-event-id": "0" }
   const response = await fetch(`${cluster.url}${url}`, { headers, redirect: "manual" })

@@ -1,6 +1,5 @@
-import { graceTime } from "../../core/judge/cold-start.ts"
 import { recordStarts, type StartRecord } from "../../core/judge/previous-start.ts"
-import type { ColdAllowance } from "../../core/judge/signals/cold-endpoints.ts"
+import { type ColdAllowance, coldAllowance } from "../../core/judge/signals/cold-endpoints.ts"
 import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
@@ -87,9 +86,7 @@ export class Comparison {
 
   #coldAllowance(step: number, at: Instant): ColdAllowance | undefined {
     if (!this.#basis.allowsColdStart) return undefined
-    const isYoung = at < (this.#judgedSince.get(step) ?? at) + graceTime
-    const coldMs = this.#judge.coldLatencyMs()
-    return { at, slowdown: coldMs >= 1_000 ? "any" : isYoung || coldMs > 0 ? "under-a-second" : "none" }
+    return coldAllowance(at, this.#judgedSince.get(step) ?? at, this.#judge.coldLatencyMs())
   }
 
   verdicts(): readonly Verdict[] {

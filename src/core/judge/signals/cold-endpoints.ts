@@ -1,11 +1,17 @@
 import type { Counts, Sides } from "../../model/signals.ts"
 import type { Instant } from "../../model/time.ts"
-import { recheckTime } from "../cold-start.ts"
-import { responseTimes, responseTimesFromASecond } from "./endpoint-checks.ts"
+import { graceTime, recheckTime } from "../cold-start.ts"
+import { count, responseTimes, responseTimesFromASecond } from "./endpoint-checks.ts"
 import type { Regression } from "./regression.ts"
 
 /** The slowdown of an endpoint that cold instances explain at this time. */
 export type ColdAllowance = { readonly at: Instant; readonly slowdown: "none" | "under-a-second" | "any" }
+
+/** `coldMs`: the highest latency that the metrics currently put down to cold instances, or 0. */
+export function coldAllowance(at: Instant, judgedSince: Instant, coldMs: number): ColdAllowance {
+  const isYoung = at < judgedSince + graceTime
+  return { at, slowdown: coldMs >= 1_000 ? "any" : isYoung || coldMs > 0 ? "under-a-second" : "none" }
+}
 
 /** A slowdown that was put down to cold instances. */
 export type Excused = { readonly at: Instant; readonly regression: Regression }
@@ -14,14 +20,10 @@ export type Excused = { readonly at: Instant; readonly regression: Regression }
 export const isSlowdown = ({ path, isClear }: Regression): boolean => path === "latency" && !isClear
 
 /** `canary`: the endpoint's counts. A few very slow requests are usual for a start. */
-export function isExplained(canary: Counts, { slowdown }: ColdAllowance): boolean {
-  const count = (features: ReadonlySet<string>): number =>
-    Object.entries(canary).reduce((sum, [feature, n]) => (features.has(feature) ? sum + n : sum), 0)
-  return (
-    slowdown === "any" ||
-    (slowdown === "under-a-second" && 2 * count(responseTimesFromASecond) < count(responseTimes))
-  )
-}
+export const isExplained = (canary: Counts, { slowdown }: ColdAllowance): boolean =>
+  slowdown === "any" ||
+  (slowdown === "under-a-second" &&
+    2 * count(canary, responseTimesFromASecond) < count(canary, responseTimes))
 
 export const withoutResponseTimes = ({ canary, baseline }: Sides<Counts>): Sides<Counts> => ({
   canary: Object.fromEntries(Object.entries(canary).filter(([feature]) => !responseTimes.has(feature))),

@@ -1,3 +1,4 @@
+import type { Counts } from "../../model/signals.ts"
 import { formatCount } from "../format-numbers.ts"
 
 export type Features = ReadonlySet<string>
@@ -26,6 +27,12 @@ export type Check = {
 
 /** The tolerances of the application's own metrics; no endpoint is held to a stricter standard. */
 export type Tolerances = { readonly errorRate: number; readonly latencyMs: number }
+
+export function count(counts: Counts, matches: Features): number {
+  let sum = 0
+  for (const feature in counts) if (matches.has(feature)) sum += counts[feature] ?? 0
+  return sum
+}
 
 const range = (from: number, to: number): readonly number[] =>
   Array.from({ length: to - from + 1 }, (_, i) => from + i)

@@ -14,6 +14,7 @@ import {
 import {
   type Check,
   checksFor,
+  count,
   type Features,
   failures,
   maxIntervals,
@@ -198,12 +199,6 @@ const outOf = ({ k, n }: Proportion): string => `${formatCount(k)} of ${formatCo
 function proportion(counts: Counts, matches: Features, among: Features): Proportion {
   const n = count(counts, among)
   return { k: Math.min(n, count(counts, matches)), n }
-}
-
-function count(counts: Counts, matches: Features): number {
-  let sum = 0
-  for (const feature in counts) if (matches.has(feature)) sum += counts[feature] ?? 0
-  return sum
 }
 
 const addSides = (a: Sides<Counts>, b: Sides<Counts>): Sides<Counts> => ({

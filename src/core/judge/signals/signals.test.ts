@@ -231,7 +231,7 @@ describe("the resource signals", () => {
       expect(seen[60]?.kind).toBe("ok")
     })
 
-    it("keeps the window open for slow growth, and flags it when it goes on", () => {
+    it("keeps the window open for slow growth, and flags it if it continues", () => {
       const seen = verdictsOver(360, growing)
       expect(seen.slice(60, -1).every((verdict) => verdict?.pending)).toBe(true)
       expect(seen.at(-1)?.kind).toBe("worse")

@@ -43,11 +43,15 @@ export const computeRules: readonly ComputeRule[] = [
       } finally {
         delete process.env.IMMUNITY_SECRET_OF_THE_AGENT
       }
-      const { address, differences, memory, state } = await world.look("papi-prod-1")
+      const { address, differences, state } = await world.look("papi-prod-1")
       assert.deepEqual([state, differences], ["running", []])
       assert.match(String(address), world.under.reach ?? /^127\.0\.0\.1:\d+$/)
       if (world.under.blindTo?.memory) return
-      assert.ok((memory ?? 0) > 1024 ** 2, `the reported memory of ${memory} bytes is implausibly low`)
+      // A driver may sample memory, and an early sample shows only the shell that starts the instance.
+      await world.until(
+        "papi-prod-1 to be reported with more than 1 MiB of memory",
+        async () => ((await world.look("papi-prod-1")).memory ?? 0) > 1024 ** 2,
+      )
     },
   },
   {

@@ -463,8 +463,10 @@ export class ApplicationLoop implements Holding {
   /** Adds the router's own reports about instances, which need no monitoring. */
   #withRouting(fact: Fact): Fact {
     if (fact.type !== "looked") return fact
-    const refusing = [...this.world.servers.values()].flatMap(({ router }) => router?.refusing ?? [])
-    const routesUnknown = [...this.problems.keys()].some((label) => label.startsWith("routes "))
+    const routers = [...this.world.servers.values()].flatMap(({ router }) => router ?? [])
+    const refusing = routers.flatMap((router) => router.refusing ?? [])
+    const routesUnknown =
+      routers.length === 0 || [...this.problems.keys()].some((label) => label.startsWith("routes "))
     return {
       ...fact,
       ...(refusing.length > 0 ? { refusing } : {}),

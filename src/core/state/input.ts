@@ -193,7 +193,7 @@ export type Fact =
        * Instances that refuse the router's connections or fail its checks, whatever the agent's probe says.
        */
       readonly refusing?: readonly InstanceId[] | undefined
-      /** The outcome of the last push of routes is unknown, so the weights may be out of date. */
+      /** No router responds, or the outcome of the last push is unknown, so the weights may be out of date. */
       readonly routesUnknown?: boolean | undefined
     }
   /** Time has passed, so deadlines are checked. */

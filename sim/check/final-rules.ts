@@ -55,14 +55,13 @@ export function pendingWork(cluster: Cluster): string | undefined {
     for (const [id, instance] of server.instances)
       if (instance.app === name && !instance.stopped && (!wanted.has(id) || instance.differences.length > 0))
         return `${name}: ${id} was left behind`
-    for (const [id, group] of server.platform?.groups ?? [])
-      if (
-        group.app === name &&
-        !state.regions.some(
-          ({ groups }) => groups?.[id]?.size === group.size && groups[id].retired === undefined,
-        )
-      )
+    for (const [id, group] of server.platform?.groups ?? []) {
+      if (group.app !== name) continue
+      const recorded = state.regions.find(({ groups }) => groups?.[id])?.groups?.[id]
+      if (recorded?.size !== group.size || recorded.retired !== undefined)
         return `${name}: ${id} was left behind`
+      if (recorded.revision !== group.spec.revision) return `${name}: the last revision of ${id} is missing`
+    }
     for (const id of wanted)
       if (server.instances.get(id)?.stopped !== false || server.instances.get(id)?.endedAt !== undefined)
         return `${name}: ${id} is missing`

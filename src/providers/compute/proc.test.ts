@@ -2,7 +2,8 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
-import { usageByGroup } from "./proc.ts"
+import { MemoryMeter } from "./memory-meter.ts"
+import { proportionalBytes, usageByGroup } from "./proc.ts"
 
 /** Five processes that share one large value. */
 const forking =
@@ -14,7 +15,8 @@ it("counts the pages that an instance's processes share once", async () => {
   try {
     await once(child.stdout, "data")
     const resident = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]
-    const share = (usageByGroup(new Set([pid])).get(pid)?.memory ?? 0) / (Number(resident) * 1_024)
+    const meter = new MemoryMeter({ mono: () => 0 }, (one) => proportionalBytes(one, ["Pss"]))
+    const share = (usageByGroup(new Set([pid]), meter).get(pid)?.memory ?? 0) / (Number(resident) * 1_024)
     expect(share).toBeGreaterThan(0.8)
     expect(share).toBeLessThan(1.5)
   } finally {

@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process"
 import { readdirSync, readFileSync } from "node:fs"
+import type { MemoryMeter } from "./memory-meter.ts"
 
 /**
  * The kernel's start time of a process, which together with the pid identifies it, since pids are reused.
@@ -33,20 +34,22 @@ const ticksPerSecond = 100
  * Memory and CPU time of these process groups, by the leader's pid, so that an instance's child processes count.
  * Empty without /proc.
  */
-export function usageByGroup(leaders: ReadonlySet<number>): ReadonlyMap<number, Usage> {
-  const usage = new Map<number, Usage>()
-  for (const pid of pids()) {
+export function usageByGroup(leaders: ReadonlySet<number>, meter: MemoryMeter): ReadonlyMap<number, Usage> {
+  const members = pids().flatMap((pid) => {
     const fields = statOf(pid)
-    if (!fields || isDead(fields)) continue
-    const group = Number(fields[2])
-    if (!leaders.has(group)) continue
-    const { memory = 0, cpuSeconds = 0 } = usage.get(group) ?? {}
-    usage.set(group, {
-      memory: memory + (proportionalBytes(pid, ["Pss"]) ?? Number(fields[21]) * pageBytes()),
-      cpuSeconds: cpuSeconds + cpuSecondsIn(fields),
-    })
-  }
-  return usage
+    const group = Number(fields?.[2])
+    if (!fields || isDead(fields) || !leaders.has(group)) return []
+    return [{ pid, group, resident: Number(fields[21]) * pageBytes(), cpuSeconds: cpuSecondsIn(fields) }]
+  })
+  return new Map(
+    [...Map.groupBy(members, ({ group }) => group)].map(([group, processes]) => [
+      group,
+      {
+        memory: meter.bytesOf(processes),
+        cpuSeconds: processes.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0),
+      },
+    ]),
+  )
 }
 
 /**

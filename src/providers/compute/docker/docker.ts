@@ -19,7 +19,9 @@ import { containerEnvironment } from "../container-environment.ts"
 import { ContainerLogs } from "../container-logs.ts"
 import { DataFolders } from "../data-folders.ts"
 import { writableFolders } from "../instance-folders.ts"
+import { MemoryMeter } from "../memory-meter.ts"
 import { refusePodFields } from "../no-pod-fields.ts"
+import { proportionalBytes } from "../proc.ts"
 import { ContainerListCache } from "./container-list-cache.ts"
 import { ContainerSpecs } from "./container-specs.ts"
 import { type Namespaces, type Process, processesByNamespace } from "./namespaces.ts"
@@ -67,6 +69,7 @@ class DockerCompute implements Compute {
   readonly #logs: ContainerLogs
   readonly #requested = new Set<string>()
   readonly #containerList: ContainerListCache
+  readonly #memory: MemoryMeter
   readonly #warnings = new Map<string, readonly string[]>()
   readonly #inspected = new Map<string, LastComparison>()
   /** The first process of each running container, and when it was last found in /proc. */
@@ -79,6 +82,7 @@ class DockerCompute implements Compute {
     this.#data = new DataFolders(parts.data)
     this.#logs = new ContainerLogs(parts.dir, parts.containers)
     this.#containerList = new ContainerListCache(parts.containers, parts.clock)
+    this.#memory = new MemoryMeter(parts.clock, (pid) => proportionalBytes(pid, ["Pss_Anon", "Pss_Shmem"]))
   }
 
   async start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
@@ -208,16 +212,15 @@ class DockerCompute implements Compute {
     if (!isAttached) this.#logs.follow(id, container.id)
     // An engine reports the exit of an attached container only after its output has been read.
     const running = container.state === "running" && (isAttached || !this.#died(id, container, processes))
-    const total = (of: "memory" | "cpuSeconds"): number | undefined =>
-      processes.length > 0 ? processes.reduce((sum, one) => sum + one[of], 0) : undefined
     return {
       id,
       state: running ? "running" : "ended",
       address: container.address,
       startedAt: container.startedAt,
       exit: running ? undefined : exitOf(container, this.#requested.has(id)),
-      memory: total("memory"),
-      cpuSeconds: total("cpuSeconds"),
+      // A single process shares nothing.
+      memory: processes.length > 1 ? this.#memory.bytesOf(processes) : processes[0]?.resident,
+      cpuSeconds: processes.length > 0 ? processes.reduce((sum, one) => sum + one.cpuSeconds, 0) : undefined,
       differences: running && !isAttached ? this.#differences(id, container, processes) : [],
       warnings: this.#warnings.get(id),
     }

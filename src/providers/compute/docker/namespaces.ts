@@ -1,10 +1,11 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs"
-import { cpuSecondsOf, proportionalBytes } from "../proc.ts"
+import { cpuSecondsOf } from "../proc.ts"
 
 export type Process = {
+  readonly pid: number
   readonly name: string
-  /** Its share of memory in bytes, without pages of files. */
-  readonly memory: number
+  /** Its resident size in bytes, without pages of files. */
+  readonly resident: number
   readonly cpuSeconds: number
   /** The process does not descend from the container's first one: it entered from outside. */
   readonly entered: boolean
@@ -17,7 +18,7 @@ export type Namespaces = {
   readonly of: (pid: number | undefined) => readonly Process[]
 }
 
-type Found = { readonly pid: number; readonly parent: number; readonly name: string; readonly memory: number }
+type Found = Pick<Process, "pid" | "name" | "resident"> & { readonly parent: number }
 
 /**
  * Groups all processes by pid namespace, from /proc and without an engine. Needs root and an engine on this
@@ -37,12 +38,10 @@ export function processesByNamespace(): Namespaces {
       const namespace = first === undefined ? undefined : namespaceOf(String(first))
       const found = namespace === undefined ? [] : (byNamespace.get(namespace) ?? [])
       const inside = new Set(found.map(({ pid }) => pid))
-      return found.map(({ pid, parent, name, memory }) => ({
+      return found.map(({ pid, parent, name, resident }) => ({
+        pid,
         name,
-        // Reading it walks the page tables, and a single process shares nothing.
-        get memory(): number {
-          return (found.length > 1 ? proportionalBytes(pid, ["Pss_Anon", "Pss_Shmem"]) : undefined) ?? memory
-        },
+        resident,
         cpuSeconds: cpuSecondsOf(pid),
         entered: pid !== first && !inside.has(parent),
       }))
@@ -84,6 +83,6 @@ function statusOf(pid: string): Found | undefined {
     name: field("Name")
       .replace(/[^\w.:-]/g, "?")
       .slice(0, 40),
-    memory: (kilobytes("RssAnon") + kilobytes("RssShmem")) * 1_024,
+    resident: (kilobytes("RssAnon") + kilobytes("RssShmem")) * 1_024,
   }
 }

@@ -17,8 +17,9 @@ import { type Account, become, freeAccountId, type Isolation, isolationIn } from
 import { DataFolders } from "../data-folders.ts"
 import { makeWritable, writableFolders } from "../instance-folders.ts"
 import { inspectMachine, type MachineInspection } from "../machine-inspection.ts"
+import { MemoryMeter } from "../memory-meter.ts"
 import { refusePodFields } from "../no-pod-fields.ts"
-import { startOf, type Usage, usageByGroup } from "../proc.ts"
+import { proportionalBytes, startOf, type Usage, usageByGroup } from "../proc.ts"
 import { CachedScan } from "./cached-scan.ts"
 import { FileChecks } from "./file-checks.ts"
 import { FileDrift } from "./file-drift.ts"
@@ -84,6 +85,7 @@ class ProcessCompute implements Compute {
   readonly #drift = new Map<string, Inspection>()
   readonly #machine: CachedScan<MachineInspection>
   readonly #usage: CachedScan<ReadonlyMap<number, Usage>>
+  readonly #memory: MemoryMeter
   /** The ends of instances that are child processes of this one. */
   readonly #exits = new Map<string, Promise<Exit>>()
   /** The processes of instances that are being stopped. */
@@ -99,6 +101,7 @@ class ProcessCompute implements Compute {
     this.#parts = parts
     this.#machine = new CachedScan(parts.clock, driftEvery)
     this.#usage = new CachedScan(parts.clock, usageEvery)
+    this.#memory = new MemoryMeter(parts.clock, (pid) => proportionalBytes(pid, ["Pss"]))
     this.#files = new FileChecks(parts.clock)
     this.#data = new DataFolders(join(parts.dir, "data"))
   }
@@ -243,7 +246,7 @@ class ProcessCompute implements Compute {
     // Without instances, the scan of all processes is skipped.
     if (this.#known.size === 0) return []
     const usage = this.#usage.get(() =>
-      usageByGroup(new Set([...this.#known.values()].map(({ pid }) => pid))),
+      usageByGroup(new Set([...this.#known.values()].map(({ pid }) => pid)), this.#memory),
     )
     return Promise.all(
       [...this.#known.values()].map((record) => this.#describe(record, usage.get(record.pid))),

@@ -20,6 +20,7 @@ const stateless = [tests("src/{core,engine,api,config}"), tests("web")]
 const slow = [
   "test/e2e/{demo,learning,planned-failures}.test.ts",
   "test/faults/kill-control-plane.test.ts",
+  "src/agent/static-site/package-site.test.ts",
   "src/tools/driver-check/check.test.ts",
 ]
 /** Run by `test:kubernetes`, which installs the cluster that they need. */

@@ -24,3 +24,9 @@ it("falls back to index.html by default only if the site has no 404.html", () =>
   expect(fallbackOf(files, undefined)).toBeUndefined()
   expect(() => fallbackOf(files, "app.html")).toThrow('static.fallback: the site has no file "app.html"')
 })
+
+it("follows links to folders in a URL of up to 64 segments", () => {
+  const statusAt = (segments: number) =>
+    route(files, undefined, `${"/loop".repeat(segments - 1)}/about.html`, "", { "/loop": "" }).status
+  expect([statusAt(2), statusAt(64), statusAt(65)]).toEqual([200, 200, 404])
+})

@@ -1,0 +1,79 @@
+import { readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { Readable } from "node:stream"
+import { gunzipSync } from "node:zlib"
+import { expect, it, onTestFinished } from "vitest"
+import { appView } from "../src/api/views/app-view.ts"
+import { evolve } from "../src/core/evolve.ts"
+import { emptyApplication } from "../src/core/state/empty-application.ts"
+import { exportComparison } from "../src/engine/analysis/comparison-export.ts"
+import { replay } from "../src/engine/learning/replay.ts"
+import { digestOf, verify } from "../src/engine/learning/verify.ts"
+import { configPurpose } from "../src/ports/sealer.ts"
+import { aesSealer } from "../src/providers/sealer/aes.ts"
+import { openStore } from "../src/store/store.ts"
+import { testFolder } from "../src/testing/folders.ts"
+
+// Written under traffic by 73b371d (format 2) and a87d8e2 (format 3): two good releases, and one that was rolled
+// back. Format 3 adds a secret, release commands, scaling, maintenance and a one-off command.
+const fixture = (format: number, name: string) =>
+  gunzipSync(readFileSync(new URL(`fixtures/format-${format}/${name}.gz`, import.meta.url)))
+const backupRows: Record<number, number> = { 2: 144, 3: 288 }
+const clock = { now: () => 1_800_000_000_000, mono: () => 0, sleep: async () => {} }
+
+async function open(kind: string, format: number) {
+  const path = join(testFolder(), "immunity.db")
+  if (kind === "data folder") writeFileSync(path, fixture(format, "immunity.db"))
+  const store = await openStore({ path, clock })
+  onTestFinished(() => store.close())
+  if (kind === "backup") {
+    const lines = fixture(format, "backup.jsonl").toString().trimEnd().split("\n")
+    expect(await store.restore(Readable.from(lines))).toBe(backupRows[format])
+  }
+  await store.audit(async () => {})
+  const events = await store.journal.read("papi", 0)
+  return { store, events, state: events.reduce(evolve, emptyApplication("papi")) }
+}
+
+it.each([
+  ["data folder", 2],
+  ["backup", 2],
+  ["data folder", 3],
+  ["backup", 3],
+])("a %s of store format %i opens, and its rollouts verify and replay", async (kind, format) => {
+  const { store, events, state } = await open(kind, format)
+  const rollouts = Object.values(state.rollouts)
+  expect(rollouts.map(({ phase }) => phase.name)).toEqual(["succeeded", "succeeded", "rolled-back"])
+  expect(state.locks).toHaveLength(1)
+
+  for (const rollout of rollouts) {
+    const [shifting, baking] = [
+      await exportComparison(store.evidence, state, rollout, "shifting"),
+      await exportComparison(store.evidence, state, rollout, "baking"),
+    ]
+    const hashes = events.flatMap(({ event }) =>
+      event.type === "looked" && event.rollout === rollout.number ? event.look.evidence : [],
+    )
+    const looks = await Promise.all(
+      hashes.map(async (hash) => ({ hash, evidence: await store.evidence.get(hash) })),
+    )
+    const stages = [shifting, baking].map((lines) => ({ lines, digests: lines.map(digestOf) }))
+    expect(looks).not.toEqual([])
+    expect(verify({ rollout: "papi", stages, looks }).differences).toEqual([])
+    expect(replay(shifting, "production", rollout.policy)?.then.action === "rollback").toBe(
+      rollout.number === 3,
+    )
+  }
+})
+
+it.each(["data folder", "backup"])("a %s of store format 3 keeps its scale and its secret", async (kind) => {
+  const { events, state } = await open(kind, 3)
+  expect(appView(state, events.length, new Map(), 0).regions).toMatchObject([{ ready: 3, size: 3 }])
+  const sealer = aesSealer({
+    whose: "the fixture",
+    key: () => "a-key-that-protects-only-the-fixture-of-format-3",
+  })
+  const { TOKEN: token } = state.configuration.common
+  const sealed = token && "sealed" in token ? token.sealed : ""
+  expect(sealer.open(sealed, configPurpose("papi", "TOKEN"))).toBe("fixture-secret")
+})

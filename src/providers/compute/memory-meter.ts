@@ -19,7 +19,7 @@ export class MemoryMeter {
   /** By the pids of the processes, oldest first. */
   readonly #measurements = new Map<string, Measurement>()
 
-  /** The resident size stands in where `proportionalSize` returns undefined. */
+  /** If `proportionalSize` returns undefined for a process, its resident size is used instead. */
   constructor(clock: Pick<Clock, "mono">, proportionalSize: (pid: number) => number | undefined) {
     this.#clock = clock
     this.#proportionalSize = proportionalSize

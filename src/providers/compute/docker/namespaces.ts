@@ -1,11 +1,10 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs"
+import type { ResidentProcess } from "../memory-meter.ts"
 import { cpuSecondsOf } from "../proc.ts"
 
-export type Process = {
-  readonly pid: number
+/** Its resident size excludes pages of files. */
+export type Process = ResidentProcess & {
   readonly name: string
-  /** Its resident size in bytes, without pages of files. */
-  readonly resident: number
   readonly cpuSeconds: number
   /** The process does not descend from the container's first one: it entered from outside. */
   readonly entered: boolean
@@ -18,7 +17,7 @@ export type Namespaces = {
   readonly of: (pid: number | undefined) => readonly Process[]
 }
 
-type Found = Pick<Process, "pid" | "name" | "resident"> & { readonly parent: number }
+type Found = ResidentProcess & { readonly name: string; readonly parent: number }
 
 /**
  * Groups all processes by pid namespace, from /proc and without an engine. Needs root and an engine on this

@@ -82,7 +82,7 @@ export function presetCounters(
 
   return async (settings: GatewayMetrics, signal: AbortSignal): Promise<GatewayCounters> => {
     const name = JSON.stringify(settings)
-    const last = counted.get(name) ?? Promise.resolve({ boot: "", until: 0, services: new Map() })
+    const last = counted.get(name) ?? Promise.resolve<Counted>({ boot: "", until: 0, services: new Map() })
     const next = last.then((known) => advance(known, settings, signal))
     counted.set(
       name,

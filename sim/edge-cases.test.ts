@@ -14,13 +14,13 @@ const fault = (site: string, count: number, kind: Fired["kind"], forMs = 3_000):
 })
 
 describe("control plane faults", () => {
-  it("E27: a command whose response is lost is retried with its ID and takes effect once", async () => {
+  it("a command whose response is lost is retried with its ID and takes effect once", async () => {
     const lost = [fault("plane1>store.append", 1, "lost-ack")]
     const { happened } = await tell(world("good"), lost)
     expect(happened("app-added")).toBe(1)
   })
 
-  it("E33: a stored halt is applied by the next control plane if the first one crashes", async () => {
+  it("a stored halt is applied by the next control plane if the first one crashes", async () => {
     await tell(world("good"), [], (cluster) => {
       at(cluster, secondAt + 10_000, () => haltProduction(cluster, "halt-1"))
       at(cluster, secondAt + 10_200, () => cluster.planes[0]?.crash("kill -9"))
@@ -32,12 +32,12 @@ describe("control plane faults", () => {
         )
         const route = cluster.server.tables.papi?.routes.find(({ route }) => route === "papi/prod")
         const weight = route?.pools.find(({ pool }) => pool === `r${halted?.number}`)?.weight
-        if (!halted || weight !== 0) cluster.check.violated("E33", `it has ${weight}% of traffic`)
+        if (!halted || weight !== 0) cluster.check.violated("scenario", `it has ${weight}% of traffic`)
       })
     })
   })
 
-  it("E43: an unreachable router keeps its table, no instance stops, and the rollout continues afterwards", async () => {
+  it("an unreachable router keeps its table, no instance stops, and the rollout continues afterwards", async () => {
     const told = await tell(
       world("good", [{ at: secondAt + 6_000, kind: "router-unreachable", forMs: 20_000 }]),
       [],
@@ -48,26 +48,27 @@ describe("control plane faults", () => {
           before = table()
         })
         at(cluster, secondAt + 25_900, () => {
-          if (table() !== before) cluster.check.violated("E43", "the table changed")
+          if (table() !== before) cluster.check.violated("scenario", "the table changed")
         })
       },
     )
     expect(told.second).toBe("succeeded")
   })
 
-  it("E46: a router that lost its routes receives them again immediately", async () => {
+  it("a router that lost its routes receives them again immediately", async () => {
     await tell(world("good"), [], (cluster) => {
       at(cluster, secondAt - 3_000, () => {
         cluster.server.tables = {}
       })
       at(cluster, secondAt + 1_000, () => {
         const pools = cluster.server.tables.papi?.routes.find(({ route }) => route === "papi/prod")?.pools
-        if (!pools?.some(({ weight }) => weight === 100)) cluster.check.violated("E46", "nobody is served")
+        if (!pools?.some(({ weight }) => weight === 100))
+          cluster.check.violated("scenario", "nobody is served")
       })
     })
   })
 
-  it("E51: mirroring that cannot be stopped blocks the rollout and is reported", async () => {
+  it("mirroring that cannot be stopped blocks the rollout and is reported", async () => {
     const { apps, ...more } = world("good", [{ at: 38_000, kind: "router-unreachable", forMs: 30_000 }])
     const later = ({ at, ...more }: ReleasePlan): ReleasePlan => ({ ...more, at: at * 2 })
     const mirrored = {
@@ -80,18 +81,18 @@ describe("control plane faults", () => {
         const mirroring = rollouts.filter(({ region }) => region === "sandbox")[1]
         const { phase } = mirroring ?? {}
         if (phase?.name === "succeeded" || (phase?.name === "shifting" && phase.reachedAt !== undefined))
-          cluster.check.violated("E51", "it went on although the copying could not be ended")
+          cluster.check.violated("scenario", "it went on although the copying could not be ended")
         const shown = [...(cluster.planes[0]?.engine?.problems("papi").keys() ?? [])]
         if (!shown.some((label) => label.startsWith("routes")))
-          cluster.check.violated("E51", `what is shown: ${shown.join(", ") || "nothing"}`)
+          cluster.check.violated("scenario", `what is shown: ${shown.join(", ") || "nothing"}`)
         const copied = cluster.server.tables.papi?.routes.some(({ mirror }) => mirror !== undefined)
-        if (!copied) cluster.check.violated("E51", "the world does not copy then; move the fault")
+        if (!copied) cluster.check.violated("scenario", "the world does not copy then; move the fault")
       })
     })
     expect(told.second).toBe("succeeded")
   })
 
-  it("E19: of two concurrent releases, only the bad one is rolled back and locked", async () => {
+  it("of two concurrent releases, only the bad one is rolled back and locked", async () => {
     const { apps, ...more } = world("good")
     const [app] = apps
     if (!app) throw new Error("there is no application")
@@ -107,7 +108,7 @@ describe("control plane faults", () => {
   })
 
   it.each(["crash-before", "crash-after"] as const)(
-    "E54: after a %s of any routing table, the router matches the decided state",
+    "after a %s of any routing table, the router matches the decided state",
     async (kind) => {
       for (let nth = 4; nth <= 16; nth += 2) {
         const told = await tell(world("good"), [fault("plane1>agent.routes", nth, kind)])
@@ -117,7 +118,7 @@ describe("control plane faults", () => {
   )
 
   it.each(["crash-before", "crash-after"] as const)(
-    "E55: a %s at any start of an instance leaves no orphan",
+    "a %s at any start of an instance leaves no orphan",
     async (kind) => {
       for (let nth = 1; nth <= 6; nth++) {
         const { cluster, second } = await tell(world("good"), [fault("plane1>agent.start", nth, kind)])
@@ -131,7 +132,7 @@ describe("control plane faults", () => {
     },
   )
 
-  it("E56: a control plane that was paused for longer than its lease takes no further action", async () => {
+  it("a control plane that was paused for longer than its lease takes no further action", async () => {
     const told = await tell(
       world("errors", [{ at: secondAt + 3_000, kind: "pause", replica: 0, forMs: 20_000 }], 2),
     )
@@ -140,7 +141,7 @@ describe("control plane faults", () => {
     expect(epochs).toBeGreaterThan(1)
   })
 
-  it("E57: hours without a control plane change no route, and the analysis resumes", async () => {
+  it("hours without a control plane change no route, and the analysis resumes", async () => {
     const away = { at: secondAt + 18_000, kind: "crash", replica: 0, forMs: 3 * 3_600_000 } as const
     const told = await tell(world("good", [away]), [], (cluster) => {
       let before = ""
@@ -149,14 +150,14 @@ describe("control plane faults", () => {
         before = weights()
       })
       at(cluster, away.at + away.forMs - 100, () => {
-        if (weights() !== before) cluster.check.violated("E57", "the routes changed")
+        if (weights() !== before) cluster.check.violated("scenario", "the routes changed")
       })
     })
     expect(told.second).toBe("succeeded")
   })
 
   it.each(["nan", "reset", "frozen", "zero"] as const)(
-    "E60: incorrect counters (%s) neither pass nor fail a release",
+    "incorrect counters (%s) neither pass nor fail a release",
     async (lie) => {
       const told = await tell(world("good", [{ at: secondAt + 7_000, kind: "metrics", lie, forMs: 18_000 }]))
       expect(told.happened("quarantined")).toBe(0)
@@ -164,7 +165,7 @@ describe("control plane faults", () => {
   )
 
   it.each([3_600_000, -3_600_000])(
-    "E58: a wall clock jump of %i ms neither ends a bake nor fails a release",
+    "a wall clock jump of %i ms neither ends a bake nor fails a release",
     async (byMs) => {
       const jump = { at: secondAt + 26_000, kind: "clock-jump", replica: 0, byMs } as const
       const told = await tell(world("good", [jump]))
@@ -173,7 +174,7 @@ describe("control plane faults", () => {
     },
   )
 
-  it("E63: a fix is not failed for errors that the baseline already has", async () => {
+  it("a fix is not failed for errors that the baseline already has", async () => {
     const { apps, ...more } = world("good")
     const releases = [
       { at: 0, nature: "errors", irreversible: false },
@@ -183,19 +184,19 @@ describe("control plane faults", () => {
     expect(told.second).toBe("succeeded")
   })
 
-  it("E65: a notifier that never responds changes no verdict", async () => {
+  it("a notifier that never responds changes no verdict", async () => {
     const outage = { at: 100, kind: "partition", replica: 0, from: "notifier", forMs: 60_000 } as const
     const told = await tell(world("errors", [outage]))
     expect(told.second).toBe("rolled-back")
   })
 
-  it("E66: a hanging repository times out and is polled again, while rollouts continue", async () => {
+  it("a hanging repository times out and is polled again, while rollouts continue", async () => {
     const hangs = Array.from({ length: 4 }, (_, n) => fault("plane1>source.head", n + 3, "drop"))
     const told = await tell(world("good"), hangs)
     expect(told.second).toBe("succeeded")
   })
 
-  it("E67: a full store blocks new work, changes no route, and loses nothing", async () => {
+  it("a full store blocks new work, changes no route, and loses nothing", async () => {
     const full = { at: secondAt + 5_000, kind: "store", lie: "full", forMs: 15_000 } as const
     const told = await tell(world("errors", [full]))
     expect(told.second).toBe("rolled-back")

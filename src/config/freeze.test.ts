@@ -33,7 +33,7 @@ describe("a freeze window", () => {
     expect(until(window, "2026-11-27T16:00Z")).toBe("2026-11-30T08:00")
   })
 
-  it("E31: keeps the wall clock when summer time ends inside it", () => {
+  it("keeps the wall clock when summer time ends inside it", () => {
     const window = read("Fri 16:00 - Mon 08:00", "Europe/Berlin")
     expect(until(window, "2026-10-23T13:59Z")).toBeUndefined()
     expect(until(window, "2026-10-23T14:00Z")).toBe("2026-10-26T07:00")
@@ -41,7 +41,7 @@ describe("a freeze window", () => {
     expect(until(window, "2026-10-26T07:00Z")).toBeUndefined()
   })
 
-  it("E31: keeps the wall clock when summer time begins inside it", () => {
+  it("keeps the wall clock when summer time begins inside it", () => {
     const window = read("Sat 12:00 - Sun 12:00", "Europe/Berlin")
     expect(until(window, "2026-03-28T11:00Z")).toBe("2026-03-29T10:00")
     expect(until(window, "2026-03-29T10:00Z")).toBeUndefined()

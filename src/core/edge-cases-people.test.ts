@@ -18,7 +18,7 @@ function atTheGate(policy = papiPolicy()): { readonly world: CoreWorld; readonly
 }
 
 describe("operators", () => {
-  it("E21: an abort wins over a concurrent promotion, which is rejected", () => {
+  it("an abort wins over a concurrent promotion, which is rejected", () => {
     const { world, rollout } = atProd3(
       papiPolicy({
         autonomy: {
@@ -38,7 +38,7 @@ describe("operators", () => {
     expect(late.refused?.message).toContain("aborting")
   })
 
-  it("E22: an approval of older evidence is refused", () => {
+  it("an approval of older evidence is refused", () => {
     const { world, number } = atTheGate()
     const bound = { evidence: "older" }
     expect(world.give({ type: "approve", rollout: number, reason: "fine", bound }).refused?.code).toBe(
@@ -46,7 +46,7 @@ describe("operators", () => {
     )
   })
 
-  it("E23: an approval that arrives after the automatic rollback is refused", () => {
+  it("an approval that arrives after the automatic rollback is refused", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
     world.look([worse])
@@ -56,7 +56,7 @@ describe("operators", () => {
     expect(world.state.rollouts[number]?.phase.name).toBe("rolled-back")
   })
 
-  it("E24: a regression is rolled back even while approval is pending", () => {
+  it("a regression is rolled back even while approval is pending", () => {
     const { world, rollout } = atProd3(
       papiPolicy({
         autonomy: {
@@ -73,7 +73,7 @@ describe("operators", () => {
     expect(rollout().phase.name).toBe("aborting")
   })
 
-  it("E25: an expired gate deploys nothing", () => {
+  it("an expired gate deploys nothing", () => {
     const { world, number } = atTheGate()
     const before = weights(world, "prod3")
     world.turn(86_400_000)
@@ -85,7 +85,7 @@ describe("operators", () => {
     expect(weights(world, "prod3")).toEqual(before)
   })
 
-  it("E26: an author cannot approve at a gate that requires a second approver", () => {
+  it("an author cannot approve at a gate that requires a second approver", () => {
     const plain = papiPolicy()
     const regions = plain.regions.map((region) =>
       region.gate ? { ...region, gate: { ...region.gate, notAuthor: true } } : region,
@@ -96,7 +96,7 @@ describe("operators", () => {
     expect(world.give(approve, "Mira").refused).toBeUndefined()
   })
 
-  it("E29: a lock that requires a preventive action is not released by a reason alone", () => {
+  it("a lock that requires a preventive action is not released by a reason alone", () => {
     const { world } = atProd3(
       papiPolicy({ lock: { on: ["halt", "rollback"], scope: "app", preventiveAction: true } }),
     )
@@ -107,7 +107,7 @@ describe("operators", () => {
     expect(world.give({ ...unlock, preventive: "a test for it" }).refused).toBeUndefined()
   })
 
-  it("E30: a freeze that begins mid-rollout blocks progress but not rollbacks", () => {
+  it("a freeze that begins mid-rollout blocks progress but not rollbacks", () => {
     const spans = [{ from: 0, until: 1e12 }]
     const freeze = [{ name: "quarter's end", when: "Mon 00:00 - Tue 00:00", zone: "Europe/Berlin", spans }]
     const { world, rollout } = atProd3()
@@ -120,7 +120,7 @@ describe("operators", () => {
     expect(rollout().phase.name).toBe("aborting")
   })
 
-  it("E32: an override lets one region past locks and freezes for its time, with a name and a reason, and no longer", () => {
+  it("an override lets one region past locks and freezes for its time, with a name and a reason, and no longer", () => {
     const world = served()
     world.give({ type: "lock", region: undefined, reason: "we look at it" })
     world.push("b2", papiPolicy())

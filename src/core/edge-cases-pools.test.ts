@@ -30,7 +30,7 @@ function atProd4(): CoreWorld {
 }
 
 describe("pools and traffic", () => {
-  it("E28: a manually modified instance is replaced, and the change is reported", () => {
+  it("a manually modified instance is replaced, and the change is reported", () => {
     const world = served()
     const [victim] = world.instances("prod3")
     world.modify(victim?.id ?? "")
@@ -108,7 +108,7 @@ describe("pools and traffic", () => {
     expect(world.state.locks).toEqual([])
   })
 
-  it("E34: an instance that dies while it is drained is no crash of the release", () => {
+  it("an instance that dies while it is drained is no crash of the release", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
     world.look([worse])
@@ -118,7 +118,7 @@ describe("pools and traffic", () => {
     expect(world.state.rollouts[number]).toMatchObject({ phase: { name: "rolled-back" }, crashes: 0 })
   })
 
-  it("E35: an instance that is lost with its server is replaced, and is no crash of its release", () => {
+  it("an instance that is lost with its server is replaced, and is no crash of its release", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
     for (let i = 0; i < 4; i++) {
@@ -131,7 +131,7 @@ describe("pools and traffic", () => {
     expect(weights(world, "prod3")?.[number]).toBe(25)
   })
 
-  it("E36: an old instance that dies mid-rollout is backfilled, and the new share does not grow for it", () => {
+  it("an old instance that dies mid-rollout is backfilled, and the new share does not grow for it", () => {
     const world = atProd4()
     const rollout = active(world, "prod4")
     const share = weights(world, "prod4")?.[rollout?.number ?? 0]
@@ -144,7 +144,7 @@ describe("pools and traffic", () => {
     expect(world.instances("prod4").filter(({ pool }) => pool === rollout?.from)).toHaveLength(2)
   })
 
-  it("E36: an old pool that dies during a rollback gets no traffic until it recovers", () => {
+  it("an old pool that dies during a rollback gets no traffic until it recovers", () => {
     const world = atProd4()
     const rollout = active(world, "prod4")
     for (const { id, pool } of world.instances("prod4")) if (pool === rollout?.from) world.crash(id)
@@ -160,7 +160,7 @@ describe("pools and traffic", () => {
     ])
   })
 
-  it("E37: a flapping instance loses its traffic immediately, and does not count towards a step", () => {
+  it("a flapping instance loses its traffic immediately, and does not count towards a step", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
     const [mine] = world.instances("prod3").filter(({ pool }) => pool === number)
@@ -174,7 +174,7 @@ describe("pools and traffic", () => {
     expect(rollout().phase).toMatchObject({ name: before.name, step: 0 })
   })
 
-  it("E37: a flapping instance keeps its traffic if there is no alternative", () => {
+  it("a flapping instance keeps its traffic if there is no alternative", () => {
     const world = served()
     const [only] = world.instances("prod3")
     const before = routed(world, "prod3")
@@ -224,7 +224,7 @@ describe("pools and traffic", () => {
     }
   })
 
-  it("E38: a regression at 100% of traffic is still rolled back", () => {
+  it("a regression at 100% of traffic is still rolled back", () => {
     const { world, rollout } = atProd3()
     for (let i = 0; i < 5 && rollout().phase.name !== "baking"; i++) {
       world.look([ok])
@@ -234,7 +234,7 @@ describe("pools and traffic", () => {
     expect(rollout().phase.name).toBe("aborting")
   })
 
-  it("E39: without capacity for a second pool, the first keeps all traffic and nothing is locked", () => {
+  it("without capacity for a second pool, the first keeps all traffic and nothing is locked", () => {
     const world = served()
     const before = weights(world, "sandbox1")
     world.push("b2", papiPolicy())
@@ -248,7 +248,7 @@ describe("pools and traffic", () => {
     expect(world.state.locks).toEqual([])
   })
 
-  it("E40: a pool of which only a part came up gets no more than that part, and its time is limited", () => {
+  it("a pool of which only a part came up gets no more than that part, and its time is limited", () => {
     const world = atProd4()
     const rollout = active(world, "prod4")
     const number = rollout?.number ?? 0
@@ -262,7 +262,7 @@ describe("pools and traffic", () => {
     expect(world.state.rollouts[number]?.phase.name).toBe("rolled-back")
   })
 
-  it("E41: a size change mid-rollout applies only to the next rollout", () => {
+  it("a size change mid-rollout applies only to the next rollout", () => {
     const world = atProd4()
     const count = () => world.instances("prod4").filter(({ retired }) => !retired).length
     const before = count()
@@ -278,7 +278,7 @@ describe("pools and traffic", () => {
     ).toHaveLength(3)
   })
 
-  it("E42: traffic returns to an old pool in proportion to its capacity", () => {
+  it("traffic returns to an old pool in proportion to its capacity", () => {
     const world = served()
     world.push("b2", sized(4))
     for (let i = 0; i < 60 && active(world, "prod4")?.phase.name !== "baking"; i++) {
@@ -302,7 +302,7 @@ describe("pools and traffic", () => {
     expect(world.state.rollouts[rollout?.number ?? 0]?.phase.name).toBe("rolled-back")
   })
 
-  it("E44: a requested weight counts only when the router reports it", () => {
+  it("a requested weight counts only when the router reports it", () => {
     const { world } = atProd3()
     world.look([ok])
     const rollout = active(world, "prod3")
@@ -324,7 +324,7 @@ describe("pools and traffic", () => {
     expect(phase?.name).not.toBe("baking")
   })
 
-  it("E45: a weight that only some of the routers took is no step reached, and none that is away", () => {
+  it("a weight that only some of the routers took is no step reached, and none that is away", () => {
     const { world, rollout } = atProd3()
     const { number, from = 0 } = rollout()
     const seen = world.instances("prod3").map(({ id, address }) => ({
@@ -356,7 +356,7 @@ describe("pools and traffic", () => {
     expect(rollout().phase.name).toBe("rolling-back")
   })
 
-  it("E45: a step is reached when every router has it", () => {
+  it("a step is reached when every router has it", () => {
     const world = served()
     world.push("b2", papiPolicy())
     for (let i = 0; i < 10 && active(world, "prod3")?.phase.name !== "provisioning"; i++) {
@@ -380,7 +380,7 @@ describe("pools and traffic", () => {
     expect(rollout()?.phase).toMatchObject({ name: "shifting", reachedAt: world.now })
   })
 
-  it("E49: a region has at most two pools plus standby and draining instances, which bounds database load", () => {
+  it("a region has at most two pools plus standby and draining instances, which bounds database load", () => {
     const world = served()
     let most = 0
     for (const id of ["b2", "c3", "d4"]) {
@@ -396,7 +396,7 @@ describe("pools and traffic", () => {
     expect(most).toBeLessThanOrEqual(2 * (2 + papiPolicy().run.keep))
   })
 
-  it("E52: the last instance that can serve is never taken away, not even one that was tampered with", () => {
+  it("the last instance that can serve is never taken away, not even one that was tampered with", () => {
     const world = served()
     const release = world.state.commits.at(-1)?.id ?? ""
     world.faults = { neverHealthy: new Set([release]) }
@@ -408,7 +408,7 @@ describe("pools and traffic", () => {
     expect(weights(world, "prod3")).toEqual({ [only?.pool ?? 0]: 100 })
   })
 
-  it("E53: a failure in the second region also rolls back the first", () => {
+  it("a failure in the second region also rolls back the first", () => {
     const world = atProd4()
     const release = active(world, "prod4")?.release
     world.look([worse])
@@ -416,7 +416,7 @@ describe("pools and traffic", () => {
     for (const name of ["prod3", "prod4"]) expect(world.stableRelease(name), name).not.toBe(release)
   })
 
-  it("E50: a mirror-only release is measured on a private route", () => {
+  it("a mirror-only release is measured on a private route", () => {
     const world = served()
     world.push("b2", papiPolicy())
     for (let i = 0; i < 12 && active(world, "sandbox2")?.phase.name !== "mirroring"; i++) world.turn()
@@ -429,7 +429,7 @@ describe("pools and traffic", () => {
 })
 
 describe("evidence and time", () => {
-  it("E57: only monitored time counts towards the bake", () => {
+  it("only monitored time counts towards the bake", () => {
     const { world, rollout } = atProd3()
     for (let i = 0; i < 5 && rollout().phase.name !== "baking"; i++) {
       world.look([ok])
@@ -445,7 +445,7 @@ describe("evidence and time", () => {
     expect(world.state.rollouts[number]?.phase.name).toBe("succeeded")
   })
 
-  it("E59: a monitoring outage pauses the rollout without failing it", () => {
+  it("a monitoring outage pauses the rollout without failing it", () => {
     const { world, rollout } = atProd3()
     world.look([verdict("nodata", true)], 0, true)
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "blind", weight: "frozen" } })
@@ -456,7 +456,7 @@ describe("evidence and time", () => {
     expect(rollout().phase.name).toBe("shifting")
   })
 
-  it("E61: low traffic extends the analysis, then rolls back without quarantine or lock", () => {
+  it("low traffic extends the analysis, then rolls back without quarantine or lock", () => {
     const { world, rollout } = atProd3()
     const thin = verdict("unsure", true, { harm: { upTo: 0.5, perMinute: 60 } })
     world.look([thin], 300_000)
@@ -468,7 +468,7 @@ describe("evidence and time", () => {
     expect(world.state.quarantine).toEqual({})
   })
 
-  it("E62: a failing baseline pauses the rollout until it recovers", () => {
+  it("a failing baseline pauses the rollout until it recovers", () => {
     const { world, rollout } = atProd3()
     world.look([verdict("worse", true, { controlAlsoBad: true })])
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "sick-world", weight: "frozen" } })
@@ -478,7 +478,7 @@ describe("evidence and time", () => {
     expect(rollout().phase.name).toBe("shifting")
   })
 
-  it("E64: the warm-up of a pool is not judged", () => {
+  it("the warm-up of a pool is not judged", () => {
     const plain = papiPolicy()
     const regions = plain.regions.map((region) =>
       region.compare ? { ...region, compare: { ...region.compare, warmup: 30_000 } } : region,

@@ -7,7 +7,7 @@ const ok = verdict("ok", true)
 const worse = verdict("worse", true)
 
 describe("versions and intents", () => {
-  it("E1: a new version that arrives mid-rollout waits in line, and the newest wins in the end", () => {
+  it("a new version that arrives mid-rollout waits in line, and the newest wins in the end", () => {
     const { world, rollout, commit } = atProd3()
     world.push("c3", papiPolicy())
     const newestCommit = world.push("d4", papiPolicy())
@@ -17,7 +17,7 @@ describe("versions and intents", () => {
     expect(world.stableRelease("prod3")).toBe(newestCommit)
   })
 
-  it("E2: a third version never stops instances that are serving the second", () => {
+  it("a third version never stops instances that are serving the second", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
     world.push("c3", papiPolicy())
@@ -33,7 +33,7 @@ describe("versions and intents", () => {
     expect(newest(world, "prod3").phase.name).toBe("rolled-back")
   })
 
-  it("E3: a newer version that arrives during a rollback waits: the rollback ends and its lock stays", () => {
+  it("a newer version that arrives during a rollback waits: the rollback ends and its lock stays", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
     world.look([worse])
@@ -44,7 +44,7 @@ describe("versions and intents", () => {
     expect(newest(world, "sandbox1").phase.name).toBe("queued")
   })
 
-  it("E4: deploying the live release cancels the rollout of another", () => {
+  it("deploying the live release cancels the rollout of another", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
     const old = world.stableRelease("prod3")
@@ -55,7 +55,7 @@ describe("versions and intents", () => {
     expect(weights(world, "prod3")?.[number]).toBeUndefined()
   })
 
-  it("E5: a policy change mid-rollout applies only to the next rollout", () => {
+  it("a policy change mid-rollout applies only to the next rollout", () => {
     const { world, rollout } = atProd3()
     const before = rollout().policy
     world.push("c3", papiPolicy({ rollback: { irreversible: ["everything"], scope: "region" } }))
@@ -64,7 +64,7 @@ describe("versions and intents", () => {
     expect(newest(world, "sandbox1").policy.rollback.scope).toBe("region")
   })
 
-  it("E6: a failed version is quarantined; a retry with a reason is attempt 2", () => {
+  it("a failed version is quarantined; a retry with a reason is attempt 2", () => {
     const { world, rollout, commit } = atProd3()
     const { number } = rollout()
     world.look([worse])
@@ -78,7 +78,7 @@ describe("versions and intents", () => {
     expect(newest(world, "prod3")).toMatchObject({ release: commit, attempt: 2 })
   })
 
-  it("E7: a release is the digest that was built once; an approval of another one is refused", () => {
+  it("a release is the digest that was built once; an approval of another one is refused", () => {
     const world = served()
     world.push("b2", papiPolicy())
     for (let i = 0; i < 3; i++) {
@@ -96,7 +96,7 @@ describe("versions and intents", () => {
     expect(refused.refused?.code).toBe("stale")
   })
 
-  it("E8: a rollback to a running pool needs no artifact", () => {
+  it("a rollback to a running pool needs no artifact", () => {
     const { world, rollout } = atProd3()
     const { from, number } = rollout()
     world.faults = { nothingStarts: true }
@@ -108,7 +108,7 @@ describe("versions and intents", () => {
     expect(world.events.slice(before).map(({ event }) => event.type)).not.toContain("instance-requested")
   })
 
-  it("E9: a temporarily unavailable artifact delays the release without failing it", () => {
+  it("a temporarily unavailable artifact delays the release without failing it", () => {
     const world = served()
     const commit = world.push("b2", papiPolicy())
     world.turn()
@@ -121,7 +121,7 @@ describe("versions and intents", () => {
     expect(world.stableRelease("prod3")).toBe(commit)
   })
 
-  it("E10: the first deployment is monitored without a baseline, and reports that it cannot roll back", () => {
+  it("the first deployment is monitored without a baseline, and reports that it cannot roll back", () => {
     const world = new CoreWorld()
     world.push("a1", papiPolicy())
     for (let i = 0; i < 20 && active(world, "prod3")?.phase.name !== "baking"; i++) {
@@ -135,7 +135,7 @@ describe("versions and intents", () => {
     expect(phase.name === "holding" && phase.hold.because).toContain("no older release to roll back to")
   })
 
-  it("E11: a rollback to a quarantined target keeps the healthier pool, and locks", () => {
+  it("a rollback to a quarantined target keeps the healthier pool, and locks", () => {
     const { world, rollout } = atProd3()
     const old = world.state.rollouts[rollout().from ?? 0]
     const because = "a hole was found"
@@ -153,7 +153,7 @@ describe("versions and intents", () => {
     expect(world.state.locks).toHaveLength(1)
   })
 
-  it("E12: a rollback that fails freezes the weights, says so, and does not loop", () => {
+  it("a rollback that fails freezes the weights, says so, and does not loop", () => {
     const { world, rollout } = atProd3()
     const { number, from } = rollout()
     const old = world.instances("prod3").filter(({ pool }) => pool === from)
@@ -169,7 +169,7 @@ describe("versions and intents", () => {
     expect(Object.keys(world.state.rollouts)).toHaveLength(rollouts)
   })
 
-  it("E13: a rollback is never undone automatically, but an operator can retry the release", () => {
+  it("a rollback is never undone automatically, but an operator can retry the release", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
     world.look([worse])
@@ -181,7 +181,7 @@ describe("versions and intents", () => {
     expect(world.give({ type: "retry", rollout: number, reason: "fixed outside" }).refused).toBeUndefined()
   })
 
-  it("E14: an old pool that crashes after a rollback is replaced one at a time and starts no rollouts", () => {
+  it("an old pool that crashes after a rollback is replaced one at a time and starts no rollouts", () => {
     const { world } = atProd3()
     world.look([worse])
     world.settle()
@@ -195,7 +195,7 @@ describe("versions and intents", () => {
     expect(Object.keys(world.state.rollouts)).toHaveLength(rollouts)
   })
 
-  it("E15: a restored release runs with its own configuration", () => {
+  it("a restored release runs with its own configuration", () => {
     const policy = papiPolicy()
     const { world, rollout } = atProd3({ ...policy, run: { ...policy.run, start: "node newer.js" } })
     const from = rollout().from ?? 0
@@ -211,7 +211,7 @@ describe("versions and intents", () => {
     expect(fresh?.run.start).toBe("node server.js")
   })
 
-  it("E16: an irreversible release is halted, and accepting it lets a fix follow", () => {
+  it("an irreversible release is halted, and accepting it lets a fix follow", () => {
     const { world, rollout } = atProd3(papiPolicy(), ["db/migrate/1.sql"])
     world.look([worse])
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "halted", weight: "frozen" } })
@@ -227,7 +227,7 @@ describe("versions and intents", () => {
     expect(world.stableRelease("prod3")).toBe(fix)
   })
 
-  it("E17: an irreversible release starts only once no older release is a rollback target", () => {
+  it("an irreversible release starts only once no older release is a rollback target", () => {
     const world = served()
     for (const id of ["b2", "c3"]) {
       world.push(id, papiPolicy())
@@ -245,7 +245,7 @@ describe("versions and intents", () => {
     expect(world.region("prod3")?.kept).toEqual([])
   })
 
-  it("E18: a hotfix cancels a canary without failing it, and is compared with the live release", () => {
+  it("a hotfix cancels a canary without failing it, and is compared with the live release", () => {
     const { world, rollout, commit } = atProd3()
     const { number } = rollout()
     const old = world.stableRelease("prod3")
@@ -268,7 +268,7 @@ describe("versions and intents", () => {
     expect(world.state.rollouts[met?.from ?? 0]?.release).toBe(old)
   })
 
-  it("E18: a hotfix does not roll back an irreversible release", () => {
+  it("a hotfix does not roll back an irreversible release", () => {
     const { world, rollout } = atProd3(papiPolicy(), ["db/migrate/1.sql"])
     const hotfix = world.push("c3", papiPolicy())
     const { refused } = world.give({ type: "deploy", commit: hotfix, reason: "now", hotfix: true })
@@ -276,7 +276,7 @@ describe("versions and intents", () => {
     expect(rollout().phase.name).toBe("shifting")
   })
 
-  it("E20: enabling automation does not execute old dry-run decisions", () => {
+  it("enabling automation does not execute old dry-run decisions", () => {
     const dry = papiPolicy({
       autonomy: { advance: "auto", halt: "dry-run", rollback: "dry-run", regions: {} },
     })

@@ -17,7 +17,7 @@ lock: { on: [halt, rollback] }
 
 const cluster = await clusterForTests(1, pipeline)
 
-describe("A35 and A38: operators approve actions until their record makes them automatic", () => {
+describe("operators approve actions until their record makes them automatic", () => {
   let users: NodeJS.Timeout
   const run = commandLineOf(cluster)
 
@@ -115,7 +115,7 @@ describe("A35 and A38: operators approve actions until their record makes them a
     expect(page).toMatch(/TypeError: no price<\/code>.{0,300} New error</)
   })
 
-  it("A37: a changed file is replayed over all recorded rollouts before it is committed", async () => {
+  it("a changed file is replayed over all recorded rollouts before it is committed", async () => {
     const file = join(cluster.dir, "next.yaml")
     const text = pipeline(cluster.ports.slice(1))
     writeFileSync(file, text)

@@ -90,7 +90,7 @@ describe("capacity for a new pool", () => {
     expect(newest(world, "sandbox1").phase.name).toBe("succeeded")
   })
 
-  it("edge case 39: a partly rejected pool waits past all deadlines until there is capacity", () => {
+  it("a partly rejected pool waits past all deadlines until there is capacity", () => {
     const world = served()
     world.push("b2", papiPolicy())
     world.turn(10)

@@ -11,7 +11,7 @@ const trial = (rollout: number): Trial => ({
   truth: { bad: false, by: "outcome", because: "", at: 0 },
 })
 
-test("A24: an application's next step depends on its maturity", () => {
+test("an application's next step depends on its maturity", () => {
   const next = (manual: boolean, trials: readonly Trial[]) => {
     const level = manual ? "manual" : "auto"
     const autonomy = { advance: level, halt: level, rollback: level, regions: {} } as const

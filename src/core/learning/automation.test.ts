@@ -18,7 +18,7 @@ const takenBack = (...right: readonly boolean[]): readonly Trial[] =>
   }))
 const times = (n: number, right: boolean) => new Array<boolean>(n).fill(right)
 
-describe("A38: an action that operators agree with becomes automatic", () => {
+describe("an action that operators agree with becomes automatic", () => {
   it("after enough cases, and not before", () => {
     const recordAfter = (n: number) => recordOf(takenBack(...times(n, true)), "rollback", false)
     expect(recordAfter(5)).toMatchObject({ agreed: 5, advice: "wait" })
@@ -55,7 +55,7 @@ describe("A38: an action that operators agree with becomes automatic", () => {
   })
 })
 
-describe("A39: an unreliable action loses its automation", () => {
+describe("an unreliable action loses its automation", () => {
   it("by its newest cases, whatever the older ones were", () => {
     const good = times(100, true)
     expect(recordOf(takenBack(...good, false), "rollback", true).advice).toBe("wait")

@@ -2,7 +2,7 @@ import { expect, it } from "vitest"
 import { papiPolicy } from "../../testing/core-world.ts"
 import { differencesFromProduction } from "./differences.ts"
 
-it("A36: the keys are listed in which the rehearsal in pre-production differs from production", () => {
+it("the keys are listed in which the rehearsal in pre-production differs from production", () => {
   const [first, second] = papiPolicy().regions
   if (!first || !second) throw new Error("no regions")
   const sandbox = {

@@ -16,7 +16,7 @@ const trial = (bad: boolean, excess: number | undefined): Trial => ({
 })
 const recordOf = (...trials: readonly Trial[]) => metricRecords({ trials })[0]
 
-describe("A33: false alarms of a metric lead to a milder setting", () => {
+describe("false alarms of a metric lead to a milder setting", () => {
   it("a wider tolerance where true alarms are clearer than false ones", () => {
     const wrong = [trial(false, 0.31), trial(false, 0.38)]
     const right = [trial(true, 2), trial(true, 1.5), trial(true, 0.35)]

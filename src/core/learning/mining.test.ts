@@ -21,7 +21,7 @@ const episode = (bad: boolean): Episode => ({
   ]),
 })
 
-it("A19 and A32: past failures show which metrics to watch, among hundreds that show nothing", () => {
+it("past failures show which metrics to watch, among hundreds that show nothing", () => {
   const found = mine([
     ...Array.from({ length: 20 }, () => episode(false)),
     ...Array.from({ length: 4 }, () => episode(true)),

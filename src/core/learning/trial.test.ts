@@ -17,7 +17,7 @@ function takenBack() {
   return { world, number, trial }
 }
 
-describe("A33: the quality of each metric is tracked", () => {
+describe("the quality of each metric is tracked", () => {
   it.each([
     ["bad", true, 1],
     ["false-alarm", false, 0],

@@ -21,11 +21,11 @@ it.each([
   [["server.js", "package-lock.json"], ["dependencies changed"]],
   [files(120), ["120 files changed"]],
   [["server.js"], undefined],
-] as const)("A41: a major change is flagged with its reasons (%#)", (paths, reasons) => {
+] as const)("a major change is flagged with its reasons (%#)", (paths, reasons) => {
   expect(changing(paths).major).toEqual(reasons)
 })
 
-it("A41: a region can start major changes at a lower weight", () => {
+it("a region can start major changes at a lower weight", () => {
   const usual = changing(files(120)).schedule
   expect(changing(files(120), "slower").schedule).toEqual([{ ...usual[0], weight: 0.05 }, ...usual])
   expect(changing(["server.js"], "slower").schedule).toEqual(usual)

@@ -9,7 +9,7 @@ const window = 300_000
 
 const inProduction = (autonomy: AutonomyPolicy) => atProd3(papiPolicy({ autonomy }))
 
-describe("A34: a dry run tracks decisions and executes none", () => {
+describe("a dry run tracks decisions and executes none", () => {
   it("a regression is recorded, but the rollout follows its schedule", () => {
     const { world, rollout } = inProduction(dry)
     world.look([worse])

@@ -56,7 +56,7 @@ function past(): string {
   ].join("\n")
 }
 
-describe.skipIf(!installed)("A32: the past of a real Prometheus", () => {
+describe.skipIf(!installed)("the past of a real Prometheus", () => {
   const folder = sharedFolder()
   let prometheus: ChildProcess | undefined
   let url = ""

@@ -47,7 +47,7 @@ describe("the state file", () => {
     }
   })
 
-  it("F4: torn at any byte falls back to the previous state and reports it", async () => {
+  it("torn at any byte falls back to the previous state and reports it", async () => {
     const file = new StateFile(dir)
     await file.save(book(1))
     await file.save(book(2))
@@ -62,7 +62,7 @@ describe("the state file", () => {
     expect(generation((await load()).routingState)).toBe(2)
   })
 
-  it("F4: with any flipped bit is replaced by the one before", async () => {
+  it("with any flipped bit is replaced by the one before", async () => {
     const file = new StateFile(dir)
     await file.save(book(1))
     await file.save(book(2))

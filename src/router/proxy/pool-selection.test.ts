@@ -44,7 +44,7 @@ describe("sticky users", () => {
     expect(poolAt([], 0.5)).toBeUndefined()
   })
 
-  it("E48: return to the old pool when a canary is removed, and are reshuffled for the next", () => {
+  it("return to the old pool when a canary is removed, and are reshuffled for the next", () => {
     const held = canaryUsers(25, "papi/prod3/7")
     for (const user of held) expect(poolAt(split(0), pointOf("papi/prod3/7", user))?.pool).toBe("r6")
     const next = new Set(canaryUsers(25, "papi/prod3/8"))

@@ -1,7 +1,7 @@
 // The layers of ARCHITECTURE.md. Each folder lists the folders that it may import; tests are exempt.
 const { readdirSync } = require("node:fs")
 
-const test = "\\.test\\.tsx?$"
+const test = "\\.(test|fixture)\\.tsx?$"
 const base = ["src/core/", "src/ports/", "src/lib/"]
 const parts = ["agent", "api", "config", "engine", "providers", "router", "store"].map(
   (name) => `src/${name}/`,

@@ -2,9 +2,9 @@
 // npm run screenshots [-- FOLDER]
 import { join } from "node:path"
 import { exit } from "../src/lib/exit.ts"
+import { slowMinute } from "../src/testing/wait.ts"
 import { Scenario } from "../test/dashboard/scenario.ts"
 import { flawsOf, noBrowser, openBrowser } from "../test/support/browser.ts"
-import { minutes } from "../test/support/until.ts"
 
 const folder = process.argv[2] ?? "test-results/screenshots"
 const variants = [
@@ -77,7 +77,7 @@ async function captureGoodRelease(): Promise<void> {
     const { steps, window } = await cluster.plane.rollout(number, "shop")
     return (steps[1]?.state === "now" && (window?.observed ?? 0) > 0) || undefined
   }
-  await cluster.until("the second step", isInSecondStep, 3 * minutes)
+  await cluster.until("the second step", isInSecondStep, 3 * slowMinute)
   await capture({ canary: path })
   await scenario.rollout(commit, "succeeded")
   await capture({ healthy: "/a/shop", succeeded: path })

@@ -22,9 +22,9 @@ import { Orders } from "../src/router/acme/orders.ts"
 import { CoreWorld } from "../src/testing/core-world.ts"
 import { testFolder } from "../src/testing/folders.ts"
 import { serveForTest } from "../src/testing/http-server.ts"
+import { until } from "../src/testing/wait.ts"
 import { apiAlone } from "./support/api-alone.ts"
 import { localhostIdentity } from "./support/localhost-identity.ts"
-import { until } from "./support/until.ts"
 
 const { signal } = new AbortController()
 

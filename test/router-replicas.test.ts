@@ -11,7 +11,8 @@ import { systemClock } from "../src/providers/clock/system.ts"
 import { Replicas, remoteRouter, replicatedRouter, routers } from "../src/providers/router/index.ts"
 import { startRouter } from "../src/router/main.ts"
 import { serveReplica } from "../src/router/replica.ts"
-import { instance, until } from "../src/router/router.fixture.ts"
+import { instance } from "../src/router/router.fixture.ts"
+import { until } from "../src/testing/wait.ts"
 import { removeFolder } from "../src/tools/demo/leftovers.ts"
 
 const files = issuePodCredentials(Date.now())

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import type { InstanceView } from "../../src/api/contract/views.ts"
+import { sleep } from "../../src/testing/wait.ts"
 import { Cluster } from "../../test/support/cluster.ts"
-import { pause } from "../../test/support/until.ts"
 import type { Direct } from "./direct.ts"
 import { patience, phase, type Runtime } from "./trial.ts"
 import { Users } from "./users.ts"
@@ -39,7 +39,7 @@ export async function measureOperations(
         const requestedAt = Date.now()
         await cluster.ask("POST", `/v1/apps/papi/${operation}`, { reason: "benchmark", ...body })
         const doneAt = await cluster.until(operation, async () => servedAt(users, first, instances), patience)
-        await pause(3_000)
+        await sleep(3_000)
         const overhead = inSeconds(doneAt - requestedAt - startUpMs)
         const failed = users.answers.filter(({ ok }) => !ok).length
         return {

@@ -5,8 +5,8 @@
 import { writeFileSync } from "node:fs"
 import { parseArgs } from "node:util"
 import { Semaphore } from "../../src/engine/semaphore.ts"
+import { sleep } from "../../src/testing/wait.ts"
 import { Cluster } from "../../test/support/cluster.ts"
-import { pause } from "../../test/support/until.ts"
 import { median } from "../router/figures.ts"
 import { type Case, cases } from "./cases.ts"
 import { type Row, runTrial } from "./trial.ts"
@@ -57,7 +57,7 @@ async function runGroup(own: readonly Case[], rate: number, slots: Semaphore): P
     cluster.serve()
     return await Promise.all(
       own.map(async (of, i) => {
-        await pause(chosen.indexOf(of) * 300)
+        await sleep(chosen.indexOf(of) * 300)
         const row = await slots
           .through(() => runTrial(cluster, i + 1, of, { rate, region }))
           .catch(

@@ -1,5 +1,5 @@
 import { Agent, request } from "node:http"
-import { pause } from "../../test/support/until.ts"
+import { sleep } from "../../src/testing/wait.ts"
 import type { Case } from "./cases.ts"
 
 /** A response of the canary, or a request that got none. */
@@ -92,7 +92,7 @@ export class Traffic {
       void act()
       due -= (1_000 * Math.log(1 - Math.random())) / (this.#rate * share)
       const wait = due - Date.now()
-      if (wait > 0) await pause(wait)
+      if (wait > 0) await sleep(wait)
     }
   }
 

@@ -1,6 +1,6 @@
 import type { RolloutView } from "../../src/api/contract/views.ts"
+import { sleep } from "../../src/testing/wait.ts"
 import type { Cluster } from "../../test/support/cluster.ts"
-import { pause } from "../../test/support/until.ts"
 import { type Case, sourceOf } from "./cases.ts"
 import { type Outcome, Traffic } from "./traffic.ts"
 
@@ -76,7 +76,7 @@ const timeOf = ({ timeline }: RolloutView, type: string): number | undefined =>
   timeline.find((entry) => entry.type === type)?.at
 
 async function outcomeOf({ plane }: Cluster, app: string, number: number): Promise<string> {
-  for (const end = Date.now() + deadline; Date.now() < end; await pause(5_000)) {
+  for (const end = Date.now() + deadline; Date.now() < end; await sleep(5_000)) {
     const { rollouts, locks } = await plane.app(app)
     const { phase = "", asks } = rollouts.find((rollout) => rollout.number === number) ?? {}
     if (finalPhases.includes(phase)) return phase

@@ -7,12 +7,12 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import type { AppView } from "../../src/api/contract/views.ts"
+import { sleep, slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { endAll, onCluster } from "../../test/kubernetes/place.ts"
 import { ControlPlane } from "../../test/support/control-plane.ts"
 import type { RealCluster } from "../../test/support/kubernetes.ts"
 import { login, realRegistry } from "../../test/support/registry.ts"
-import { minutes, pause, until } from "../../test/support/until.ts"
 import { SimulatedNodes } from "./simulated-nodes.ts"
 
 const { values } = parseArgs({
@@ -113,7 +113,7 @@ async function measure(cluster: RealCluster, dir: string) {
 
   /** Releases a commit of these applications; resolves when all of them run it. */
   const release = async (names: readonly string[], subject: string): Promise<void> => {
-    const deadline = performance.now() + 10 * minutes
+    const deadline = performance.now() + 10 * slowMinute
     const commit = repository.commit(names, subject)
     const labels = { "org.opencontainers.image.revision": commit }
     const { manifest } = await registry.put("team/work", { Labels: labels })
@@ -121,10 +121,10 @@ async function measure(cluster: RealCluster, dir: string) {
     const named = async (app: string): Promise<void> => {
       if (subject === "first") {
         const body = { url: repository.path, folder: app, app }
-        await until(`${app} to be added`, () => plane.ask("POST", "/v1/apps", body), 10 * minutes)
+        await until(`${app} to be added`, () => plane.ask("POST", "/v1/apps", body), 10 * slowMinute)
       }
       const order = () => plane.ask("POST", `/v1/apps/${app}/images`, { commit, image })
-      await until(`the commit of ${app}`, order, 10 * minutes)
+      await until(`the commit of ${app}`, order, 10 * slowMinute)
     }
     const open = [...names]
     while (open.length > 0) await Promise.all(open.splice(0, 10).map(named))
@@ -138,7 +138,7 @@ async function measure(cluster: RealCluster, dir: string) {
     while ((await left()).length > 0) {
       if (performance.now() > deadline)
         throw new Error(`${(await left()).length} applications do not run it: ${(await left())[0]?.sentence}`)
-      await pause(1_000)
+      await sleep(1_000)
     }
   }
 
@@ -148,9 +148,9 @@ async function measure(cluster: RealCluster, dir: string) {
     await release(all, "first")
     const filled = perMinute(requests.take(), (performance.now() - began) / 1_000)
     say(`${apps} applications run after ${filled.seconds} s: ${JSON.stringify(filled.counts)}`)
-    await pause(20_000)
+    await sleep(20_000)
     requests.take()
-    await pause(rest * 1_000)
+    await sleep(rest * 1_000)
     const idle = perMinute(requests.take(), rest)
     say(`at rest: ${JSON.stringify(idle)}`)
     const from = performance.now()

@@ -7,10 +7,10 @@ import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { freePort } from "../../conformance/stage/program.ts"
 import { systemClock } from "../../src/providers/clock/system.ts"
+import { sleep, until } from "../../src/testing/wait.ts"
 import { temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { ControlPlane } from "../../test/support/control-plane.ts"
 import { PostgresServer, postgresBin } from "../../test/support/postgres.ts"
-import { pause, until } from "../../test/support/until.ts"
 import { type Database, fill } from "./fill.ts"
 import { nameOf, template } from "./history.ts"
 import { cpuOf, residentMb, Server } from "./processes.ts"
@@ -53,7 +53,7 @@ const round = (number: number): number => Number(number.toPrecision(3))
 async function cpuPercent(pid: number | undefined, forMs: number): Promise<number> {
   const before = cpuOf(pid)
   const began = performance.now()
-  await pause(forMs)
+  await sleep(forMs)
   return ((cpuOf(pid) - before) / ((performance.now() - began) / 1_000)) * 100
 }
 

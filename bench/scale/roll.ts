@@ -1,6 +1,6 @@
 import type { Event } from "../../src/core/state/events.ts"
+import { sleep, until } from "../../src/testing/wait.ts"
 import type { ControlPlane } from "../../test/support/control-plane.ts"
-import { pause, until } from "../../test/support/until.ts"
 import type { Database } from "./fill.ts"
 import { cpuOf, type Server } from "./processes.ts"
 import type { Repositories } from "./repositories.ts"
@@ -58,7 +58,7 @@ export async function roll(
     const views = await Promise.all(apps.map((app) => plane.app(app)))
     return views.filter(({ regions }) => regions.some(({ active }) => active)).length
   }
-  await pause(20_000)
+  await sleep(20_000)
   const inFlight = await underWay()
   const seconds = (Date.now() - since) / 1_000
   const cpu = ((cpuOf(plane.pid) - before) / seconds) * 100

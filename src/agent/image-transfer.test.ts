@@ -10,7 +10,7 @@ import { objectionTo, provenancesIn, treesOfImages } from "../providers/builder/
 import { systemClock } from "../providers/clock/system.ts"
 import { dockerCompute } from "../providers/compute/index.ts"
 import { dockerEngine } from "../providers/containers/index.ts"
-import { until } from "../testing/router-world.ts"
+import { until } from "../testing/wait.ts"
 import { artifactFolder, discard } from "./artifacts.ts"
 import { imageTransfer } from "./image-transfer.ts"
 import { packed, unpackInto } from "./tar.ts"

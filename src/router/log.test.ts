@@ -5,7 +5,8 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../testing/folders.ts"
-import { ask, until } from "./router.fixture.ts"
+import { until } from "../testing/wait.ts"
+import { ask } from "./router.fixture.ts"
 
 it("a router whose log is on a full disk runs until it is told to stop", async () => {
   const dir = testFolder()

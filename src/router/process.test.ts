@@ -5,6 +5,7 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../testing/folders.ts"
+import { until } from "../testing/wait.ts"
 import {
   ask,
   fetchFrom,
@@ -15,7 +16,6 @@ import {
   routeTo,
   type SeenState,
   type SeenStats,
-  until,
 } from "./router.fixture.ts"
 
 const program = fileURLToPath(new URL("process.ts", import.meta.url))

@@ -54,20 +54,6 @@ export type TestResponse = {
   readonly body: string
 }
 
-/** Polls until `look` returns a value, with enough time for a slow machine. */
-export async function until<T>(
-  what: string,
-  poll: () => T | Promise<T>,
-): Promise<Exclude<T, undefined | false>> {
-  const deadline = Date.now() + 120_000
-  for (;;) {
-    const found = await poll()
-    if (found !== undefined && found !== false) return found as Exclude<T, undefined | false>
-    if (Date.now() > deadline) throw new Error(`timed out after 120s waiting for ${what}`)
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  }
-}
-
 /** Sends JSON over a unix socket. */
 export function ask(socketPath: string, method: string, path: string, body?: unknown): Promise<ControlReply> {
   return new Promise((resolve, reject) => {

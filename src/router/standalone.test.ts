@@ -1,7 +1,8 @@
 import { spawn } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { describe, expect, it, onTestFinished } from "vitest"
-import { fetchFrom, named, until } from "./router.fixture.ts"
+import { until } from "../testing/wait.ts"
+import { fetchFrom, named } from "./router.fixture.ts"
 
 const program = fileURLToPath(new URL("../main.ts", import.meta.url))
 

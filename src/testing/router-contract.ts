@@ -4,7 +4,8 @@ import { maintenancePage } from "../core/lifecycle/maintenance-page.ts"
 import type { RouteSpec } from "../core/state/effects.ts"
 import { allInstances } from "../ports/counters.ts"
 import type { Router } from "../ports/router.ts"
-import { pool, routeTo, TestInstance, Users, until } from "./router-world.ts"
+import { pool, routeTo, TestInstance, Users } from "./router-world.ts"
+import { until } from "./wait.ts"
 
 /** A router without any routes. */
 export type RouterUnderTest = {

@@ -152,17 +152,3 @@ export const routeTo = (pools: readonly PoolSpec[], more: Partial<RouteSpec> = {
   mirror: undefined,
   ...more,
 })
-
-/** Long enough for machines that may be suspended; a test reaches it only when something is wrong. */
-const patienceMs = 120_000
-
-/** Polls until `look` finds something; throws with `what` when it never does. */
-export async function until<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
-  const deadline = performance.now() + patienceMs
-  while (performance.now() < deadline) {
-    const found = await look()
-    if (found !== undefined && found !== false) return found
-    await new Promise((resolve) => setTimeout(resolve, 20))
-  }
-  throw new Error(`waited ${patienceMs / 1_000} s for ${what}`)
-}

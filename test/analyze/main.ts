@@ -8,9 +8,9 @@ import { Value } from "typebox/value"
 import { parse, parseAllDocuments } from "yaml"
 import type { RecordView } from "../../src/api/contract/record-view.ts"
 import { exit } from "../../src/lib/exit.ts"
+import { sleep, until } from "../../src/testing/wait.ts"
 import { stepsOf } from "../guide/read-page.ts"
 import { fetchedPrograms } from "../support/fetched.ts"
-import { pause, until } from "../support/until.ts"
 import { openSite, type Ran } from "./site.ts"
 
 const traefik = join(fetchedPrograms("traefik", "IMMUNITY_TRAEFIK"), "traefik")
@@ -108,7 +108,7 @@ test("a server that is killed during an analysis loses nothing, and its hook rol
   )
   await plane.end("SIGKILL")
   assert.equal(before.outcome, undefined)
-  await pause(3_000)
+  await sleep(3_000)
   plane.start()
   const { code, stdout, stderr } = await step
   console.log(stderr + stdout)

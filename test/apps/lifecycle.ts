@@ -1,5 +1,5 @@
 import { equal, ok } from "node:assert/strict"
-import { pause } from "../support/until.ts"
+import { sleep } from "../../src/testing/wait.ts"
 import { Operator, type Setup } from "./operator.ts"
 import type { Report } from "./report.ts"
 import { request, Traffic } from "./traffic.ts"
@@ -49,7 +49,7 @@ export async function runLifecycle(
         const outcome = await run()
         await traffic.settle()
         const tolerated = mayFailRequests ? traffic.failures.length : failures
-        await Promise.all([framework.verify(project, operator.expected), pause(3_000)])
+        await Promise.all([framework.verify(project, operator.expected), sleep(3_000)])
         if (hasWrites) await verifyWrites(project.url, [...traffic.writes])
         await traffic.settle()
         const unexpected = traffic.failures.slice(tolerated)

@@ -2,11 +2,11 @@ import { deepEqual } from "node:assert/strict"
 import { execFileSync } from "node:child_process"
 import { chmodSync, chownSync } from "node:fs"
 import { join } from "node:path"
+import { until } from "../../src/testing/wait.ts"
 import { type OwnEngine, startEngine } from "../../src/tools/containers/own-engine.ts"
 import { processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { kill } from "../../src/tools/demo/on-interruption.ts"
 import { Cluster } from "../support/cluster.ts"
-import { until } from "../support/until.ts"
 
 export type AgentKind = "root" | "non-root" | "containers"
 

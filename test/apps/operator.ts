@@ -1,5 +1,5 @@
 import { deepEqual, match, ok, rejects } from "node:assert/strict"
-import { until } from "../support/until.ts"
+import { until } from "../../src/testing/wait.ts"
 import type { Database } from "./database.ts"
 import type { Expected, Framework } from "./frameworks/framework.ts"
 import { type Machine, powerOff, serve } from "./machine.ts"

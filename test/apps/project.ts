@@ -5,8 +5,8 @@ import { dirname, join, resolve } from "node:path"
 import { promisify } from "node:util"
 import { parseDocument } from "yaml"
 import type { InstanceView, RolloutView } from "../../src/api/contract/views.ts"
+import { sleep } from "../../src/testing/wait.ts"
 import { type Cluster, git } from "../support/cluster.ts"
-import { pause } from "../support/until.ts"
 import { print } from "./report.ts"
 
 const rolloutTimeoutMs = 30 * 60_000
@@ -83,7 +83,7 @@ export class Project {
   async follow(release: string, onUpdate?: (view: RolloutView) => void): Promise<RolloutView> {
     const { plane } = this.cluster
     for (const deadline = performance.now() + rolloutTimeoutMs; performance.now() < deadline; ) {
-      await pause(1_000)
+      await sleep(1_000)
       const { rollouts, commits } = await plane.app(this.name)
       const numbers = rollouts.filter(({ commit }) => commit.startsWith(release)).map(({ number }) => number)
       if (numbers.length === 0) {

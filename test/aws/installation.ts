@@ -1,9 +1,9 @@
 import { join } from "node:path"
+import { sleep, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { kill } from "../../src/tools/demo/on-interruption.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
-import { pause, until } from "../support/until.ts"
 import { Emulator, type Site } from "./emulator/emulator.ts"
 import { awsEnvironment } from "./emulator/moto.ts"
 import { Shop } from "./shop.ts"
@@ -54,7 +54,7 @@ export class Installation {
     return until(
       `${app} to finish ${commit.slice(0, 7)} in ${region}`,
       async () => {
-        await pause(500)
+        await sleep(500)
         const phase = await phaseOf(this.plane, commit, region, app)
         return ["succeeded", "rolled-back", "failed", "aborted"].includes(phase) && phase
       },

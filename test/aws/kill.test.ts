@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from "vitest"
-import { until } from "../support/until.ts"
+import { until } from "../../src/testing/wait.ts"
 import { hasMoto } from "./emulator/moto.ts"
 import { Installation } from "./installation.ts"
 import { get, servedBy } from "./shop.ts"

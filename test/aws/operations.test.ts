@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
+import { until } from "../../src/testing/wait.ts"
 import { Users } from "../hosts/users.ts"
-import { until } from "../support/until.ts"
 import { hasMoto } from "./emulator/moto.ts"
 import { Installation } from "./installation.ts"
 import { errorResponses, get } from "./shop.ts"

@@ -5,8 +5,8 @@ import { type GroupRequest, InsufficientCapacity, type Member } from "../../src/
 import { allInstances } from "../../src/ports/counters.ts"
 import { readMemberId } from "../../src/providers/aws/names.ts"
 import { groupsContract } from "../../src/testing/groups-contract.ts"
+import { sleep, until } from "../../src/testing/wait.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
-import { pause, until } from "../support/until.ts"
 import { startScriptIn } from "./emulator/boot.ts"
 import { errorReply } from "./emulator/call.ts"
 import { Emulator } from "./emulator/emulator.ts"
@@ -130,7 +130,7 @@ describe.skipIf(!hasMoto)("on the emulator", () => {
       await start(await bench.request(2))
       await route({ 1: 100 })
       const slow = get(bench.site, "/slow")
-      await pause(200)
+      await sleep(200)
       await route({ 1: 0, 2: 100 })
       const member = (await members(id))[0]?.id ?? ""
       await expect

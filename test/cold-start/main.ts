@@ -3,11 +3,11 @@
 import { ok } from "node:assert/strict"
 import { existsSync } from "node:fs"
 import { parseArgs } from "node:util"
+import { sleep, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { Project } from "../apps/project.ts"
 import { print, Report } from "../apps/report.ts"
 import { Cluster } from "../support/cluster.ts"
-import { pause, until } from "../support/until.ts"
 import { type Service, services } from "./services.ts"
 
 const { values: options } = parseArgs({
@@ -58,7 +58,7 @@ async function scenario({ name, run, files, paths, slower, needs }: Service, por
       const stopped = await until(
         "the end of the rollout",
         async () => {
-          await pause(1_000)
+          await sleep(1_000)
           const app = await cluster.plane.app(name)
           return (app.locks.length > 0 || app.regions[0]?.serving?.commit === commit) && app
         },

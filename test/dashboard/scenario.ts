@@ -1,8 +1,8 @@
 import { appendFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { AppView, RolloutSummary } from "../../src/api/contract/views.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { Cluster, git } from "../support/cluster.ts"
-import { minutes } from "../support/until.ts"
 
 const source = "test/dashboard/app"
 const requests = ["GET /", "GET /products/42", "GET /api/cart", "POST /api/checkout"]
@@ -37,7 +37,7 @@ export class Scenario {
       )
     const cluster = await Cluster.open(3, shop, { app: source })
     cluster.serve()
-    await cluster.until("the server", () => cluster.ask("GET", "/healthz"), minutes)
+    await cluster.until("the server", () => cluster.ask("GET", "/healthz"), slowMinute)
     return new Scenario(cluster)
   }
 
@@ -120,7 +120,7 @@ export class Scenario {
     return this.cluster.until(
       what,
       async () => find(await this.cluster.plane.app(app)) || undefined,
-      3 * minutes,
+      3 * slowMinute,
     )
   }
 

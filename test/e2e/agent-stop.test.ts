@@ -1,11 +1,11 @@
 import { spawn } from "node:child_process"
 import { expect, it, vi } from "vitest"
 import { testFolder } from "../../src/testing/folders.ts"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { makeWritable, processesOf } from "../../src/tools/demo/leftovers.ts"
 import { immunity } from "../support/run.ts"
-import { minutes, until } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 3 * minutes })
+vi.setConfig({ testTimeout: 3 * slowMinute })
 
 it("one command stops the agent, router and instances, and refuses while the control plane runs", async () => {
   const dir = testFolder()
@@ -13,7 +13,7 @@ it("one command stops the agent, router and instances, and refuses while the con
   const serve = spawn("bin/immunity", ["serve", "--dir", dir, "--port", "0"], { stdio: "ignore" })
   const ended = new Promise((resolve) => serve.once("exit", resolve))
   const running = (what: string) => processesOf(dir).some(({ name }) => name.includes(` ${what} --`))
-  await until("agent and router", async () => running("agent") && running("router"), minutes)
+  await until("agent and router", async () => running("agent") && running("router"), slowMinute)
   const early = await stop()
   expect([early.code, early.stdout]).toEqual([1, ""])
   expect(early.stderr).toContain("is already open for writing by process")
@@ -25,7 +25,7 @@ it("one command stops the agent, router and instances, and refuses while the con
     stdout: "stopped: the agent, its router and every instance\n",
   })
   expect(running("router")).toBe(false)
-  await until("everything to be gone", async () => processesOf(dir).length === 0, minutes)
+  await until("everything to be gone", async () => processesOf(dir).length === 0, slowMinute)
   expect((await stop()).stderr).toContain("no agent is responding at")
   makeWritable(dir)
 })

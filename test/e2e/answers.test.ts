@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest"
 import type { RolloutView } from "../../src/api/contract/views.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 5 * minutes })
+vi.setConfig({ testTimeout: 5 * slowMinute })
 
 const pipeline = ([sandbox, production]: readonly number[]) =>
   smallPapi(`regions:
@@ -46,7 +46,7 @@ describe("a release with changed responses", () => {
         )
         return found && cluster.rollout(found.number)
       },
-      2 * minutes,
+      2 * slowMinute,
     )
 
   beforeAll(async () => {
@@ -56,7 +56,7 @@ describe("a release with changed responses", () => {
     const gate = await cluster.until(
       "the gate",
       async () => (await cluster.app()).rollouts.find(({ asks }) => asks),
-      2 * minutes,
+      2 * slowMinute,
     )
     await run("approve", `papi#${gate.number}`, "--reason", "first", "--yes", "--detach")
     await rolloutAt("production", ["succeeded"])
@@ -66,7 +66,7 @@ describe("a release with changed responses", () => {
       const headers = { cookie: "session=1" }
       void fetch(`http://127.0.0.1:${cluster.ports[2]}${path}`, { headers }).catch(() => undefined)
     }, 20)
-  }, 5 * minutes)
+  }, 5 * slowMinute)
 
   afterAll(() => clearInterval(users))
 

@@ -7,9 +7,9 @@ import { writeAccess } from "../../src/auth/access-file.ts"
 import { hashOfToken } from "../../src/auth/users.ts"
 import { CoreWorld } from "../../src/testing/core-world.ts"
 import { servedRoutes } from "../../src/testing/served-routes.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { apiAlone } from "../support/api-alone.ts"
 import { clusterForTests } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
 const pipeline = (app: string, port: number | undefined): string => `version: 1
 app: ${app}
@@ -38,7 +38,7 @@ async function deploy(app: string, repository: string): Promise<Subject> {
     `an instance of ${app}`,
     async () =>
       (await cluster.ask<InstanceView[]>("GET", `/v1/apps/${app}/servers`)).find(({ weight }) => weight > 0),
-    minutes,
+    slowMinute,
   )
   return {
     app,
@@ -86,7 +86,7 @@ it(
       "evidence",
       async () =>
         (await cluster.plane.timeline("bank")).find(({ evidence }: TimelineEntry) => evidence)?.evidence,
-      minutes,
+      slowMinute,
     )
     const last = "the last event"
     await cluster.ask("POST", "/v1/apps/papi/pause", { reason: last })
@@ -97,7 +97,7 @@ it(
           name: "reader",
           apps: { papi: "look" },
           hash: hashOfToken(reader),
-          until: Date.now() + 10 * minutes,
+          until: Date.now() + 10 * slowMinute,
         },
       ],
       private: true,
@@ -134,5 +134,5 @@ it(
     for (const url of exposed) expect(await read(url, cluster.plane.token, last), url).toContain("bank")
     expect(await read(`/v1/logs?instance=${own.instance}`, reader, last)).toContain("logged-by-papi")
   },
-  3 * minutes,
+  3 * slowMinute,
 )

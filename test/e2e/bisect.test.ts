@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 6 * minutes })
+vi.setConfig({ testTimeout: 6 * slowMinute })
 
 const pipeline = ([sandbox, production]: readonly number[]) =>
   smallPapi(`regions:
@@ -33,7 +33,7 @@ beforeAll(async () => {
   users = setInterval(() => {
     void fetch(`http://127.0.0.1:${cluster.ports[2]}/`).then(({ status }) => statuses.add(status))
   }, 10)
-}, 5 * minutes)
+}, 5 * slowMinute)
 afterAll(() => clearInterval(users))
 
 it("bisection finds the faulty commit with mirrored traffic only", async () => {
@@ -47,7 +47,7 @@ it("bisection finds the faulty commit with mirrored traffic only", async () => {
       (await cluster.app()).rollouts.find(
         ({ commit, phase }) => commit === newest.slice(0, 7) && phase === "rolled-back",
       ),
-    2 * minutes,
+    2 * slowMinute,
   )
   const ordered = await run("bisect", `papi#${failed.number}`, "--reason", "which?", "--yes")
   const found = `The regression was introduced by ${guilty.slice(0, 7)} "batch writes" by Ana.`

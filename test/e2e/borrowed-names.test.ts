@@ -4,12 +4,12 @@ import { writeAccess } from "../../src/auth/access-file.ts"
 import { hashOfToken } from "../../src/auth/users.ts"
 import { analysisSettings } from "../../src/testing/analysis-settings.ts"
 import { serveForTest } from "../../src/testing/http-server.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { git } from "../support/cluster.ts"
 import { clusterForTests, smallPapi } from "../support/for-tests.ts"
 import { immunity } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 2 * minutes })
+vi.setConfig({ testTimeout: 2 * slowMinute })
 
 const pipeline = (port: number | undefined, more = ""): string =>
   smallPapi(`regions: [{ name: production, listen: ${port}, bake: 0s }]\n${more}`)
@@ -24,7 +24,7 @@ const gone = (app: string): Promise<unknown> =>
   cluster.until(
     `the removal of ${app}`,
     async () => (await fetch(`${cluster.url}/v1/apps/${app}`)).status === 410 || undefined,
-    minutes,
+    slowMinute,
   )
 
 beforeAll(async () => {
@@ -32,7 +32,7 @@ beforeAll(async () => {
   cluster.commit("first version", "none")
   for (const branch of ["billing", "search"]) git(cluster.repository, "branch", branch)
   await cluster.add()
-}, minutes)
+}, slowMinute)
 
 it("gives a preview neither the name nor the history of a removed application", async () => {
   await protect("papi-billing")
@@ -57,7 +57,7 @@ it("lets only the applications that registered a rollback hook use it", async ()
   await immunity(["webhook", "set", "bank-rollback", "--dir", folder], {}, `http://${receiver}/`)
   await protect("bank", "bank-rollback")
 
-  const token = { name: "blog", hash: hashOfToken("imm_blog"), until: Date.now() + 10 * minutes }
+  const token = { name: "blog", hash: hashOfToken("imm_blog"), until: Date.now() + 10 * slowMinute }
   await writeAccess(join(folder, "access.json"), {
     people: [],
     tokens: [{ ...token, apps: { blog: "administer" } }],
@@ -75,7 +75,7 @@ it("lets only the applications that registered a rollback hook use it", async ()
   const { because } = await cluster.until(
     "the hook's result",
     async () => (await cluster.timeline()).find(({ type }) => type === "hook-answered"),
-    minutes,
+    slowMinute,
   )
   expect(because).toContain("bank-rollback is the rollback hook of another application")
   expect(calls).toEqual([])

@@ -2,9 +2,9 @@ import { spawnSync } from "node:child_process"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { git } from "../support/cluster.ts"
 import { clusterForTests, commandLineOf } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
 const secret = "tok#en$with-symbols"
 const pipeline = (port: number | undefined, run: string): string => `version: 1
@@ -39,7 +39,7 @@ const reportOf = (url: string, isWanted: (report: Report) => boolean): Promise<R
   cluster.until(
     "a release",
     async () => [(await (await fetch(url)).json()) as Report].find(isWanted),
-    minutes,
+    slowMinute,
   )
 const search = (text: string, folder: string): string =>
   spawnSync("grep", ["-rlF", text, join(cluster.dir, "server/agent", folder)], {
@@ -84,5 +84,5 @@ it(
     expect(preview.built).toMatch(/,,0$/)
     expect(JSON.stringify(preview)).not.toContain(secret)
   },
-  4 * minutes,
+  4 * slowMinute,
 )

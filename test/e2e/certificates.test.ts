@@ -4,12 +4,12 @@ import type { AddressInfo } from "node:net"
 import { dirname, join } from "node:path"
 import { afterAll, expect, it, vi } from "vitest"
 import { acmeFiles } from "../../src/router/acme/account.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { Cluster } from "../support/cluster.ts"
 import { smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 6 * minutes })
+vi.setConfig({ testTimeout: 6 * slowMinute })
 
 const texts: string[] = []
 const chat = createServer((request, response) => {
@@ -27,7 +27,7 @@ let cluster: Cluster | undefined
 afterAll(async () => {
   chat.close()
   expect(await cluster?.close()).toEqual([])
-}, minutes)
+}, slowMinute)
 
 it("a host without a certificate is reported on its page and in one notification", async () => {
   const [http, https, authority] = await freePorts(3)
@@ -59,7 +59,7 @@ notify: [{ webhook: "http://127.0.0.1:${port}/", on: [hold] }]
       const app = await papi.app()
       return app.sentence.includes("over TLS") ? app : undefined
     },
-    3 * minutes,
+    3 * slowMinute,
   )
   const reason = /^shop\.test has no certificate yet: .*ECONNREFUSED.*immunity certificate add\.$/
   expect(told).toMatchObject({
@@ -67,6 +67,6 @@ notify: [{ webhook: "http://127.0.0.1:${port}/", on: [hold] }]
     sentence: "shop.test is unreachable over TLS.",
     todo: expect.stringMatching(reason),
   })
-  await papi.until("the notice", async () => texts[0], minutes)
+  await papi.until("the notice", async () => texts[0], slowMinute)
   expect(texts).toEqual([expect.stringMatching(/^papi: shop\.test has no certificate yet: .*ECONNREFUSED/)])
 })

@@ -5,11 +5,11 @@ import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
 import { beforeAll, describe, expect, it } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.ts"
 import { immunity } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
 const pipeline = ([sandbox, production]: readonly number[]) =>
   smallPapi(`test: node test.js
@@ -33,13 +33,13 @@ describe("CLI commands", () => {
         const ran = await run("app", "add", cluster.repository, "--name", "papi")
         return ran.code === 0 ? ran : undefined
       },
-      minutes,
+      slowMinute,
     )
     expect(added.stdout).toContain("Added papi")
-  }, 3 * minutes)
+  }, 3 * slowMinute)
 
   it("waits for the first gate and reports that approval is needed", async () => {
-    await cluster.until("the commit", async () => (await cluster.app()).commits[0], minutes)
+    await cluster.until("the commit", async () => (await cluster.app()).commits[0], slowMinute)
     const { code, stdout } = await run("deploy", "papi", "--yes", "--timeout", "2m")
     // The commit may already be on its way, and the command is refused; otherwise it is deployed again up to
     // the gate.
@@ -47,7 +47,7 @@ describe("CLI commands", () => {
     await cluster.until(
       "the gate",
       async () => (await cluster.app()).rollouts.find((rollout) => rollout.asks),
-      minutes,
+      slowMinute,
     )
     const why = await run("why", "papi#2")
     expect(why.code).toBe(7)
@@ -116,7 +116,7 @@ describe("CLI commands", () => {
         const { summary } = await cluster.rollout(2)
         return summary.phase === "succeeded" ? summary : undefined
       },
-      2 * minutes,
+      2 * slowMinute,
     )
     expect(end.region).toBe("production")
     const why = await run("why", "papi#2", "--json")
@@ -150,7 +150,7 @@ describe("CLI commands", () => {
         const app = await cluster.app()
         return app.commits[0]?.commit === commit.slice(0, 7) ? app : undefined
       },
-      minutes,
+      slowMinute,
     )
     expect(sentence).toContain(`the newest commit ${commit.slice(0, 7)} "renames itself" was rejected: `)
     expect(sentence).toContain("immunity.yaml has app: other, but this application is named papi")
@@ -292,7 +292,7 @@ describe("CLI commands", () => {
     await cluster.until(
       "calm",
       async () => ((await cluster.app()).removal.refused === undefined ? true : undefined),
-      minutes,
+      slowMinute,
     )
     expect(await answers()).toBe(true)
     const asked = await run("app", "remove", "papi", "--reason", "nobody uses it")
@@ -329,7 +329,7 @@ describe("CLI commands", () => {
     await cluster.until(
       "the sandbox",
       async () => (await cluster.app()).regions.find(({ serving }) => serving?.commit === commit.slice(0, 7)),
-      minutes,
+      slowMinute,
     )
     expect(await answers()).toBe(true)
   })

@@ -2,11 +2,11 @@ import { readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { beforeAll, describe, expect, it, vi } from "vitest"
 import type { ConfigurationView } from "../../src/api/contract/configuration.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, smallPapi } from "../support/for-tests.ts"
 import { immunity } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 5 * minutes })
+vi.setConfig({ testTimeout: 5 * slowMinute })
 
 const pipeline = ([sandbox, production]: readonly number[]) =>
   smallPapi(`regions:
@@ -47,7 +47,7 @@ describe("the configuration of an application", () => {
         const now = await served(region)
         return now.version === version ? now : undefined
       },
-      2 * minutes,
+      2 * slowMinute,
     )
 
   beforeAll(async () => {
@@ -56,10 +56,10 @@ describe("the configuration of an application", () => {
     await cluster.until(
       "the server",
       () => cluster.ask("POST", "/v1/apps", { app: "papi", url: cluster.repository }),
-      minutes,
+      slowMinute,
     )
     await serves(2, undefined)
-  }, 4 * minutes)
+  }, 4 * slowMinute)
 
   it("is promoted through the regions on new instances, with each region's values", async () => {
     const set = ["set", "papi", "GREETING=hello", "--reason", "a friendlier tone", "--yes"]
@@ -123,7 +123,7 @@ describe("the configuration of an application", () => {
       await cluster.until(
         "the value",
         async () => (await served(1)).values.SECRET === character.repeat(20_000) || undefined,
-        minutes,
+        slowMinute,
       )
     },
   )
@@ -133,7 +133,7 @@ describe("the configuration of an application", () => {
     await cluster.until(
       "the failure",
       async () => (await cluster.timeline()).find(({ type }) => type === "quarantined"),
-      minutes,
+      slowMinute,
     )
     expect(JSON.stringify(await cluster.timeline())).toContain("cannot sign in with ***")
     const server = join(cluster.dir, "server")

@@ -1,10 +1,10 @@
 import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import { afterAll, describe, expect, it, onTestFinished } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { Cluster } from "../support/cluster.ts"
 import { realEngine } from "../support/engine.ts"
 import { smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
 const secret = "correct-horse-battery-staple"
 const engine = await realEngine()
@@ -33,13 +33,13 @@ describe.skipIf(engine?.kind !== "podman")("builds with Podman", () => {
         ([port]) => smallPapi(regions(port)).replace(/start: .*/, `static: { root: site, image: "${base}" }`),
         { args: ["--compute", "docker", "--engine", engine.socket] },
       )
-      onTestFinished(async () => void (await cluster.close()), minutes)
+      onTestFinished(async () => void (await cluster.close()), slowMinute)
       const serves = (text: string): Promise<true> =>
         cluster.until(
           text,
           async () =>
             (await (await fetch(`http://127.0.0.1:${cluster.ports[1]}/cart`)).text()) === text || undefined,
-          2 * minutes,
+          2 * slowMinute,
         )
       cluster.serve()
       cluster.commit("a static site", "none", { "site/index.html": "home" })
@@ -58,7 +58,7 @@ describe.skipIf(engine?.kind !== "podman")("builds with Podman", () => {
       await cluster.until(
         "a failed build",
         async () => JSON.stringify(await cluster.timeline()).includes("TOKEN is a secret") || undefined,
-        minutes,
+        slowMinute,
       )
 
       cluster.commit("a secret mount", "none", {
@@ -69,6 +69,6 @@ describe.skipIf(engine?.kind !== "podman")("builds with Podman", () => {
       const args = ["-rlFs", "--devices=skip", "--exclude-dir=handed", "--exclude=node", secret, ...folders]
       expect(spawnSync("grep", args, { encoding: "utf8" }).stdout).toBe("")
     },
-    5 * minutes,
+    5 * slowMinute,
   )
 })

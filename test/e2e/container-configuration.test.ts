@@ -1,13 +1,13 @@
 import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { Cluster } from "../support/cluster.ts"
 import { realEngine } from "../support/engine.ts"
 import { smallPapi } from "../support/for-tests.ts"
 import { immunity } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 5 * minutes })
+vi.setConfig({ testTimeout: 5 * slowMinute })
 
 const pipeline = ([production]: readonly number[]) =>
   smallPapi(`regions:
@@ -43,7 +43,7 @@ describe.skipIf(!engine)("the configuration of an application in containers", ()
         }
         return now.version === version ? now : undefined
       },
-      2 * minutes,
+      2 * slowMinute,
     )
   const config = (args: readonly string[], input = "") =>
     immunity(
@@ -63,12 +63,12 @@ describe.skipIf(!engine)("the configuration of an application in containers", ()
     })
     await cluster.add()
     await serves(undefined)
-  }, 4 * minutes)
+  }, 4 * slowMinute)
 
   // The test of the demo checks that a server with containers leaves nothing behind.
   afterAll(async () => {
     await cluster.close()
-  }, minutes)
+  }, slowMinute)
 
   it("reaches new containers in a private file, with each change as a release", async () => {
     expect((await config(["set", "papi", "TIMEOUT_MS=500"])).code).toBe(0)

@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { afterAll, describe, expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { Cluster } from "../support/cluster.ts"
 import { realEngine } from "../support/engine.ts"
 import { immunity } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 6 * minutes })
+vi.setConfig({ testTimeout: 6 * slowMinute })
 
 const pipeline = ([production]: readonly number[]): string => `version: 1
 app: papi
@@ -52,7 +52,7 @@ describe.skipIf(!engine)("an application in containers", () => {
             const answer = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`)
             return (await answer.text()) === names || undefined
           },
-          2 * minutes,
+          2 * slowMinute,
         )
       release("first")
       await cluster.add()

@@ -1,8 +1,8 @@
 import { expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { immunity } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 8 * minutes })
+vi.setConfig({ testTimeout: 8 * slowMinute })
 
 it("the demo promotes a good commit through four regions, and rolls back, locks and quarantines a bad one", async () => {
   const { code, stdout, stderr } = await immunity([

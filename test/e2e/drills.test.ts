@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it, vi } from "vitest"
 import type { DrillView } from "../../src/api/contract/views.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 4 * minutes })
+vi.setConfig({ testTimeout: 4 * slowMinute })
 
 const pipeline = ([production]: readonly number[]) =>
   smallPapi(`test: node test.js
@@ -25,9 +25,9 @@ describe("a drill rebuilds a copy of a region from its artifacts", () => {
     await cluster.until(
       "the first version",
       async () => (await cluster.app()).regions.find(({ serving, ready }) => serving && ready === 2),
-      2 * minutes,
+      2 * slowMinute,
     )
-  }, 4 * minutes)
+  }, 4 * slowMinute)
 
   it("reports the duration, serves no traffic, and leaves nothing behind", async () => {
     const before = await running()
@@ -52,7 +52,7 @@ describe("a drill rebuilds a copy of a region from its artifacts", () => {
     await cluster.until(
       "instances of the drill",
       async () => ((await running()).some((id) => id.includes("-d2-")) ? true : undefined),
-      minutes,
+      slowMinute,
     )
     cluster.kill()
     const ended = await cluster.until(
@@ -61,7 +61,7 @@ describe("a drill rebuilds a copy of a region from its artifacts", () => {
         const { drill, drills } = await cluster.app()
         return drill === undefined ? drills.find(({ number }) => number === 2) : undefined
       },
-      2 * minutes,
+      2 * slowMinute,
     )
     expect(["passed", "gave-way"]).toContain(ended.state)
     expect(cluster.starts).toBe(2)

@@ -1,10 +1,10 @@
 import { join } from "node:path"
 import { afterAll, expect, it } from "vitest"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { git } from "../support/cluster.ts"
 import { clusterForTests, smallPapi } from "../support/for-tests.ts"
 import { realGitea } from "../support/gitea.ts"
 import { immunity } from "../support/run.ts"
-import { minutes, until } from "../support/until.ts"
 
 type Comment = { readonly body: string }
 type Status = { readonly context: string; readonly status: string }
@@ -54,7 +54,7 @@ it.skipIf(!gitea)(
           ({ context, status }) => context === "immunity/papi/sandbox" && status === "success",
         )
       },
-      2 * minutes,
+      2 * slowMinute,
     )
 
     const change = (subject: string, text: string) => {
@@ -76,7 +76,7 @@ it.skipIf(!gitea)(
           expect(comments.length).toBeLessThan(2)
           return comments.find(({ body }) => body.includes(words))
         },
-        minutes,
+        slowMinute,
       )
     await commented("`production`: releases no longer require approval.")
     change("no such key", `${text}gates: []\n`)
@@ -84,5 +84,5 @@ it.skipIf(!gitea)(
     change("all as before", `${text}# nothing new\n`)
     await commented("does not weaken the deployment safeguards of `papi`.")
   },
-  6 * minutes,
+  6 * slowMinute,
 )

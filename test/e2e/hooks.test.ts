@@ -1,8 +1,8 @@
 import { text } from "node:stream/consumers"
 import { expect, it } from "vitest"
 import { serveForTest } from "../../src/testing/http-server.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
 /** Tells the address of the region whose release succeeded. */
 const purge = "await fetch(process.argv[2] + '?url=' + process.env.IMMUNITY_URL)\n"
@@ -34,7 +34,7 @@ hooks:
         const app = await papi.app()
         return app.sentence.includes("freeze until Monday") ? app : undefined
       },
-      minutes,
+      slowMinute,
     )
     expect(held.sentence).toMatch(/is waiting in production: blocked by hook board: freeze until Monday\.$/)
     expect(held.todo).toContain("immunity override papi --for 1h")
@@ -52,8 +52,8 @@ hooks:
     await papi.until(
       "the command after the success",
       async () => [...got.keys()].find((path) => /^\/purged\?url=http:\/\/127/.test(path)),
-      2 * minutes,
+      2 * slowMinute,
     )
   },
-  4 * minutes,
+  4 * slowMinute,
 )

@@ -1,11 +1,11 @@
 import { renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { beforeAll, describe, expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { makeWritable } from "../../src/tools/demo/leftovers.ts"
 import { clusterForTests, commandLineOf } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 6 * minutes })
+vi.setConfig({ testTimeout: 6 * slowMinute })
 
 /** A pipeline whose monitoring system does not answer. */
 const pipeline = ([production]: readonly number[]): string => `version: 1
@@ -27,7 +27,7 @@ const run = commandLineOf(cluster)
 describe("the pool that is kept", () => {
   beforeAll(async () => {
     cluster.serve()
-  }, minutes)
+  }, slowMinute)
 
   const serving = async (): Promise<string> => {
     const answer = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`)
@@ -59,14 +59,14 @@ describe("the pool that is kept", () => {
     }
     const number = (await cluster.app()).rollouts[0]?.number ?? 0
     await cluster.ask("POST", `/v1/apps/papi/rollouts/${number}/rollback`, { reason: "a customer called" })
-    await cluster.until("the first version", async () => (await serving()) === first || undefined, minutes)
+    await cluster.until("the first version", async () => (await serving()) === first || undefined, slowMinute)
     const view = await cluster.until(
       "the end of the way back",
       async () => {
         const now = await cluster.rollout(number)
         return now.summary.phase === "rolled-back" ? now : undefined
       },
-      2 * minutes,
+      2 * slowMinute,
     )
     expect(view.back).toEqual({ to: first.slice(0, 7), milliseconds: expect.any(Number) })
     expect((await instances()).sort()).toEqual([...before].sort())

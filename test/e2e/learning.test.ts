@@ -3,10 +3,10 @@ import { join } from "node:path"
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest"
 import type { RecordView } from "../../src/api/contract/record-view.ts"
 import { type Proof, verify } from "../../src/engine/learning/verify.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 12 * minutes })
+vi.setConfig({ testTimeout: 12 * slowMinute })
 
 const pipeline = ([production]: readonly number[]) =>
   smallPapi(`regions:
@@ -27,7 +27,7 @@ describe("operators approve actions until their record makes them automatic", ()
     users = setInterval(() => {
       void fetch(`http://127.0.0.1:${cluster.ports[1]}/`, { method: "POST" }).catch(() => undefined)
     }, 10)
-  }, 5 * minutes)
+  }, 5 * slowMinute)
   afterAll(() => clearInterval(users))
 
   const first = async () => {
@@ -44,7 +44,7 @@ describe("operators approve actions until their record makes them automatic", ()
         const [rollout] = (await cluster.app()).rollouts
         return rollout?.commit === commit.slice(0, 7) && phases.includes(rollout.phase) ? rollout : undefined
       },
-      3 * minutes,
+      3 * slowMinute,
     )
 
   const record = async (): Promise<RecordView> =>

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { beforeAll, describe, expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 3 * minutes })
+vi.setConfig({ testTimeout: 3 * slowMinute })
 
 const pipeline = ([production]: readonly number[]) =>
   smallPapi(`regions:
@@ -44,9 +44,9 @@ describe("application metrics", () => {
     await cluster.until(
       "the first version everywhere",
       async () => ((await cluster.rollout(1)).summary.phase === "succeeded" ? true : undefined),
-      2 * minutes,
+      2 * slowMinute,
     )
-  }, 4 * minutes)
+  }, 4 * slowMinute)
 
   it("are pushed with a token that opens nothing else", async () => {
     const [instance] = await cluster.ask<readonly { id: string; release: string }[]>(
@@ -80,7 +80,7 @@ describe("application metrics", () => {
         const view = await cluster.rollout(2)
         return view.summary.phase === "rolled-back" ? view : undefined
       },
-      2 * minutes,
+      2 * slowMinute,
     )
     expect(end.look?.verdicts.find(({ metric }) => metric === "batches")).toMatchObject({
       kind: "worse",

@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process"
 import { join } from "node:path"
 import { expect, it } from "vitest"
+import { until } from "../../src/testing/wait.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { immunity } from "../support/run.ts"
-import { until } from "../support/until.ts"
 
 it("a control plane starts without its container engine, and reports that at start-up and in doctor", async () => {
   const dir = temporaryFolder("immunity-no-engine")

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, commandLineOf } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
 const cluster = await clusterForTests(
   1,
@@ -34,7 +34,7 @@ const serves = (version: string) =>
       const versions = await (await fetch(`http://127.0.0.1:${cluster.ports[1]}/`)).text()
       return (versions === `v${version} v${version}` && (await cluster.quiet())) || undefined
     },
-    minutes,
+    slowMinute,
   )
 
 it(
@@ -51,5 +51,5 @@ it(
     await immunity("rollback", "papi", "--reason", "too new", "--yes")
     expect((await serves("19.1.0")).regions[0]?.serving?.node).toBe("19.1.0")
   },
-  3 * minutes,
+  3 * slowMinute,
 )

@@ -6,13 +6,13 @@ import { text } from "node:stream/consumers"
 import { SMTPServer } from "smtp-server"
 import { afterAll, expect, it, vi } from "vitest"
 import { sharedFolder } from "../../src/testing/folders.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { Cluster } from "../support/cluster.ts"
 import { smallPapi } from "../support/for-tests.ts"
 import { localhostIdentity } from "../support/localhost-identity.ts"
 import { immunity } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 4 * minutes })
+vi.setConfig({ testTimeout: 4 * slowMinute })
 
 /** The received messages, by the path of their address; `mail` for the mail. */
 const got = new Map<string, string>()
@@ -44,7 +44,7 @@ afterAll(async () => {
   chat.close()
   mailServer.close()
   expect(await cluster?.close()).toEqual([])
-}, minutes)
+}, slowMinute)
 
 it("a gate is announced in each notification format, with the pipeline and an approval link", async () => {
   const address = `http://127.0.0.1:${(chat.address() as AddressInfo).port}`
@@ -85,7 +85,7 @@ notify:
   await papi.until(
     "the notices",
     async () => (formats.every((format) => got.has(format)) ? true : undefined),
-    2 * minutes,
+    2 * slowMinute,
   )
   const link = `${publicUrl}/a/papi/r/2`
   for (const format of formats) {
@@ -98,7 +98,7 @@ notify:
       const newest = got.get(`/api/v1/repos/ana/papi/statuses/${commit}`)
       return newest?.includes("waiting for approval") ? newest : undefined
     },
-    minutes,
+    slowMinute,
   )
   expect(JSON.parse(status)).toMatchObject({
     context: "immunity/papi/production",

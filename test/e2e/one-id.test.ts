@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { beforeAll, expect, it } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
 const pipeline = ([production]: readonly number[]) =>
   smallPapi(`tests: { unit: { run: "true" } }
@@ -13,7 +13,7 @@ regions:
 const cluster = await clusterForTests(1, pipeline)
 beforeAll(async () => {
   cluster.serve()
-}, minutes)
+}, slowMinute)
 
 type Line = Readonly<Record<string, unknown>>
 

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from "vitest"
+import { sleep, slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, commandLineOf } from "../support/for-tests.ts"
-import { minutes, pause } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 4 * minutes })
+vi.setConfig({ testTimeout: 4 * slowMinute })
 
 const file = (port: number | undefined) => `version: 1
 app: papi
@@ -25,7 +25,7 @@ const run = commandLineOf(cluster)
 const request = () => fetch(`http://127.0.0.1:${cluster.ports[1]}/`, { method: "POST", body: "order" })
 const served = async () => (await request()).json()
 const eventually = (look: () => Promise<unknown>) =>
-  expect.poll(look, { timeout: 2 * minutes, interval: 200 })
+  expect.poll(look, { timeout: 2 * slowMinute, interval: 200 })
 const commit = (version: string, files = {}) =>
   cluster.commit(version, "none", { version, "server.js": server, "migrate.sh": migration, ...files })
 
@@ -44,7 +44,7 @@ describe("a singleton application with a worker and migrations", () => {
     const statuses = new Set<number>()
     let isOver = false
     const traffic = (async () => {
-      for (; !isOver; await pause(20)) {
+      for (; !isOver; await sleep(20)) {
         const response = await request()
         await response.text()
         statuses.add(response.status)

@@ -1,12 +1,12 @@
 import { mkdirSync, readFileSync } from "node:fs"
 import type { Browser, Page } from "playwright-core"
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { flawsOf, noBrowser, openBrowser } from "../support/browser.ts"
 import { Cluster } from "../support/cluster.ts"
 import { smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 4 * minutes })
+vi.setConfig({ testTimeout: 4 * slowMinute })
 
 if (noBrowser !== undefined) console.error(`SKIPPED: ${noBrowser}`)
 
@@ -28,16 +28,16 @@ describe.skipIf(noBrowser !== undefined)("the pages in a real browser", () => {
     await cluster.until(
       "the server",
       () => cluster.ask("POST", "/v1/apps", { url: cluster.repository, app: "papi" }),
-      minutes,
+      slowMinute,
     )
     cluster.commit("first <b>version</b>", "none")
     await cluster.until(
       "the gate",
       async () => (await cluster.app()).rollouts.find((rollout) => rollout.asks),
-      minutes,
+      slowMinute,
     )
     browser = await openBrowser()
-  }, 3 * minutes)
+  }, 3 * slowMinute)
 
   afterAll(async () => {
     await browser?.close()
@@ -125,7 +125,7 @@ describe.skipIf(noBrowser !== undefined)("the pages in a real browser", () => {
       "production",
       async () =>
         (await cluster.app()).regions.find((region) => region.name === "production" && region.serving),
-      minutes,
+      slowMinute,
     )
     await context.close()
   })

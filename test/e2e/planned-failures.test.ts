@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, it, vi } from "vitest"
 import type { RegionView } from "../../src/api/contract/views.ts"
+import { sleep, slowMinute } from "../../src/testing/wait.ts"
 import { Users } from "../hosts/users.ts"
 import { clusterForTests, commandLineOf } from "../support/for-tests.ts"
-import { minutes, pause } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 5 * minutes })
+vi.setConfig({ testTimeout: 5 * slowMinute })
 
 /** One minute is the shortest interval of planned failures. */
 const pipeline = ([listen]: readonly number[]): string => `version: 1
@@ -51,22 +51,22 @@ describe("an instance is killed on schedule, for real", () => {
         const { serving, ready, strength } = await production()
         return serving && ready === 2 && strength?.nextAt !== undefined ? true : undefined
       },
-      2 * minutes,
+      2 * slowMinute,
     )
-  }, 4 * minutes)
+  }, 4 * slowMinute)
 
   it("no request fails, a fresh one takes its place, and page, API and command say how long that took", async () => {
     const before = await running()
     expect(before).toHaveLength(2)
     const nextAt = (await production()).strength?.nextAt ?? 0
-    await pause(Math.max(0, nextAt - Date.now() - 3_000))
+    await sleep(Math.max(0, nextAt - Date.now() - 3_000))
     const users = new Users(cluster.ports[1] ?? 0, 40)
     const failure = await cluster.until(
       "the region to be whole again after a planned failure",
       async () => (await production()).strength?.failures.find(({ tookMs }) => tookMs !== undefined),
-      3 * minutes,
+      3 * slowMinute,
     )
-    await pause(1_000)
+    await sleep(1_000)
     await users.stop()
     const during = users.seen.filter(({ at }) => at >= failure.at && at <= failure.at + (failure.tookMs ?? 0))
     expect(during.length).toBeGreaterThan(0)

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { git } from "../support/cluster.ts"
 import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
 const papi = await clusterForTests(1, ([production]) =>
   smallPapi(`regions:
@@ -20,7 +20,7 @@ it(
     await papi.until(
       "a release",
       async () => ((await papi.app()).regions[0]?.serving ? true : undefined),
-      minutes,
+      slowMinute,
     )
     git(papi.repository, "checkout", "--quiet", "-b", "feature/Checkout")
     papi.commit("a new checkout", "none")
@@ -40,9 +40,9 @@ it(
 
     expect((await preview("feature/Checkout", "--for", "0m", "--detach")).code).toBe(0)
     const status = async () => (await fetch(`${papi.url}/v1/apps/papi-feature-checkout`)).status
-    await papi.until("the end of the preview", async () => (await status()) === 410 || undefined, minutes)
+    await papi.until("the end of the preview", async () => (await status()) === 410 || undefined, slowMinute)
     await expect(fetch(address)).rejects.toThrow("fetch failed")
     expect((await papi.app()).regions[0]?.ready).toBe(1)
   },
-  4 * minutes,
+  4 * slowMinute,
 )

@@ -4,11 +4,11 @@ import { readdirSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { beforeAll, describe, expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.ts"
 import { immunity } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 4 * minutes })
+vi.setConfig({ testTimeout: 4 * slowMinute })
 
 const cluster = await clusterForTests(1, ([port]) =>
   smallPapi(`release: 'echo "migrating with $TOKEN"'
@@ -21,7 +21,7 @@ const env = {
   IMMUNITY_DIR: join(cluster.dir, "server"),
   IMMUNITY_ACTOR: "Mira",
 }
-const eventually = (read: () => unknown) => expect.poll(read, { timeout: 2 * minutes, interval: 50 })
+const eventually = (read: () => unknown) => expect.poll(read, { timeout: 2 * slowMinute, interval: 50 })
 const titles = async () => (await cluster.timeline()).map(({ by, title }) => `${by}: ${title}`).join("\n")
 const hasScript = spawnSync("script", ["--version"]).status === 0
 
@@ -46,9 +46,9 @@ describe("immunity run", () => {
     await cluster.until(
       "the secret",
       async () => (await cluster.app()).regions[0]?.serving?.rollout === 2 || undefined,
-      2 * minutes,
+      2 * slowMinute,
     )
-  }, 4 * minutes)
+  }, 4 * slowMinute)
 
   it("passes arguments, input, secrets and the exit code, and publishes no output", async () => {
     const script = 'printf "[%s]" "$@"; cat /dev/stdin; echo "$TOKEN" >/dev/stderr; exit 42'

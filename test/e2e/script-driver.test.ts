@@ -1,11 +1,11 @@
 import { readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { beforeAll, describe, expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, smallPapi } from "../support/for-tests.ts"
 import { immunity } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 4 * minutes })
+vi.setConfig({ testTimeout: 4 * slowMinute })
 
 const driver = resolve("examples/drivers/processes/driver.mjs")
 
@@ -19,7 +19,7 @@ const cluster = await clusterForTests(1, pipeline, { args: ["--compute", "script
 describe("instances of a driver that is a script", () => {
   beforeAll(async () => {
     cluster.serve()
-  }, minutes)
+  }, slowMinute)
 
   it("serve traffic, are replaced without a failed request, and keep their log", async () => {
     const first = cluster.commit("first version", "none")
@@ -58,13 +58,13 @@ describe("instances of a driver that is a script", () => {
         const { capacity } = await cluster.agent.observe(["papi"], AbortSignal.timeout(60_000))
         return capacity?.instances?.total === 3 || undefined
       },
-      minutes,
+      slowMinute,
     )
     const third = cluster.commit("third version", "none")
     const waiting = await cluster.until(
       "it to wait for room",
       async () => (await cluster.app()).regions[0]?.active?.wait,
-      2 * minutes,
+      2 * slowMinute,
     )
     expect(waiting.for).toMatch(
       /^capacity: the servers have capacity for [01] more instances \(limit 3\), but the rollout needs 2 new/,

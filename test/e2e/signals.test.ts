@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest"
 import { type Proof, verify } from "../../src/engine/learning/verify.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests, commandLineOf, smallPapi } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 3 * minutes })
+vi.setConfig({ testTimeout: 3 * slowMinute })
 
 const pipeline =
   (window: string) =>
@@ -33,7 +33,7 @@ describe("the default signals", () => {
         const view = await cluster.rollout(number)
         return view.summary.phase === phase ? view : undefined
       },
-      minutes,
+      slowMinute,
     )
 
   beforeAll(async () => {
@@ -49,7 +49,7 @@ describe("the default signals", () => {
         .then((response) => response.text())
         .catch(() => undefined)
     }, 15)
-  }, 3 * minutes)
+  }, 3 * slowMinute)
 
   afterAll(() => clearInterval(traffic))
 

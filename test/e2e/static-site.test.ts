@@ -1,8 +1,8 @@
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { expect, it } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { clusterForTests } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
 const cluster = await clusterForTests(
   1,
@@ -42,7 +42,7 @@ it(
       "site/assets/Font-SemiBold.ttf": "font",
     })
     await cluster.add()
-    await cluster.until("v1", async () => (await summary("/")) === "200 v1" || undefined, minutes)
+    await cluster.until("v1", async () => (await summary("/")) === "200 v1" || undefined, slowMinute)
 
     const artifacts = join(cluster.dir, "server/agent/artifacts")
     const [manifest = ""] = globSync("**/.immunity-site/manifest.json", { cwd: artifacts })
@@ -79,7 +79,7 @@ it(
     const cached = { "if-none-match": (await get("/")).headers.get("etag") ?? "" }
     expect(await summary("/", cached)).toBe("304 ")
     cluster.commit("second version", "none", { "site/index.html": "v2" })
-    await cluster.until("v2", async () => (await summary("/", cached)) === "200 v2" || undefined, minutes)
+    await cluster.until("v2", async () => (await summary("/", cached)) === "200 v2" || undefined, slowMinute)
   },
-  3 * minutes,
+  3 * slowMinute,
 )

@@ -6,13 +6,13 @@ import { join } from "node:path"
 import Provider from "oidc-provider"
 import type { Browser, Page } from "playwright-core"
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { noBrowser, openBrowser } from "../support/browser.ts"
 import { Cluster } from "../support/cluster.ts"
 import { smallPapi } from "../support/for-tests.ts"
 import { immunity as run } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 5 * minutes })
+vi.setConfig({ testTimeout: 5 * slowMinute })
 
 if (noBrowser !== undefined) console.error(`SKIPPED: ${noBrowser}`)
 
@@ -59,7 +59,7 @@ describe.skipIf(noBrowser !== undefined)("users who sign in", () => {
     const client = ["user", "provider", provider.issuer, "--client-id", "immunity"]
     immunity(client, "a secret of this test")
     browser = await openBrowser()
-  }, 3 * minutes)
+  }, 3 * slowMinute)
 
   afterAll(async () => {
     await browser?.close()
@@ -98,7 +98,7 @@ describe.skipIf(noBrowser !== undefined)("users who sign in", () => {
     const { number } = await cluster.until(
       "the gate",
       async () => (await cluster.app()).rollouts.find((rollout) => rollout.asks),
-      minutes,
+      slowMinute,
     )
     const ana = await (await browser.newContext()).newPage()
     await withPassword(ana, "Ana", "not her password")
@@ -118,7 +118,7 @@ describe.skipIf(noBrowser !== undefined)("users who sign in", () => {
         const view = await cluster.rollout(number)
         return view.summary.phase === "succeeded" ? view : undefined
       },
-      2 * minutes,
+      2 * slowMinute,
     )
     const approval = done.timeline.find(({ title }) => title.startsWith("Approved"))
     expect(approval).toMatchObject({ by: "Mira Okafor", title: "Approved by a signed-in user" })

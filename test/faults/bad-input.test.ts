@@ -2,11 +2,11 @@ import { readFileSync } from "node:fs"
 import { createServer } from "node:net"
 import { join } from "node:path"
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { Traffic } from "../../src/tools/demo/traffic.ts"
 import { Cluster } from "../support/cluster.ts"
 import { immunity } from "../support/run.ts"
-import { minutes } from "../support/until.ts"
 
 const pipeline = (listen: number, more = "", build = "node --check server.js"): string => `version: 1
 app: papi
@@ -29,11 +29,11 @@ describe("broken input", () => {
     await cluster.until(
       "the server",
       () => cluster.ask("POST", "/v1/apps", { url: cluster.repository, app: "papi" }),
-      minutes,
+      slowMinute,
     )
     await ends(cluster.commit("first", "none"), "succeeded")
     traffic.start([`127.0.0.1:${cluster.ports[1]}`], 50)
-  }, 2 * minutes)
+  }, 2 * slowMinute)
 
   afterAll(async () => {
     await traffic.stop()
@@ -49,7 +49,7 @@ describe("broken input", () => {
         const { rollouts } = await cluster.app()
         return rollouts.find((rollout) => commit.startsWith(rollout.commit) && rollout.phase === phase)
       },
-      minutes,
+      slowMinute,
     )
 
   const commitEnds = (commit: string, state: string) =>
@@ -59,7 +59,7 @@ describe("broken input", () => {
         (await cluster.app()).commits.find(
           (known) => commit.startsWith(known.commit) && known.state === state,
         ),
-      minutes,
+      slowMinute,
     )
 
   it("a malformed immunity.yaml fails its commit, with line and column, and nothing else", async () => {
@@ -132,7 +132,7 @@ describe("broken input", () => {
     await cluster.until(
       "another agent",
       async () => (pid("agent") !== 0 && pid("agent") !== agent ? true : undefined),
-      minutes,
+      slowMinute,
     )
     await traffic.stop()
     const failed = traffic.seen.filter((request) => !request.ok && request.release === undefined)
@@ -141,7 +141,7 @@ describe("broken input", () => {
     await cluster.until(
       "the router",
       async () => (await fetch(`http://127.0.0.1:${listen()}/items`)).status === 200 || undefined,
-      minutes,
+      slowMinute,
     )
     const later = (await cluster.ask<readonly { readonly id: string }[]>("GET", "/v1/apps/papi/servers")).map(
       ({ id }) => id,

@@ -11,9 +11,9 @@ import { connectAgent, shutdownAgent } from "../../src/agent/client.ts"
 import type { RouteSpec } from "../../src/core/state/effects.ts"
 import type { AgentInstance } from "../../src/ports/agent.ts"
 import { findHaproxy } from "../../src/providers/router/haproxy/program.ts"
+import { until } from "../../src/testing/wait.ts"
 import { processesOf, removeFolder } from "../../src/tools/demo/leftovers.ts"
 import { specOf } from "../../src/tools/driver-check/compute-world.ts"
-import { until } from "../support/until.ts"
 
 const signal = AbortSignal.timeout(600_000)
 const commit = "a".repeat(40)

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from "vitest"
-import { minutes } from "../support/until.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { killAtEveryStep } from "./campaign/f01-kill-at-every-step.ts"
 import { Findings, forTests } from "./campaign/stage/result.ts"
 
-vi.setConfig({ testTimeout: 10 * minutes })
+vi.setConfig({ testTimeout: 10 * slowMinute })
 
 describe("the control plane is killed at every persisted step", () => {
   it("of a good and a bad rollout: no request fails, the outcomes are unchanged, and nothing leaks", async () => {

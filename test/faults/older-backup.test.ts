@@ -2,12 +2,12 @@ import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { describe, expect, it, vi } from "vitest"
 import type { AppView } from "../../src/api/contract/views.ts"
+import { sleep, slowMinute } from "../../src/testing/wait.ts"
 import { immunity, type Ran } from "../support/run.ts"
-import { minutes, pause } from "../support/until.ts"
 import { Findings, forTests } from "./campaign/stage/result.ts"
 import { withTrial } from "./campaign/stage/trial.ts"
 
-vi.setConfig({ testTimeout: 10 * minutes })
+vi.setConfig({ testTimeout: 10 * slowMinute })
 
 describe("a backup that is older than what runs", () => {
   it("is reported and changes nothing until an operator accepts it, with no effect on traffic", async () => {
@@ -28,7 +28,7 @@ describe("a backup that is older than what runs", () => {
       const later = await cluster.until(
         "the old release to be gone",
         async () => ((await running()).length === 1 ? running() : undefined),
-        minutes,
+        slowMinute,
       )
 
       await cluster.plane.end()
@@ -42,7 +42,7 @@ describe("a backup that is older than what runs", () => {
           const app: AppView = await cluster.app()
           return app.sentence.includes("ahead of the journal") ? app : undefined
         },
-        minutes,
+        slowMinute,
       )
       findings.expect(held.tone === "wait" && held.todo.includes("immunity resume papi"), held.todo)
       const refused = await cluster.ask("POST", "/v1/apps/papi/deploy", { reason: "now" }).then(
@@ -50,7 +50,7 @@ describe("a backup that is older than what runs", () => {
         (error: Error) => error.message,
       )
       findings.expect(refused.includes("409"), `an order was not refused: ${refused}`)
-      await pause(3_000)
+      await sleep(3_000)
       findings.expect(String(await running()) === String(later), "what ran was touched")
 
       await cluster.ask("POST", "/v1/apps/papi/resume", { reason: "there is no later backup" })

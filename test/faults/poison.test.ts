@@ -2,11 +2,11 @@ import { join } from "node:path"
 import { beforeAll, describe, expect, it, vi } from "vitest"
 import { systemClock } from "../../src/providers/clock/system.ts"
 import { openStore } from "../../src/store/store.ts"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { phaseOf } from "../support/control-plane.ts"
 import { clusterForTests } from "../support/for-tests.ts"
-import { minutes } from "../support/until.ts"
 
-vi.setConfig({ testTimeout: 4 * minutes })
+vi.setConfig({ testTimeout: 4 * slowMinute })
 
 const pipeline = (app: string, listen: number): string => `version: 1
 app: ${app}
@@ -43,7 +43,7 @@ describe("an application whose journal holds an event that cannot be understood"
     cluster.until(
       `${app} to run`,
       async () => (await phaseOf(cluster.plane, commit, "production", app)) === "succeeded" || undefined,
-      2 * minutes,
+      2 * slowMinute,
     )
 
   beforeAll(async () => {
@@ -54,7 +54,7 @@ describe("an application whose journal holds an event that cannot be understood"
     const [papi, other] = [cluster.commit("first", "none"), cluster.commit("first", "none", {}, web)]
     await reaches(papi, "papi")
     await reaches(other, "web")
-  }, 4 * minutes)
+  }, 4 * slowMinute)
 
   it("is isolated: its traffic is served, its page shows the fix, and other applications continue", async () => {
     await cluster.plane.end("SIGTERM")
@@ -63,7 +63,7 @@ describe("an application whose journal holds an event that cannot be understood"
     const said = await cluster.until(
       "papi to be set aside",
       async () => (await cluster.app()).problems.find(({ part }) => part === "journal")?.problem,
-      2 * minutes,
+      2 * slowMinute,
     )
     expect(said).toContain(`event ${version} of papi (from-the-future) cannot be read by this version`)
     expect(said).toMatch(/are suspended; its running instances.*Start the version that wrote the event/)

@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { postgresBin } from "../support/postgres.ts"
-import { minutes } from "../support/until.ts"
 import { freezeTheHolder } from "./campaign/f02-frozen-holder.ts"
 import { Findings, forTests } from "./campaign/stage/result.ts"
 
-vi.setConfig({ testTimeout: 6 * minutes })
+vi.setConfig({ testTimeout: 6 * slowMinute })
 
 describe.skipIf(!postgresBin)("two control planes on one PostgreSQL", () => {
   it("share the work: commands reach the lease holder, and the other takes over when it dies or freezes", async () => {

@@ -3,10 +3,10 @@
 import { deepEqual, equal, ok } from "node:assert/strict"
 import { parseArgs } from "node:util"
 import type { RolloutView } from "../../src/api/contract/views.ts"
+import { sleep, until } from "../../src/testing/wait.ts"
 import { print, Report } from "../apps/report.ts"
 import { noBrowser, openBrowser } from "../support/browser.ts"
 import { Cluster } from "../support/cluster.ts"
-import { pause, until } from "../support/until.ts"
 import { frontends, thrownMessage } from "./frontends.ts"
 import { shopScenario, shops } from "./shops/scenario.ts"
 import { Site } from "./site.ts"
@@ -87,10 +87,10 @@ async function releaseUnderLoad(site: Site, loads: Load[]): Promise<RolloutView>
   let [isSplit, isDone, lastState] = [false, false, ""]
   const visitors = [1, 2].map(async (): Promise<void> => {
     while (!isDone) {
-      const timeout = pause(90_000).then((): Load => ({ error: "the browser did not respond" }))
+      const timeout = sleep(90_000).then((): Load => ({ error: "the browser did not respond" }))
       const [load] = await Promise.all([
         Promise.race([visit(site), timeout]),
-        pause(isSplit ? 4_000 : 15_000),
+        sleep(isSplit ? 4_000 : 15_000),
       ])
       if (isSplit || load.error !== undefined) loads.push(load)
     }
@@ -125,7 +125,7 @@ async function visit({ url, frontend }: Site): Promise<Load> {
     return { error: String(error) }
   } finally {
     // Closing has no timeout of its own.
-    await Promise.race([context.close().catch(() => undefined), pause(5_000)])
+    await Promise.race([context.close().catch(() => undefined), sleep(5_000)])
   }
 }
 

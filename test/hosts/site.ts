@@ -4,13 +4,13 @@ import { join } from "node:path"
 import { connectAgent, shutdownAgent } from "../../src/agent/client.ts"
 import type { AppView, InstanceView, InvitationView, ServerView } from "../../src/api/contract/views.ts"
 import { agentFolderMode } from "../../src/installation/folders.ts"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { buildBaseImage } from "../../src/tools/containers/base-image.ts"
 import { type OwnEngine, startEngine } from "../../src/tools/containers/own-engine.ts"
 import { processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { kill } from "../../src/tools/demo/on-interruption.ts"
 import { git } from "../support/cluster.ts"
 import { ControlPlane } from "../support/control-plane.ts"
-import { minutes, until } from "../support/until.ts"
 import type { Hosts } from "./network.ts"
 
 const names = ["a", "b", "c", "d", "e"] as const
@@ -147,7 +147,7 @@ regions:
   }
 
   until<T>(what: string, look: () => Promise<T | undefined>): Promise<T> {
-    return until(what, look, minutes, async () => {
+    return until(what, look, slowMinute, async () => {
       const { sentence, problems } = await this.app()
       return `${sentence} ${JSON.stringify(problems)}`
     })

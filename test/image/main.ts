@@ -3,12 +3,12 @@ import { chmodSync, chownSync, mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { errorText } from "../../src/lib/error-text.ts"
+import { until } from "../../src/testing/wait.ts"
 import { type OwnEngine, startEngine } from "../../src/tools/containers/own-engine.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { ControlPlane } from "../support/control-plane.ts"
 import { reportSkipped } from "../support/skip.ts"
-import { until } from "../support/until.ts"
 import { imageUser, story } from "./story.ts"
 
 /**

@@ -1,7 +1,7 @@
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { Users } from "../hosts/users.ts"
 import { type ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { Shop } from "../support/shop.ts"
-import { minutes, until } from "../support/until.ts"
 
 /** The user of the image. */
 export const imageUser = 10_001
@@ -31,7 +31,7 @@ export async function story({
     until(
       `${commit.slice(0, 7)} to be ${phase}`,
       async () => ((await phaseOf(plane, commit, "production", "shop")) === phase ? true : undefined),
-      minutes,
+      slowMinute,
       async () => JSON.stringify(await plane.app("shop").catch(String)),
     )
   const first = shop.commit("first")

@@ -10,9 +10,9 @@ import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { parseArgs } from "node:util"
 import { Pool } from "undici"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { reportSkipped } from "../support/skip.ts"
-import { minutes, until } from "../support/until.ts"
 
 const total = Number(
   parseArgs({ options: { requests: { type: "string", default: "1000000" } } }).values.requests,
@@ -38,7 +38,7 @@ async function check(name: string, requests: number, backend: number, port: numb
       "received" | "distinct" | "connections",
       number
     >
-  await until(name, report, minutes)
+  await until(name, report, slowMinute)
   let [sent, failed] = [0, 0]
   const sendUntil = async (count: number): Promise<void> => {
     while (sent < count) {

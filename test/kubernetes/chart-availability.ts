@@ -2,11 +2,11 @@ import assert from "node:assert/strict"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { InstanceView, InvitationView } from "../../src/api/contract/views.ts"
+import { sleep, slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import type { ControlPlane } from "../support/control-plane.ts"
 import { PostgresServer, postgresBin } from "../support/postgres.ts"
 import { login } from "../support/registry.ts"
-import { minutes, pause, until } from "../support/until.ts"
 import { chart, check, type Stage, withoutFailures } from "./chart-checks.ts"
 import type { ChartShop } from "./chart-shop.ts"
 import type { Installation } from "./installation.ts"
@@ -113,7 +113,7 @@ async function serveUnattended({ installation }: Scene): Promise<string> {
       )
       return (await Promise.allSettled(responses)).every(({ status }) => status === "rejected")
     })
-    await pause(3_000)
+    await sleep(3_000)
   })
   await installation.kubectl("scale", "deployment/immunity", "--replicas=2")
   await installation.kubectl("scale", "deployment/immunity-agent", "--replicas=1")
@@ -146,11 +146,11 @@ async function loseAgentNode(scene: Scene, round: number): Promise<void> {
           const isBack = serving.length > 0 && serving.every(({ commit }) => commit === previous?.commit)
           return isBack && (await isInAccessLog(plane, serving))
         },
-        minutes,
+        slowMinute,
         async () => JSON.stringify(await plane.app("shop").catch(String)).slice(0, 3_000),
       )
       const rolledBackAt = Date.now()
-      await pause(5_000)
+      await sleep(5_000)
       await users.stop()
       const failed = users.seen.filter(({ failure }) => failure !== undefined)
       const last = Math.max(lostAt, ...failed.map(({ at }) => at))
@@ -214,5 +214,5 @@ async function joinCluster({ stage, installation, plane, shop }: Scene): Promise
     await shop.release(plane, "bad", { status: 500, phase: "rolled-back" }).finally(() => users.stop())
   })
   await installation.remove()
-  return withoutFailures(america, () => pause(10_000)).finally(() => america.remove())
+  return withoutFailures(america, () => sleep(10_000)).finally(() => america.remove())
 }

@@ -1,12 +1,12 @@
 import { appendFileSync } from "node:fs"
 import { join } from "node:path"
 import { dockerEngine } from "../../src/providers/containers/index.ts"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import type { OwnEngine } from "../../src/tools/containers/own-engine.ts"
 import { imageUser } from "../image/story.ts"
 import { type ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { login } from "../support/registry.ts"
 import { Shop } from "../support/shop.ts"
-import { minutes, until } from "../support/until.ts"
 
 export const repositoryInPods = "/var/lib/immunity/repository"
 
@@ -42,7 +42,7 @@ export class ChartShop {
     { status = 200, phase = "succeeded", region = "production" } = {},
   ): Promise<string> {
     const commit = this.#shop.commit(subject, status)
-    const signal = AbortSignal.timeout(minutes)
+    const signal = AbortSignal.timeout(slowMinute)
     const containers = dockerEngine({ socket: this.#engine.socket, owner: "ci" })
     const digest = await containers.build(
       { context: this.#shop.path, commit, network: "none" },
@@ -55,7 +55,7 @@ export class ChartShop {
     await until(
       `"${subject}" to be ${phase} in ${region}`,
       async () => (await phaseOf(plane, commit, region, "shop")) === phase,
-      minutes,
+      slowMinute,
       async () => JSON.stringify(await plane.app("shop").catch(String)).slice(0, 3_000),
     )
     return commit

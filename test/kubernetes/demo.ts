@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
+import { until } from "../../src/testing/wait.ts"
 import { runDemos } from "../demo/run-demo.ts"
 import type { RealCluster } from "../support/kubernetes.ts"
-import { until } from "../support/until.ts"
 import { leftIn, onCluster, openNamespace, say } from "./place.ts"
 
 /**

@@ -4,6 +4,7 @@ import { join } from "node:path"
 import type { InstanceView } from "../../src/api/contract/views.ts"
 import { agentFolderMode } from "../../src/installation/folders.ts"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
+import { sleep, slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { Users } from "../hosts/users.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
@@ -11,7 +12,6 @@ import type { RealCluster } from "../support/kubernetes.ts"
 import { PostgresServer, postgresBin } from "../support/postgres.ts"
 import { Shop } from "../support/shop.ts"
 import { reportSkipped } from "../support/skip.ts"
-import { minutes, pause, until } from "../support/until.ts"
 import { endAll, leftIn, onCluster, openPlace, type Place, say } from "./place.ts"
 
 /**
@@ -59,7 +59,7 @@ const faults: readonly Fault[] = [
     name: "the API server is away for a minute",
     strike: async ({ cluster }) => {
       await cluster.kill("apiserver")
-      await pause(60_000)
+      await sleep(60_000)
       cluster.revive("apiserver")
     },
   },
@@ -68,7 +68,7 @@ const faults: readonly Fault[] = [
     strike: async ({ cluster, cut }) => {
       for (let second = 0; second < 10; second++) {
         cut()
-        await pause(1_000)
+        await sleep(1_000)
       }
       await cluster.kill("apiserver")
       await cluster.compact()
@@ -144,7 +144,7 @@ async function story(world: World, { dir, listen, strangersListen, stranger }: P
   await until(
     "the first control plane",
     () => first.ask("GET", "/v1/apps"),
-    minutes,
+    slowMinute,
     async () => first.lastWords,
   )
   second.start()
@@ -157,7 +157,7 @@ async function story(world: World, { dir, listen, strangersListen, stranger }: P
     until(
       `${commit.slice(0, 7)} to be ${phases.join(" or ")}`,
       async () => phases.includes(await phaseOf(second, commit, "production", "shop")) || undefined,
-      2 * minutes,
+      2 * slowMinute,
       async () => JSON.stringify(await second.app("shop").catch(String)).slice(0, 3_000),
     )
   const begun = shop.commit("first")
@@ -177,7 +177,7 @@ async function story(world: World, { dir, listen, strangersListen, stranger }: P
       const commit = shop.commit(name)
       await reached(commit, "shifting")
       // Without any data yet, failing instances count as evidence against the release.
-      await pause(6_000)
+      await sleep(6_000)
       await strike(world)
       await reached(commit, "succeeded")
       const seen = users.seen.slice(before)
@@ -206,14 +206,14 @@ async function nothingLeft({ admin }: World, plane: ControlPlane): Promise<void>
   await until(
     "an empty namespace",
     async () => (await leftIn(admin)).length === 0 || undefined,
-    minutes,
+    slowMinute,
     async () => (await leftIn(admin)).join(", "),
   )
   const views = () => plane.ask<readonly InstanceView[]>("GET", "/v1/apps/shop/servers").catch(() => [])
   await until(
     "the control plane to show no instances",
     async () => (await views()).length === 0,
-    minutes,
+    slowMinute,
     async () => JSON.stringify(await views()),
   )
   say("ok   nothing was left in the namespace")

@@ -4,13 +4,13 @@ import { get } from "node:http"
 import { join } from "node:path"
 import type { InstanceView } from "../../src/api/contract/views.ts"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
+import { sleep, slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { Users } from "../hosts/users.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { type RealGateway, realGateway } from "../support/gateway.ts"
 import { Shop } from "../support/shop.ts"
-import { minutes, pause, until } from "../support/until.ts"
 import { endAll, evict, leftIn, onCluster, openPlace, say } from "./place.ts"
 
 /**
@@ -22,7 +22,7 @@ const usesPreset = process.argv.includes("--preset")
 const routes = "apis/gateway.networking.k8s.io/v1 httproutes"
 /** A field that each pod gets besides Immunity's own. */
 const podFields = { hostAliases: [{ ip: "192.0.2.1", hostnames: ["db"] }] }
-const soon = () => AbortSignal.timeout(minutes)
+const soon = () => AbortSignal.timeout(slowMinute)
 
 function failuresOf(users: Users, from = 0): readonly string[] {
   return users.seen.slice(from).flatMap(({ failure }) => failure ?? [])
@@ -63,7 +63,7 @@ async function story(plane: ControlPlane, dir: string, gateway: RealGateway, pod
     until(
       `${commit.slice(0, 7)} to be ${phase}`,
       async () => ((await phaseOf(plane, commit, "production", "shop")) === phase ? true : undefined),
-      3 * minutes,
+      3 * slowMinute,
       async () => JSON.stringify(await plane.app("shop").catch(String)).slice(0, 3_000),
     )
   await until("the control plane", () => plane.ask("GET", "/v1/apps"))
@@ -88,7 +88,7 @@ async function story(plane: ControlPlane, dir: string, gateway: RealGateway, pod
       const instance = await instanceBehind(gateway)
       return instance !== undefined && !before.includes(instance)
     })
-    await pause(5_000)
+    await sleep(5_000)
     say(
       `without Immunity, a deleted pod was replaced and received traffic: ${failuresOf(users, alone).length} of ${users.seen.length - alone} requests failed`,
     )
@@ -132,7 +132,7 @@ await onCluster("no gateway led users here.", async (cluster, dir) => {
     await endAll(plane)
     const left = () => leftIn(place.own.admin, ["pods", "secrets", "services", routes])
     const isGone = async () => (await left()).length === 0 || undefined
-    await until("everything to be removed", isGone, minutes, async () => (await left()).join(", "))
+    await until("everything to be removed", isGone, slowMinute, async () => (await left()).join(", "))
   } finally {
     prometheus?.stop()
     await endAll(plane)

@@ -6,13 +6,13 @@ import { promisify } from "node:util"
 import { connectAgent } from "../../src/agent/client.ts"
 import { socketPath } from "../../src/agent/server.ts"
 import type { InstanceView } from "../../src/api/contract/views.ts"
+import { sleep, slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { Users } from "../hosts/users.ts"
 import { buildCommit } from "../support/build-commit.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { programs, type RealCluster } from "../support/kubernetes.ts"
 import { Shop } from "../support/shop.ts"
-import { minutes, pause, until } from "../support/until.ts"
 import { externalMetric } from "./external-metric.ts"
 import { endAll, leftIn, onCluster, openPlace, say } from "./place.ts"
 import { checkRefusedRights, checkUsedRights } from "./rights.ts"
@@ -49,7 +49,7 @@ async function story(cluster: RealCluster, dir: string, plane: ControlPlane, lis
     until(
       `${commit.slice(0, 7)} to be ${phase}`,
       async () => (await phaseOf(plane, commit, "production", "shop")) === phase || undefined,
-      2 * minutes,
+      2 * slowMinute,
       async () =>
         JSON.stringify(
           (await plane.timeline("shop")).slice(0, 25).map(({ title, because }) => [title, because]),
@@ -128,7 +128,7 @@ async function story(cluster: RealCluster, dir: string, plane: ControlPlane, lis
       await until(
         "the configuration",
         async () => (await isConfigured()) === "succeeded" || undefined,
-        2 * minutes,
+        2 * slowMinute,
       )
       const owners = async () => (await field("pods", ".kind")).length === 2 || undefined
       await until("only the new pods", owners)
@@ -160,7 +160,7 @@ async function story(cluster: RealCluster, dir: string, plane: ControlPlane, lis
       assert.equal(await phaseOf(plane, commit, "production", "shop"), "shifting")
       while ((await phaseOf(plane, commit, "production", "shop")) !== "succeeded") {
         assert.equal((await sizes()).at(-1), 3)
-        await pause(1_000)
+        await sleep(1_000)
       }
       await until("three instances", async () => (await serving()).length === 3 || undefined)
     })
@@ -198,7 +198,7 @@ await onCluster(
       await until(
         "an empty namespace",
         async () => (await left()).length === 0 || undefined,
-        minutes,
+        slowMinute,
         async () => `${await left()}`,
       )
       const [used, refused] = [

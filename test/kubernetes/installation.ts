@@ -4,11 +4,11 @@ import { join } from "node:path"
 import { promisify } from "node:util"
 import { errorText } from "../../src/lib/error-text.ts"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { Users } from "../hosts/users.ts"
 import { ControlPlane } from "../support/control-plane.ts"
 import { programs, type RealCluster } from "../support/kubernetes.ts"
 import { login } from "../support/registry.ts"
-import { minutes, until } from "../support/until.ts"
 import { repositoryInPods } from "./chart-shop.ts"
 
 export type Pod = { readonly name: string; readonly node: string; readonly ip: string }
@@ -108,7 +108,7 @@ process.on("SIGTERM", () => process.exit())`
       method: "POST",
       path: "persistentvolumeclaims",
       body,
-      signal: AbortSignal.timeout(minutes),
+      signal: AbortSignal.timeout(slowMinute),
     })
     return {
       volumes: [{ name: "repository", persistentVolumeClaim: { claimName: "repository" } }],
@@ -167,7 +167,7 @@ process.on("SIGTERM", () => process.exit())`
         method: "GET",
         path: "pods",
         query,
-        signal: AbortSignal.timeout(minutes),
+        signal: AbortSignal.timeout(slowMinute),
       })
       const ready = (list as { readonly items: readonly PodObject[] }).items.filter(
         ({ metadata, status }) =>
@@ -227,7 +227,7 @@ process.on("SIGTERM", () => process.exit())`
   async #run(program: string, args: readonly string[], input = ""): Promise<string> {
     const env = { ...process.env, KUBECONFIG: this.#cluster.kubeconfig, HOME: this.#dir }
     const all = ["--namespace", this.api.namespace, ...args]
-    const running = promisify(execFile)(join(programs, program), all, { env, timeout: 2 * minutes })
+    const running = promisify(execFile)(join(programs, program), all, { env, timeout: 2 * slowMinute })
     running.child.stdin?.on("error", () => undefined).end(input)
     return (await running).stdout.trim()
   }

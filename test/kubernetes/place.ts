@@ -7,6 +7,7 @@ import type { InstanceView } from "../../src/api/contract/views.ts"
 import { agentFolderMode } from "../../src/installation/folders.ts"
 import { errorText } from "../../src/lib/error-text.ts"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
+import { sleep, until } from "../../src/testing/wait.ts"
 import { buildBaseImage } from "../../src/tools/containers/base-image.ts"
 import { startEngine } from "../../src/tools/containers/own-engine.ts"
 import { processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
@@ -14,7 +15,6 @@ import type { ControlPlane } from "../support/control-plane.ts"
 import { type RealCluster, realCluster } from "../support/kubernetes.ts"
 import { login, realRegistry } from "../support/registry.ts"
 import { reportSkipped } from "../support/skip.ts"
-import { pause, until } from "../support/until.ts"
 
 export const say = (line: string): void => void process.stdout.write(`${line}\n`)
 
@@ -135,5 +135,5 @@ export async function endAll(plane: ControlPlane): Promise<void> {
   const { dir } = plane.options
   await plane.end("SIGTERM")
   await shutdownAgent(socketPath(join(dir, "agent")), AbortSignal.timeout(30_000)).catch(() => undefined)
-  for (let tries = 0; processesOf(dir).length > 0 && tries < 600; tries++) await pause(100)
+  for (let tries = 0; processesOf(dir).length > 0 && tries < 600; tries++) await sleep(100)
 }

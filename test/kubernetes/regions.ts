@@ -5,11 +5,11 @@ import { shutdownAgent } from "../../src/agent/client.ts"
 import { socketPath } from "../../src/agent/server.ts"
 import type { InstanceView, InvitationView } from "../../src/api/contract/views.ts"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import type { RealCluster } from "../support/kubernetes.ts"
 import { Shop } from "../support/shop.ts"
-import { minutes, until } from "../support/until.ts"
 import { endAll, onCluster, openPlace, say } from "./place.ts"
 
 /**
@@ -48,7 +48,7 @@ async function releases(cluster: RealCluster, dir: string): Promise<void> {
       until(
         `${commit.slice(0, 7)} to be ${phase} in ${region}`,
         async () => (await phaseOf(plane, commit, region, "shop")) === phase || undefined,
-        minutes,
+        slowMinute,
         async () => JSON.stringify(await plane.app("shop").catch(String)).slice(0, 3_000),
       )
     const good = shop.commit("good")

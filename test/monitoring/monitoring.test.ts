@@ -9,7 +9,7 @@ import { type OwnMetric, ownMetrics } from "../../src/telemetry/metric-list.ts"
 import { atProd3 } from "../../src/testing/core-scenarios.ts"
 import { verdict } from "../../src/testing/core-world.ts"
 import { sharedFolder } from "../../src/testing/folders.ts"
-import { pause, until } from "../support/until.ts"
+import { sleep, until } from "../../src/testing/wait.ts"
 import { measured } from "./measured.ts"
 
 type Rule = { readonly alert: string; readonly expr: string; readonly labels: { readonly severity: string } }
@@ -212,7 +212,7 @@ describe.skipIf(!installed)("a real Prometheus that scrapes the product", () => 
     await until("two readings", async () =>
       (await ask("count_over_time(immunity_build_info[10s]) > 2")) > 0 ? true : undefined,
     )
-    await pause(500)
+    await sleep(500)
     const silent: string[] = []
     for (const { title, query } of queries) if ((await ask(query)) === 0) silent.push(`${title}: ${query}`)
     expect(queries.length).toBeGreaterThan(15)

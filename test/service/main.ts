@@ -2,13 +2,13 @@ import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync }
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { connectAgent, shutdownAgent } from "../../src/agent/client.ts"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { removeFolder } from "../../src/tools/demo/leftovers.ts"
 import { Users } from "../hosts/users.ts"
 import { git } from "../support/cluster.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { reportSkipped } from "../support/skip.ts"
-import { minutes, until } from "../support/until.ts"
 import { Supervised } from "./by-hand.ts"
 import type { Part } from "./part.ts"
 import { impossible, install } from "./systemd.ts"
@@ -138,7 +138,7 @@ async function release(subject: string): Promise<void> {
     `the ${subject} release`,
     // A comparison takes minutes; one that has begun shows that every part does its work.
     async () => (isServed(await phaseOf(plane, commit)) ? true : undefined),
-    minutes,
+    slowMinute,
     async () => JSON.stringify(await plane.app().catch(String)),
   )
   say(`the ${subject} release has users`)

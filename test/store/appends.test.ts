@@ -2,12 +2,12 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest"
 import type { AppendOutcome } from "../../src/ports/journal.ts"
 import { presenceOf } from "../../src/ports/leases.ts"
 import { openSharedStore, type Store } from "../../src/store/store.ts"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { broken, paused, stillClock } from "../../src/testing/written-events.ts"
 import { PostgresServer, postgresBin } from "../support/postgres.ts"
-import { minutes, until } from "../support/until.ts"
 import { Wire } from "../support/wire.ts"
 
-vi.setConfig({ testTimeout: 5 * minutes })
+vi.setConfig({ testTimeout: 5 * slowMinute })
 
 describe.skipIf(!postgresBin)("appends that share a transaction on PostgreSQL", () => {
   let server: PostgresServer

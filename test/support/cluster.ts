@@ -6,11 +6,11 @@ import { answers } from "../../src/agent/server.ts"
 import type { AppView, RolloutView, TimelineEntry } from "../../src/api/contract/views.ts"
 import { agentFolderMode } from "../../src/installation/folders.ts"
 import type { Agent } from "../../src/ports/agent.ts"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { leftovers, processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { kill } from "../../src/tools/demo/on-interruption.ts"
 import { ControlPlane, type ControlPlaneOptions, phaseOf } from "./control-plane.ts"
-import { minutes, until } from "./until.ts"
 
 export type ClusterOptions = Pick<ControlPlaneOptions, "env" | "before" | "program" | "args"> & {
   /** The application to deploy; absent: that of the demo. */
@@ -101,7 +101,7 @@ export class Cluster {
     await until(
       "the server",
       async () => (await known()) ?? plane.ask("POST", "/v1/apps", { url, app }),
-      4 * minutes,
+      4 * slowMinute,
     )
   }
 
@@ -163,7 +163,7 @@ export class Cluster {
     commit: string,
     phases: string | readonly string[],
     plane = this.plane,
-    patienceMs = 4 * minutes,
+    patienceMs = 4 * slowMinute,
   ): Promise<string> {
     const wanted = [phases].flat()
     return this.until(
@@ -185,7 +185,7 @@ export class Cluster {
         const isQuiet = now.regions.every((region) => !region.active && region.ready === region.size)
         return isQuiet ? now : undefined
       },
-      2 * minutes,
+      2 * slowMinute,
     )
   }
 

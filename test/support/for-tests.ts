@@ -1,15 +1,15 @@
 import { join } from "node:path"
 import { afterAll, expect } from "vitest"
+import { slowMinute } from "../../src/testing/wait.ts"
 import { Cluster } from "./cluster.ts"
 import { immunity, type Ran } from "./run.ts"
-import { minutes } from "./until.ts"
 
 /** A cluster for the tests of a file; after them, nothing of it may be left. */
 export async function clusterForTests(...options: Parameters<typeof Cluster.open>): Promise<Cluster> {
   const cluster = await Cluster.open(...options)
   afterAll(async () => {
     expect(await cluster.close()).toEqual([])
-  }, minutes)
+  }, slowMinute)
   return cluster
 }
 

@@ -1,10 +1,10 @@
 import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { closeSync, existsSync, openSync } from "node:fs"
 import { join } from "node:path"
+import { until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { fetchedPrograms } from "./fetched.ts"
 import { programs, type RealCluster } from "./kubernetes.ts"
-import { until } from "./until.ts"
 
 const group = "gateway.networking.k8s.io"
 

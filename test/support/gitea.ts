@@ -1,9 +1,9 @@
 import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { chownSync, copyFileSync, existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { fetchedPrograms } from "./fetched.ts"
-import { until } from "./until.ts"
 
 const fetched = join(fetchedPrograms("gitea", "IMMUNITY_GITEA"), "gitea")
 

@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process"
 import { chownSync, existsSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
+import { until } from "../../src/testing/wait.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import type { PostgresServer } from "./postgres.ts"
-import { until } from "./until.ts"
 
 const program = "/usr/sbin/pgbouncer"
 

@@ -5,6 +5,7 @@ import { dirname, join, resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { connectAgent, shutdownAgent } from "../../src/agent/client.ts"
 import type { InvitationView, ServerView } from "../../src/api/contract/views.ts"
+import { slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { processesOf } from "../../src/tools/demo/leftovers.ts"
 import { Users } from "../hosts/users.ts"
@@ -14,7 +15,6 @@ import { type Unit, unitsIn, writeUnits } from "../service/unit.ts"
 import type { Workspace } from "../service/workspace.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { Shop } from "../support/shop.ts"
-import { minutes, until } from "../support/until.ts"
 
 /** Two servers on this machine, whose parts run as their units say, by a link to the installed program. */
 export class Installation {
@@ -102,7 +102,7 @@ export class Installation {
       `the release "${subject}"`,
       async () =>
         (await phaseOf(this.#plane, commit, "production", "shop")) === "succeeded" ? true : undefined,
-      minutes,
+      slowMinute,
       async () => JSON.stringify(await this.#plane.app("shop").catch(String)),
     )
     const journal = this.#events()

@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from "vitest"
 import type { RouteView } from "../../api/contract/views.ts"
 import { testFolder } from "../../testing/folders.ts"
 import { freePort, serveForTest } from "../../testing/http-server.ts"
-import { until } from "../../testing/router-world.ts"
+import { until } from "../../testing/wait.ts"
 import { nginxConfiguration, nginxLacks } from "./nginx.ts"
 
 const nginx = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "/usr/bin/nginx"].find((file) => existsSync(file))

@@ -7,7 +7,8 @@ import { expect, it } from "vitest"
 import { TestRouter } from "../../router/router.fixture.ts"
 import { testFolder } from "../../testing/folders.ts"
 import { routerContract } from "../../testing/router-contract.ts"
-import { pool, routeTo, TestInstance, Users, until } from "../../testing/router-world.ts"
+import { pool, routeTo, TestInstance, Users } from "../../testing/router-world.ts"
+import { until } from "../../testing/wait.ts"
 import { embeddedRouter } from "./embedded.ts"
 
 const program = fileURLToPath(new URL("../../router/process.ts", import.meta.url))

@@ -4,8 +4,9 @@ import { request } from "node:https"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { onTestFinished } from "vitest"
+import { until } from "../../testing/wait.ts"
 import { first } from "../certificates.fixture.ts"
-import { nobody, until } from "../router.fixture.ts"
+import { nobody } from "../router.fixture.ts"
 import { type Account, acmeFiles } from "./account.ts"
 
 /** Whether Debian's package `pebble` is here: a small certificate authority for tests. */

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest"
-import { fetchFrom, named, pool, routeTo, TestRouter, until } from "../router.fixture.ts"
+import { until } from "../../testing/wait.ts"
+import { fetchFrom, named, pool, routeTo, TestRouter } from "../router.fixture.ts"
 
 // Only the clock is fake: sockets and the router's periodic check still use real timers.
 beforeEach(() => void vi.useFakeTimers({ toFake: ["performance"] }))

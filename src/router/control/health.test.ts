@@ -1,10 +1,11 @@
 import type { ServerResponse } from "node:http"
 import { describe, expect, it } from "vitest"
 import { losableServer } from "../../testing/stoppable-server.ts"
+import { until } from "../../testing/wait.ts"
 import { Instance } from "../proxy/instance.ts"
 import { defaultLimits } from "../proxy/limits.ts"
 import { usableMembers } from "../proxy/usable-instances.ts"
-import { fetchFrom, inFrontOf, instance, named, pool, routeTo, TestRouter, until } from "../router.fixture.ts"
+import { fetchFrom, inFrontOf, instance, named, pool, routeTo, TestRouter } from "../router.fixture.ts"
 
 const health = { path: "/health", intervalMs: 50, timeoutMs: 5_000, rise: 2, fall: 3 }
 

@@ -2,6 +2,7 @@ import type { AddressInfo } from "node:net"
 import { createServer } from "node:net"
 import { describe, expect, it, onTestFinished } from "vitest"
 import type { RouteTable } from "../../ports/router-wire.ts"
+import { until } from "../../testing/wait.ts"
 import {
   type ControlReply,
   fetchFrom,
@@ -12,7 +13,6 @@ import {
   rawClient,
   routeTo,
   TestRouter,
-  until,
 } from "../router.fixture.ts"
 
 const put = (

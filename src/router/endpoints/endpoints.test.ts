@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest"
 import type { Stats } from "../../ports/router-wire.ts"
+import { until } from "../../testing/wait.ts"
 import {
   fetchFrom,
   inFrontOf,
@@ -8,7 +9,6 @@ import {
   rawClient,
   routeTo,
   type TestRouter,
-  until,
 } from "../router.fixture.ts"
 import { openSite } from "../skew/site.fixture.ts"
 import { SplitCounters } from "./split-counters.ts"

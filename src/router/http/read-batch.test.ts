@@ -1,16 +1,8 @@
 import { describe, expect, it, onTestFinished } from "vitest"
+import { until } from "../../testing/wait.ts"
 import type { Receiver } from "../proxy/instance-side.ts"
 import { KeepAlivePool } from "../proxy/keep-alive-pool.ts"
-import {
-  fetchFrom,
-  inFrontOf,
-  pool,
-  rawClient,
-  rawInstance,
-  routeTo,
-  TestRouter,
-  until,
-} from "../router.fixture.ts"
+import { fetchFrom, inFrontOf, pool, rawClient, rawInstance, routeTo, TestRouter } from "../router.fixture.ts"
 
 const ok = (body: string) => `HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\n\r\n${body}`
 

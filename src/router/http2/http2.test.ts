@@ -5,6 +5,7 @@ import type { Socket } from "node:net"
 import { text } from "node:stream/consumers"
 import { describe, expect, it } from "vitest"
 import { checkHealth } from "../../lib/health-check.ts"
+import { until } from "../../testing/wait.ts"
 import {
   canned,
   fetchFrom,
@@ -14,7 +15,6 @@ import {
   pool,
   routeTo,
   TestRouter,
-  until,
 } from "../router.fixture.ts"
 import { http2Client, inFrontOfHttp2, send } from "./http2.fixture.ts"
 

@@ -2,7 +2,8 @@ import { readdirSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { expect, it } from "vitest"
 import { appendLines, readLines } from "../../lib/segmented-log.ts"
-import { fetchFrom, inFrontOf, named, pool, routeTo, TestRouter, until } from "../router.fixture.ts"
+import { until } from "../../testing/wait.ts"
+import { fetchFrom, inFrontOf, named, pool, routeTo, TestRouter } from "../router.fixture.ts"
 
 it.each([0, 2])("logs each request without its secrets, with %i workers", async (workers) => {
   const router = await TestRouter.open({}, { workers })

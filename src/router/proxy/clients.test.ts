@@ -1,6 +1,7 @@
 import { connect, type Socket } from "node:net"
 import { describe, expect, it, onTestFinished } from "vitest"
-import { fetchFrom, inFrontOf, named, rawClient, rawInstance, until } from "../router.fixture.ts"
+import { until } from "../../testing/wait.ts"
+import { fetchFrom, inFrontOf, named, rawClient, rawInstance } from "../router.fixture.ts"
 
 async function routerWith(limits: { readonly [name: string]: number }) {
   return inFrontOf([await named("one")], limits)

@@ -1,5 +1,6 @@
 import type { Socket } from "node:net"
 import { describe, expect, it } from "vitest"
+import { until } from "../../testing/wait.ts"
 import {
   fetchFrom,
   inFrontOf,
@@ -11,7 +12,6 @@ import {
   rawInstance,
   routeTo,
   TestRouter,
-  until,
 } from "../router.fixture.ts"
 
 const never = 3_600_000

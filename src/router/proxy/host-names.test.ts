@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest"
+import { until } from "../../testing/wait.ts"
 import {
   fetchFrom,
   instance,
@@ -8,7 +9,6 @@ import {
   rawClient,
   routeTo,
   TestRouter,
-  until,
 } from "../router.fixture.ts"
 import { hostName } from "./host-names.ts"
 

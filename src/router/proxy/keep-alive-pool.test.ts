@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto"
 import { expect, it, onTestFinished } from "vitest"
-import { canned, fetchFrom, inFrontOf, instance, rawClient, until } from "../router.fixture.ts"
+import { until } from "../../testing/wait.ts"
+import { canned, fetchFrom, inFrontOf, instance, rawClient } from "../router.fixture.ts"
 import type { Receiver } from "./instance-side.ts"
 import { KeepAlivePool } from "./keep-alive-pool.ts"
 

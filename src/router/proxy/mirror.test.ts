@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest"
 import type { MirrorTable, RouteTable } from "../../ports/router-wire.ts"
-import { fetchFrom, instance, named, nobody, pool, routeTo, TestRouter, until } from "../router.fixture.ts"
+import { until } from "../../testing/wait.ts"
+import { fetchFrom, instance, named, nobody, pool, routeTo, TestRouter } from "../router.fixture.ts"
 
 type At = { readonly address: string }
 

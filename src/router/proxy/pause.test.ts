@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest"
-import { fetchFrom, instance, named, pool, routeTo, TestRouter, until } from "../router.fixture.ts"
+import { until } from "../../testing/wait.ts"
+import { fetchFrom, instance, named, pool, routeTo, TestRouter } from "../router.fixture.ts"
 
 /** An instance that responds only when the test allows it. */
 async function slowly(name: string) {

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto"
 import { Agent, request } from "node:http"
 import { describe, expect, it, onTestFinished } from "vitest"
+import { until } from "../../testing/wait.ts"
 import {
   canned,
   fetchFrom,
@@ -11,7 +12,6 @@ import {
   rawClient,
   rawInstance,
   routeTo,
-  until,
 } from "../router.fixture.ts"
 
 const get = (path = "/", more = "") => `GET ${path} HTTP/1.1\r\nHost: x\r\n${more}\r\n`

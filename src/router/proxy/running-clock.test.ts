@@ -1,5 +1,6 @@
 import { expect, it } from "vitest"
-import { fetchFrom, instance, pool, routeTo, TestRouter, until } from "../router.fixture.ts"
+import { until } from "../../testing/wait.ts"
+import { fetchFrom, instance, pool, routeTo, TestRouter } from "../router.fixture.ts"
 import { RunningClock } from "./running-clock.ts"
 
 it("counts time between ticks but not process suspension", () => {

@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest"
 import type { RouteTable } from "../../ports/router-wire.ts"
 import { losableServer } from "../../testing/stoppable-server.ts"
-import { fetchFrom, instance, named, pool, routeTo, TestRouter, until } from "../router.fixture.ts"
+import { until } from "../../testing/wait.ts"
+import { fetchFrom, instance, named, pool, routeTo, TestRouter } from "../router.fixture.ts"
 
 const health = { path: "/health", intervalMs: 50, timeoutMs: 300, rise: 1, fall: 2 }
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest"
-import { inFrontOf, pool, rawClient, rawInstance, routeTo, until } from "../router.fixture.ts"
+import { until } from "../../testing/wait.ts"
+import { inFrontOf, pool, rawClient, rawInstance, routeTo } from "../router.fixture.ts"
 
 const ask = "GET /ws HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n"
 const agreed = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n"

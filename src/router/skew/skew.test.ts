@@ -1,7 +1,8 @@
 import { createHash } from "node:crypto"
 import { describe, expect, it } from "vitest"
+import { until } from "../../testing/wait.ts"
 import { allToStable } from "../control/table.ts"
-import { fetchFrom, pool, rawClient, routeTo, type TestResponse, until } from "../router.fixture.ts"
+import { fetchFrom, pool, rawClient, routeTo, type TestResponse } from "../router.fixture.ts"
 import { openSite } from "./site.fixture.ts"
 
 const navigation = { accept: "text/html", "upgrade-insecure-requests": "1", connection: "keep-alive" }

@@ -1,8 +1,9 @@
 import { chmod, mkdir, rename, rm, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { describe, expect, it } from "vitest"
+import { until } from "../../testing/wait.ts"
 import { first, second } from "../certificates.fixture.ts"
-import { fetchFrom, instance, nobody, pool, routeTo, TestRouter, until } from "../router.fixture.ts"
+import { fetchFrom, instance, nobody, pool, routeTo, TestRouter } from "../router.fixture.ts"
 import { secureFetch } from "./secure-fetch.fixture.ts"
 
 async function place(router: TestRouter, file: string, ...parts: readonly string[]): Promise<void> {

@@ -5,7 +5,8 @@ import { type AddressInfo, createServer, type Server } from "node:net"
 import { join } from "node:path"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../../testing/folders.ts"
-import { ask, fetchFrom, instance, named, pool, routeTo, type SeenState, until } from "../router.fixture.ts"
+import { until } from "../../testing/wait.ts"
+import { ask, fetchFrom, instance, named, pool, routeTo, type SeenState } from "../router.fixture.ts"
 
 /** Restarts the router whenever it ends, and keeps its listening socket meanwhile, as systemd does. */
 async function supervised(isShared = false) {

@@ -4,17 +4,9 @@ import { join } from "node:path"
 import { connect, type TLSSocket } from "node:tls"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../../testing/folders.ts"
+import { until } from "../../testing/wait.ts"
 import { first, second } from "../certificates.fixture.ts"
-import {
-  canned,
-  inFrontOf,
-  instance,
-  pool,
-  rawClient,
-  routeTo,
-  TestRouter,
-  until,
-} from "../router.fixture.ts"
+import { canned, inFrontOf, instance, pool, rawClient, routeTo, TestRouter } from "../router.fixture.ts"
 import { secureFetch } from "../tls/secure-fetch.fixture.ts"
 
 async function place(file: string, content: string): Promise<void> {

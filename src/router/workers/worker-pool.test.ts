@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../../testing/folders.ts"
+import { until } from "../../testing/wait.ts"
 import {
   ask,
   fetchFrom,
@@ -15,7 +16,6 @@ import {
   routeTo,
   type SeenState,
   type TestRouter,
-  until,
 } from "../router.fixture.ts"
 
 /** Clients that keep their connections open, as browsers do. */

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process"
 import { existsSync, readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { expect, it } from "vitest"
-import { until } from "../../testing/router-world.ts"
+import { until } from "../../testing/wait.ts"
 
 const here = (name: string) => JSON.stringify(fileURLToPath(new URL(name, import.meta.url)))
 

@@ -3,7 +3,7 @@ import { promisify } from "node:util"
 import { afterAll, describe, expect, it } from "vitest"
 import { parse } from "yaml"
 import { realCluster } from "../../../test/support/kubernetes.ts"
-import { until } from "../../../test/support/until.ts"
+import { until } from "../../testing/wait.ts"
 
 const cluster = await realCluster()
 afterAll(() => cluster?.close())

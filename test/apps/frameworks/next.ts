@@ -1,5 +1,5 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict"
-import { until } from "../../support/until.ts"
+import { until } from "../../../src/testing/wait.ts"
 import { nextGenerator } from "../generators.ts"
 import { request } from "../traffic.ts"
 import type { Framework } from "./framework.ts"

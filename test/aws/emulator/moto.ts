@@ -8,9 +8,9 @@ import { EC2 } from "@aws-sdk/client-ec2"
 import { ElasticLoadBalancingV2 } from "@aws-sdk/client-elastic-load-balancing-v2"
 import { SSM } from "@aws-sdk/client-ssm"
 import type { Clients } from "../../../src/providers/aws/clients.ts"
+import { until } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { fetchedPrograms } from "../../support/fetched.ts"
-import { until } from "../../support/until.ts"
 
 const program = join(fetchedPrograms("moto", "IMMUNITY_MOTO"), "moto_server")
 

@@ -2,8 +2,8 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { agentFolderMode } from "../../../src/installation/folders.ts"
 import { findHaproxy } from "../../../src/providers/router/haproxy/program.ts"
+import { sleep, until } from "../../../src/testing/wait.ts"
 import { processesOf } from "../../../src/tools/demo/leftovers.ts"
-import { pause, until } from "../../support/until.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { oneRegion, type Trial, withTrial } from "./stage/trial.ts"
 
@@ -55,7 +55,7 @@ async function killAgain(trial: Trial, times: number, carriers: () => readonly n
     await until("the router to serve again", () => answers(trial))
     trial.findings.recoveries.push(performance.now() - killed)
     excused()
-    await pause(1_000)
+    await sleep(1_000)
   }
 }
 
@@ -74,11 +74,11 @@ async function killWorker(trial: Trial): Promise<void> {
   const killed = performance.now()
   process.kill(workers()[0] ?? 0, "SIGKILL")
   // The connections that it had accepted are lost; new ones must reach the other worker.
-  await pause(100)
+  await sleep(100)
   excused()
   await until("the worker's successor", async () => workers().length === 2)
   trial.findings.recoveries.push(performance.now() - killed)
-  await pause(1_000)
+  await sleep(1_000)
 }
 
 export const f03: Fault = {

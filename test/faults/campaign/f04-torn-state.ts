@@ -7,9 +7,9 @@ import { join } from "node:path"
 import { errorText } from "../../../src/lib/error-text.ts"
 import { routers } from "../../../src/providers/router/index.ts"
 import { StateFile } from "../../../src/router/control/state-file.ts"
+import { sleep, until } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { temporaryFolder } from "../../../src/tools/demo/leftovers.ts"
-import { pause, until } from "../../support/until.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 
 /** A program that writes states continuously and prints the number of each acknowledged one. */
@@ -112,7 +112,7 @@ async function bootTorn(findings: Findings, boot: number): Promise<void> {
     if (router) await end(router)
     upstream.close()
     upstream.closeAllConnections()
-    await pause(10)
+    await sleep(10)
     rmSync(dir, { recursive: true, force: true })
   }
 }

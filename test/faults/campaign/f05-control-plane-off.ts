@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { agentFolderMode } from "../../../src/installation/folders.ts"
-import { pause, until } from "../../support/until.ts"
+import { sleep, until } from "../../../src/testing/wait.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { oneRegion, withTrial } from "./stage/trial.ts"
 
@@ -35,7 +35,7 @@ async function turnOff(findings: Findings, scale: Scale): Promise<void> {
     await until("nobody on the canary", async () => (await share()) === 0)
     findings.figures.deadManMs = Math.round(performance.now() - off)
     while (performance.now() - off < offMs) {
-      await pause(1_000)
+      await sleep(1_000)
       findings.expect((await share()) === 0, "users came back to a canary that nobody watches")
     }
     const fired = said(join(cluster.dir, "server", "agent", "logs", "router.log"))

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import { errorText } from "../../../src/lib/error-text.ts"
+import { sleep, until } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
-import { pause, until } from "../../support/until.ts"
 import { Namespace, noNamespaces } from "./stage/namespace.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { noPostgres, SharedStore } from "./stage/shared.ts"
@@ -48,16 +48,16 @@ async function betweenRouterAndInstances(findings: Findings, scale: Scale): Prom
     children.push(spawn("bin/immunity", alone, { stdio: "ignore" }))
     const url = `http://127.0.0.1:${listen}/items`
     await until("the router", async () => (await fetch(url)).status === 200)
-    await pause(2_000)
+    await sleep(2_000)
     const users = new Users(`127.0.0.1:${listen}`, scale.rate)
-    await pause(2_000)
+    await sleep(2_000)
     for (const how of directions) {
       scale.say(`F6: router and instances, ${how}`)
       findings.runs += 1
       const already = (await users.served()).failed.length
       const cut = Date.now()
       far.cut(how)
-      await pause(scale.quick ? 6_000 : 20_000)
+      await sleep(scale.quick ? 6_000 : 20_000)
       const { failed } = await users.served()
       const mine = failed.slice(already)
       // Requests on their way to the other side are lost; after the ejection none may fail.
@@ -66,7 +66,7 @@ async function betweenRouterAndInstances(findings: Findings, scale: Scale): Prom
       findings.expect(last < 5_000, `users were still sent to a machine that was gone after ${last} ms`)
       findings.figures[`lostWhenCut_${how}`] = mine.length
       far.heal(how)
-      await pause(5_000)
+      await sleep(5_000)
     }
     const served = await users.stop()
     findings.requests += served.requests
@@ -114,7 +114,7 @@ async function betweenHolderAndDatabase(findings: Findings, scale: Scale): Promi
       findings.expect(await trial.recovery(cut, epoch), "nobody took over")
       await cluster.climb(good, "succeeded", near)
       far.heal(how)
-      await pause(2_000)
+      await sleep(2_000)
     }
     await cluster.until(
       "the far one to be well again",

@@ -1,4 +1,4 @@
-import { pause } from "../../support/until.ts"
+import { sleep } from "../../../src/testing/wait.ts"
 import { toAsynchronous, toSynchronous } from "./f07-fail-over.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { noPostgres, SharedStore } from "./stage/shared.ts"
@@ -19,14 +19,14 @@ async function killDatabase(findings: Findings, scale: Scale): Promise<void> {
     const restarts: number[] = []
     for (let kill = 0; kill < kills; kill++) {
       if (kill % 5 === 0) cluster.commit(`good ${kill}`, "none")
-      await pause(500 + ((kill * 331) % 1_500))
+      await sleep(500 + ((kill * 331) % 1_500))
       const before = orders.acknowledged.length
       const died = performance.now()
       await store.server.kill()
       await store.server.start()
       const back = performance.now()
       restarts.push(Math.round(back - died))
-      while (orders.acknowledged.length === before && performance.now() - died < 60_000) await pause(10)
+      while (orders.acknowledged.length === before && performance.now() - died < 60_000) await sleep(10)
       // The time from the first answer of the database until an order is accepted.
       findings.recoveries.push(performance.now() - back)
       findings.runs += 1
@@ -68,7 +68,7 @@ async function exhaust(store: SharedStore, ms: number): Promise<number> {
   } catch {
     // No connection is left.
   }
-  await pause(ms)
+  await sleep(ms)
   await Promise.all(taken.map((client) => client.end().catch(() => undefined)))
   return taken.length
 }

@@ -1,5 +1,5 @@
+import { sleep, until } from "../../../src/testing/wait.ts"
 import type { ControlPlane } from "../../support/control-plane.ts"
-import { pause, until } from "../../support/until.ts"
 import { AcknowledgedOrders } from "./stage/acknowledged-orders.ts"
 import { PostgresPair } from "./stage/postgres-pair.ts"
 import type { Findings, Scale } from "./stage/result.ts"
@@ -95,10 +95,10 @@ export const toAsynchronous = (findings: Findings, scale: Scale): Promise<void> 
     await cluster.climb(later, "succeeded", plane)
     // Wait until the replaced instances have drained and ended.
     await cluster.quiet(plane)
-    await pause(10_000)
+    await sleep(10_000)
     await goesBack(staged)
     await until("its servers to be ahead", async () => (await plane.app()).sentence.includes("ahead"))
-    await pause(3_000)
+    await sleep(3_000)
     await plane.ask("POST", "/v1/apps/papi/resume", { reason: "what was lost is lost" })
     await cluster.climb(later, "succeeded", plane)
     await trial.looksForStrays(plane)
@@ -122,7 +122,7 @@ async function goesBack({ trial, pair, plane }: Staged): Promise<void> {
     `it did not say that the journal was rewound: ${plane.lastWords}`,
   )
   await isAbove(trial, pair, epoch)
-  await pause(1_000)
+  await sleep(1_000)
   findings.expect(
     plane.starts === starts + 1,
     `it started ${plane.starts - starts} times: ${plane.lastWords}`,

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from "node:
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { agentFolderMode } from "../../../src/installation/folders.ts"
-import { pause, until } from "../../support/until.ts"
+import { sleep, until } from "../../../src/testing/wait.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { oneRegion, withTrial } from "./stage/trial.ts"
 
@@ -29,7 +29,7 @@ async function fillDisk(findings: Findings, scale: Scale): Promise<void> {
       await until("users to leave the bad release", async () => (await share()) === 0)
       findings.figures.rolledBackWhileFull = true
       const next = cluster.commit("next", "none")
-      await pause(8_000)
+      await sleep(8_000)
       const app = await cluster.app()
       const started = app.rollouts.some(({ commit }) => next.startsWith(commit))
       findings.expect(!started, "something new was started on a full disk")

@@ -1,6 +1,6 @@
 import { connect, type Socket } from "node:net"
+import { sleep, until } from "../../../src/testing/wait.ts"
 import { processesOf } from "../../../src/tools/demo/leftovers.ts"
-import { pause, until } from "../../support/until.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { withTrial } from "./stage/trial.ts"
 
@@ -42,7 +42,7 @@ async function useUpDescriptors(findings: Findings, scale: Scale): Promise<void>
         return answer.status === 200
       })
       findings.recoveries.push(performance.now() - gone)
-      await pause(1_000)
+      await sleep(1_000)
       excused()
       await cluster.climb(good, "succeeded")
     }
@@ -59,7 +59,7 @@ async function occupy(port: number, count: number): Promise<readonly Socket[]> {
     socket.on("error", () => undefined)
     return socket
   })
-  await pause(3_000)
+  await sleep(3_000)
   return sockets
 }
 

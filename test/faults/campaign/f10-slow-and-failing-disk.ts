@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { pause } from "../../support/until.ts"
+import { sleep } from "../../../src/testing/wait.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { withTrial } from "./stage/trial.ts"
 
@@ -26,7 +26,7 @@ async function spoilDisk(findings: Findings, scale: Scale): Promise<void> {
     const slow = cluster.commit("while slow", "none")
     await cluster.climb(slow, ["verifying", "shifting"])
     disk("slow 2000 immunity.db")
-    await pause(scale.quick ? 10_000 : 30_000)
+    await sleep(scale.quick ? 10_000 : 30_000)
     disk("")
     await cluster.climb(slow, "succeeded")
     findings.expect(cluster.starts === 1, "a slow disk ended the control plane")

@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { sleep } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { phaseOf } from "../../support/control-plane.ts"
-import { pause } from "../../support/until.ts"
 import { LyingMetrics } from "./stage/lying-metrics.ts"
 import { type Answering, NameServer } from "./stage/name-server.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
@@ -55,7 +55,7 @@ async function troubleNames(findings: Findings, scale: Scale): Promise<void> {
       const good = cluster.commit(`while ${trouble}`, "none")
       await cluster.climb(good, "shifting", plane)
       names.answering = trouble
-      await pause(scale.quick ? 8_000 : 20_000)
+      await sleep(scale.quick ? 8_000 : 20_000)
       const phase = await phaseOf(plane, good).catch(() => "not told")
       findings.expect(
         ["shifting", "holding", "full", "baking", "succeeded", "not told"].includes(phase),

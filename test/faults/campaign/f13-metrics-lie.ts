@@ -1,6 +1,6 @@
+import { sleep } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { phaseOf } from "../../support/control-plane.ts"
-import { pause } from "../../support/until.ts"
 import { LyingMetrics, lies } from "./stage/lying-metrics.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { oneRegion, type Trial, withTrial } from "./stage/trial.ts"
@@ -41,7 +41,7 @@ async function beLiedTo(findings: Findings, scale: Scale): Promise<void> {
         metrics.lying = true
         const commits = told.map(({ repository }) => trial.cluster.commit("good", "none", {}, repository))
         await Promise.all(told.map(({ app }, at) => reaches(trial, app, commits[at] ?? "")))
-        await pause(watchMs)
+        await sleep(watchMs)
         for (const [at, { app, kind }] of told.entries()) {
           const phase = await phaseOf(trial.cluster.plane, commits[at] ?? "", "production", app)
           const held = (await trial.cluster.plane.app(app)).locks.length

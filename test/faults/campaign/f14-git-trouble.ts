@@ -3,8 +3,8 @@ import { existsSync, renameSync, writeFileSync } from "node:fs"
 import type { AddressInfo } from "node:net"
 import { createServer } from "node:net"
 import { join } from "node:path"
+import { sleep } from "../../../src/testing/wait.ts"
 import { git } from "../../support/cluster.ts"
-import { pause } from "../../support/until.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { type Trial, withTrial } from "./stage/trial.ts"
 
@@ -88,7 +88,7 @@ async function breakObject(trial: Trial): Promise<void> {
   renameSync(object, `${object}.whole`)
   writeFileSync(object, "torn")
   renameSync(away, cluster.repository)
-  await pause(12_000)
+  await sleep(12_000)
   const seen = (await cluster.app()).commits.find((known) => commit.startsWith(known.commit))
   findings.expect(seen?.state !== "built", "a broken commit was built")
   findings.figures.brokenCommitWas = seen?.state ?? "not taken in"

@@ -1,4 +1,4 @@
-import { pause } from "../../support/until.ts"
+import { sleep } from "../../../src/testing/wait.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { oneRegion, withTrial } from "./stage/trial.ts"
 
@@ -24,12 +24,12 @@ async function lie(findings: Findings, scale: Scale): Promise<void> {
     findings.figures.hangTakenBackMs = Math.round(performance.now() - began)
     await trial.unlock()
     // Wait until users have given up the requests without an answer.
-    await pause(16_000)
+    await sleep(16_000)
     excused()
     findings.runs += 2
     const closing = trial.excuse()
     await cluster.climb(cluster.commit("closes kept connections", "goodbye"), ["succeeded", "rolled-back"])
-    await pause(2_000)
+    await sleep(2_000)
     closing()
     const { failed } = await trial.users().served()
     const reads = failed.filter(({ method, why }) => method === "GET" && /502|reset|broken/.test(why))

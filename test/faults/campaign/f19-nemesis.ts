@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { type Chance, chanceFrom } from "../../../src/core/judge/fixtures.ts"
+import { sleep } from "../../../src/testing/wait.ts"
 import { processesOf } from "../../../src/tools/demo/leftovers.ts"
 import { phaseOf } from "../../support/control-plane.ts"
-import { pause } from "../../support/until.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { type Trial, withTrial } from "./stage/trial.ts"
 
@@ -26,7 +26,7 @@ async function soak(findings: Findings, scale: Scale): Promise<void> {
         const name = pick(Object.keys(nemeses), chance)
         done[name] = (done[name] ?? 0) + 1
         await nemeses[name]?.(trial, chance)
-        await pause(1_000 + chance() * 4_000)
+        await sleep(1_000 + chance() * 4_000)
       }
     } finally {
       findings.figures.nemeses = done
@@ -56,7 +56,7 @@ function send(pid: number | undefined, signal: NodeJS.Signals): void {
 
 async function freeze(pid: number | undefined, ms: number): Promise<void> {
   send(pid, "SIGSTOP")
-  await pause(ms)
+  await sleep(ms)
   send(pid, "SIGCONT")
 }
 
@@ -70,14 +70,14 @@ const nemeses: Readonly<Record<string, (trial: Trial, chance: Chance) => Promise
     // Commits wait until the repository is back.
     hidden = true
     renameSync(repository, `${repository}.away`)
-    await pause(1_000 + chance() * 8_000)
+    await sleep(1_000 + chance() * 8_000)
     renameSync(`${repository}.away`, repository)
     hidden = false
   },
   killSwitch: async (trial, chance) => {
     const file = join(trial.cluster.dir, "server", "kill-switch")
     writeFileSync(file, "")
-    await pause(1_000 + chance() * 5_000)
+    await sleep(1_000 + chance() * 5_000)
     rmSync(file)
   },
 }
@@ -93,7 +93,7 @@ async function releaseWithoutEnd(
   const outcomes: Record<string, number> = {}
   const ends = ["succeeded", "rolled-back", "failed", "superseded", "cancelled"]
   for (let number = 0; performance.now() < over; number++) {
-    while (hidden) await pause(50)
+    while (hidden) await sleep(50)
     const isBad = chance() < 0.3
     const commit = trial.cluster.commit(`${isBad ? "bad" : "good"} ${number}`, isBad ? "errors" : "none")
     let phase = "none"
@@ -101,7 +101,7 @@ async function releaseWithoutEnd(
     while (!ends.includes(phase) && performance.now() < patience) {
       phase = await phaseOf(trial.cluster.plane, commit).catch(() => "none")
       if (phase === "holding") await approve(trial, commit)
-      await pause(200)
+      await sleep(200)
     }
     const expected = isBad ? ["rolled-back", "failed"] : ["succeeded", "superseded"]
     trial.findings.expect(expected.includes(phase), `a ${isBad ? "bad" : "good"} release ended as ${phase}`)
@@ -129,7 +129,7 @@ async function sampling(trial: Trial, over: number): Promise<readonly Sample[]> 
   const pid = pidOf(trial, "router")
   const began = performance.now()
   while (performance.now() < over) {
-    await pause(sampleEveryMs)
+    await sleep(sampleEveryMs)
     try {
       const kb = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]
       const descriptors = readdirSync(`/proc/${pid}/fd`).length

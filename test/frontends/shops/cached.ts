@@ -3,9 +3,9 @@ import { spawn } from "node:child_process"
 import { createHash } from "node:crypto"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { until } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { Project } from "../../apps/project.ts"
-import { until } from "../../support/until.ts"
 import { page, type Shop, type ShopRelease, script, server } from "./shop.ts"
 
 /** Pages that a shared cache may store, behind nginx with its default settings. */

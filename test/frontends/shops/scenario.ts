@@ -1,11 +1,11 @@
 import { deepEqual, equal, ok } from "node:assert/strict"
 import type { Browser, BrowserContext } from "playwright-core"
 import type { RolloutSummary } from "../../../src/api/contract/views.ts"
+import { sleep, until } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { Project } from "../../apps/project.ts"
 import type { Report } from "../../apps/report.ts"
 import type { Cluster } from "../../support/cluster.ts"
-import { pause, until } from "../../support/until.ts"
 import { Tab } from "../tab.ts"
 import { cachedShop } from "./cached.ts"
 import { protectedPath, type Shop, type ShopRelease } from "./shop.ts"
@@ -50,7 +50,7 @@ export async function shopScenario(
     isDone: (active: RolloutSummary | undefined) => boolean,
   ): Promise<unknown> =>
     until(what, async () => {
-      await pause(500)
+      await sleep(500)
       const active = (await cluster.plane.app(name)).regions[0]?.active
       if (isDone(active)) return true
       if (active?.asks)
@@ -122,7 +122,7 @@ class Visitors {
       ok(seen.length < 150, `too few visitors reached both releases: ${versions.map(count)}`)
       const context = await this.#browser.newContext()
       const version = await this.#visit(context)
-      await pause(300)
+      await sleep(300)
       equal(await this.#visit(context), version)
       seen.push(version)
       if (count(version) === 1) this.#returning.push(context)
@@ -134,14 +134,14 @@ class Visitors {
   /** A new visitor and every returning one get this version within a few loads, none of them broken. */
   async allReach(version: string): Promise<string> {
     // The pages that a cache has stored expire meanwhile.
-    await pause(3_500)
+    await sleep(3_500)
     this.#returning.push(await this.#browser.newContext())
     let most = 0
     for (const context of this.#returning) {
       let loads = 1
       for (; (await this.#load(context)) !== version; loads++) {
         ok(loads < 5, `a returning visitor is stuck before ${version}`)
-        await pause(2_500)
+        await sleep(2_500)
       }
       equal(await this.#visit(context), version)
       most = Math.max(most, loads)

@@ -4,7 +4,7 @@ import type { Difference } from "../../../core/state/events.ts"
 import type { Compute } from "../../../ports/compute.ts"
 import { type Container, type Containers, PortTaken } from "../../../ports/containers.ts"
 import { testFolder } from "../../../testing/folders.ts"
-import { until } from "../../../testing/router-world.ts"
+import { until } from "../../../testing/wait.ts"
 import { specOf } from "../../../tools/driver-check/compute-world.ts"
 import { dockerCompute } from "./docker.ts"
 

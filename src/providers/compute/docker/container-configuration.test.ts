@@ -6,7 +6,7 @@ import { computeOn, realEngine } from "../../../../test/support/engine.ts"
 import type { Digest } from "../../../core/model/ids.ts"
 import type { InstanceSpec } from "../../../core/state/effects.ts"
 import type { Compute } from "../../../ports/compute.ts"
-import { until } from "../../../testing/router-world.ts"
+import { until } from "../../../testing/wait.ts"
 import { specOf } from "../../../tools/driver-check/compute-world.ts"
 
 const engine = await realEngine()

@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { anotherEngine, computeOn, realEngine } from "../../../../test/support/engine.ts"
 import type { Digest } from "../../../core/model/ids.ts"
 import type { Compute } from "../../../ports/compute.ts"
-import { until } from "../../../testing/router-world.ts"
+import { until } from "../../../testing/wait.ts"
 import { specOf } from "../../../tools/driver-check/compute-world.ts"
 import { dockerEngine } from "../../containers/index.ts"
 

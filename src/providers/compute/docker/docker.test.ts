@@ -8,7 +8,7 @@ import type { Digest } from "../../../core/model/ids.ts"
 import type { Compute } from "../../../ports/compute.ts"
 import { type Containers, PortTaken } from "../../../ports/containers.ts"
 import { computeContract } from "../../../testing/compute-contract.ts"
-import { until } from "../../../testing/router-world.ts"
+import { until } from "../../../testing/wait.ts"
 import { specOf } from "../../../tools/driver-check/compute-world.ts"
 
 const engine = await realEngine()

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest"
-import { until } from "../../../../test/support/until.ts"
+import { until } from "../../../testing/wait.ts"
 import { systemClock } from "../../clock/system.ts"
 import { FileChecks } from "./file-checks.ts"
 

@@ -19,7 +19,7 @@ import { type ArtifactFolder, artifactFolder, discard } from "../../../agent/art
 import type { Digest } from "../../../core/model/ids.ts"
 import type { RunPolicy } from "../../../core/model/policy.ts"
 import type { Compute, RunningInstance } from "../../../ports/compute.ts"
-import { until } from "../../../testing/router-world.ts"
+import { until } from "../../../testing/wait.ts"
 import { specOf } from "../../../tools/driver-check/compute-world.ts"
 import { systemClock } from "../../clock/system.ts"
 import { DataFolders } from "../data-folders.ts"

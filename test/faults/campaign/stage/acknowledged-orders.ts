@@ -1,6 +1,6 @@
 import { errorText } from "../../../../src/lib/error-text.ts"
+import { sleep } from "../../../../src/testing/wait.ts"
 import type { ControlPlane } from "../../../support/control-plane.ts"
-import { pause } from "../../../support/until.ts"
 
 /** An event in the journal, with the reason given for it. */
 export type JournalEntry = { readonly stream: string; readonly version: number; readonly because: string }
@@ -59,7 +59,7 @@ export class AcknowledgedOrders {
       await this.#insist(path, { reason }, reason)
       this.acknowledged.push(reason)
       this.slowest = Math.max(this.slowest, performance.now() - asked)
-      await pause(this.#everyMs)
+      await sleep(this.#everyMs)
     }
   }
 
@@ -78,7 +78,7 @@ export class AcknowledgedOrders {
         if (tries === 0) this.repeated++
         // After `stop`, an order that nobody answers is given up.
         if (this.#over && performance.now() - began > 60_000) throw error
-        await pause(50)
+        await sleep(50)
       }
     }
   }

@@ -1,6 +1,6 @@
 import { connect, createServer, type Server, type Socket } from "node:net"
+import { until } from "../../../../src/testing/wait.ts"
 import { PostgresServer, postgresBin } from "../../../support/postgres.ts"
-import { until } from "../../../support/until.ts"
 import { SharedStore } from "./shared.ts"
 
 /**

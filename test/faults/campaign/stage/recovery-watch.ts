@@ -1,5 +1,5 @@
+import { sleep } from "../../../../src/testing/wait.ts"
 import type { ControlPlane } from "../../../support/control-plane.ts"
-import { pause } from "../../../support/until.ts"
 import type { Trial } from "./trial.ts"
 
 /**
@@ -23,7 +23,7 @@ export class RecoveryWatch {
     let last = await trial.epoch().catch(() => 0)
     let starts = plane.starts
     while (!this.#over) {
-      await pause(40)
+      await sleep(40)
       const epoch = await trial.epoch().catch(() => last)
       // A newer epoch of the same process is no recovery.
       if (epoch > last && plane.starts > starts) {

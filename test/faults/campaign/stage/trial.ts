@@ -1,9 +1,9 @@
 import { DatabaseSync } from "node:sqlite"
 import { errorText } from "../../../../src/lib/error-text.ts"
+import { sleep, until } from "../../../../src/testing/wait.ts"
 import { freePorts } from "../../../../src/tools/demo/free-ports.ts"
 import { Cluster, type ClusterOptions } from "../../../support/cluster.ts"
 import type { ControlPlane, ControlPlaneOptions } from "../../../support/control-plane.ts"
-import { pause, until } from "../../../support/until.ts"
 import type { JournalEntry } from "./acknowledged-orders.ts"
 import { AcknowledgedOrders } from "./acknowledged-orders.ts"
 import type { Findings, Scale } from "./result.ts"
@@ -135,7 +135,7 @@ export class Trial {
         this.findings.recoveries.push(performance.now() - since)
         return true
       }
-      await pause(15)
+      await sleep(15)
     }
     return false
   }
@@ -164,7 +164,7 @@ export class Trial {
       return instances.filter(({ app: of }) => of === "papi").map(({ id }) => id)
     }
     // Replaced instances drain first.
-    for (let tries = 0; tries < 300 && (await running()).length !== wanted; tries++) await pause(100)
+    for (let tries = 0; tries < 300 && (await running()).length !== wanted; tries++) await sleep(100)
     const left = await running()
     this.findings.leaks += Math.abs(left.length - wanted)
     this.findings.expect(

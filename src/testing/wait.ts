@@ -1,0 +1,37 @@
+import { setTimeout as sleep } from "node:timers/promises"
+import { errorText } from "../lib/error-text.ts"
+
+/** Only for tests in which elapsed time is itself the subject. Everything else waits with `until`. */
+export { sleep }
+
+/** The time in ms to allow for a minute of work on an overloaded machine. Only a failing test waits that long. */
+export const slowMinute = 180_000
+
+const maxIntervalMs = 50
+
+/**
+ * Polls until `check` returns neither undefined nor false, and returns that value. A check that throws is repeated.
+ * The error after `timeoutMs` contains the text of `describeState`, or else the last error of the check.
+ */
+export async function until<T>(
+  what: string,
+  check: () => T | Promise<T>,
+  timeoutMs = slowMinute,
+  describeState: () => Promise<string> = async () => "",
+): Promise<Exclude<T, undefined | false>> {
+  const deadline = performance.now() + timeoutMs
+  let lastError = ""
+  for (let intervalMs = 5; ; intervalMs = Math.min(intervalMs * 1.5, maxIntervalMs)) {
+    try {
+      const found = await check()
+      if (found !== undefined && found !== false) return found as Exclude<T, undefined | false>
+    } catch (error) {
+      lastError = errorText(error)
+    }
+    if (performance.now() > deadline)
+      throw new Error(
+        `waited ${timeoutMs / 1_000} s for ${what}; now: ${(await describeState()) || lastError}`,
+      )
+    await sleep(intervalMs)
+  }
+}

@@ -1,61 +1,82 @@
-import { defineConfig } from "vitest/config"
+import { globSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
+import { Summary } from "./test/support/summary.ts"
 
-/**
- * Starts the tests of whole systems and many worlds first: a long one at the end would leave other cores
- * idle.
- */
-class WholeSystemsFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isWhole = ({ moduleId }: TestSpecification) => /\/(test\/(e2e|faults)|sim)\//.test(moduleId)
-    const sorted = await super.sort(files)
-    return [...sorted.filter(isWhole), ...sorted.filter((file) => !isWhole(file))]
-  }
+// The end of a test file's name selects its project. CONTRIBUTING.md has the table.
+const suffixed = (suffix: string): string => `{src,web,sim,conformance,test}/**/*.${suffix}.test.{ts,tsx}`
+const plain = (folders: string): string => `${folders}/**/*.test.{ts,tsx}`
+const anySuffix = suffixed("{slow,browser,system,cluster,suite}")
+const staticChecks = "test/static-checks.test.ts"
+
+/** These tests leave no global state behind, so they share workers and load each module only once. */
+const stateless = [plain("src/{core,engine,api,config,auth,cli,store,telemetry}"), plain("web")]
+
+const suites = new Set(globSync("test/*/**/*.suite.test.ts").map((file) => file.split("/")[1] ?? ""))
+
+type Options = NonNullable<TestProjectInlineConfiguration["test"]>
+
+const project = (name: string, options: Options): TestProjectInlineConfiguration => ({
+  extends: true,
+  test: { name, ...options },
+})
+
+const onlyNodeAndGit: Options = {
+  globalSetup: ["test/support/base-programs.ts"],
+  setupFiles: ["test/support/restrict-path.ts"],
 }
 
-const tests = (folder: string): string => `${folder}/**/*.test.{ts,tsx}`
-/** These tests leave no global state behind, so they share workers and load each module only once. */
-const stateless = [tests("src/{core,engine,api,config}"), tests("web")]
-/** Run by `test:slow`, which keeps `npm test` under 20 minutes. */
-const slow = [
-  "test/e2e/{demo,learning,planned-failures}.test.ts",
-  "test/faults/kill-control-plane.test.ts",
-  "src/agent/static-site/package-site.test.ts",
-  "src/tools/driver-check/check.test.ts",
-]
-/** Run by `test:kubernetes`, which installs the cluster that they need. */
-const cluster = [
-  "src/providers/compute/kubernetes/kubernetes.test.ts",
-  "src/providers/router/gateway/gateway.real.test.ts",
-  "src/tools/import/cluster.test.ts",
-]
-/** Run by `test:aws`, which installs the emulator that they need. */
-const aws = [tests("test/aws")]
+/** A suite has the machine to itself. Its steps have their own time limits, and it logs its progress as it runs. */
+const alone = (position: number, maxWorkers = 1): Options => ({
+  sequence: { groupOrder: 2 + position },
+  maxWorkers,
+  testTimeout: 0,
+  hookTimeout: 0,
+})
+
+/** Starts static checks and end-to-end tests first: a long one at the end would leave other cores idle. */
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const isLong = ({ moduleId }: TestSpecification) =>
+      /\/(test\/(static-checks|e2e|faults)|sim)\b/.test(moduleId)
+    const sorted = await super.sort(files)
+    return [...sorted.filter(isLong), ...sorted.filter((file) => !isLong(file))]
+  }
+}
 
 export default defineConfig({
   test: {
     projects: [
-      {
-        extends: true,
-        test: {
-          name: "system",
-          include: [tests("{src,sim,conformance,test}")],
-          exclude: [...stateless, ...slow, ...cluster, ...aws],
-        },
-      },
-      { extends: true, test: { name: "slow", include: slow } },
-      { extends: true, test: { name: "cluster", include: cluster } },
-      { extends: true, test: { name: "aws", include: aws } },
-      { extends: true, test: { name: "unit", include: stateless, isolate: false } },
+      project("static", { ...onlyNodeAndGit, include: [staticChecks] }),
+      project("unit", { ...onlyNodeAndGit, include: stateless, exclude: [anySuffix], isolate: false }),
+      project("integration", {
+        ...onlyNodeAndGit,
+        include: [plain("{src,sim,conformance,test}")],
+        exclude: [...stateless, anySuffix, staticChecks],
+      }),
+      project("slow", { include: [suffixed("slow")] }),
+      project("browser", { include: [suffixed("browser")] }),
+      // After the browsers: Chromium aborts its requests when a container adds a network interface.
+      project("system", { include: [suffixed("system")], sequence: { groupOrder: 1 } }),
+      project("cluster", { include: [suffixed("cluster")], ...alone(0) }),
+      ...[...suites].map((name, index) =>
+        project(name, {
+          include: [`test/${name}/**/*.suite.test.ts`],
+          // The files of the AWS suite mostly wait, and each has its own emulator.
+          ...alone(index + 1, name === "aws" ? 4 : 1),
+        }),
+      ),
     ],
     setupFiles: ["src/testing/property-seed.ts"],
+    // The tests start hundreds of Node processes, which would each compile the same modules.
+    env: { NODE_COMPILE_CACHE: join(tmpdir(), `immunity-compile-cache-${process.getuid?.()}`) },
     testTimeout: 300_000,
     hookTimeout: 600_000,
-    // Chromium aborts its requests when a container of another test adds a network interface.
-    retry: { count: 3, condition: /ERR_NETWORK_CHANGED/ },
-    // On two cores: tests of whole systems wait more than they compute.
-    maxWorkers: 3,
-    sequence: { sequencer: WholeSystemsFirst },
-    reporters: ["default"],
+    // On two cores: end-to-end tests wait more than they compute.
+    maxWorkers: 4,
+    sequence: { sequencer: LongestFirst },
+    reporters: ["default", new Summary()],
   },
 })

@@ -6,8 +6,8 @@
 #   scripts/setup.sh containers  also a container engine (Podman with what it runs on)
 #   scripts/setup.sh faults   also what the campaign of faults needs (PostgreSQL, HAProxy, Prometheus, libfaketime, a C
 #                             compiler, network tools)
-#   scripts/setup.sh tests    also the system packages that tests need (Chromium, Prometheus, PostgreSQL, HAProxy,
-#                             PgBouncer, nginx, Podman, a registry, a certificate authority, Git LFS)
+#   scripts/setup.sh tests    also what test:extended needs (Chromium, Prometheus, PostgreSQL, HAProxy, Helm,
+#                             PgBouncer, nginx, Podman, a registry, a certificate authority, Git LFS, Gitea)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus and Traefik, for test:analyze
 #   scripts/setup.sh apps     also Django, pip, PostgreSQL, Chromium and Podman, for test:apps
@@ -72,6 +72,9 @@ if [ "$what" = jvm ]; then
 fi
 if [ "$what" = tests ]; then
   command -v pebble >/dev/null 2>&1 || missing="$missing pebble"
+  command -v openssl >/dev/null 2>&1 || missing="$missing openssl"
+  command -v ip >/dev/null 2>&1 || missing="$missing iproute2"
+  command -v systemd-analyze >/dev/null 2>&1 || missing="$missing systemd"
   command -v git-lfs >/dev/null 2>&1 || missing="$missing git-lfs"
   command -v pgbouncer >/dev/null 2>&1 || [ -x /usr/sbin/pgbouncer ] || missing="$missing pgbouncer"
 fi
@@ -118,6 +121,7 @@ fetch_program() { # folder, a program that must be in it, packages
   echo "  or the tests that need it will be counted as skipped." >&2
 }
 [ "$what" != tests ] || fetch_program "${IMMUNITY_GITEA:-$cache/gitea}" gitea gitea=1.25
+[ "$what" != tests ] || fetch_program "${IMMUNITY_HELM:-$cache/helm}" helm kubernetes-helm
 [ "$what" != aws ] || fetch_program "${IMMUNITY_MOTO:-$cache/moto}" moto_server moto=5.1 flask flask-cors
 [ "$what" != apps ] ||
   fetch_program "${IMMUNITY_DJANGO:-$cache/django}" django-admin \

@@ -1,42 +1,27 @@
-import { execFileSync } from "node:child_process"
-import { rmSync, writeFileSync } from "node:fs"
-import { afterEach, describe, expect, it } from "vitest"
+import { spawnSync } from "node:child_process"
+import { copyFileSync, mkdirSync, writeFileSync } from "node:fs"
+import { dirname, join, resolve } from "node:path"
+import { expect, it } from "vitest"
+import { testFolder } from "../src/testing/folders.ts"
 
-type Report = {
-  readonly summary: {
-    readonly totalCruised: number
-    readonly violations: readonly { readonly from: string; readonly rule: { readonly name: string } }[]
+// `check:layers` applies these rules to the real source.
+it("the rules for layers find a forbidden import", () => {
+  const folder = testFolder()
+  const files = {
+    "src/core/model/planted.ts": 'import "node:fs"\nimport "../../store/store.ts"\n',
+    "src/store/store.ts": "export {}\n",
   }
-}
-
-function cruise(): Report {
-  const args = ["--config", ".dependency-cruiser.cjs", "--output-type", "json", "src", "web"]
-  try {
-    return JSON.parse(
-      execFileSync("node_modules/.bin/depcruise", args, { encoding: "utf8", maxBuffer: 64 * 1024 * 1024 }),
-    ) as Report
-  } catch (error) {
-    // With violations, the program has a different exit code and still a complete report.
-    return JSON.parse((error as { stdout: string }).stdout) as Report
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), text)
   }
-}
-
-describe("the layers", () => {
-  const planted = "src/core/model/planted-by-a-test.ts"
-  afterEach(() => rmSync(planted, { force: true }))
-
-  it("hold, over more than zero modules", () => {
-    const { summary } = cruise()
-    expect(summary.totalCruised).toBeGreaterThan(100)
-    expect(summary.violations.map(({ from, rule }) => `${rule.name}: ${from}`)).toEqual([])
+  copyFileSync("tsconfig.json", join(folder, "tsconfig.json"))
+  const args = ["--config", resolve(".dependency-cruiser.cjs"), "--output-type", "err", "src"]
+  const { status, stdout } = spawnSync(resolve("node_modules/.bin/depcruise"), args, {
+    cwd: folder,
+    encoding: "utf8",
   })
-
-  it("a forbidden import is found", () => {
-    writeFileSync(planted, 'import "node:fs"\nimport "../../store/store.ts"\n')
-    const rules = cruise()
-      .summary.violations.filter(({ from }) => from === planted)
-      .map(({ rule }) => rule.name)
-    expect(rules).toContain("layer:src/core/")
-    expect(rules).toContain("core-has-no-dependencies")
-  })
+  expect(stdout).toContain("layer:src/core/")
+  expect(stdout).toContain("core-has-no-dependencies")
+  expect(status).not.toBe(0)
 })

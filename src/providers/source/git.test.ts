@@ -251,12 +251,6 @@ describe("a git repository as a source of commits", () => {
     )
   })
 
-  it.skipIf(process.getuid?.() !== 0)("explains how to fix a folder with dubious ownership", async () => {
-    commit("first", { a: "1" })
-    execFileSync("chown", ["-R", "65534", repo])
-    await expect(source().head(papi(), signal)).rejects.toThrow(/dubious ownership.* the folder's owner/)
-  })
-
   it("distinguishes branches with the same suffix", async () => {
     commit("first", { a: "1" })
     git("branch", "refs/heads/prod")

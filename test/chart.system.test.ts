@@ -3,11 +3,12 @@ import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { describe, expect, it } from "vitest"
 import { parseAllDocuments } from "yaml"
-import { programs } from "./support/kubernetes.ts"
+import { fetchedPrograms } from "./support/fetched.ts"
 
 const folder = "deploy/kubernetes"
-const helm = join(programs, "helm")
-if (!existsSync(helm)) process.stderr.write(`SKIPPED, there is no ${helm} (npm run setup:kubernetes)\n`)
+const helm = join(fetchedPrograms("helm", "IMMUNITY_HELM"), "helm")
+if (!existsSync(helm))
+  process.stderr.write(`SKIPPED, there is no ${helm} (scripts/setup.sh tests fetches it)\n`)
 
 type Manifest = { readonly kind: string; readonly metadata: { readonly name: string } }
 

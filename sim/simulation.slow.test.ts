@@ -1,0 +1,43 @@
+import { execFile } from "node:child_process"
+import { readdirSync } from "node:fs"
+import { join } from "node:path"
+import { promisify } from "node:util"
+import { describe, expect, it } from "vitest"
+import { simulate } from "./simulate.ts"
+
+describe("the simulation", () => {
+  it("breaks no promise in 300 seeds full of faults", async () => {
+    const found = await simulate("--seeds", "300", "--from", "1")
+    expect(found).toMatchObject({ seeds: 300, violations: 0 })
+    expect(found.faults).toBeGreaterThan(3_000)
+  })
+
+  it.each(readdirSync("sim/corpus"))("breaks no promise any more in the story of %s", async (story) => {
+    const replay = ["sim/main.ts", "--replay", join("sim/corpus", story)]
+    const { stdout } = await promisify(execFile)(process.execPath, replay)
+    expect(JSON.parse(stdout)).toMatchObject({ violations: [] })
+  })
+
+  it.each([
+    [191, "a size that was set during a first release that failed"],
+    [1755, "a rollback while two regions serve different releases"],
+    [2130, "a deploy of the serving commit with a newer release waiting"],
+    [3757, "a hotfix of the release that is in progress"],
+    [9117, "a newer release while a bisection trial is ending"],
+  ])("breaks no promise with seed %i: %s", async (seed) => {
+    expect(await simulate("--from", String(seed), "--seeds", "1")).toMatchObject({ violations: 0 })
+  })
+
+  it("breaks no promise in the directed scenarios without a mutant", async () => {
+    const { stdout } = await promisify(execFile)(process.execPath, ["sim/mutants/verify-scenarios.ts"])
+    const { worlds, broken } = JSON.parse(stdout)
+    expect(broken).toEqual([])
+    expect(worlds).toBeGreaterThan(30)
+  })
+
+  it("replays a seed exactly", async () => {
+    const [one, two] = await Promise.all([simulate("--seeds", "10"), simulate("--seeds", "10")])
+    expect(one.hash).toBe(two.hash)
+    expect((await simulate("--seeds", "10", "--from", "2")).hash).not.toBe(one.hash)
+  })
+})

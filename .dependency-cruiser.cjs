@@ -3,23 +3,25 @@ const { readdirSync } = require("node:fs")
 
 const test = "\\.(test|fixture)\\.tsx?$"
 const base = ["src/core/", "src/ports/", "src/lib/"]
+const wire = [...base, "src/protocol/"]
 const parts = ["agent", "api", "config", "engine", "providers", "router", "store"].map(
   (name) => `src/${name}/`,
 )
-const server = [...base, ...parts, "src/auth/", "src/installation/", "src/telemetry/"]
+const server = [...wire, ...parts, "src/auth/", "src/installation/", "src/telemetry/"]
 const terminal = "src/cli/(?!program)[^/]+$"
 
 const layers = {
   "src/core/": [],
   "src/ports/": ["src/core/"],
   "src/lib/": base,
-  "src/router/": ["src/lib/", "src/ports/router-wire"],
-  "src/agent/": base,
+  "src/protocol/": base,
+  "src/router/": ["src/lib/", "src/protocol/"],
+  "src/agent/": wire,
   "src/config/": base,
   "src/engine/": base,
-  "src/store/": base,
+  "src/store/": [...base, "src/protocol/legacy/"],
   ...Object.fromEntries(
-    readdirSync(`${__dirname}/src/providers`).map((name) => [`src/providers/${name}/`, base]),
+    readdirSync(`${__dirname}/src/providers`).map((name) => [`src/providers/${name}/`, wire]),
   ),
   "src/providers/aws/": [...base, "src/providers/router/(routing-tables|state-file)"],
   "src/providers/notify/": [...base, "src/providers/git-host/"],
@@ -36,7 +38,7 @@ const layers = {
   "web/": ["src/api/contract/"],
   "src/testing/": [...base, "src/tools/driver-check/"],
   "sim/": [...base, "src/engine/", "src/testing/"],
-  "conformance/": ["src/lib/", "src/router/", "src/ports/router-wire", "src/providers/router/haproxy/strict"],
+  "conformance/": ["src/lib/", "src/router/", "src/protocol/", "src/providers/router/haproxy/strict"],
 }
 
 const anchored = (paths) => paths.map((path) => `^${path}`)
@@ -74,6 +76,12 @@ module.exports = {
     ),
     rule("judge-is-independent", "Only a Verdict passes between the judge and a rollout.", judge, rollout),
     rule("rollout-is-independent", "Only a Verdict passes between the judge and a rollout.", rollout, judge),
+    rule(
+      "router-starts-without-typebox",
+      "Importing TypeBox would add to the start-up time and memory of every router.",
+      { path: "^src/router/", pathNot: "\\.(test|fixture)\\.ts$" },
+      { path: "^src/protocol/typebox-reader\\.ts", reachable: true },
+    ),
     rule("no-cycles", "Type imports count too.", {}, { circular: true }),
   ],
   options: {

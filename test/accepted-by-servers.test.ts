@@ -1,9 +1,9 @@
 import fc from "fast-check"
 import { expect, it } from "vitest"
-import { bodies, parse } from "../src/agent/wire.ts"
 import { readPolicy } from "../src/config/read-policy.ts"
-import { toWire } from "../src/providers/router/embedded.ts"
-import { readRoute } from "../src/router/control/read-table.ts"
+import { agentMethods } from "../src/protocol/agent.ts"
+import { toWire } from "../src/protocol/legacy/route-names.ts"
+import { readRoute } from "../src/protocol/route-table.ts"
 import { CoreWorld } from "../src/testing/core-world.ts"
 
 /** Values that should be valid, and others that may be refused, but only when the file is read. */
@@ -47,6 +47,8 @@ const file = fc.record(
   some,
 )
 
+const [, [, readInstance]] = agentMethods.startInstance.parameters
+
 it("agents and routers accept every command that follows from a valid immunity.yaml", () => {
   let taken = 0
   fc.assert(
@@ -60,9 +62,7 @@ it("agents and routers accept every command that follows from a valid immunity.y
       world.push("a1", read.policy)
       for (let i = 0; i < 12; i++) {
         for (const effect of world.wants()) {
-          const fence = { app: "papi", epoch: 1, generation: 1 }
-          if (effect.kind === "start-instance")
-            parse(bodies.startInstance, { fence, instance: effect.instance })
+          if (effect.kind === "start-instance") readInstance(effect.instance, "instance")
           if (effect.kind === "set-routes")
             for (const route of effect.routes) readRoute(toWire(route), "route")
         }

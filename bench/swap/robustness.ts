@@ -1,33 +1,29 @@
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
-import { call, overSocket } from "../../src/providers/router/socket-call.ts"
+import { controlMethods } from "../../src/protocol/router.ts"
+import { type Connection, call, overSocket } from "../../src/protocol/rpc.ts"
 import { ended, freeAddress, startEmbedded, status } from "./drivers.ts"
 import { now } from "./load.ts"
 import { summary } from "./summary.ts"
 
-/** Sends one order to the embedded router in this folder. */
-async function control(dir: string, method: string, path: string, body?: unknown): Promise<unknown> {
-  const answer = await call(
-    overSocket(join(dir, "control.sock")),
-    method,
-    path,
-    body,
-    AbortSignal.timeout(60_000),
-  )
-  if (!answer.ok) throw new Error(answer.problem.message)
-  return answer.body
-}
+/** The control socket of the embedded router in this folder. */
+const control = (dir: string): Connection => ({
+  peer: "router",
+  open: overSocket(join(dir, "control.sock")),
+  unreachable: (cause) => cause,
+})
+
+const deadline = (): AbortSignal => AbortSignal.timeout(60_000)
 
 /** Replaces the workers several times; returns the milliseconds until the new ones served. */
 export async function replaceWorkers(dir: string, times: number): Promise<readonly number[]> {
-  const workers = async () =>
-    ((await control(dir, "GET", "/state")) as { readonly workers: readonly number[] }).workers
+  const workers = async () => (await call(control(dir), controlMethods.state, undefined, deadline())).workers
   const took: number[] = []
   const replaced: number[] = []
   for (let time = 0; time < times; time++) {
     const before = await workers()
     const began = now()
-    await control(dir, "POST", "/workers")
+    await call(control(dir), controlMethods.replaceWorkers, undefined, deadline())
     took.push(now() - began)
     replaced.push(...before)
     await pause(500)
@@ -56,7 +52,7 @@ export async function restarts(parent: string, backend: string, times: number) {
     route: "bench/users",
     listen,
     salt: "bench",
-    sticky: { by: "none" },
+    sticky: { by: "none" as const },
     pools: [{ pool: "one", weight: 100, instances: [{ id: "one", address: backend }] }],
     stable: "one",
   }
@@ -64,7 +60,7 @@ export async function restarts(parent: string, backend: string, times: number) {
   const took: number[] = []
   try {
     while (
-      !(await control(dir, "PUT", "/table", order).then(
+      !(await call(control(dir), controlMethods.setTable, order, deadline()).then(
         () => true,
         () => false,
       ))

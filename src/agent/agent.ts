@@ -456,7 +456,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     },
     counters: async (apps, signal) => countersAbout(new Set(apps), await router.counters(signal, apps)),
     accessLog: router.accessLog,
-    exportCertificates: router.exportCertificates,
+    exportCertificates: async (signal) => (await router.exportCertificates?.(signal)) ?? {},
     async importCertificates(bundle, signal) {
       const refusal = forbidden(dir)
       if (refusal !== undefined) throw new Error(refusal)

@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { closeSync, mkdirSync, openSync } from "node:fs"
 import { join } from "node:path"
+import { isListening } from "../lib/is-listening.ts"
 import type { Clock } from "../ports/clock.ts"
 import { shortenQuietly } from "./log-generations.ts"
-import { answers } from "./server.ts"
 
 export type Supervised = {
   readonly name: string
@@ -24,7 +24,7 @@ export function supervise(what: Supervised, clock: Clock, signal: AbortSignal): 
     let last: ChildProcess | undefined
     while (!signal.aborted) {
       shortenQuietly(logOf(what))
-      if (await answers(what.socket)) pause = 100
+      if (await isListening(what.socket)) pause = 100
       else {
         try {
           last = begin(what) ?? last
@@ -36,7 +36,7 @@ export function supervise(what: Supervised, clock: Clock, signal: AbortSignal): 
         while (
           !signal.aborted &&
           clock.mono() - startedAt < (isRunning(last) ? 60_000 : 3_000) &&
-          !(await answers(what.socket))
+          !(await isListening(what.socket))
         )
           await clock.sleep(30, signal)
         pause = Math.min(pause * 2, 5_000)

@@ -8,7 +8,7 @@ import { certificateNames, readPodCredentials } from "../installation/chart/pod-
 import type { ComputeChoice } from "../installation/compute-choice.ts"
 import { exit, Stop } from "../lib/exit.ts"
 import type { RouterConnection } from "../ports/router.ts"
-import type { RouterSnapshot } from "../ports/router-wire.ts"
+import type { RouterSnapshot } from "../protocol/router.ts"
 import { systemClock } from "../providers/clock/system.ts"
 import { clusterSecrets } from "../providers/cluster/index.ts"
 import { clusterApi, openAccess, watchPods } from "../providers/compute/index.ts"

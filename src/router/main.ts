@@ -1,12 +1,15 @@
 import { randomUUID } from "node:crypto"
 import { mkdir, rm, writeFile } from "node:fs/promises"
 import { join } from "node:path"
-import { accessLogFolder, type TableUpdate } from "../ports/router-wire.ts"
+import { isListening } from "../lib/is-listening.ts"
+import type { TableUpdate } from "../protocol/route-table.ts"
+import { maxRequestBytes } from "../protocol/router.ts"
+import { accessLogFolder } from "../protocol/router-paths.ts"
+import { type BoundMethod, type RpcServer, serveOnSocket } from "../protocol/rpc.ts"
 import { CertificateKeeper } from "./control/certificate-keeper.ts"
-import { controlVerbs, sizeOf, statsVerbs } from "./control/control-verbs.ts"
 import { Controller, type SharedAddresses } from "./control/controller.ts"
+import { bindControl, bindStats, sizeOf } from "./control/handlers.ts"
 import { HealthChecks } from "./control/health-checks.ts"
-import { isListening, serveSocket, type Verbs } from "./control/socket-server.ts"
 import { StateFile } from "./control/state-file.ts"
 import { type Log, logToStdout } from "./log.ts"
 import { defaultLimits, type Limits } from "./proxy/limits.ts"
@@ -39,8 +42,8 @@ export type StartRouter = {
 export type RunningRouter = {
   readonly controller: Controller
   readonly dataPlane: DataPlane
-  /** The verbs of both sockets. */
-  readonly verbs: Verbs
+  /** The methods of both sockets. */
+  readonly methods: readonly BoundMethod[]
   /** Finishes in-flight requests, within the time limit, then ends. */
   readonly stop: () => Promise<void>
   /** Ends immediately like a crash: clients see broken connections. */
@@ -76,10 +79,11 @@ export async function startRouter(options: StartRouter): Promise<RunningRouter> 
     certificates,
   })
   await controller.boot()
-  const stats = statsVerbs(controller, dataPlane)
-  const commands = controlVerbs(controller, dataPlane, certificates)
-  const verbs: Verbs = (verb, body) => (verb === "GET /stats" ? stats : commands)(verb, body)
-  const servers = [await serveSocket(join(dir, "stats.sock"), stats), await serveSocket(control, commands)]
+  const stats = bindStats(controller, dataPlane)
+  const commands = bindControl(controller, dataPlane, certificates)
+  const serve = (path: string, methods: readonly BoundMethod[]): Promise<RpcServer> =>
+    serveOnSocket(path, { peer: "router", methods, maxBodyBytes: maxRequestBytes })
+  const servers = [await serve(join(dir, "stats.sock"), stats), await serve(control, commands)]
   const pidFile = join(dir, "router.pid")
   await writeFile(pidFile, `${process.pid}\n`)
   const timer = setInterval(() => void controller.checkEverySecond().catch(() => undefined), 1_000)
@@ -98,7 +102,13 @@ export async function startRouter(options: StartRouter): Promise<RunningRouter> 
     // Instances may still change while the last requests are served.
     await Promise.resolve(ended).finally(() => health.stop())
   }
-  return { controller, dataPlane, verbs, stop: () => end(true), kill: () => end(false) }
+  return {
+    controller,
+    dataPlane,
+    methods: [...commands, ...stats],
+    stop: () => end(true),
+    kill: () => end(false),
+  }
 }
 
 /** Accepts only as many clients as the limit of open files in each process can serve. */

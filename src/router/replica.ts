@@ -1,15 +1,16 @@
 import { once } from "node:events"
+import type { IncomingMessage } from "node:http"
 import { createServer } from "node:https"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import type { TLSSocket } from "node:tls"
 import { errorText } from "../lib/error-text.ts"
 import { readLines } from "../lib/segmented-log.ts"
-import { accessLogFolder, type GroupMembers } from "../ports/router-wire.ts"
-import { readApp } from "./control/read-table.ts"
-import { Refusal } from "./control/refusal.ts"
-import { readSnapshot } from "./control/snapshot.ts"
-import { respondWith, type Verbs } from "./control/socket-server.ts"
+import { RpcError } from "../protocol/errors.ts"
+import type { GroupMembers } from "../protocol/route-table.ts"
+import { controlMethods, maxRequestBytes, readSnapshot, replicaMethods } from "../protocol/router.ts"
+import { accessLogFolder } from "../protocol/router-paths.ts"
+import { type BoundMethod, bind, requestListener } from "../protocol/rpc.ts"
 import type { Log } from "./log.ts"
 import type { RunningRouter } from "./main.ts"
 
@@ -45,34 +46,44 @@ export async function serveReplica(
   try {
     const stored = await options.storedSnapshot()
     if (stored !== undefined) {
-      await router.controller.restore(readSnapshot(stored))
+      await router.controller.restore(readSnapshot(stored, "snapshot"))
       readyAt = performance.now() + agentGrace
     }
   } catch (error) {
     log("error", "cannot use the stored routing tables; waiting for the agent", { because: errorText(error) })
   }
-  const anonymous: Verbs = async (verb) => {
-    if (verb !== "GET /ready")
-      throw new Refusal(403, "forbidden", "this router accepts commands only from its agent")
-    if (performance.now() < readyAt) throw new Refusal(503, "not-ready", "waiting for routing tables")
-    return { ready: true }
-  }
-  const fromAgent: Verbs = async (verb, body) => {
-    if (verb === "GET /access-log") {
-      const query = (await body()) as { readonly from: number }
-      return readLines(join(dir, accessLogFolder, readApp(query)), query.from)
-    }
-    const response = await router.verbs(verb, body)
-    if (verb === "PUT /snapshot") readyAt = 0
-    return response
+  const own = bind(replicaMethods, {
+    async ready() {
+      if (performance.now() < readyAt) throw new RpcError("not-ready", "waiting for routing tables")
+      return { ready: true }
+    },
+    accessLog: ({ app, from }) => readLines(join(dir, accessLogFolder, app), from),
+  })
+  const readyAfter = (method: BoundMethod): BoundMethod => ({
+    ...method,
+    async handle(message, upload) {
+      const response = await method.handle(message, upload)
+      readyAt = 0
+      return response
+    },
+  })
+  const shared = router.methods.map((method) =>
+    method.endpoint === controlMethods.restore.endpoint ? readyAfter(method) : method,
+  )
+  const authorize = (request: IncomingMessage, endpoint: string): void => {
+    const socket = request.socket as TLSSocket
+    const isAgent = socket.authorized && socket.getPeerX509Certificate()?.checkHost(options.agentName)
+    if (!isAgent && endpoint !== replicaMethods.ready.endpoint)
+      throw new RpcError("forbidden", "this router accepts commands only from its agent")
   }
   const server = createServer(
     { ...options.credentials, minVersion: "TLSv1.3", requestCert: true, rejectUnauthorized: false },
-    (request, response) => {
-      const socket = request.socket as TLSSocket
-      const isAgent = socket.authorized && socket.getPeerX509Certificate()?.checkHost(options.agentName)
-      respondWith(isAgent ? fromAgent : anonymous, request, response)
-    },
+    requestListener({
+      peer: "router",
+      methods: [...own, ...shared],
+      maxBodyBytes: maxRequestBytes,
+      authorize,
+    }),
   )
   server.keepAliveTimeout = 60_000
   server.on("tlsClientError", () => undefined)

@@ -6,12 +6,13 @@ import type { TLSSocket } from "node:tls"
 import { Type } from "typebox"
 import { errorText } from "../../lib/error-text.ts"
 import type { Clock } from "../../ports/clock.ts"
-import { readBody } from "../read-body.ts"
-import { InvalidRequest, parse } from "../wire.ts"
+import { RpcError } from "../../protocol/errors.ts"
+import { closeServer, readJson } from "../../protocol/rpc.ts"
+import { checked } from "../../protocol/typebox-reader.ts"
 import { type Authority, type Credentials, controlName, serverHost } from "./authority.ts"
 import type { Registry } from "./registry.ts"
 
-const maxBody = 16 * 1024
+const maxBodyBytes = 16 * 1024
 /** How long after its expiry a certificate can still be renewed without a new invitation, in ms. */
 const lateBy = 30 * 86_400_000
 
@@ -57,10 +58,10 @@ export async function openEnrollmentServer(
         response.writeHead(status, { "content-type": "application/json", connection: "close" })
         response.end(JSON.stringify(body))
       }
-      answer(parts, request).then(
+      handle(parts, request).then(
         (body) => send(200, body),
         (error: unknown) => {
-          const refused = error instanceof InvalidRequest
+          const refused = error instanceof RpcError
           const because = errorText(error)
           parts.log.warn({ part: "servers", from }, because)
           send(refused ? 403 : 500, {
@@ -82,20 +83,16 @@ export async function openEnrollmentServer(
   return {
     port: typeof at === "object" && at ? at.port : port,
     renew: () => server.setSecureContext({ ...parts.credentials(), minVersion: "TLSv1.3" }),
-    close: () =>
-      new Promise((resolve) => {
-        server.close(() => resolve())
-        server.closeAllConnections()
-      }),
+    close: () => closeServer(server),
   }
 }
 
-async function answer(parts: EnrollmentParts, request: IncomingMessage): Promise<unknown> {
+async function handle(parts: EnrollmentParts, request: IncomingMessage): Promise<unknown> {
   switch (`${request.method} ${request.url}`) {
     case "GET /authority":
       return { certificate: parts.authority.certificate }
     case "POST /join": {
-      const body = await readBody(request, maxBody)
+      const body = await readJson(request, maxBodyBytes)
       await parts.synchronize?.()
       const joined = join(parts, body)
       await parts.synchronize?.()
@@ -104,19 +101,20 @@ async function answer(parts: EnrollmentParts, request: IncomingMessage): Promise
     case "POST /renew":
       return renew(parts, (request.socket as TLSSocket).getPeerX509Certificate())
     default:
-      throw new InvalidRequest("this port only handles server enrollment and certificate renewal")
+      throw new RpcError("forbidden", "this port only handles server enrollment and certificate renewal")
   }
 }
 
 function join({ authority, registry, clock, log }: EnrollmentParts, body: unknown): unknown {
-  const { server, secret, key, address } = parse(Join, body)
+  const { server, secret, key, address } = checked(Join)(body, "")
   const publicKey = readKey(key)
   const [, host = "", port = ""] = /^\[?([0-9a-zA-Z.:-]+)\]?:(\d{1,5})$/.exec(address) ?? []
   const isHost = isIP(host) !== 0 || /^([a-z0-9-]+\.)+[a-z][a-z0-9-]*$/i.test(host)
   if (!isHost || Number(port) < 1 || Number(port) > 65_535)
-    throw new InvalidRequest(`invalid agent address ${address}; use HOST:PORT, such as 10.0.0.11:7301`)
+    throw new RpcError("forbidden", `invalid agent address ${address}; use HOST:PORT, such as 10.0.0.11:7301`)
   if (!registry.redeem(server, secret))
-    throw new InvalidRequest(
+    throw new RpcError(
+      "forbidden",
       `the join token for ${server} is invalid, already used, replaced or expired; create a new one with: immunity servers invite ${server}`,
     )
   const { cert, expires } = authority.issue(serverHost(server), publicKey, clock.now())
@@ -135,19 +133,25 @@ function renew(
 ): unknown {
   const server =
     shown && /(?:^|\n)CN=([a-z][a-z0-9-]{0,39})\.server\.immunity\.internal$/.exec(shown.subject)?.[1]
-  if (!shown || !server) throw new InvalidRequest("only a server that has joined can renew its certificate")
+  if (!shown || !server)
+    throw new RpcError("forbidden", "only a server that has joined can renew its certificate")
   const known = registry.keyOf(server)
   if (!known)
-    throw new InvalidRequest(
+    throw new RpcError(
+      "forbidden",
       `${server} was removed or joined another control plane; to rejoin, run: immunity servers invite ${server}`,
     )
   const joined = createPublicKey(known)
   if (!shown.verify(new X509Certificate(authority.certificate).publicKey) || !shown.publicKey.equals(joined))
-    throw new InvalidRequest(
+    throw new RpcError(
+      "forbidden",
       `the key of ${server} differs from the one it joined with; if it was reinstalled, invite it again`,
     )
   if (clock.now() > Date.parse(shown.validTo) + lateBy)
-    throw new InvalidRequest(`the certificate of ${server} expired more than 30 days ago; invite it again`)
+    throw new RpcError(
+      "forbidden",
+      `the certificate of ${server} expired more than 30 days ago; invite it again`,
+    )
   const { cert, expires } = authority.issue(serverHost(server), joined, clock.now())
   registry.renewed(server, expires)
   log.info({ part: "servers", server }, "its certificate was renewed")
@@ -161,7 +165,7 @@ function readKey(text: string): KeyObject {
   } catch {
     // The error follows below.
   }
-  throw new InvalidRequest("the key is not a public key on the curve P-256")
+  throw new RpcError("forbidden", "the key is not a public key on the curve P-256")
 }
 
 /** Issues the control plane's own credentials, newly signed at each call. */

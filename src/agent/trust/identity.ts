@@ -2,11 +2,11 @@ import { createHash, X509Certificate } from "node:crypto"
 import { mkdir, readFile, stat } from "node:fs/promises"
 import { request } from "node:https"
 import { join } from "node:path"
-import { Type } from "typebox"
+import { type Static, type TSchema, Type } from "typebox"
 import { readJson, writeAtomically } from "../../lib/atomic-file.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Clock } from "../../ports/clock.ts"
-import { parse } from "../wire.ts"
+import { checked } from "../../protocol/typebox-reader.ts"
 import { type Credentials, controlName, fingerprintOf, newKey } from "./authority.ts"
 import { readToken } from "./token.ts"
 
@@ -185,3 +185,5 @@ function send(
     outgoing.end(body === undefined ? undefined : JSON.stringify(body))
   })
 }
+
+const parse = <S extends TSchema>(schema: S, value: unknown): Static<S> => checked(schema)(value, "")

@@ -21,6 +21,7 @@ import type {
   StickyPolicy,
   TimeoutPolicy,
 } from "../model/policy.ts"
+import type { RouteOptions } from "../model/route-options.ts"
 import type { SessionSpec } from "../model/session.ts"
 import type { SignalsPolicy } from "../model/signals.ts"
 import type { Duration, Instant } from "../model/time.ts"
@@ -164,7 +165,7 @@ export type InstanceConfiguration = {
   readonly secrets?: readonly string[] | undefined
 }
 
-export type RouteSpec = {
+export type RouteSpec = RouteOptions & {
   readonly route: string
   /** The router that carries the route; absent: the default one. */
   readonly router?: string | undefined
@@ -179,12 +180,6 @@ export type RouteSpec = {
   /** Assigns users to sides differently in each rollout. */
   readonly salt: string
   readonly sticky: StickyPolicy
-  /** A sticky client also stays on one instance of its pool. */
-  readonly affinity?: true | undefined
-  /** IP addresses and ranges whose X-Forwarded headers are accepted. */
-  readonly trustedProxies?: readonly string[] | undefined
-  /** The servers whose routers receive the traffic; absent: only the control plane's. */
-  readonly routers?: readonly ServerName[] | undefined
   /** How a side is chosen; a router that does not know the name uses its own way. */
   readonly selection?: "hash" | "sha256" | undefined
   readonly first?: FirstUsers | undefined
@@ -192,14 +187,6 @@ export type RouteSpec = {
   readonly skew?: SkewSpec | undefined
   /** How long new requests may wait during a swap; without support for it, the two releases overlap. */
   readonly holdRequests?: Duration | undefined
-  /** How long a request waits while the route has no pool; without support for it, the response is a 503. */
-  readonly waitForPool?: Duration | undefined
-  /** How long streams stay open on an instance that has lost its traffic; absent: the router's limit. */
-  readonly drainStreams?: Duration | undefined
-  /** How long the traffic of a new instance ramps up; without support for it, it arrives at once. */
-  readonly slowStart?: Duration | undefined
-  /** Every request gets a 503 response with this HTML page, in ASCII. */
-  readonly maintenance?: string | undefined
   readonly timeouts?: TimeoutPolicy | undefined
   readonly pools: readonly PoolSpec[]
   /** The router's own health checks; absent: every instance in the table gets requests. */

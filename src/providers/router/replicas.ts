@@ -1,6 +1,7 @@
 import { errorText } from "../../lib/error-text.ts"
-import type { RouterSnapshot } from "../../ports/router-wire.ts"
-import { type EmbeddedRouter, StaleCommand } from "./embedded.ts"
+import { RemoteError } from "../../protocol/errors.ts"
+import type { RouterSnapshot } from "../../protocol/router.ts"
+import type { EmbeddedRouter } from "./embedded.ts"
 
 /** `isReady`: the platform sends it traffic. */
 export type ReplicaAddress = { readonly name: string; readonly address: string; readonly isReady: boolean }
@@ -49,8 +50,13 @@ export class Replicas {
       if (known) known.isReady = isReady
       else
         this.#all.set(name, {
-          ...{ address, isReady, router: this.#connect(address), logPositions: new Map() },
-          ...{ isSynchronizing: false, version: undefined, problem: undefined },
+          address,
+          isReady,
+          router: this.#connect(address),
+          logPositions: new Map(),
+          isSynchronizing: false,
+          version: undefined,
+          problem: undefined,
         })
     }
   }
@@ -99,7 +105,8 @@ export class Replicas {
         act(replica).then(
           (result) => [result],
           (error: unknown): T[] => {
-            if (error instanceof StaleCommand) throw error
+            // The replica works, but has already applied a newer table.
+            if (error instanceof RemoteError && error.code === "stale") throw error
             Object.assign(replica, failure(error))
             return []
           },

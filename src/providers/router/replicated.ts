@@ -6,7 +6,7 @@ import { appendLines, readLines } from "../../lib/segmented-log.ts"
 import type { Clock } from "../../ports/clock.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
 import type { Released, RouterConnection, RouterState } from "../../ports/router.ts"
-import type { RouterSnapshot } from "../../ports/router-wire.ts"
+import type { RouterSnapshot } from "../../protocol/router.ts"
 import type { EmbeddedRouter } from "./embedded.ts"
 import type { Replicas } from "./replicas.ts"
 

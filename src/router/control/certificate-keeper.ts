@@ -1,5 +1,6 @@
 import { errorText } from "../../lib/error-text.ts"
-import type { CertificateBundle, RouteTable } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
+import type { CertificateBundle } from "../../protocol/router.ts"
 import { Orders } from "../acme/orders.ts"
 import type { Log } from "../log.ts"
 import type { Certificate } from "../tls/certificate.ts"

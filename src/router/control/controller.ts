@@ -1,13 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { errorText } from "../../lib/error-text.ts"
-import type { Fence, GroupMembers, RouterSnapshot, RouteTable, TableUpdate } from "../../ports/router-wire.ts"
+import { RpcError } from "../../protocol/errors.ts"
+import type { Fence, GroupMembers, RouteTable, TableUpdate } from "../../protocol/route-table.ts"
+import type { ReleaseResult, RouterSnapshot } from "../../protocol/router.ts"
 import type { Log } from "../log.ts"
 import type { DataPlane } from "../workers/data-plane.ts"
 import type { WantedListener } from "../workers/listeners.ts"
 import type { CertificateKeeper, CertificateProblem, ServedCertificate } from "./certificate-keeper.ts"
 import { Discovery } from "./discovery.ts"
 import type { HealthChecks } from "./health-checks.ts"
-import { Refusal } from "./refusal.ts"
 import {
   addTombstone,
   allRoutes,
@@ -22,10 +23,6 @@ import {
 import { mergeSnapshot } from "./snapshot.ts"
 import type { StateFile } from "./state-file.ts"
 import { allToStable, weightOf } from "./table.ts"
-
-export type ReleaseResult =
-  | { readonly released: true }
-  | { readonly released: false; readonly weight: number; readonly inFlight: number }
 
 export type ControllerOptions = {
   readonly file: StateFile
@@ -350,9 +347,8 @@ export class Controller {
       const because = errorText(error)
       this.#unsaved = `the state cannot be written: ${because}`
       this.#log("error", "the routing change was applied but could not be saved", { because })
-      throw new Refusal(
-        507,
-        "not-kept",
+      throw new RpcError(
+        "not-saved",
         `the routing change was applied but not saved: ${because}; free disk space and retry`,
       )
     }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import type { GroupMember, RouteTable } from "../../ports/router-wire.ts"
+import type { GroupMember, RouteTable } from "../../protocol/route-table.ts"
 import { Discovery, type DiscoveryContext } from "./discovery.ts"
 
 const member = (id: string, isReady = true): GroupMember => ({ id, address: `${id}:8080`, isReady })

@@ -1,4 +1,4 @@
-import type { GroupMember, GroupMembers, PoolTable, RouteTable } from "../../ports/router-wire.ts"
+import type { GroupMember, GroupMembers, PoolTable, RouteTable } from "../../protocol/route-table.ts"
 
 /** The time that the control plane has to replace a listed instance that is gone, in milliseconds. */
 const reactionTime = 3_000

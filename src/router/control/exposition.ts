@@ -1,4 +1,4 @@
-import type { SparseHistogram } from "../../ports/router-wire.ts"
+import type { SparseHistogram } from "../../protocol/router.ts"
 
 export type Labels = Readonly<Record<string, string>>
 

@@ -1,10 +1,10 @@
 import { createServer } from "node:net"
-import { Refusal } from "./refusal.ts"
+import { RpcError } from "../../protocol/errors.ts"
 
 /** A free port, the preferred one if possible. Throws a 409 when there is none. */
 export async function freePort(host: string, preferred: number | undefined): Promise<number> {
   const found = (preferred === undefined ? undefined : await tried(host, preferred)) ?? (await tried(host, 0))
-  if (found === undefined) throw new Refusal(409, "address-in-use", `no port is free at ${host}`)
+  if (found === undefined) throw new RpcError("address-in-use", `no port is free at ${host}`)
   return found
 }
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { checkHealth } from "../../lib/health-check.ts"
-import type { HealthTable, PoolTable, RouteTable } from "../../ports/router-wire.ts"
+import type { HealthTable, PoolTable, RouteTable } from "../../protocol/route-table.ts"
 import type { Log } from "../log.ts"
 
 /**

@@ -1,9 +1,9 @@
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
-import type { Stats } from "../../ports/router-wire.ts"
+import { formatAddress, parseAddress } from "../../lib/address.ts"
+import type { Stats } from "../../protocol/router.ts"
 import type { DataPlane } from "../workers/data-plane.ts"
 import { Exposition } from "./exposition.ts"
-import { formatAddress, parseAddress } from "./read-table.ts"
 
 /** Upper bounds in seconds. */
 const edges = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30]

@@ -1,10 +1,10 @@
+import { parseAddress } from "../../lib/address.ts"
 import { parseIpRange } from "../../lib/ip-range.ts"
 import { maxLogBytes } from "../../lib/segmented-log.ts"
-import type { PoolTable, RouteTable, Sticky } from "../../ports/router-wire.ts"
+import type { PoolTable, RouteTable, Sticky } from "../../protocol/route-table.ts"
 import type { Limits } from "../proxy/limits.ts"
 import type { TlsFiles } from "../workers/secure-server.ts"
 import type { SharedAddresses } from "./controller.ts"
-import { parseAddress } from "./read-table.ts"
 
 /** The unparsed options of the command line. Times are in seconds. */
 export type RouterOptions = {

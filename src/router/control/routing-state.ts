@@ -1,15 +1,8 @@
 import { createHash } from "node:crypto"
-import type { Fence, RouteTable, TableUpdate } from "../../ports/router-wire.ts"
-import { Refusal } from "./refusal.ts"
-
-export type AppEntry = {
-  readonly epoch: number
-  /** 0 after a fence, while the new epoch has sent no table. */
-  readonly generation: number
-  /** The hash of the table as it was sent; empty after a fence. */
-  readonly digest: string
-  readonly routes: readonly RouteTable[]
-}
+import { isDeepStrictEqual } from "node:util"
+import { RpcError } from "../../protocol/errors.ts"
+import type { Fence, RouteTable, TableUpdate } from "../../protocol/route-table.ts"
+import type { AppEntry } from "../../protocol/router.ts"
 
 /** The router's complete durable state. */
 export type RoutingState = {
@@ -28,7 +21,7 @@ const maxTombstones = 10_000
 export const allRoutes = (routingState: RoutingState): readonly RouteTable[] =>
   Object.values(routingState.apps).flatMap((entry) => entry.routes)
 
-/** Returns the book with the new epoch. Throws a 409 for an older one. */
+/** Returns the state with the new epoch. Throws `stale` for an older one. */
 export function raiseFence(routingState: RoutingState, app: string, epoch: number): RoutingState {
   const known = routingState.apps[app]
   if (known && epoch < known.epoch)
@@ -39,7 +32,7 @@ export function raiseFence(routingState: RoutingState, app: string, epoch: numbe
 }
 
 /**
- * Returns the book with a new table for one application. Throws a Refusal when the table is older or names
+ * Returns the state with a new table for one application. Throws when the table is older or names
  * another application's routes or instances.
  */
 export function replaceTable(routingState: RoutingState, command: TableUpdate): RoutingState {
@@ -48,7 +41,9 @@ export function replaceTable(routingState: RoutingState, command: TableUpdate): 
   refuseForeign(routingState, command)
   const known = routingState.apps[command.app]
   if (known && compare(command, known) <= 0) {
-    if (compare(command, known) === 0 && known.digest === digest) return routingState
+    // A digest that another version of the router stored may cover the same fields in another order.
+    const isSame = known.digest === digest || isDeepStrictEqual(known.routes, command.routes)
+    if (compare(command, known) === 0 && isSame) return routingState
     throw stale(
       `table ${command.epoch}.${command.generation} of ${command.app} is not newer than ${known.epoch}.${known.generation}; send a newer generation`,
     )
@@ -57,7 +52,7 @@ export function replaceTable(routingState: RoutingState, command: TableUpdate): 
   return { ...routingState, apps: { ...routingState.apps, [app]: { epoch, generation, digest, routes } } }
 }
 
-/** Throws a 409 if the command is older than the last table. */
+/** Throws `stale` if the command is older than the last table. */
 export function checkFence(routingState: RoutingState, command: Fence): void {
   const known = routingState.apps[command.app]
   if (known && compare(command, known) < 0)
@@ -69,7 +64,7 @@ export function checkFence(routingState: RoutingState, command: Fence): void {
 export const isReleased = (routingState: RoutingState, instance: string): boolean =>
   Object.values(routingState.tombstones).some((ids) => ids.includes(instance))
 
-/** Returns the book without the instance in any table, and with the instance refused for ever. */
+/** Returns the state without the instance in any table, and with the instance refused for ever. */
 export function addTombstone(routingState: RoutingState, app: string, instance: string): RoutingState {
   const before = routingState.tombstones[app] ?? []
   const apps = Object.entries(routingState.apps).map(([name, entry]) => [
@@ -83,7 +78,7 @@ export function addTombstone(routingState: RoutingState, app: string, instance: 
   }
 }
 
-/** Returns the book with the ports that its routes were given. */
+/** Returns the state with the ports that its routes were given. */
 export function withPorts(routingState: RoutingState, addresses: ReadonlyMap<string, string>): RoutingState {
   const ports: Record<string, number> = {}
   for (const { route, listen } of allRoutes(routingState)) {
@@ -109,7 +104,7 @@ function refuseReleased(routingState: RoutingState, routes: readonly RouteTable[
     for (const pool of route.pools)
       for (const { id } of pool.instances)
         if (released.has(id))
-          throw new Refusal(422, "released", `instance ${id} was released and may never be routed to again`)
+          throw new RpcError("released", `instance ${id} was released and may never be routed to again`)
 }
 
 /** Throws if a route or an instance belongs to another application. */
@@ -122,16 +117,15 @@ function refuseForeign(routingState: RoutingState, command: TableUpdate): void {
   for (const [app, entry] of Object.entries(routingState.apps)) {
     if (app === command.app) continue
     for (const route of entry.routes) {
-      if (mine.has(route.route)) throw new Refusal(422, "invalid", `route ${route.route} belongs to ${app}`)
+      if (mine.has(route.route)) throw new RpcError("invalid", `route ${route.route} belongs to ${app}`)
       const host = route.hosts?.find((one) => hosts.has(one))
       if (host !== undefined)
-        throw new Refusal(
-          409,
+        throw new RpcError(
           "address-in-use",
           `host ${host} is already routed to ${route.route}; remove it there first, or choose another host name`,
         )
       const foreign = route.pools.flatMap((pool) => pool.instances).find((one) => ids.has(one.id))
-      if (foreign) throw new Refusal(422, "invalid", `instance ${foreign.id} belongs to ${app}`)
+      if (foreign) throw new RpcError("invalid", `instance ${foreign.id} belongs to ${app}`)
     }
   }
 }
@@ -141,4 +135,4 @@ const compare = (a: { readonly epoch: number; readonly generation: number }, b: 
 
 export const isNewer = (one: AppEntry, other: AppEntry): boolean => compare(one, other) > 0
 
-const stale = (message: string): Refusal => new Refusal(409, "stale", message)
+const stale = (message: string): RpcError => new RpcError("stale", message)

@@ -1,7 +1,5 @@
-import type { CertificateBundle, RouterSnapshot } from "../../ports/router-wire.ts"
-import { readRoute } from "./read-table.ts"
-import { Refusal } from "./refusal.ts"
-import { type AppEntry, addTombstone, isNewer, type RoutingState } from "./routing-state.ts"
+import type { CertificateBundle, RouterSnapshot } from "../../protocol/router.ts"
+import { addTombstone, isNewer, type RoutingState } from "./routing-state.ts"
 
 /** Only instances that may still be running matter to another router. */
 const recentTombstones = 200
@@ -33,15 +31,4 @@ export function mergeSnapshot(state: RoutingState, snapshot: RouterSnapshot): Ro
   for (const [app, ids] of Object.entries(tombstones))
     for (const id of ids) if (routed.has(id)) merged = addTombstone(merged, app, id)
   return { ...merged, tombstones }
-}
-
-/** Validates the routes, because the snapshot may come from another version. */
-export function readSnapshot(value: unknown): RouterSnapshot {
-  const { apps, tombstones, certificates } = (value ?? {}) as Partial<RouterSnapshot>
-  if (!apps || !tombstones) throw new Refusal(422, "invalid", "a snapshot must have apps and tombstones")
-  const entries = Object.entries(apps).map(([app, entry]): [string, AppEntry] => [
-    app,
-    { ...entry, routes: entry.routes.map((route, at) => readRoute(route, `${app}.routes[${at}]`)) },
-  ])
-  return { apps: Object.fromEntries(entries), tombstones, certificates }
 }

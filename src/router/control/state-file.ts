@@ -3,8 +3,9 @@ import { readFile } from "node:fs/promises"
 import { join } from "node:path"
 import { writeAtomically } from "../../lib/atomic-file.ts"
 import { errorText } from "../../lib/error-text.ts"
-import { readRoute } from "./read-table.ts"
-import { type AppEntry, emptyRoutingState, type RoutingState } from "./routing-state.ts"
+import { list, object, oneOf, record, string, wholeNumber } from "../../protocol/readers.ts"
+import { readAppEntry } from "../../protocol/router.ts"
+import { emptyRoutingState, type RoutingState } from "./routing-state.ts"
 
 export type Loaded = {
   readonly routingState: RoutingState
@@ -93,17 +94,15 @@ async function read(path: string): Promise<Read> {
   }
 }
 
-type Stored = RoutingState & { readonly version: unknown }
+const readStored = object({
+  version: oneOf(1),
+  apps: record(readAppEntry),
+  ports: record(wholeNumber),
+  tombstones: record(list(string)),
+})
 
-/**
- * The checksum proves that a router wrote it, but perhaps an older version, so routes are validated again.
- */
+/** The checksum proves that a router wrote it, but perhaps another version, so routes are validated again. */
 function parse(value: unknown): RoutingState {
-  const { version, apps, ports, tombstones } = value as Stored
-  if (version !== 1) throw new Error(`its version is ${JSON.stringify(version)}, this router reads 1`)
-  const entries = Object.entries(apps).map(([app, entry]): [string, AppEntry] => [
-    app,
-    { ...entry, routes: entry.routes.map((route, at) => readRoute(route, `${app}.routes[${at}]`)) },
-  ])
-  return { apps: Object.fromEntries(entries), ports, tombstones }
+  const { apps, ports, tombstones } = readStored(value, "")
+  return { apps, ports, tombstones }
 }

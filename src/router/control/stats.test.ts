@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import type { CountersJson, RouteStats, SparseHistogram } from "../../ports/router-wire.ts"
+import type { CountersJson, RouteStats, SparseHistogram } from "../../protocol/router.ts"
 import { mergeRoutes } from "./stats.ts"
 
 const counted = (requests: number, histogram: SparseHistogram): CountersJson => ({

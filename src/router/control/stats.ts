@@ -4,7 +4,7 @@ import type {
   RouteStats,
   SideJson,
   SparseHistogram,
-} from "../../ports/router-wire.ts"
+} from "../../protocol/router.ts"
 
 /** Adds up the counters of several workers. */
 export function mergeRoutes(

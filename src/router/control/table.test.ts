@@ -1,7 +1,7 @@
 import type { AddressInfo } from "node:net"
 import { createServer } from "node:net"
 import { describe, expect, it, onTestFinished } from "vitest"
-import type { RouteTable } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
 import { until } from "../../testing/wait.ts"
 import {
   type ControlReply,

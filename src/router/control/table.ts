@@ -1,4 +1,4 @@
-import type { RouteTable } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
 
 /** The route with all weight on the stable pool, if that has instances. */
 export function allToStable(route: RouteTable): RouteTable {

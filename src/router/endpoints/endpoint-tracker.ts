@@ -1,4 +1,4 @@
-import type { RouteTable } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import { PathTemplates, type Template } from "./path-templates.ts"
 import { SplitCounters } from "./split-counters.ts"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import type { Stats } from "../../ports/router-wire.ts"
+import type { Stats } from "../../protocol/router.ts"
 import { until } from "../../testing/wait.ts"
 import {
   fetchFrom,

@@ -1,4 +1,5 @@
-import type { EndpointStats, PoolTable } from "../../ports/router-wire.ts"
+import type { PoolTable } from "../../protocol/route-table.ts"
+import type { EndpointStats } from "../../protocol/router.ts"
 import type { Template } from "./path-templates.ts"
 import { hashOf } from "./sightings.ts"
 import { StickyClients } from "./sticky-clients.ts"

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import type { RouteTable } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
 import { readRequestHead } from "../http/request-head.ts"
 import { pool, routeTo } from "../router.fixture.ts"
 import { ReleasePins } from "../skew/release-pins.ts"

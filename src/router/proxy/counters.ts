@@ -1,4 +1,4 @@
-import type { CountersJson, RouteStats } from "../../ports/router-wire.ts"
+import type { CountersJson, RouteStats } from "../../protocol/router.ts"
 import { EndpointTracker } from "../endpoints/endpoint-tracker.ts"
 import { Histogram } from "./histogram.ts"
 

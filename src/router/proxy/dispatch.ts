@@ -1,4 +1,4 @@
-import { routerHealthPath } from "../../ports/router-wire.ts"
+import { routerHealthPath } from "../../protocol/router-paths.ts"
 import type { ErrorResponse } from "../http/error-response.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { Origin } from "../http/write-head.ts"

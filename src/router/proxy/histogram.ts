@@ -1,4 +1,4 @@
-import type { SparseHistogram } from "../../ports/router-wire.ts"
+import type { SparseHistogram } from "../../protocol/router.ts"
 
 const bucketsPerOctave = 32
 // From 2^-7 ms (8 µs) to 2^21 ms (35 min); values outside count in the first or last bucket.

@@ -1,4 +1,4 @@
-import { parseAddress } from "../control/read-table.ts"
+import { parseAddress } from "../../lib/address.ts"
 import { SessionPool } from "../http2/session-pool.ts"
 import { DenseSet } from "./dense-set.ts"
 import type { ConnectionPool } from "./instance-side.ts"

@@ -1,4 +1,4 @@
-import type { Address } from "../control/read-table.ts"
+import type { Address } from "../../lib/address.ts"
 import type { ConnectionPool, Reuse } from "./instance-side.ts"
 import { Upstream } from "./upstream.ts"
 

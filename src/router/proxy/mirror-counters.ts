@@ -1,4 +1,4 @@
-import type { MirrorJson, SideJson } from "../../ports/router-wire.ts"
+import type { MirrorJson, SideJson } from "../../protocol/router.ts"
 import { Histogram } from "./histogram.ts"
 
 /** The result of one side of a mirrored request. `ms` is set if there was a response. */

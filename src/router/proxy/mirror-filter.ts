@@ -1,4 +1,5 @@
-import type { CopiedRequest, MirrorTable } from "../../ports/router-wire.ts"
+import type { MirrorTable } from "../../protocol/route-table.ts"
+import type { MirroredRequest } from "../../protocol/router.ts"
 import type { RequestHead } from "../http/request-head.ts"
 
 /**
@@ -86,7 +87,7 @@ const longest = 500
 
 /** A small sample of recent mirrored requests, limited in number, rate and age. */
 export class RecentMirroredRequests {
-  #samples: readonly CopiedRequest[] = []
+  #samples: readonly MirroredRequest[] = []
 
   /** Considers a mirrored request for the sample. */
   see(head: RequestHead, host: string): void {
@@ -103,7 +104,7 @@ export class RecentMirroredRequests {
     ]
   }
 
-  read(): readonly CopiedRequest[] {
+  read(): readonly MirroredRequest[] {
     const now = Date.now()
     this.#samples = this.#samples.filter(({ at }) => at <= now && now - at < kept)
     return this.#samples

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import type { MirrorTable, RouteTable } from "../../ports/router-wire.ts"
+import type { MirrorTable, RouteTable } from "../../protocol/route-table.ts"
 import { until } from "../../testing/wait.ts"
 import { fetchFrom, instance, named, nobody, pool, routeTo, TestRouter } from "../router.fixture.ts"
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import type { PoolTable } from "../../ports/router-wire.ts"
+import type { PoolTable } from "../../protocol/route-table.ts"
 import { pointOf } from "./hash-point.ts"
 import { cookieValue, cutOrder, evenPoints, poolAt, stickyKey } from "./pool-selection.ts"
 

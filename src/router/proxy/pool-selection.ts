@@ -1,4 +1,4 @@
-import type { PoolTable, Sticky } from "../../ports/router-wire.ts"
+import type { PoolTable, Sticky } from "../../protocol/route-table.ts"
 
 /**
  * Pools in the order of their shares: unstable pools first, by name, so that a growing weight keeps all of

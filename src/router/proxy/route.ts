@@ -1,4 +1,4 @@
-import type { PoolTable, RouteTable } from "../../ports/router-wire.ts"
+import type { PoolTable, RouteTable } from "../../protocol/route-table.ts"
 import { PageLoads } from "../skew/page-loads.ts"
 import { ReleasePins } from "../skew/release-pins.ts"
 import type { Counters, RouteCounters } from "./counters.ts"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import type { RouteTable } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
 import { losableServer } from "../../testing/stoppable-server.ts"
 import { until } from "../../testing/wait.ts"
 import { fetchFrom, instance, named, pool, routeTo, TestRouter } from "../router.fixture.ts"

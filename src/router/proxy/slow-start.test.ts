@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest"
 import { chanceFrom } from "../../core/judge/fixtures.ts"
-import type { RouteTable } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
 import { RouteCounters } from "./counters.ts"
 import { Instance } from "./instance.ts"
 import { defaultLimits } from "./limits.ts"

@@ -1,4 +1,4 @@
-import type { PoolTable, RouteTable } from "../../ports/router-wire.ts"
+import type { PoolTable, RouteTable } from "../../protocol/route-table.ts"
 
 /** The fraction of its usual traffic with which a canary or an instance begins. */
 const initialFraction = 0.1

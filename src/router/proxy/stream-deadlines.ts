@@ -1,4 +1,4 @@
-import type { RouteTable } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
 
 /** When to close the streams of instances that have lost their weight, so that their clients reconnect. */
 export class StreamDeadlines {

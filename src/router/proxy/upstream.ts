@@ -1,5 +1,5 @@
 import { connect, type Socket } from "node:net"
-import type { Address } from "../control/read-table.ts"
+import type { Address } from "../../lib/address.ts"
 import { BadMessage } from "../http/bad-message.ts"
 import { BodyReader } from "../http/body-reader.ts"
 import { headerValue } from "../http/headers.ts"

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto"
-import type { RouteTable } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
 import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import { hostName } from "../proxy/host-names.ts"

@@ -1,5 +1,5 @@
 import { text } from "node:stream/consumers"
-import type { ReachablePool, RouteTable } from "../../ports/router-wire.ts"
+import type { ReachablePool, RouteTable } from "../../protocol/route-table.ts"
 import { instance, pool, routeTo, TestRouter } from "../router.fixture.ts"
 
 /** A release with its own script, lazy chunk and server action. Only r1 has /logo.png and /private. */

@@ -1,7 +1,7 @@
 import { mkdir, readdir, readFile, rm } from "node:fs/promises"
 import { basename, join } from "node:path"
 import { writeAtomically } from "../../lib/atomic-file.ts"
-import type { CertificateBundle } from "../../ports/router-wire.ts"
+import type { CertificateBundle } from "../../protocol/router.ts"
 import { acmeFiles } from "../acme/account.ts"
 
 type Files = Readonly<Record<string, string>>

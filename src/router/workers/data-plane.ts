@@ -1,4 +1,5 @@
-import type { RouteTable, Stats } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
+import type { Stats } from "../../protocol/router.ts"
 import type { HealthMarks } from "../control/health-checks.ts"
 import type { InstanceStatus } from "../proxy/instance.ts"
 import type { ReverseProxy } from "../proxy/reverse-proxy.ts"
@@ -27,7 +28,7 @@ export interface DataPlane {
   readonly pids: readonly number[]
   /** The current address of each route. */
   readonly addresses: ReadonlyMap<string, string>
-  /** Opens the listeners of a table. Throws a Refusal that names an address in use. */
+  /** Opens the listeners of a table. Throws a RpcError that names an address in use. */
   prepare(wanted: readonly WantedListener[]): Promise<PreparedTable>
   /** Applies new routes to the open listeners. Resolves once all workers use them. */
   apply(routes: readonly RouteTable[]): Promise<void>

@@ -1,5 +1,5 @@
 import { type AddressInfo, Socket } from "node:net"
-import { formatAddress } from "../control/read-table.ts"
+import { formatAddress } from "../../lib/address.ts"
 
 /** A listening socket that another process opened and keeps, so that clients wait there during a restart. */
 export type InheritedSocket = {

@@ -1,7 +1,7 @@
 import { createServer, type Server, type Socket } from "node:net"
+import { formatAddress, parseAddress } from "../../lib/address.ts"
 import { errorText } from "../../lib/error-text.ts"
-import { formatAddress, parseAddress } from "../control/read-table.ts"
-import { Refusal } from "../control/refusal.ts"
+import { RpcError } from "../../protocol/errors.ts"
 import { CertificateFolder } from "../tls/certificate-folder.ts"
 import { Challenges } from "../tls/challenges.ts"
 import { type Clients, entrypointOfRoute, portOf, sharedEntrypoint } from "./entrypoints.ts"
@@ -83,7 +83,7 @@ export class Listeners {
     )
   }
 
-  /** Opens missing listeners. Throws a Refusal that names an address in use. */
+  /** Opens missing listeners. Throws a RpcError that names an address in use. */
   async prepare(wanted: readonly WantedListener[]): Promise<Prepared> {
     if (wanted.some(({ shared }) => shared))
       await Promise.all([this.#certificates?.watch(), this.#challenges?.certificates.watch()])
@@ -150,7 +150,7 @@ export class Listeners {
   async #listen(want: WantedListener): Promise<Listener> {
     const { route, listen, port, shared = false } = want
     const wanted = parseAddress(listen)
-    if (!wanted) throw new Refusal(422, "invalid", `route ${route} cannot listen at ${listen}`)
+    if (!wanted) throw new RpcError("invalid", `route ${route} cannot listen at ${listen}`)
     const { host } = wanted
     // Asks for the former port first, which another program may have taken while the router was down.
     const ports = wanted.port === 0 && port !== undefined ? [port, 0] : [wanted.port]
@@ -178,8 +178,7 @@ export class Listeners {
     }
     const because = errorText(problem)
     const remedy = isForbidden(problem) ? forbidden(wanted.port) : "free the port or choose another"
-    throw new Refusal(
-      409,
+    throw new RpcError(
       "address-in-use",
       `${shared ? `${route} for host names` : `route ${route}`} cannot listen at ${listen}: ${because}; ${remedy}`,
     )

@@ -1,4 +1,4 @@
-import type { RouteTable } from "../../ports/router-wire.ts"
+import type { RouteTable } from "../../protocol/route-table.ts"
 import type { HealthMarks } from "../control/health-checks.ts"
 import type { Limits } from "../proxy/limits.ts"
 import type { WantedListener } from "./listeners.ts"

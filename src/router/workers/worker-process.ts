@@ -1,7 +1,7 @@
 import cluster, { type Worker } from "node:cluster"
 import { fileURLToPath } from "node:url"
-import type { RouteStats, Stats } from "../../ports/router-wire.ts"
-import { Refusal } from "../control/refusal.ts"
+import { isErrorCode, RpcError } from "../../protocol/errors.ts"
+import type { RouteStats, Stats } from "../../protocol/router.ts"
 import type { InheritedSocket } from "./inherited-sockets.ts"
 import type { WorkerCommand, WorkerReply } from "./worker-messages.ts"
 
@@ -49,7 +49,7 @@ export class WorkerProcess {
     return this.#worker.process.pid
   }
 
-  /** Resolves with the worker's response, or with undefined when it ended meanwhile. Throws its Refusal. */
+  /** Resolves with the worker's response, or with undefined when it ended meanwhile. Throws its RpcError. */
   call(command: WorkerCommand): Promise<unknown> {
     if (this.isOver || !this.#worker.isConnected()) return Promise.resolve(undefined)
     this.#last += 1
@@ -80,8 +80,8 @@ export class WorkerProcess {
     if (!waiting) return
     this.#waiting.delete(replied.id)
     if ("refused" in replied) {
-      const { status, code, message } = replied.refused
-      waiting.reject(new Refusal(status, code, message))
+      const { code, message } = replied.refused
+      waiting.reject(new RpcError(isErrorCode(code) ? code : "internal", message))
     } else waiting.resolve(replied.value)
   }
 }

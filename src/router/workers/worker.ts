@@ -3,8 +3,8 @@
 import cluster from "node:cluster"
 import { setTimeout as sleep } from "node:timers/promises"
 import { errorText } from "../../lib/error-text.ts"
-import { Refusal } from "../control/refusal.ts"
-import { isListening } from "../control/socket-server.ts"
+import { isListening } from "../../lib/is-listening.ts"
+import { RpcError } from "../../protocol/errors.ts"
 import { logToStdout } from "../log.ts"
 import { createDataPlane } from "./create-data-plane.ts"
 import type { LocalDataPlane, PreparedTable } from "./data-plane.ts"
@@ -90,7 +90,7 @@ process.on("message", ({ id, order }: WorkerRequest) => {
     (value) => reply({ id, value }),
     (error: unknown) => {
       const message = errorText(error)
-      const { status, code } = error instanceof Refusal ? error : { status: 500, code: "internal" }
+      const { status, code } = error instanceof RpcError ? error : { status: 500, code: "internal" }
       reply({ id, refused: { status, code, message } })
     },
   )

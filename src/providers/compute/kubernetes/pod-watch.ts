@@ -4,7 +4,7 @@ import { groupLabel, objectName } from "../../../lib/kubernetes-names.ts"
 import type { Clock } from "../../../ports/clock.ts"
 import type { ClusterApi } from "../../../ports/cluster-api.ts"
 import { portInside } from "../../../ports/containers.ts"
-import type { GroupMembers } from "../../../ports/router-wire.ts"
+import type { GroupMembers } from "../../../protocol/route-table.ts"
 import { ObjectCache } from "./object-cache.ts"
 
 /** A pod that has an IP address and has not exited. */

@@ -1,5 +1,5 @@
 import { join } from "node:path"
-import { routerHealthPath } from "../../../ports/router-wire.ts"
+import { routerHealthPath } from "../../../protocol/router-paths.ts"
 import { checkRules, serverOptions } from "./checks.ts"
 import { clientRules, forwardedRules } from "./forwarded.ts"
 import { type Hold, holdProgram, holdRules } from "./holding.ts"

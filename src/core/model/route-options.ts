@@ -1,0 +1,34 @@
+import type { Duration } from "./time.ts"
+
+/**
+ * The options that reach a router unchanged, each with the kind of its value. Their types, their validation and
+ * their place on the wire all derive from this table. A router without support for an option ignores it.
+ */
+export const routeOptions = {
+  /** A sticky client also stays on one instance of its pool. */
+  affinity: "flag",
+  /** IP addresses and ranges whose X-Forwarded headers are accepted. */
+  trustedProxies: "ipRanges",
+  /** The servers whose routers receive the traffic; absent: only the control plane's. */
+  routers: "names",
+  /** How long a request waits while the route has no pool; absent: it gets a 503 immediately. */
+  waitForPool: "duration",
+  /** How long streams stay open on an instance that has lost its traffic; absent: the router's limit. */
+  drainStreams: "duration",
+  /** How long the traffic of a new instance ramps up; absent: it arrives at once. */
+  slowStart: "duration",
+  /** Every request gets a 503 response with this HTML page, in ASCII. */
+  maintenance: "page",
+} as const satisfies Readonly<Record<string, keyof RouteOptionValues>>
+
+export type RouteOptionValues = {
+  readonly flag: true
+  readonly duration: Duration
+  readonly names: readonly string[]
+  readonly ipRanges: readonly string[]
+  readonly page: string
+}
+
+export type RouteOptions = {
+  readonly [K in keyof typeof routeOptions]?: RouteOptionValues[(typeof routeOptions)[K]] | undefined
+}

@@ -1,0 +1,219 @@
+import { chmod, rm } from "node:fs/promises"
+import {
+  type ClientRequest,
+  createServer,
+  request as httpRequest,
+  type IncomingMessage,
+  type RequestListener,
+  type RequestOptions,
+  type Server,
+  type ServerResponse,
+} from "node:http"
+import { Readable } from "node:stream"
+import { pipeline } from "node:stream/promises"
+import { errorText } from "../lib/error-text.ts"
+import { RemoteError, RpcError } from "./errors.ts"
+import { decodeError, encodeError, type Peer } from "./legacy/error-responses.ts"
+import { isRecord, type Read, type Reader } from "./readers.ts"
+
+export type Endpoint = `${"GET" | "POST" | "PUT"} /${string}`
+
+/** One call over HTTP. A response is JSON, or a tar archive if the handler returns a stream. */
+export type Method<Request = unknown, Response = unknown> = {
+  readonly endpoint: Endpoint
+  readonly request: Reader<Request>
+  readonly response: Reader<Response>
+  /** The request travels in the query instead of a JSON body, which leaves the body free for an upload. */
+  readonly inQuery?: true
+}
+
+export type Methods = Readonly<Record<string, Method>>
+
+export type Handlers<M extends Methods> = {
+  readonly [K in keyof M]: (
+    request: Read<M[K]["request"]>,
+    upload: Readable,
+  ) => Promise<Read<M[K]["response"]>>
+}
+
+/** A method together with its handler. */
+export type BoundMethod = Method & {
+  readonly handle: (message: unknown, upload: Readable) => Promise<unknown>
+}
+
+/** Opens requests to one agent or router. */
+export type Connection = {
+  readonly peer: Peer
+  readonly open: (options: RequestOptions) => ClientRequest
+  /** The error for when nothing listens at the peer's address. */
+  readonly unreachable: (cause: Error) => Error
+}
+
+export type RpcServer = { readonly close: () => Promise<void> }
+
+const archiveType = "application/x-tar"
+
+/** Rejects with a `RemoteError` if the peer responded with an error; after any other, the outcome is unknown. */
+export async function call<Request, Response>(
+  connection: Connection,
+  method: Method<Request, Response>,
+  request: NoInfer<Request>,
+  signal: AbortSignal,
+  upload?: Readable,
+): Promise<Response> {
+  const [verb, path] = method.endpoint.split(" ")
+  const options = { method: verb, path: method.inQuery ? `${path}?${queryOf(request)}` : path }
+  const body = upload ?? (method.inQuery ? undefined : JSON.stringify(request)) ?? ""
+  const response = await send(connection, options, body, signal)
+  const { peer } = connection
+  const { statusCode = 0, headers } = response
+  const message =
+    headers["content-type"] === archiveType
+      ? response
+      : await readJson(response, Number.POSITIVE_INFINITY).catch((error: unknown) => {
+          if (!(error instanceof RpcError)) throw error
+          throw new Error(`the ${peer} returned HTTP ${statusCode} with invalid JSON`)
+        })
+  if (statusCode !== 200) {
+    const error = decodeError(statusCode, message)
+    throw new RemoteError(peer, error.code, error.message)
+  }
+  try {
+    return method.response(message, "")
+  } catch (error) {
+    throw new Error(`the ${peer} sent an invalid response to ${method.endpoint}: ${errorText(error)}`)
+  }
+}
+
+/** Pairs each method of a table with its handler, which receives only valid requests. */
+export const bind = <M extends Methods>(methods: M, handlers: NoInfer<Handlers<M>>): readonly BoundMethod[] =>
+  Object.entries(methods).map(([name, method]) => {
+    // The type of `handlers` guarantees that the reader of the same name returns this handler's request.
+    const handler = handlers[name] as BoundMethod["handle"]
+    return { ...method, handle: (message, upload) => handler(method.request(message, ""), upload) }
+  })
+
+export type Service = {
+  readonly peer: Peer
+  readonly methods: readonly BoundMethod[]
+  readonly maxBodyBytes: number
+  /** Throws if this caller may not use the endpoint. */
+  readonly authorize?: (request: IncomingMessage, endpoint: string) => void
+}
+
+/** Serves the methods of a service on any HTTP or HTTPS server. */
+export function requestListener({ peer, methods, maxBodyBytes, authorize }: Service): RequestListener {
+  const byEndpoint = new Map<string, BoundMethod>(methods.map((method) => [method.endpoint, method]))
+  const dispatch = async (request: IncomingMessage): Promise<unknown> => {
+    const { pathname, searchParams } = new URL(request.url ?? "/", "http://localhost")
+    const endpoint = `${request.method} ${pathname}`
+    authorize?.(request, endpoint)
+    const method = byEndpoint.get(endpoint)
+    if (!method) {
+      const known = [...byEndpoint.keys()].join(", ")
+      throw new RpcError("unknown-method", `unknown endpoint ${endpoint}; this ${peer} serves ${known}`)
+    }
+    const message = method.inQuery ? Object.fromEntries(searchParams) : await readJson(request, maxBodyBytes)
+    return method.handle(message, request)
+  }
+  return (request, response) =>
+    void dispatch(request).then(
+      (result) => respond(response, 200, result),
+      (error: unknown) => {
+        const known = error instanceof RpcError ? error : new RpcError("internal", errorText(error))
+        const { status, body } = encodeError(peer, known)
+        respond(response, status, body)
+      },
+    )
+}
+
+/** Serves on a unix socket that only its owner can open. */
+export async function serveOnSocket(path: string, service: Service): Promise<RpcServer> {
+  await rm(path, { force: true })
+  // An upload may take longer than any fixed limit.
+  const server = createServer({ requestTimeout: 0 }, requestListener(service))
+  await new Promise<void>((resolve, reject) => server.once("error", reject).listen(path, resolve))
+  await chmod(path, 0o600)
+  return { close: () => closeServer(server) }
+}
+
+export const closeServer = (server: Server): Promise<void> =>
+  new Promise((resolve) => server.close(() => resolve()).closeAllConnections())
+
+/** Connections are not reused: older releases of Node 24 throw for an idle one that the peer closes. */
+export const overSocket =
+  (socketPath: string): Connection["open"] =>
+  (options) =>
+    httpRequest({ ...options, socketPath, agent: false })
+
+/** Undefined for an empty body. Throws an `RpcError` for one that is too large or not JSON. */
+export async function readJson(body: AsyncIterable<Buffer>, maxBytes: number): Promise<unknown> {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of body) {
+    bytes += chunk.length
+    if (bytes > maxBytes) throw new RpcError("too-large", `the request body is larger than ${maxBytes} bytes`)
+    chunks.push(chunk)
+  }
+  try {
+    return bytes === 0 ? undefined : JSON.parse(Buffer.concat(chunks).toString("utf8"))
+  } catch {
+    // The parser's message quotes the body, which may hold secrets.
+    throw new RpcError("bad-json", "the request body is not valid JSON")
+  }
+}
+
+function send(
+  connection: Connection,
+  options: RequestOptions,
+  body: string | Readable,
+  signal: AbortSignal,
+): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    // Without a length, Node would send the body of a GET unframed.
+    const headers =
+      typeof body === "string"
+        ? { "content-type": "application/json", "content-length": Buffer.byteLength(body) }
+        : { "content-type": archiveType }
+    // Given to the request as an option, the signal would make Node watch the request as a stream, too.
+    const outgoing = connection.open({ ...options, headers })
+    const cancel = (): void => void outgoing.destroy(asError(signal.reason))
+    signal.addEventListener("abort", cancel)
+    outgoing.on("close", () => signal.removeEventListener("abort", cancel))
+    outgoing.on("response", resolve)
+    outgoing.on("error", (error: NodeJS.ErrnoException) =>
+      reject(
+        error.code === "ENOENT" || error.code === "ECONNREFUSED" ? connection.unreachable(error) : error,
+      ),
+    )
+    if (signal.aborted) cancel()
+    if (typeof body === "string") outgoing.end(body)
+    else body.on("error", (error) => outgoing.destroy(error)).pipe(outgoing)
+  })
+}
+
+function respond(response: ServerResponse, status: number, body: unknown): void {
+  if (response.headersSent || response.destroyed) {
+    if (body instanceof Readable) body.destroy()
+  } else if (body instanceof Readable) {
+    response.writeHead(status, { "content-type": archiveType })
+    pipeline(body, response).catch(() => response.destroy())
+  } else {
+    const text = JSON.stringify(body ?? {})
+    response.writeHead(status, {
+      "content-type": "application/json",
+      "content-length": Buffer.byteLength(text),
+    })
+    response.end(text)
+  }
+}
+
+function queryOf(request: unknown): URLSearchParams {
+  const query = new URLSearchParams()
+  for (const [key, value] of Object.entries(isRecord(request) ? request : {}))
+    if (value !== undefined) query.set(key, String(value))
+  return query
+}
+
+const asError = (reason: unknown): Error =>
+  reason instanceof Error ? reason : new Error(`the request was cancelled: ${String(reason)}`)

@@ -3,6 +3,7 @@ import { join } from "node:path"
 import type { AppName, Digest } from "../core/model/ids.ts"
 import type { InstanceSpec } from "../core/state/effects.ts"
 import { readJson, writeAtomically } from "../lib/atomic-file.ts"
+import { SerialQueue } from "../lib/serial-queue.ts"
 
 type StoredState = {
   /** The highest known epoch of each application. Only the router checks the order within an epoch. */
@@ -24,7 +25,7 @@ const maxIds = 10_000
 export class AgentState {
   readonly #file: string
   #now: StoredState
-  #writing: Promise<void> = Promise.resolve()
+  readonly #writes = new SerialQueue()
 
   private constructor(file: string, now: StoredState) {
     this.#file = file
@@ -135,9 +136,6 @@ export class AgentState {
   }
 
   #save(): Promise<void> {
-    this.#writing = this.#writing
-      .catch(() => undefined)
-      .then(() => writeAtomically(this.#file, JSON.stringify(this.#now)))
-    return this.#writing
+    return this.#writes.run(() => writeAtomically(this.#file, JSON.stringify(this.#now)))
   }
 }

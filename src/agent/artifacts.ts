@@ -8,6 +8,7 @@ import { writeAtomically } from "../lib/atomic-file.ts"
 import { sha256 } from "../lib/file-hash.ts"
 import { nameOf, onDisk } from "../lib/file-names.ts"
 import { discard, isWithin, yielder } from "../lib/file-trees.ts"
+import { SerialQueue } from "../lib/serial-queue.ts"
 import type { Artifacts, ArtifactTransfer, ManifestEntry, SharedCopies } from "../ports/artifacts.ts"
 import {
   copyPrivately,
@@ -56,7 +57,7 @@ export function artifactFolder(dir: string): ArtifactFolder {
     await mkdir(dir, { recursive: true })
     const incoming = `${tree(digest)}.new-${process.pid}-${arrivals++}`
     await copyTree(folder, incoming, entries, shareThrough(storedIndex, { verify: true }))
-    await oneByOne(async () => {
+    await changes.run(async () => {
       await rename(incoming, tree(digest)).catch(async (error: NodeJS.ErrnoException) => {
         await discard(incoming)
         if (error.code !== "ENOTEMPTY" && error.code !== "EEXIST") throw error
@@ -67,12 +68,7 @@ export function artifactFolder(dir: string): ArtifactFolder {
     return { digest, bytes }
   }
   /** Additions and removals are serialized, so that a removal never sees a partial addition. */
-  let last: Promise<unknown> = Promise.resolve()
-  const oneByOne = <T>(act: () => Promise<T>): Promise<T> => {
-    const mine = last.then(act, act)
-    last = mine
-    return mine
-  }
+  const changes = new SerialQueue()
   const addedAt = async (digest: Digest): Promise<Instant | undefined> =>
     (await stat(manifestFile(digest)).catch(() => undefined))?.mtimeMs
   return {
@@ -130,7 +126,7 @@ export function artifactFolder(dir: string): ArtifactFolder {
     addedAt,
     async remove(digest, addedBefore) {
       const going = `${tree(digest)}.gone`
-      const bytes = await oneByOne(async () => {
+      const bytes = await changes.run(async () => {
         const at = await addedAt(digest)
         if (at !== undefined && at >= addedBefore) return undefined
         const known = await manifest(digest).catch(() => [])

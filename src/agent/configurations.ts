@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { type ConfigurationPayload, payloadFor } from "../core/model/configuration-payload.ts"
 import type { InstanceSpec } from "../core/state/effects.ts"
 import { readJson, writeAtomically } from "../lib/atomic-file.ts"
+import { SerialQueue } from "../lib/serial-queue.ts"
 
 const path = "/v1/configuration"
 
@@ -20,7 +21,7 @@ export class Configurations {
   readonly #file: string
   readonly #server: Server
   #stored: Stored
-  #writing: Promise<void> = Promise.resolve()
+  readonly #writes = new SerialQueue()
 
   private constructor(file: string, stored: Stored) {
     this.#file = file
@@ -67,7 +68,7 @@ export class Configurations {
       this.#server.close(() => resolve())
       this.#server.closeAllConnections()
     })
-    await this.#writing
+    await this.#writes.idle()
   }
 
   async #listen(port: number): Promise<void> {
@@ -103,8 +104,6 @@ export class Configurations {
 
   #save(stored: Stored): Promise<void> {
     this.#stored = stored
-    const write = () => writeAtomically(this.#file, JSON.stringify(stored))
-    this.#writing = this.#writing.then(write, write)
-    return this.#writing
+    return this.#writes.run(() => writeAtomically(this.#file, JSON.stringify(stored)))
   }
 }

@@ -5,7 +5,7 @@ import { promisify } from "node:util"
 import type { AppName } from "../../core/model/ids.ts"
 import { readJson, writeAtomically } from "../../lib/atomic-file.ts"
 import { errorText } from "../../lib/error-text.ts"
-import { Turns } from "../../lib/turns.ts"
+import { KeyedQueue } from "../../lib/serial-queue.ts"
 import type { BuildRuntime, NodeRuntimes, RuntimeRequest } from "../../ports/node-runtimes.ts"
 import { type InstalledNode, installedNodes } from "./installed.ts"
 import { type Declarations, firstSuitable, majorToFetch, requirementIn } from "./requirement.ts"
@@ -32,7 +32,7 @@ const majorOf = (version: string): number => Number.parseInt(version, 10)
 /** Chooses the Node of a build from the commit's own files, and finds the same one again for its instances. */
 export class ServerNodes implements NodeRuntimes {
   readonly #parts: NodeRuntimeParts
-  readonly #turns = new Turns()
+  readonly #queue = new KeyedQueue()
   readonly #fetchFailedAt = new Map<number, number>()
 
   constructor(parts: NodeRuntimeParts) {
@@ -95,7 +95,7 @@ export class ServerNodes implements NodeRuntimes {
     installed: readonly InstalledNode[],
   ): Promise<InstalledNode> {
     const file = join(this.#parts.dir, "node-versions.json")
-    return this.#turns.run("defaults", async () => {
+    return this.#queue.run("defaults", async () => {
       const stored = ((await readJson(file)) ?? {}) as Readonly<Record<AppName, number>>
       const known = Object.hasOwn(stored, app) ? stored[app] : hasArtifacts ? majorOf(own.version) : undefined
       const node = installed.find(({ version }) => majorOf(version) === known) ?? installed[0] ?? own
@@ -118,7 +118,7 @@ export class ServerNodes implements NodeRuntimes {
 
   #fetch(major: number, signal?: AbortSignal): Promise<void> {
     const { script, into } = this.#parts.fetch
-    return this.#turns.run(`fetch ${major}`, async () => {
+    return this.#queue.run(`fetch ${major}`, async () => {
       try {
         await mkdir(into, { recursive: true })
         const args = [join(into, `.node.v${major}`), String(major), String(major)]

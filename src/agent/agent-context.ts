@@ -1,0 +1,38 @@
+import type { KeyedQueue } from "../lib/serial-queue.ts"
+import type { ArtifactTransfer } from "../ports/artifacts.ts"
+import type { Compute } from "../ports/compute.ts"
+import type { Router } from "../ports/router.ts"
+import type { AgentState } from "./agent-state.ts"
+import type { ChangeSignal } from "./change-signal.ts"
+import type { Fencing } from "./fencing.ts"
+import type { InstanceSecrets } from "./instance-secrets.ts"
+import type { JobParts, Jobs } from "./jobs.ts"
+import type { ManagedGroups } from "./managed-groups.ts"
+import type { Tasks } from "./tasks.ts"
+
+export type AgentParts = JobParts & {
+  readonly server: string
+  readonly compute: Compute
+  readonly router: Router
+  /** Sends artifacts to other servers and receives theirs; absent: artifacts are not transferred. */
+  readonly transfer?: ArtifactTransfer | undefined
+  /** Maximum instances of all applications on this server; absent: as many as fit. */
+  readonly mostInstances?: number | undefined
+  /** The version of this program. */
+  readonly version?: string | undefined
+}
+
+/** The state that the parts of one agent share. */
+export type AgentContext = AgentParts & {
+  readonly state: AgentState
+  readonly fencing: Fencing
+  readonly changeSignal: ChangeSignal
+  readonly secrets: InstanceSecrets
+  readonly jobs: Jobs
+  readonly tasks: Tasks
+  readonly groups: ManagedGroups | undefined
+  /** By instance, job or artifact: a request retried after a lost response waits for the first attempt. */
+  readonly queue: KeyedQueue
+  /** Aborted once the agent may start nothing more. */
+  readonly shutdown: AbortSignal
+}

@@ -1,0 +1,148 @@
+import { join } from "node:path"
+import type { InstanceSpec } from "../core/state/effects.ts"
+import type { AgentInstance } from "../ports/agent.ts"
+import type { RunningInstance } from "../ports/compute.ts"
+import type { AgentContext } from "./agent-context.ts"
+import { ExitReasons } from "./exit-reasons.ts"
+import { logFields } from "./instance-launcher.ts"
+import { allJobs } from "./job-commands.ts"
+import { LogRetention } from "./log-retention.ts"
+import { memoryExceeded } from "./memory-limit.ts"
+import { Probe } from "./probes.ts"
+
+type Status = Pick<AgentInstance, "state" | "exit" | "probe">
+
+const checkIntervalMs = 500
+const firstCheckDelayMs = 20
+
+/** Watches the health, memory and logs of instances, even when no control plane is polling. */
+export class InstanceMonitor {
+  readonly #context: AgentContext
+  readonly #exitReasons: ExitReasons
+  readonly #logs: LogRetention
+  readonly #probes = new Map<string, Probe>()
+  /** The exit reasons of instances that were stopped for exceeding their memory. */
+  readonly #outOfMemory = new Map<string, string>()
+  readonly #stopping = new Set<string>()
+  readonly #timer = setInterval(() => this.#check(), checkIntervalMs)
+  #firstCheck: NodeJS.Timeout | undefined
+
+  constructor(context: AgentContext) {
+    this.#context = context
+    this.#exitReasons = new ExitReasons(context.dir, context.secrets)
+    this.#logs = new LogRetention(join(context.dir, "logs"), (id) =>
+      allJobs(context).some((job) => job.id === id),
+    )
+  }
+
+  /** The provider's instances, without tasks. */
+  async list(signal: AbortSignal): Promise<readonly RunningInstance[]> {
+    const { compute, tasks } = this.#context
+    return (await compute.list(signal)).filter(({ id }) => !tasks.has(id))
+  }
+
+  async describe(instances: readonly RunningInstance[]): Promise<readonly AgentInstance[]> {
+    await this.#exitReasons.readLogs(instances)
+    return instances.map((instance) => ({
+      id: instance.id,
+      app: this.#context.state.spec(instance.id)?.app ?? "",
+      address: instance.address,
+      startedAt: instance.startedAt,
+      memory: instance.memory,
+      cpuSeconds: instance.cpuSeconds,
+      differences: instance.differences,
+      ...warningsField(instance.warnings),
+      ...this.#watch(instance),
+    }))
+  }
+
+  /** Includes the members of groups. */
+  runningIds(instances: readonly RunningInstance[]): readonly string[] {
+    const own = instances.flatMap(({ id, state }) => (state === "running" ? [id] : []))
+    return [...own, ...(this.#context.groups?.running ?? [])]
+  }
+
+  /** Checks a new instance's health soon after its start, without waiting for the next poll. */
+  checkSoon(): void {
+    this.#firstCheck ??= setTimeout(() => {
+      this.#firstCheck = undefined
+      this.#check()
+    }, firstCheckDelayMs)
+  }
+
+  expectExit(id: string): void {
+    this.#stopping.add(id)
+  }
+
+  forget(id: string): void {
+    this.#probes.get(id)?.stop()
+    this.#probes.delete(id)
+    this.#stopping.delete(id)
+    this.#outOfMemory.delete(id)
+  }
+
+  close(): void {
+    clearInterval(this.#timer)
+    clearTimeout(this.#firstCheck)
+    for (const probe of this.#probes.values()) probe.stop()
+  }
+
+  #check(): void {
+    const { compute, groups, tasks, clock } = this.#context
+    const signal = AbortSignal.timeout(5_000)
+    void Promise.all([compute.list(signal), groups?.observe(signal)])
+      .then(([all]) => {
+        for (const instance of all) if (!tasks.has(instance.id)) this.#watch(instance)
+        if (!compute.continuesLogs) this.#logs.apply(this.runningIds(all), clock.now())
+      })
+      .catch(() => undefined)
+  }
+
+  /** Starts or stops the instance's probe as needed. */
+  #watch(instance: RunningInstance): Status {
+    const { state, clock, changeSignal } = this.#context
+    const spec = state.spec(instance.id)?.spec
+    if (instance.state === "ended" || !spec) return this.#ended(instance)
+    // On a virtual machine that boots first, the address is known only after the start.
+    if (instance.address === undefined) return { state: "starting", exit: undefined, probe: undefined }
+    const probe =
+      this.#probes.get(instance.id) ??
+      new Probe(instance.address, spec.run, clock, () => changeSignal.notify())
+    this.#probes.set(instance.id, probe)
+    this.#enforceMemoryLimit(instance, spec)
+    const { ready, everReady, said: message } = probe.health
+    return { state: ready ? "ready" : everReady ? "unready" : "starting", exit: undefined, probe: message }
+  }
+
+  #ended(instance: RunningInstance): Status {
+    const { id, exit } = instance
+    const { state, changeSignal, log } = this.#context
+    const because = this.#outOfMemory.get(id) ?? this.#exitReasons.of(instance)
+    const probe = this.#probes.get(id)
+    if (probe) {
+      // A serving instance may be terminating, so its traffic is moved immediately.
+      changeSignal.notify()
+      probe.stop()
+      this.#probes.delete(id)
+      const known = state.spec(id)
+      if (known && !this.#stopping.has(id))
+        log?.warn(
+          logFields(known.app, known.spec),
+          `an instance exited unexpectedly: ${because ?? exit?.because}`,
+        )
+    }
+    return { state: "ended", exit: exit && because ? { ...exit, because } : exit, probe: undefined }
+  }
+
+  /** Stops an instance that exceeds its memory, before its neighbours are harmed. */
+  #enforceMemoryLimit({ id, memory }: RunningInstance, spec: InstanceSpec): void {
+    const reason = memoryExceeded(memory, spec.run.memory)
+    if (reason === undefined || this.#outOfMemory.has(id)) return
+    this.#outOfMemory.set(id, reason)
+    // If the instance could not be stopped, the next check tries again.
+    this.#context.compute.stop(id, 0, AbortSignal.timeout(10_000)).catch(() => this.#outOfMemory.delete(id))
+  }
+}
+
+export const warningsField = (warnings: readonly string[] = []): Pick<AgentInstance, "warnings"> =>
+  warnings.length > 0 ? { warnings } : {}

@@ -3,7 +3,7 @@ import { join } from "node:path"
 import type { Digest, GroupId } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { errorText } from "../../lib/error-text.ts"
-import { Turns } from "../../lib/turns.ts"
+import { KeyedQueue } from "../../lib/serial-queue.ts"
 import { type AwsSettings, machineImagesFile } from "../../ports/aws-settings.ts"
 import type { GroupRequest, Groups, RunningGroup } from "../../ports/compute.ts"
 import type { Fence } from "../../ports/router.ts"
@@ -42,7 +42,7 @@ type Removal = { attemptedAt: Instant /** The last time that a part was still th
  */
 export class AutoScalingGroups implements Groups {
   readonly #parts: GroupParts
-  readonly #turns = new Turns()
+  readonly #queue = new KeyedQueue()
   readonly #removals = new Map<GroupId, Removal>()
   readonly #removalProblems = new Map<GroupId, string>()
 
@@ -54,7 +54,7 @@ export class AutoScalingGroups implements Groups {
     const { account } = this.#parts
     await account.refresh()
     for (const id of this.#removals.keys())
-      if (!this.#turns.isBusy(id)) void this.remove(id).catch(() => undefined)
+      if (!this.#queue.isBusy(id)) void this.remove(id).catch(() => undefined)
     return account.inventory.list()
   }
 
@@ -64,11 +64,11 @@ export class AutoScalingGroups implements Groups {
       this.#apply(group, app).catch((error: unknown) => {
         throw translated(error, `the group ${group.id} could not be applied`)
       })
-    return this.#turns.run(group.id, () => this.#parts.account.withCooldown(group.id, attempt))
+    return this.#queue.run(group.id, () => this.#parts.account.withCooldown(group.id, attempt))
   }
 
   remove(id: GroupId): Promise<void> {
-    return this.#turns.run(id, async () => {
+    return this.#queue.run(id, async () => {
       try {
         await this.#remove(id)
       } catch (error) {

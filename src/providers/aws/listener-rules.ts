@@ -1,6 +1,6 @@
 import type { Instant } from "../../core/model/time.ts"
 import type { RouteSpec } from "../../core/state/effects.ts"
-import { Turns } from "../../lib/turns.ts"
+import { KeyedQueue } from "../../lib/serial-queue.ts"
 import type { Account } from "./account.ts"
 import { translated } from "./errors.ts"
 import { regionOfArn, settingsOf, tag, tagsOf } from "./names.ts"
@@ -10,7 +10,7 @@ import { type RulePlan, routingOf, ruleActions } from "./rule-actions.ts"
 export class ListenerRules {
   readonly #account: Account
   readonly #routes: () => readonly RouteSpec[]
-  readonly #turns = new Turns()
+  readonly #queue = new KeyedQueue()
   readonly #synced = new Map<string, { readonly plan: string; readonly at: Instant }>()
 
   constructor(account: Account, routes: () => readonly RouteSpec[]) {
@@ -38,7 +38,7 @@ export class ListenerRules {
 
   /** Updates the rule if its plan has changed, and reverts external changes every few polls. */
   sync(rule: string): Promise<void> {
-    return this.#turns.run(rule, () =>
+    return this.#queue.run(rule, () =>
       this.#sync(rule).catch((error: unknown) => {
         this.#synced.delete(rule)
         throw translated(error, "the listener rule could not be updated")

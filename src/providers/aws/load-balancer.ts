@@ -4,7 +4,7 @@ import type { GroupId } from "../../core/model/ids.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { RouteSpec } from "../../core/state/effects.ts"
 import { errorText } from "../../lib/error-text.ts"
-import { Turns } from "../../lib/turns.ts"
+import { KeyedQueue } from "../../lib/serial-queue.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
 import type {
   Applied,
@@ -45,7 +45,7 @@ export class LoadBalancer implements RouterConnection {
   readonly #account: Account
   readonly #counters: RouteCounters
   readonly #writer: StateWriter
-  readonly #turns = new Turns()
+  readonly #queue = new KeyedQueue()
   readonly #boot = randomUUID()
   readonly #pollTimer: NodeJS.Timeout
   /** Saved before AWS is called, so that a new agent never restores older weights. */
@@ -83,7 +83,7 @@ export class LoadBalancer implements RouterConnection {
   }
 
   setRoutes(fence: Fence, routes: readonly RouteSpec[]): Promise<Applied> {
-    return this.#turns.run(fence.app, async () => {
+    return this.#queue.run(fence.app, async () => {
       const refusal = refusalOf(this.#tables, fence, routes, routeProblem)
       if (refusal) return refusal
       for (const { route, platform } of routes) await this.rules.checkAllowed(ruleOf(platform), route)
@@ -134,7 +134,7 @@ export class LoadBalancer implements RouterConnection {
 
   async close(): Promise<void> {
     clearInterval(this.#pollTimer)
-    await this.#turns.idle()
+    await this.#queue.idle()
   }
 
   #isDrained(app: string, group: GroupId, drain: Duration): boolean {
@@ -167,8 +167,8 @@ export class LoadBalancer implements RouterConnection {
 
   #poll(): void {
     for (const app of Object.keys(this.#tables.apps))
-      if (!this.#turns.isBusy(app))
-        this.#turns
+      if (!this.#queue.isBusy(app))
+        this.#queue
           .run(app, () => this.#follow(app))
           .catch((error: unknown) => this.#problems.set(app, errorText(error)))
   }

@@ -4,6 +4,7 @@ import { join, posix } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import type { AppName, RegionName } from "../../core/model/ids.ts"
 import { discard, isWithin } from "../../lib/file-trees.ts"
+import { SerialQueue } from "../../lib/serial-queue.ts"
 import { containerUid, type DataVolume } from "../../ports/containers.ts"
 import { type Repair, repairTree } from "./data-ownership.ts"
 import { hiddenOutput, recordSeed } from "./hidden-output.ts"
@@ -36,7 +37,7 @@ type Writers = { readonly group: number | undefined } | "containers"
 export class DataFolders {
   readonly #root: string
   /** One start at a time: two that create the same folder would each write to their own copy. */
-  #turn: Promise<unknown> = Promise.resolve()
+  readonly #queue = new SerialQueue()
 
   readonly #repairs = new Map<string, Promise<void>>()
   /** The warnings for the last image of each folder, since copying files out of an image is slow. */
@@ -58,7 +59,7 @@ export class DataFolders {
     hasGroups: boolean,
     otherWriters: ReadonlySet<number> = new Set(),
   ): Promise<{ readonly owner: number | undefined; readonly warnings: readonly string[] }> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const home = join(this.#root, app, region)
       await mkdir(home, { recursive: true, mode: 0o711 })
       // Instances must traverse this folder, which containers left closed.
@@ -94,7 +95,7 @@ export class DataFolders {
     folders: readonly string[],
     image: ImageFiles,
   ): Promise<{ readonly mounts: readonly DataVolume[]; readonly warnings: readonly string[] }> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const home = join(this.#root, app, region)
       await mkdir(home, { recursive: true, mode: 0o711 })
       // The container's user does not exist on this machine, so this folder keeps other users out.
@@ -130,7 +131,7 @@ export class DataFolders {
     folders: readonly string[],
     image: ImageFiles,
   ): Promise<readonly DataVolume[]> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const mounts = folders.map((folder, index) => ({
         kept: posix.join(writableRoot, instance, String(index)),
         at: posix.join("/", image.workingFolder, folder),
@@ -160,12 +161,6 @@ export class DataFolders {
     await (repair.isNeeded(top)
       ? done
       : Promise.race([done, setTimeout(longestRepairMs, undefined, { ref: false })]))
-  }
-
-  #inTurn<T>(act: () => Promise<T>): Promise<T> {
-    const mine = this.#turn.then(act)
-    this.#turn = mine.catch(() => undefined)
-    return mine
   }
 
   async #groupOf(home: string): Promise<number> {

@@ -15,7 +15,7 @@ const limits = { timeoutMs: 4_000, responseBytes: 50 * 1024 * 1024 }
 const maxSamples = 200_000
 /** A client disconnect counts as a failure after this many seconds, and as a cancellation before. */
 const cancelled = "499"
-const timeoutMs = 5
+const clientTimeoutSeconds = 5
 
 type Page = Omit<GatewayCounters, "at">
 
@@ -122,7 +122,7 @@ function bucketsOf(samples: readonly Sample[]): Cumulative {
 
 /** Requests that certainly took longer than clients have patience. */
 function lateIn(buckets: Cumulative): number {
-  const soon = buckets.find(({ le }) => le >= timeoutMs)?.count ?? 0
+  const soon = buckets.find(({ le }) => le >= clientTimeoutSeconds)?.count ?? 0
   return (buckets.at(-1)?.count ?? 0) - soon
 }
 

@@ -39,7 +39,7 @@ export type SystemQuery = {
 export type InstanceValue = { readonly instance: string; readonly value: unknown; readonly at?: Instant }
 
 /** How long to back off if a rate-limit response specifies no delay. */
-const defaultBackoffMs = 60
+const defaultBackoffSeconds = 60
 
 /** A source that returns per-instance values for a cohort in one query. Sends nothing while rate limited. */
 export function querySystem(
@@ -136,9 +136,9 @@ const tooMany = (seconds: number): string => `rate limited for ${seconds}s; incr
 
 /** Seconds, or a date as HTTP writes it. */
 function secondsOf(retryAfter: string | undefined): number {
-  const seconds = Number(retryAfter ?? defaultBackoffMs)
+  const seconds = Number(retryAfter ?? defaultBackoffSeconds)
   const pause = Number.isNaN(seconds) ? (Date.parse(retryAfter ?? "") - Date.now()) / 1_000 : seconds
-  return Number.isFinite(pause) ? Math.max(1, Math.ceil(pause)) : defaultBackoffMs
+  return Number.isFinite(pause) ? Math.max(1, Math.ceil(pause)) : defaultBackoffSeconds
 }
 
 const excerpt = (text: string): string => text.replace(/\s+/g, " ").trim().slice(0, 200) || "nothing"

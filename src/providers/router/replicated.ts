@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises"
 import { join } from "node:path"
 import { errorText } from "../../lib/error-text.ts"
 import { appendLines, readLines } from "../../lib/segmented-log.ts"
+import { SerialQueue } from "../../lib/serial-queue.ts"
 import type { Clock } from "../../ports/clock.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
 import type { Released, RouterConnection, RouterState } from "../../ports/router.ts"
@@ -37,7 +38,8 @@ export function replicatedRouter(parts: ReplicatedRouterParts): RouterConnection
   let saving: Promise<void> | undefined
   let savedVersion: string | undefined
   let storageProblem: string | undefined
-  let collecting: Promise<unknown> = rm(parts.logDir, { recursive: true, force: true })
+  const collecting = new SerialQueue()
+  void collecting.run(() => rm(parts.logDir, { recursive: true, force: true }))
 
   /** A primary on an empty disk gets its tables back before it is used. Its certificates are files of the agent. */
   const restored = (): Promise<void> => {
@@ -130,8 +132,7 @@ export function replicatedRouter(parts: ReplicatedRouterParts): RouterConnection
         // Each line starts with its time.
         if (lines.length > 0) await appendLines(dir, Buffer.from(lines.sort().join("")), maxLogBytes)
       }
-      collecting = collecting.then(collect, collect)
-      await collecting
+      await collecting.run(collect)
       return readLines(dir, from)
     },
     async close() {

@@ -53,7 +53,7 @@ describe("the memory of the HAProxy driver", () => {
       writeFileSync(join(dir, "book.json"), torn)
       const { routing: found, degraded } = loadRoutingState(dir, emptyRoutingState)
       expect(found).toEqual(routing(1))
-      expect(degraded).toBe("book.json is corrupt: started from book.prev.json")
+      expect(degraded).toBe("book.json is damaged (checksum mismatch); serving from book.prev.json")
     }
   })
 

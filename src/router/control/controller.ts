@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { errorText } from "../../lib/error-text.ts"
+import { SerialQueue } from "../../lib/serial-queue.ts"
 import { RpcError } from "../../protocol/errors.ts"
 import type { Fence, GroupMembers, RouteTable, TableUpdate } from "../../protocol/route-table.ts"
 import type { ReleaseResult, RouterSnapshot } from "../../protocol/router.ts"
@@ -55,7 +56,7 @@ export class Controller {
   #degraded: string | undefined
   #unsaved: string | undefined
   #unheard: string | undefined
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #queue = new SerialQueue()
   readonly #deadMan: number | undefined
   readonly #releasesFrom: number
   readonly #shared: SharedAddresses
@@ -118,7 +119,7 @@ export class Controller {
 
   /** Opens all listeners that can be opened; called again while some cannot. */
   listen(): Promise<void> {
-    return this.#inTurn(() => this.#openListeners())
+    return this.#queue.run(() => this.#openListeners())
   }
 
   async #openListeners(): Promise<void> {
@@ -131,7 +132,7 @@ export class Controller {
 
   /** Catches up with another router. Tables that are newer here stay. */
   restore(snapshot: RouterSnapshot): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const before = allRoutes(this.#routingState)
       this.#routingState = mergeSnapshot(this.#routingState, snapshot)
       if (snapshot.certificates) await this.#certificates?.import(snapshot.certificates)
@@ -149,7 +150,7 @@ export class Controller {
   }
 
   #followMembers(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const before = this.#corrections
       const routes = this.#effective()
       if (this.#corrections === before) return
@@ -190,7 +191,7 @@ export class Controller {
     if (this.#discovery.members) await this.#followMembers()
     if (this.#deadMan === undefined || this.#isSilent) return
     const deadMan = this.#deadMan
-    await this.#inTurn(async () => {
+    await this.#queue.run(async () => {
       if (performance.now() - this.#lastContactAt < deadMan) return
       this.#isSilent = true
       this.#outdated = new Set(replicated(this.#routingState))
@@ -205,7 +206,7 @@ export class Controller {
     if (!this.#isSilent) return
     this.#isSilent = false
     this.#log("info", "the control plane is reachable again: restored the latest routing table", {})
-    void this.#inTurn(() => this.#dataPlane.apply(this.#effective())).catch(() => undefined)
+    void this.#queue.run(() => this.#dataPlane.apply(this.#effective())).catch(() => undefined)
   }
 
   /** Sets the table of a standalone router. */
@@ -215,14 +216,14 @@ export class Controller {
   }
 
   fence(app: string, epoch: number): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       this.#routingState = raiseFence(this.#routingState, app, epoch)
       await this.#save()
     })
   }
 
   setTable(command: TableUpdate): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const before = allRoutes(this.#routingState)
       const next = replaceTable(this.#routingState, command)
       const prepared = await this.#dataPlane.prepare(this.#wanted(next))
@@ -247,7 +248,7 @@ export class Controller {
   }
 
   release(command: Fence, instance: string, deadlineMs: number | undefined): Promise<ReleaseResult> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       checkFence(this.#routingState, command)
       if (!isReleased(this.#routingState, instance)) {
         const weight = weightOf(instance, allRoutes(this.#routingState))
@@ -354,12 +355,6 @@ export class Controller {
     }
     this.#saved = routingState
     this.#unsaved = undefined
-  }
-
-  #inTurn<T>(command: () => Promise<T>): Promise<T> {
-    const mine = this.#last.then(command, command)
-    this.#last = mine.catch(() => undefined)
-    return mine
   }
 }
 

@@ -1,5 +1,5 @@
 import { type ClientHttp2Session, connect } from "node:http2"
-import { isExhaustion, type UpstreamFailure } from "../proxy/instance-side.ts"
+import { failureOfConnecting, type UpstreamFailure } from "../proxy/instance-side.ts"
 import { maxSessionMemory, sessionWindow, streamWindow } from "./flow-control.ts"
 
 type Request = { connected(): void; fail(failure: UpstreamFailure, because: string): void }
@@ -36,10 +36,8 @@ export class InstanceSession {
         if (at < this.maxStreams) request.connected()
         else request.fail("unprocessed", "it accepts no more streams")
     })
-    this.http2.on("error", (error) =>
-      this.#closed(isExhaustion(error) ? "exhausted" : "connect", error.message),
-    )
-    this.http2.on("close", () => this.#closed("connect", "the connection was closed"))
+    this.http2.on("error", (error) => this.#closed(failureOfConnecting(error), error.message))
+    this.http2.on("close", () => this.#closed("connect-broken", "the connection was closed"))
   }
 
   get hasCapacity(): boolean {

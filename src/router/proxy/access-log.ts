@@ -2,6 +2,7 @@ import { readdir } from "node:fs/promises"
 import { join } from "node:path"
 import { errorText } from "../../lib/error-text.ts"
 import { appendLines, removeLinesBefore } from "../../lib/segmented-log.ts"
+import { SerialQueue } from "../../lib/serial-queue.ts"
 import type { Template } from "../endpoints/path-templates.ts"
 import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
@@ -42,7 +43,7 @@ export class AccessLog {
   readonly #log: Log
   readonly #batches = new Map<string, Batch>()
   readonly #labels = new WeakMap<Member | Route, string>()
-  #writing: Promise<void> = Promise.resolve()
+  readonly #writes = new SerialQueue()
   #queued = 0
   #dropped = 0
   #problem: string | undefined
@@ -111,7 +112,7 @@ export class AccessLog {
   /** Resolves when all lines so far are written or dropped. */
   flush(): Promise<void> {
     for (const [app, batch] of this.#batches) this.#write(app, batch)
-    return this.#writing
+    return this.#writes.idle()
   }
 
   tick(now: number): void {
@@ -125,14 +126,14 @@ export class AccessLog {
     }
     if (now - this.#sweptAt < hour) return
     this.#sweptAt = now
-    this.#writing = this.#writing.then(() => this.#sweep()).catch(() => undefined)
+    this.#writes.run(() => this.#sweep()).catch(() => undefined)
   }
 
   /** One write at a time, so that a stalled disk occupies only one thread. */
   #write(app: string, { text, pieces, lines }: Batch): void {
     this.#batches.delete(app)
     const bytes = Buffer.concat([...pieces, Buffer.from(text, "latin1")])
-    this.#writing = this.#writing.then(async () => {
+    void this.#writes.run(async () => {
       await appendLines(join(this.#dir, app.replace(/[^\w-]/g, "_")), bytes, this.#maxBytes).catch(
         (error: unknown) => {
           this.#dropped += lines

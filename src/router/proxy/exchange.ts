@@ -9,11 +9,11 @@ import { Assignment } from "./assignment.ts"
 import type { ClientSide } from "./client-side.ts"
 import type { Slot } from "./dense-set.ts"
 import type { InFlight } from "./instance.ts"
-import type { InstanceSide, Receiver, UpstreamFailure } from "./instance-side.ts"
+import { type InstanceSide, isConnectFailure, type Receiver, type UpstreamFailure } from "./instance-side.ts"
 import type { ProxyContext, Ticking } from "./proxy-context.ts"
 import { RecordedBody } from "./recorded-body.ts"
 import { RequestRecord } from "./request-record.ts"
-import { connectTimedOut, isNoResponse, isSafeToRetry, mayTryAgain } from "./retry.ts"
+import { isSafeToRetry, mayTryAgain } from "./retry.ts"
 import type { Member, Route } from "./route.ts"
 import { openTunnel } from "./tunnel.ts"
 
@@ -271,25 +271,29 @@ export class Exchange implements Receiver, Ticking {
     if (!upstream || !member) return
     if (failure === "exhausted")
       return this.#abort(503, failure, `this router cannot open another connection: ${because}`)
-    if (failure === "connect") {
-      const isSilent = !because.includes("ECONNREFUSED")
+    if (isConnectFailure(failure)) {
+      const isSilent = failure !== "connect-refused"
       member.instance.passive.unreachable(this.#context.coarse(), this.#context.limits, isSilent)
     }
-    if (failure === "connect" || failure === "silent") this.#tried.push(member)
+    if (isConnectFailure(failure) || failure === "silent") this.#tried.push(member)
     if (failure === "bad-response") this.#record.invalidResponse(member, because)
     if (this.#phase === "responding") {
       this.#record.broke("reset")
       this.#breakOff()
     }
     // A server action that was sent may have run, so it is never sent again.
-    else if (this.#isAssetFallback || (this.#assignment.isFallback && failure === "connect"))
+    else if (this.#isAssetFallback || (this.#assignment.isFallback && isConnectFailure(failure)))
       this.#tryNextRelease()
-    else if (!this.#retry(failure, because, upstream, member))
-      this.#fail(502, failure, `the instance did not respond: ${because}`)
+    else if (!this.#retry(failure, upstream, member))
+      this.#fail(
+        502,
+        isConnectFailure(failure) ? "connect" : failure,
+        `the instance did not respond: ${because}`,
+      )
   }
 
   /** Starts another attempt if that is safe. The failed one is an error unless it is excused and another starts. */
-  #retry(failure: UpstreamFailure, because: string, upstream: InstanceSide, member: Member): boolean {
+  #retry(failure: UpstreamFailure, upstream: InstanceSide, member: Member): boolean {
     const again = mayTryAgain({
       failure,
       attempts: this.#attempts,
@@ -300,10 +304,11 @@ export class Exchange implements Receiver, Ticking {
       replays: this.#context.replays.active,
       underWay: this.#context.underWay.size,
     })
-    const error = failure === "connect" ? "connect" : "reset"
+    const error = isConnectFailure(failure) ? "connect" : "reset"
     // Routes have health checks if their instances run on other machines, which can be lost.
     const isExcused =
-      failure !== "connect" || (this.#route.table.health !== undefined && isNoResponse(because))
+      !isConnectFailure(failure) ||
+      (this.#route.table.health !== undefined && failure === "connect-no-response")
     if (!again || !isExcused) this.#record.failed(error)
     if (!again) return false
     this.#endAttempt()
@@ -333,7 +338,8 @@ export class Exchange implements Receiver, Ticking {
     if (this.#phase === "held") {
       this.#route.leaveQueue(this)
       this.go()
-    } else if (this.#phase === "connecting") this.failed("connect", connectTimedOut)
+    } else if (this.#phase === "connecting")
+      this.failed("connect-no-response", "it did not accept the connection in time")
     else if (isResponding && !this.#blocked && this.#bodyDone) {
       this.#record.broke("timeout")
       this.#breakOff()

@@ -44,16 +44,33 @@ export interface ConnectionPool {
   dropIdle(): void
 }
 
+/** No connection was established: the instance's machine refused it, nothing responded, or it was closed. */
+export type ConnectFailure = "connect-refused" | "connect-no-response" | "connect-broken"
+
 /**
  * `silent`: the instance responds to nothing. `exhausted`: this machine lacks files, ports or memory.
  * `unprocessed`: an HTTP/2 instance guarantees that it has not handled the request.
  */
-export type UpstreamFailure = "connect" | "reset" | "bad-response" | "silent" | "exhausted" | "unprocessed"
+export type UpstreamFailure =
+  | ConnectFailure
+  | "reset"
+  | "bad-response"
+  | "silent"
+  | "exhausted"
+  | "unprocessed"
+
+export const isConnectFailure = (failure: UpstreamFailure): failure is ConnectFailure =>
+  failure === "connect-refused" || failure === "connect-no-response" || failure === "connect-broken"
 
 const ofThisMachine = new Set(["EMFILE", "ENFILE", "EADDRNOTAVAIL", "ENOBUFS", "ENOMEM"])
+const withoutResponse = new Set(["EHOSTUNREACH", "EHOSTDOWN", "ENETUNREACH", "ETIMEDOUT"])
 
-export const isExhaustion = (error: Error): boolean =>
-  "code" in error && typeof error.code === "string" && ofThisMachine.has(error.code)
+/** Classifies the error of a connection attempt by its system error code. */
+export function failureOfConnecting({ code = "" }: NodeJS.ErrnoException): ConnectFailure | "exhausted" {
+  if (ofThisMachine.has(code)) return "exhausted"
+  if (withoutResponse.has(code)) return "connect-no-response"
+  return code === "ECONNREFUSED" ? "connect-refused" : "connect-broken"
+}
 
 /** Receives the response on a connection. `ended`, `upgraded` and `failed` are final. */
 export interface Receiver {

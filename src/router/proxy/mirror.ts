@@ -4,7 +4,7 @@ import type { ResponseHead } from "../http/response-head.ts"
 import type { Origin } from "../http/write-head.ts"
 import type { Slot } from "./dense-set.ts"
 import type { InFlight } from "./instance.ts"
-import type { InstanceSide, Receiver, UpstreamFailure } from "./instance-side.ts"
+import { type InstanceSide, isConnectFailure, type Receiver, type UpstreamFailure } from "./instance-side.ts"
 import { type MirrorCounters, MirrorPair } from "./mirror-counters.ts"
 import type { ProxyContext, Ticking } from "./proxy-context.ts"
 import type { Member, Route } from "./route.ts"
@@ -133,7 +133,7 @@ class Copy implements Receiver, Ticking {
       this.#leave()
       return
     }
-    this.#lost(failure === "connect" ? "connect" : "reset")
+    this.#lost(isConnectFailure(failure) ? "connect" : "reset")
   }
 
   tick(now: number): void {

@@ -193,7 +193,7 @@ describe("a retry", () => {
   })
 
   it("is for every request that was never sent, at most twice", () => {
-    const unsent = { ...sent, failure: "connect", isSafe: false, wasReused: false } as const
+    const unsent = { ...sent, failure: "connect-refused", isSafe: false, wasReused: false } as const
     expect(mayTryAgain({ ...unsent, attempts: 2 })).toBe(true)
     expect(mayTryAgain({ ...unsent, attempts: 3 })).toBe(false)
     expect(mayTryAgain({ ...unsent, bodyStarted: true })).toBe(false)

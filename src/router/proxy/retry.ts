@@ -1,16 +1,10 @@
 import type { RequestHead } from "../http/request-head.ts"
-import type { UpstreamFailure } from "./instance-side.ts"
+import { isConnectFailure, type UpstreamFailure } from "./instance-side.ts"
 
 /** Whether a request may be sent again although the instance may have handled it. */
 export const isSafeToRetry = (head: RequestHead): boolean =>
   (head.method === "GET" || head.method === "HEAD" || head.method === "OPTIONS") &&
   head.framing.kind === "none"
-
-export const connectTimedOut = "it did not accept the connection in time"
-
-/** Whether nothing responded to a connection attempt, as opposed to a machine that refused it. */
-export const isNoResponse = (because: string): boolean =>
-  because === connectTimedOut || /\bE(HOSTUNREACH|HOSTDOWN|NETUNREACH|TIMEDOUT)\b/.test(because)
 
 const maxAttempts = 3
 const leastBudget = 10
@@ -36,7 +30,7 @@ export type Attempt = {
  */
 export function mayTryAgain(attempt: Attempt): boolean {
   if (attempt.attempts >= maxAttempts) return false
-  if (attempt.failure === "connect" || attempt.failure === "unprocessed") return !attempt.bodyStarted
+  if (isConnectFailure(attempt.failure) || attempt.failure === "unprocessed") return !attempt.bodyStarted
   // A cut-off machine's requests are spread over all other instances, so no limit is needed.
   if (attempt.failure === "silent") return attempt.isSafe && !attempt.sawBytes
   if (attempt.failure !== "reset" || !attempt.wasReused || attempt.sawBytes || !attempt.isSafe) return false

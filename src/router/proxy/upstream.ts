@@ -7,7 +7,12 @@ import { readBatch, type SocketEvent, type SocketReader } from "../http/read-bat
 import { readBuffer, retained } from "../http/read-buffer.ts"
 import { RequestWriter } from "../http/request-writer.ts"
 import { type ResponseHead, readResponseHead } from "../http/response-head.ts"
-import { type InstanceSide, isExhaustion, type Receiver, type UpstreamFailure } from "./instance-side.ts"
+import {
+  failureOfConnecting,
+  type InstanceSide,
+  type Receiver,
+  type UpstreamFailure,
+} from "./instance-side.ts"
 
 const maxInterim = 16
 
@@ -110,9 +115,9 @@ export class Upstream implements InstanceSide, SocketReader {
     if (Buffer.isBuffer(what)) this.#arrived(what)
     else if (what === "end") this.#finished()
     else if (what === "close")
-      this.#fail(this.#isConnected ? "reset" : "connect", "the connection was closed")
+      this.#fail(this.#isConnected ? "reset" : "connect-broken", "the connection was closed")
     else if (this.#isConnected) this.#fail("reset", what.message)
-    else this.#fail(isExhaustion(what) ? "exhausted" : "connect", what.message)
+    else this.#fail(failureOfConnecting(what), what.message)
   }
 
   /** Uses the connection for one request. `connected` is called immediately if it is open already. */

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { formatAddress, parseAddress } from "../../lib/address.ts"
 import { errorText } from "../../lib/error-text.ts"
+import { SerialQueue } from "../../lib/serial-queue.ts"
 import type { RouteTable } from "../../protocol/route-table.ts"
 import type { RouteStats, Stats } from "../../protocol/router.ts"
 import { freePort } from "../control/free-port.ts"
@@ -48,7 +49,7 @@ export class WorkerPool implements DataPlane {
   #addresses: ReadonlyMap<string, string> = new Map()
   /** Counts of workers that have exited. */
   #before: Readonly<Record<string, RouteStats>> = {}
-  #turn: Promise<unknown> = Promise.resolve()
+  readonly #queue = new SerialQueue()
   #ending = false
   readonly #timer: NodeJS.Timeout
 
@@ -286,14 +287,8 @@ export class WorkerPool implements DataPlane {
     return { ...want, listen: formatAddress({ host: parsed.host, port }) }
   }
 
-  async #takeTurn(): Promise<() => void> {
-    const before = this.#turn
-    let release = () => {}
-    this.#turn = new Promise<void>((resolve) => {
-      release = resolve
-    })
-    await before
-    return release
+  #takeTurn(): Promise<() => void> {
+    return new Promise((begin) => void this.#queue.run(() => new Promise<void>((end) => begin(end))))
   }
 }
 

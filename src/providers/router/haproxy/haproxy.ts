@@ -3,6 +3,7 @@ import { mkdirSync } from "node:fs"
 import { join, resolve } from "node:path"
 import type { RouteSpec } from "../../../core/state/effects.ts"
 import { errorText } from "../../../lib/error-text.ts"
+import { SerialQueue } from "../../../lib/serial-queue.ts"
 import type { Counters, MirrorCounters, RouterCounters } from "../../../ports/counters.ts"
 import type {
   Applied,
@@ -62,7 +63,7 @@ export class Haproxy implements RouterConnection {
   #uncertified: string | undefined
   /** Whether HAProxy has the complete current state. */
   #isSettled = false
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #queue = new SerialQueue()
   #pollTimer: NodeJS.Timeout | undefined
 
   private constructor(dir: string, routing: RoutingState, degraded: string | undefined, lua: boolean) {
@@ -98,14 +99,14 @@ export class Haproxy implements RouterConnection {
     const router = new Haproxy(dir, { ...routing, secret }, degraded, lua)
     await router.#log.listen()
     try {
-      await router.#inTurn(() => router.#poll())
+      await router.#queue.run(() => router.#poll())
     } catch (error) {
       await router.close()
       throw error
     }
     router.#pollTimer = setInterval(() => {
       // A failed step is repeated at the next poll; until then, every command reports the problem.
-      void router.#inTurn(() => router.#poll()).catch(() => undefined)
+      void router.#queue.run(() => router.#poll()).catch(() => undefined)
     }, pollIntervalMs)
     // The timer does not keep the process alive.
     router.#pollTimer.unref()
@@ -113,7 +114,7 @@ export class Haproxy implements RouterConnection {
   }
 
   fence(app: string, epoch: number): Promise<Applied> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const next = fenced(this.#routing, app, epoch)
       if ("kind" in next) return next
       if (next !== this.#routing) await this.#writer.save(next)
@@ -123,7 +124,7 @@ export class Haproxy implements RouterConnection {
   }
 
   setRoutes(fence: Fence, routes: readonly RouteSpec[]): Promise<Applied> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const refusal = refusalOf(this.#routing, fence, routes, routeProblem)
       if (refusal) return refusal
       const found = await addressesFor(this.#routing, fence.app, routes)
@@ -138,7 +139,7 @@ export class Haproxy implements RouterConnection {
   }
 
   release(fence: Fence, instance: string, drain: number): Promise<Released> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const late = staleFence(this.#routing, fence)
       if (late) throw new Error(`the router refused: ${late.because}`)
       if (this.#routing.released.includes(instance)) return { kind: "released" }
@@ -203,7 +204,7 @@ export class Haproxy implements RouterConnection {
   /** HAProxy keeps running; only its log is no longer read. */
   async close(): Promise<void> {
     clearInterval(this.#pollTimer)
-    await this.#last
+    await this.#queue.idle()
     this.#mirror.close()
     await this.#log.close()
   }
@@ -298,12 +299,6 @@ export class Haproxy implements RouterConnection {
     const { to, timeout, deny, tell } = route.mirror
     const address = this.#routing.doors[to]?.address
     this.#mirror.make(line.copy, line.at, outcome, { from: route.route, to, timeout, deny, tell, address })
-  }
-
-  #inTurn<T>(request: () => Promise<T>): Promise<T> {
-    const mine = this.#last.then(request, request)
-    this.#last = mine.catch(() => undefined)
-    return mine
   }
 }
 

@@ -210,12 +210,12 @@ describe("the table of docs/reference/access.md", () => {
   })
 
   it("permits no command with an agent's certificate", async () => {
-    const authority = openAuthority(folder, Date.now())
+    const authority = await openAuthority(folder, Date.now())
     const registry = Registry.open(folder, { now: Date.now })
     const pair = newKey()
-    const { cert } = authority.issue(serverHost("b"), pair.publicKey, Date.now())
+    const { cert } = await authority.issue(serverHost("b"), pair.publicKey, Date.now())
     const key = pair.privateKey.export({ type: "pkcs8", format: "pem" })
-    const credentials = controlCredentials(authority, newKey(), Date.now())
+    const credentials = await controlCredentials(authority, newKey(), Date.now())
     const log = { info: () => undefined, warn: () => undefined }
     const door = await openEnrollmentServer(
       { authority, registry, clock: { now: Date.now }, credentials: () => credentials, log },

@@ -29,7 +29,7 @@ import { localhostIdentity } from "./support/localhost-identity.ts"
 const { signal } = new AbortController()
 
 it("reads a private HTTPS repository with the token that is stored for it", async () => {
-  const [dir, identity, commit] = [testFolder(), localhostIdentity(), "a".repeat(40)]
+  const [dir, identity, commit] = [testFolder(), await localhostIdentity(), "a".repeat(40)]
   const server = createSecureServer(identity, ({ headers, url }, response) => {
     if (headers.authorization !== `Basic ${btoa("x-access-token:t0ken")}`)
       return response.writeHead(401, { "www-authenticate": "Basic" }).end()

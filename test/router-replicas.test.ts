@@ -16,7 +16,8 @@ import { instance } from "../src/router/router.fixture.ts"
 import { until } from "../src/testing/wait.ts"
 import { removeFolder } from "../src/tools/demo/leftovers.ts"
 
-const files = issuePodCredentials(Date.now())
+const files = await issuePodCredentials(Date.now())
+const foreignFiles = await issuePodCredentials(Date.now())
 const credentialsOf = (name: string, from = files) => ({
   key: from[`${name}.key`] ?? "",
   cert: from[`${name}.crt`] ?? "",
@@ -188,7 +189,7 @@ describe("routers on other machines", () => {
 
   it.each([
     ["another router", credentialsOf("router")],
-    ["the agent of another installation", credentialsOf("agent", issuePodCredentials(Date.now()))],
+    ["the agent of another installation", credentialsOf("agent", foreignFiles)],
   ])("refuse commands from %s", async (_, credentials) => {
     const { address } = await newReplica("one")
     const stranger = remoteRouter(address, { ...credentials, servername: certificateNames.router })

@@ -1,13 +1,11 @@
 import { connectRemoteAgent } from "../agent/client.ts"
-import { type Credentials, life, newKey, openAuthority } from "../agent/trust/authority.ts"
-import {
-  controlCredentials,
-  type EnrollmentServer,
-  openEnrollmentServer,
-} from "../agent/trust/enrollment-server.ts"
+import { type ControlIdentity, openControlIdentity } from "../agent/trust/control-identity.ts"
+import { type EnrollmentServer, openEnrollmentServer } from "../agent/trust/enrollment-server.ts"
 import { Registry } from "../agent/trust/registry.ts"
 import { writeToken } from "../agent/trust/token.ts"
+import { type Address, parseAddress } from "../lib/address.ts"
 import { errorText } from "../lib/error-text.ts"
+import { SerialQueue } from "../lib/serial-queue.ts"
 import type { Agent } from "../ports/agent.ts"
 import type { Clock } from "../ports/clock.ts"
 import type { Fleet } from "../ports/fleet.ts"
@@ -34,33 +32,29 @@ export type Servers = { readonly fleet: Fleet; readonly close: () => Promise<voi
  */
 export async function openServers(parts: ServersParts): Promise<Servers> {
   const { clock, agents, log, synchronize } = parts
-  const authority = openAuthority(parts.folder, clock.now())
   const registry = Registry.open(parts.folder, clock)
-  const pair = newKey()
-  let issuedAt = clock.now()
-  let credentials: Credentials = controlCredentials(authority, pair, issuedAt)
   const at = parts.listen === undefined ? undefined : addressOf(parts.listen)
-  const enrollment: EnrollmentServer | undefined = at
-    ? await openEnrollmentServer(
-        { authority, registry, clock, log, synchronize, credentials: () => credentials },
-        at.host,
-        at.port,
-      )
-    : undefined
+  // Opened on demand, so that a control plane with a single server never loads the certificate library.
+  let identity: ControlIdentity | undefined
+  let enrollment: EnrollmentServer | undefined
+  if (at) {
+    identity = await openControlIdentity(parts.folder, clock)
+    const { authority, credentials } = identity
+    enrollment = await openEnrollmentServer(
+      { authority, registry, clock, log, synchronize, credentials },
+      at.host,
+      at.port,
+    )
+  }
   const known = new Map<string, string>()
 
   // Another control plane on this machine may have added or removed a server.
   const follow = (): void => {
-    if (clock.now() > issuedAt + life / 3) {
-      issuedAt = clock.now()
-      credentials = controlCredentials(authority, pair, issuedAt)
-      enrollment?.renew()
-    }
     const joined = registry.joined()
     for (const { server, address } of joined) {
-      if (known.get(server) === address) continue
+      if (!identity || known.get(server) === address) continue
       known.set(server, address)
-      agents.set(server, connectRemoteAgent({ server, address, credentials: () => credentials }))
+      agents.set(server, connectRemoteAgent({ server, address, credentials: identity.credentials }))
     }
     for (const server of known.keys()) {
       if (joined.some((one) => one.server === server)) continue
@@ -69,13 +63,15 @@ export async function openServers(parts: ServersParts): Promise<Servers> {
       log.info({ part: "servers", server }, "removed")
     }
   }
-  follow()
+  const refresh = async (): Promise<void> => {
+    if (!identity && registry.joined().length > 0) identity = await openControlIdentity(parts.folder, clock)
+    if (await identity?.renewIfDue()) enrollment?.renew()
+    follow()
+  }
+  await refresh()
+  const refreshes = new SerialQueue()
   const timer = setInterval(() => {
-    try {
-      follow()
-    } catch (error) {
-      log.warn({ part: "servers" }, errorText(error))
-    }
+    refreshes.run(refresh).catch((error: unknown) => log.warn({ part: "servers" }, errorText(error)))
   }, 1_000)
 
   return {
@@ -83,14 +79,14 @@ export async function openServers(parts: ServersParts): Promise<Servers> {
       joined: () => registry.joined(),
       drained: (server) => registry.drained(server),
       invite(server, by, forMs) {
-        if (!enrollment || !at)
+        if (!enrollment || !at || !identity)
           throw new Error(
             "server enrollment is disabled; start the control plane with --agents HOST:PORT, using an address that the servers can reach",
           )
         const { secret, expiresAt } = registry.invite(server, by, forMs)
         log.info({ part: "servers", server, by }, "invited")
         void synchronize?.()
-        const token = writeToken({ server, secret, fingerprint: authority.fingerprint })
+        const token = writeToken({ server, secret, fingerprint: identity.authority.fingerprint })
         return {
           token,
           expiresAt,
@@ -113,16 +109,15 @@ export async function openServers(parts: ServersParts): Promise<Servers> {
     },
     async close() {
       clearInterval(timer)
+      await refreshes.idle()
       await enrollment?.close()
       registry.close()
     },
   }
 }
 
-function addressOf(text: string): { readonly host: string; readonly port: number } {
-  const found = /^(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9._-]+)):(\d{1,5})$/.exec(text)
-  const host = found?.[1] ?? found?.[2]
-  if (host === undefined || Number(found?.[3]) > 65_535)
-    throw new Error(`--agents ${text} is not an address such as 10.0.0.1:7400`)
-  return { host, port: Number(found?.[3]) }
+function addressOf(text: string): Address {
+  const address = parseAddress(text)
+  if (!address) throw new Error(`--agents ${text} is not an address such as 10.0.0.1:7400`)
+  return address
 }

@@ -22,7 +22,7 @@ const chat = createServer(async (request, response) => {
 }).listen(0, "127.0.0.1")
 
 const publicUrl = "https://immunity.example"
-const { key, cert } = localhostIdentity()
+const { key, cert } = await localhostIdentity()
 const folder = sharedFolder()
 const authority = join(folder, "authority.pem")
 writeFileSync(authority, cert)

@@ -12,8 +12,8 @@ it.skipIf(!hasOpenSsl).each(["sslserver", "sslclient"])(
   (purpose) => {
     const folder = testFolder()
     const now = Date.now()
-    const authority = openAuthority(join(folder, "control"), now)
-    const { cert } = authority.issue(serverHost("a"), newKey().publicKey, now)
+    const authority = await openAuthority(join(folder, "control"), now)
+    const { cert } = await authority.issue(serverHost("a"), newKey().publicKey, now)
     writeFileSync(join(folder, "ca.pem"), authority.certificate)
     writeFileSync(join(folder, "leaf.pem"), cert)
     const args = ["verify", "-x509_strict", "-purpose", purpose, "-CAfile", "ca.pem", "leaf.pem"]

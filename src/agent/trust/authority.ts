@@ -34,16 +34,16 @@ export type Authority = {
     name: string,
     publicKey: KeyObject,
     now: number,
-  ) => { readonly cert: string; readonly expires: number }
+  ) => Promise<{ readonly cert: string; readonly expires: number }>
 }
 
 /**
  * Opens the authority of a folder, or creates one at the first start. Throws when others can read its key.
  */
-export function openAuthority(folder: string, now: number): Authority {
+export async function openAuthority(folder: string, now: number): Promise<Authority> {
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const file = join(folder, "authority.pem")
-  if (!existsSync(file)) create(file, now)
+  if (!existsSync(file)) await create(file, now)
   if (statSync(file).mode & 0o077)
     throw new Error(
       `${file} contains the certificate authority's key and is readable by other users; run chmod 600 on it`,
@@ -56,12 +56,12 @@ export function openAuthority(folder: string, now: number): Authority {
   return {
     certificate,
     fingerprint: fingerprintOf(certificate),
-    issue(name, key, at) {
+    async issue(name, key, at) {
       const expires = at + life
       const issuer = { name: subject, publicKey, privateKey }
       const times = { notBefore: at - backdated, notAfter: expires }
       return {
-        cert: issueCertificate({ subject: name, publicKey: key, issuer, names: [name], ...times }),
+        cert: await issueCertificate({ subject: name, publicKey: key, issuer, names: [name], ...times }),
         expires,
       }
     },
@@ -75,9 +75,9 @@ export const newKey = (): { readonly publicKey: KeyObject; readonly privateKey: 
   generateKeyPairSync("ec", { namedCurve: "P-256" })
 
 /** If two processes start at once, both use the file of the first. */
-function create(file: string, now: number): void {
+async function create(file: string, now: number): Promise<void> {
   const { publicKey, privateKey } = newKey()
-  const certificate = issueCertificate({
+  const certificate = await issueCertificate({
     subject,
     publicKey,
     issuer: { name: subject, publicKey, privateKey },

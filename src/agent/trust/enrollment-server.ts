@@ -94,7 +94,7 @@ async function handle(parts: EnrollmentParts, request: IncomingMessage): Promise
     case "POST /join": {
       const body = await readJson(request, maxBodyBytes)
       await parts.synchronize?.()
-      const joined = join(parts, body)
+      const joined = await join(parts, body)
       await parts.synchronize?.()
       return joined
     }
@@ -105,7 +105,7 @@ async function handle(parts: EnrollmentParts, request: IncomingMessage): Promise
   }
 }
 
-function join({ authority, registry, clock, log }: EnrollmentParts, body: unknown): unknown {
+async function join({ authority, registry, clock, log }: EnrollmentParts, body: unknown): Promise<unknown> {
   const { server, secret, key, address } = checked(Join)(body, "")
   const publicKey = readKey(key)
   const [, host = "", port = ""] = /^\[?([0-9a-zA-Z.:-]+)\]?:(\d{1,5})$/.exec(address) ?? []
@@ -117,7 +117,7 @@ function join({ authority, registry, clock, log }: EnrollmentParts, body: unknow
       "forbidden",
       `the join token for ${server} is invalid, already used, replaced or expired; create a new one with: immunity servers invite ${server}`,
     )
-  const { cert, expires } = authority.issue(serverHost(server), publicKey, clock.now())
+  const { cert, expires } = await authority.issue(serverHost(server), publicKey, clock.now())
   registry.join(server, address, publicKey.export({ type: "spki", format: "pem" }).toString(), expires)
   log.info({ part: "servers", server, address }, "joined")
   return { cert, expires }
@@ -127,10 +127,10 @@ function join({ authority, registry, clock, log }: EnrollmentParts, body: unknow
  * The handshake proves that the caller holds the certificate's key; the registry decides whether that key is
  * still valid.
  */
-function renew(
+async function renew(
   { authority, registry, clock, log }: EnrollmentParts,
   shown: X509Certificate | undefined,
-): unknown {
+): Promise<unknown> {
   const server =
     shown && /(?:^|\n)CN=([a-z][a-z0-9-]{0,39})\.server\.immunity\.internal$/.exec(shown.subject)?.[1]
   if (!shown || !server)
@@ -152,7 +152,7 @@ function renew(
       "forbidden",
       `the certificate of ${server} expired more than 30 days ago; invite it again`,
     )
-  const { cert, expires } = authority.issue(serverHost(server), joined, clock.now())
+  const { cert, expires } = await authority.issue(serverHost(server), joined, clock.now())
   registry.renewed(server, expires)
   log.info({ part: "servers", server }, "its certificate was renewed")
   return { cert, expires }
@@ -169,12 +169,12 @@ function readKey(text: string): KeyObject {
 }
 
 /** Issues the control plane's own credentials, newly signed at each call. */
-export function controlCredentials(
+export async function controlCredentials(
   authority: Authority,
   pair: { publicKey: KeyObject; privateKey: KeyObject },
   now: number,
-): Credentials {
-  const { cert } = authority.issue(controlName, pair.publicKey, now)
+): Promise<Credentials> {
+  const { cert } = await authority.issue(controlName, pair.publicKey, now)
   const key = pair.privateKey.export({ type: "pkcs8", format: "pem" }).toString()
   return { key, cert, ca: authority.certificate }
 }

@@ -35,9 +35,9 @@ beforeEach(async () => {
   folder = testFolder()
   now = Date.now()
   const clock = { now: () => now }
-  authority = openAuthority(join(folder, "control"), now)
+  authority = await openAuthority(join(folder, "control"), now)
   registry = Registry.open(join(folder, "control"), clock)
-  control = controlCredentials(authority, newKey(), now)
+  control = await controlCredentials(authority, newKey(), now)
   enrollment = await openEnrollmentServer(
     { authority, registry, clock, credentials: () => control, log: quiet },
     "127.0.0.1",
@@ -81,8 +81,8 @@ const asks = (server: string, address: string, credentials: Credentials) =>
     AbortSignal.timeout(60_000),
   )
 
-it("issues one-day certificates for the requested name", () => {
-  const { cert, expires } = authority.issue(serverHost("a"), newKey().publicKey, now)
+it("issues one-day certificates for the requested name", async () => {
+  const { cert, expires } = await authority.issue(serverHost("a"), newKey().publicKey, now)
   const read = new X509Certificate(cert)
   const ca = new X509Certificate(authority.certificate)
   expect(read.checkIssued(ca)).toBe(true)
@@ -95,10 +95,10 @@ it("issues one-day certificates for the requested name", () => {
   expect(Math.abs(Date.parse(read.validTo) - expires)).toBeLessThan(1_000)
 })
 
-it("an authority is the same after a restart, and is rejected when others can read its key", () => {
-  expect(openAuthority(join(folder, "control"), now).fingerprint).toBe(authority.fingerprint)
+it("an authority is the same after a restart, and is rejected when others can read its key", async () => {
+  expect((await openAuthority(join(folder, "control"), now)).fingerprint).toBe(authority.fingerprint)
   chmodSync(join(folder, "control", "authority.pem"), 0o644)
-  expect(() => openAuthority(join(folder, "control"), now)).toThrow("is readable by other users; run")
+  await expect(openAuthority(join(folder, "control"), now)).rejects.toThrow("is readable by other users; run")
 })
 
 it("a server joins with a one-time token and then accepts control plane requests", async () => {
@@ -129,7 +129,7 @@ it("a token is single-use, bound to one server, expires, and is not stored", asy
 })
 
 it("never sends the token to a control plane with the wrong certificate authority", async () => {
-  const other = openAuthority(join(folder, "other"), now)
+  const other = await openAuthority(join(folder, "other"), now)
   const token = writeToken({
     server: "a",
     secret: registry.invite("a", "ana", 60_000).secret,
@@ -145,8 +145,8 @@ it("an agent rejects other servers, unknown certificates and anonymous clients",
   await expect(asks("a", address, neighbour)).rejects.toThrow(
     "this agent accepts requests only from its control plane",
   )
-  const stranger = openAuthority(join(folder, "stranger"), now)
-  const forged = controlCredentials(stranger, newKey(), now)
+  const stranger = await openAuthority(join(folder, "stranger"), now)
+  const forged = await controlCredentials(stranger, newKey(), now)
   await expect(asks("a", address, { ...forged, ca: authority.certificate })).rejects.toThrow()
   const { key: _key, cert: _cert, ...nothing } = control
   await expect(asks("a", address, nothing as Credentials)).rejects.toThrow()
@@ -159,14 +159,14 @@ it("the control plane rejects a server whose certificate has another name", asyn
 
 it("an expired certificate of the control plane is rejected by agents", async () => {
   const { address } = await serving(await joined("a"), "a")
-  const old = controlCredentials(authority, newKey(), now - 2 * life)
+  const old = await controlCredentials(authority, newKey(), now - 2 * life)
   await expect(asks("a", address, old)).rejects.toThrow()
 })
 
 it("a certificate is renewed when a third of its life has passed, not before, and the agent serves on with it", async () => {
   const first = await joined("a")
   const third = (life + 300_000) / 3 - 300_000
-  const older = authority.issue(
+  const older = await authority.issue(
     serverHost("a"),
     new X509Certificate(first.cert).publicKey,
     now - third + 120_000,
@@ -200,14 +200,14 @@ it("a certificate is renewed when a third of its life has passed, not before, an
 it("a server renews an expired certificate unless it was removed or its key changed", async () => {
   const identity = await joined("a")
   const key = registry.keyOf("a") ?? ""
-  const lapsed = authority.issue(
+  const lapsed = await authority.issue(
     serverHost("a"),
     new X509Certificate(identity.cert).publicKey,
     now - 3 * life,
   )
   const back = await renew({ ...identity, cert: lapsed.cert })
   expect(new X509Certificate(back.cert).checkHost(serverHost("a"))).toBeDefined()
-  const ancient = authority.issue(
+  const ancient = await authority.issue(
     serverHost("a"),
     new X509Certificate(identity.cert).publicKey,
     now - 40 * life,

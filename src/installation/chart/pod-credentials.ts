@@ -17,15 +17,20 @@ type Component = keyof typeof certificateNames
 const day = 86_400_000
 
 /** The files with which the chart's pods authenticate each other. The authority's key is discarded. */
-export function issuePodCredentials(now: number): Readonly<Record<string, string>> {
+export async function issuePodCredentials(now: number): Promise<Readonly<Record<string, string>>> {
   const issuer = { name: "Immunity cluster authority", ...newKey() }
   const validity = { issuer, notBefore: now - day, notAfter: now + 3_650 * day }
   const files: Record<string, string> = {
-    "ca.crt": issueCertificate({ subject: issuer.name, publicKey: issuer.publicKey, ...validity }),
+    "ca.crt": await issueCertificate({ subject: issuer.name, publicKey: issuer.publicKey, ...validity }),
   }
   for (const [component, name] of Object.entries(certificateNames)) {
     const { publicKey, privateKey } = newKey()
-    files[`${component}.crt`] = issueCertificate({ subject: name, publicKey, names: [name], ...validity })
+    files[`${component}.crt`] = await issueCertificate({
+      subject: name,
+      publicKey,
+      names: [name],
+      ...validity,
+    })
     files[`${component}.key`] = privateKey.export({ type: "pkcs8", format: "pem" }).toString()
   }
   return files

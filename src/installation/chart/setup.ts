@@ -13,7 +13,7 @@ export async function createSecrets(
   secrets: ClusterSecrets,
   keys: Keys = newKeys(),
 ): Promise<readonly string[]> {
-  const wanted = { [chart.keysSecret]: keys, [chart.tlsSecret]: issuePodCredentials(Date.now()) }
+  const wanted = { [chart.keysSecret]: keys, [chart.tlsSecret]: await issuePodCredentials(Date.now()) }
   const created: string[] = []
   for (const [name, texts] of Object.entries(wanted))
     if (await secrets.create(name, dataOf(texts), AbortSignal.timeout(30_000))) created.push(name)

@@ -46,10 +46,12 @@ describe("shared settings", () => {
   it("give control planes that start together one authority and one webhook secret", async () => {
     const { settings } = await newStore()
     const planes = await Promise.all([controlPlane(settings), controlPlane(settings)])
-    const [one, other] = planes.map(({ folders }) => [
-      webhookSecretIn(folders),
-      openAuthority(folders.servers, clock.now()).fingerprint,
-    ])
+    const [one, other] = await Promise.all(
+      planes.map(async ({ folders }) => [
+        webhookSecretIn(folders),
+        (await openAuthority(folders.servers, clock.now())).fingerprint,
+      ]),
+    )
     expect(one).toEqual(other)
   })
 

@@ -35,7 +35,7 @@ export async function shareSettings(parts: SharingParts): Promise<Sharing> {
   const { folders, clock, log } = parts
   // Generated first, so that the first control plane's values become everyone's.
   webhookSecretIn(folders)
-  openAuthority(folders.servers, clock.now())
+  await openAuthority(folders.servers, clock.now())
   const registry = Registry.open(folders.servers, clock)
   const baseFile = join(folders.root, "shared-settings.json")
   /** The result of the last exchange, which tells a deleted entry from one that has not arrived yet. */

@@ -14,7 +14,7 @@ const servers: SMTPServer[] = []
 const mails: Mail[] = []
 const logins: unknown[] = []
 const trusted = getCACertificates()
-const { key, cert } = localhostIdentity()
+const { key, cert } = await localhostIdentity()
 
 beforeAll(() => setDefaultCACertificates([...trusted, cert]))
 afterAll(() => setDefaultCACertificates(trusted))

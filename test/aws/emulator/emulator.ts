@@ -2,7 +2,7 @@ import { once } from "node:events"
 import { createServer, type Server } from "node:http"
 import type { AddressInfo } from "node:net"
 import { errorText } from "../../../src/lib/error-text.ts"
-import { Turns } from "../../../src/lib/turns.ts"
+import { KeyedQueue } from "../../../src/lib/serial-queue.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { Balancer } from "./balancer.ts"
 import { type Call, errorReply, type Reply, readCall, resultReply } from "./call.ts"
@@ -38,7 +38,7 @@ export class Emulator {
   /** AWS's message for launches that fail; groups then get no new instances. */
   launchFailure: string | undefined
   readonly #balancers: Balancer[] = []
-  readonly #changes = new Turns()
+  readonly #changes = new KeyedQueue()
   /** The desired sizes that `launchFailure` kept groups from reaching. */
   readonly #unfulfilled = new Map<string, { readonly region: string; readonly size: number }>()
   readonly #server: Server = createServer({ keepAliveTimeout: 600_000 }, async (request, response) => {

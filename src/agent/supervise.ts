@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { closeSync, mkdirSync, openSync } from "node:fs"
 import { join } from "node:path"
+import { backoffMs, withJitter } from "../lib/backoff.ts"
 import { isListening } from "../lib/is-listening.ts"
 import type { Clock } from "../ports/clock.ts"
 import { shortenQuietly } from "./log-generations.ts"
@@ -20,11 +21,11 @@ export type Supervised = {
  */
 export function supervise(what: Supervised, clock: Clock, signal: AbortSignal): Promise<number | undefined> {
   const watch = async () => {
-    let pause = 100
+    let failures = 0
     let last: ChildProcess | undefined
     while (!signal.aborted) {
       shortenQuietly(logOf(what))
-      if (await isListening(what.socket)) pause = 100
+      if (await isListening(what.socket)) failures = 0
       else {
         try {
           last = begin(what) ?? last
@@ -39,10 +40,10 @@ export function supervise(what: Supervised, clock: Clock, signal: AbortSignal): 
           !(await isListening(what.socket))
         )
           await clock.sleep(30, signal)
-        pause = Math.min(pause * 2, 5_000)
+        failures += 1
       }
-      // Jitter of 50% to 100% keeps processes that failed together from restarting together.
-      await clock.sleep(Math.max(pause * (0.5 + Math.random() / 2), 200), signal)
+      const delay = withJitter(backoffMs(failures, { firstMs: 200, maxMs: 5_000 }), Math.random())
+      await clock.sleep(Math.max(delay, 200), signal)
     }
     return isRunning(last) ? last?.pid : undefined
   }

@@ -1,4 +1,5 @@
 import type { Policy, RegionPolicy } from "../core/model/policy.ts"
+import { featuresOf } from "../core/model/routers.ts"
 import { parseIpRange } from "../lib/ip-range.ts"
 import type { Yaml } from "./document.ts"
 import type { File } from "./schema.ts"
@@ -28,7 +29,7 @@ export function checkIngress(yaml: Yaml, file: File, policy: Policy): void {
 
 function protocolConflict(file: File, { run, router }: Policy): string | undefined {
   if (run.protocol === undefined) return undefined
-  if (router !== "embedded") return `is not supported with router: ${router}; use router: embedded`
+  if (!featuresOf(router).http2) return `is not supported with router: ${router}; use router: embedded`
   if (file.static !== undefined) return "does not apply to a static site; remove it"
   if (file.responses !== undefined)
     return "cannot be combined with responses, which uses HTTP/1.1; remove responses"
@@ -44,7 +45,8 @@ function routersProblem(
 ): string | undefined {
   const joined = routers.filter((server) => server !== "local")
   if (joined.length === 0) return undefined
-  if (router !== "embedded") return `routers is not supported with router: ${router}; use router: embedded`
+  if (!featuresOf(router).replicas)
+    return `routers is not supported with router: ${router}; use router: embedded`
   const foreign = joined.find((server) => !servers.includes(server))
   if (foreign)
     return `routers: "${foreign}" is not a server of this region; add it to servers, or remove it from routers`

@@ -1,4 +1,5 @@
 import type { Policy } from "../core/model/policy.ts"
+import { featuresOf } from "../core/model/routers.ts"
 import { isReservedVariable } from "../core/releases/job-variables.ts"
 import type { Yaml } from "./document.ts"
 import type { File } from "./schema.ts"
@@ -113,7 +114,8 @@ export function checkRecreate(yaml: Yaml, file: File, { regions, router }: Polic
         `region "${name}" runs ${size} instances of a release at once; set size: 1 if it must be a singleton`,
         "warning",
       )
-    if (file.run?.health !== "none" && (router === "haproxy" || (router !== "embedded" && hosts)))
+    const { handover, belongsToPlatform } = featuresOf(router)
+    if (file.run?.health !== "none" && !handover && (!belongsToPlatform || hosts))
       yaml.problem(
         "C209",
         path,

@@ -1,3 +1,4 @@
+import { featuresOf } from "../core/model/routers.ts"
 import type { File } from "./schema.ts"
 import { bytesOf, durationOf } from "./units.ts"
 
@@ -15,8 +16,7 @@ export const serverLimitProblems = (file: File): readonly SchemaError[] => [
     if (value === undefined) return []
     const ms = durationOf(value)
     if (ms > longestWait) return [{ path, message: `${value} is too long; use 24h or less` }]
-    // HAProxy takes 0 for no limit.
-    const isNone = ms === 0 && path[1] !== "drain" && file.router !== "haproxy"
+    const isNone = ms === 0 && path[1] !== "drain" && !featuresOf(file.router).unlimitedTimeouts
     return isNone ? [{ path, message: `${value} is too short; use 1ms or more` }] : []
   }),
   ...memoryProblem(["run", "memory"], file.run?.memory),

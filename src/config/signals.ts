@@ -1,4 +1,5 @@
 import type { Policy } from "../core/model/policy.ts"
+import { featuresOf } from "../core/model/routers.ts"
 import { type SignalName, signalNames } from "../core/model/signals.ts"
 import { usesAws } from "./aws.ts"
 import type { File } from "./schema.ts"
@@ -17,10 +18,14 @@ export function signalsPolicy(file: File): Pick<Policy, "signals"> {
 
 /** A worker's load is unknown, so only its logs can be compared. */
 const applies = (name: SignalName, { run, router }: File): boolean =>
-  run?.health === "none" ? name === "log_errors" : name !== "endpoints" || router !== "haproxy"
+  run?.health === "none" ? name === "log_errors" : name !== "endpoints" || countsEndpoints(router)
+
+/** Beside a platform's router, the built-in one serves and counts the regions without a host name. */
+const countsEndpoints = (router: string | undefined): boolean =>
+  featuresOf(router).endpointCounts || featuresOf(router).belongsToPlatform
 
 /** The default protections that this application's router or platform cannot provide, a message each. */
-export function unavailableProtections({ router = "embedded", run }: Policy): readonly string[] {
+export function unavailableProtections({ router, run }: Policy): readonly string[] {
   if (router === "alb")
     return [
       "Unavailable on AWS: the default signals (endpoints, log_errors, memory_growth, cpu_usage), drift detection, " +
@@ -30,7 +35,7 @@ export function unavailableProtections({ router = "embedded", run }: Policy): re
   const behind = router === "haproxy" ? "HAProxy" : "a Gateway"
   const onKubernetes = router === "gateway" || run.pod !== undefined
   return [
-    ...(router === "embedded"
+    ...(featuresOf(router).endpointCounts
       ? []
       : [
           `Unavailable with ${behind}: the endpoints signal (status, latency and content per endpoint), ` +

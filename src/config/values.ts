@@ -2,6 +2,7 @@ import { type TSchema, Type } from "typebox"
 import { dataFolder } from "../core/model/data-folder.ts"
 import { httpToken } from "../core/model/http-token.ts"
 import { most } from "../core/model/most.ts"
+import { routerNames } from "../core/model/routers.ts"
 import {
   amountPattern,
   durationPattern,
@@ -133,7 +134,7 @@ export const network = Type.Union([Type.Literal("none"), Type.Literal("allowed")
   description: "network access for the build: none or allowed",
 })
 export const router = Type.Union(
-  ["embedded", "haproxy", "gateway", "alb"].map((name) => Type.Literal(name)),
+  routerNames.map((name) => Type.Literal(name)),
   {
     description:
       "the router that serves traffic: the built-in router, HAProxy 2.6 or later, a Kubernetes Gateway, or an AWS Application Load Balancer",

@@ -14,7 +14,7 @@ import { maintenancePage } from "./lifecycle/maintenance-page.ts"
 import { freezeChanges } from "./model/freeze.ts"
 import { originOf } from "./model/origin.ts"
 import type { RunPolicy, TestPolicy } from "./model/policy.ts"
-import { isPlatformRouter } from "./model/routers.ts"
+import { defaultRouter, featuresOf, isPlatformRouter } from "./model/routers.ts"
 import type { Instant } from "./model/time.ts"
 import { buildVariables, testVariables } from "./releases/job-variables.ts"
 import { contractWait } from "./releases/migrations.ts"
@@ -224,9 +224,8 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
     ...(policy.routers && { routers: policy.routers }),
     selection,
     first: first && { keys: first, pool: poolOfFirst(region, weights) },
-    ...((router ?? "embedded") === "embedded"
-      ? { ...skewOf(app, region, assigning), ...handoverOf(app, region, rollout) }
-      : {}),
+    ...(featuresOf(router).skewProtection && skewOf(app, region, assigning)),
+    ...(featuresOf(router).handover && handoverOf(app, region, rollout)),
     ...(region.maintenance ? { maintenance: maintenancePage(region.maintenance.message) } : {}),
     holdRequests: policy.holdRequests,
     ...(rollout.policy.timeouts ? { timeouts: rollout.policy.timeouts } : {}),
@@ -240,7 +239,7 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
 /** The rollout whose policy assigns clients: the one in progress, unless it was written for another router. */
 function assigningRollout(app: Application, region: Region, serving: Rollout): Rollout {
   const rollout = region.active === undefined ? undefined : app.rollouts[region.active]
-  const routerOf = ({ policy }: Rollout) => policy.router ?? "embedded"
+  const routerOf = ({ policy }: Rollout) => policy.router ?? defaultRouter
   return rollout && underway(rollout.phase) && routerOf(rollout) === routerOf(serving) ? rollout : serving
 }
 

@@ -1,5 +1,6 @@
 import { fractionOf } from "../core/model/chance.ts"
 import type { Duration } from "../core/model/time.ts"
+import { backoffMs, withJitter } from "../lib/backoff.ts"
 
 /**
  * The pause before the next try: doubles per failure (from 1) up to `longest`, of which 50 to 100% by `who`.
@@ -10,6 +11,5 @@ export function backOff(
   failures: number,
   { first, longest }: { readonly first: Duration; readonly longest: Duration },
 ): Duration {
-  const full = Math.min(longest, first * 2 ** Math.min(30, Math.max(0, failures - 1)))
-  return Math.ceil(full * (0.5 + fractionOf(`${who} ${failures}`) / 2))
+  return withJitter(backoffMs(failures, { firstMs: first, maxMs: longest }), fractionOf(`${who} ${failures}`))
 }

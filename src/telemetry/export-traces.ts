@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs"
 import { replaceFileSync } from "../lib/atomic-file.ts"
+import { backoffMs } from "../lib/backoff.ts"
 import { errorText } from "../lib/error-text.ts"
 import { httpRequest } from "../lib/http-client.ts"
 import type { Clock } from "../ports/clock.ts"
@@ -50,7 +51,7 @@ export async function exportTraces(parts: TraceExport, signal: AbortSignal): Pro
       if (failures++ === 0) log.warn({ part: "traces" }, errorText(error))
       if (after !== undefined) keep(file, after)
     }
-    await clock.sleep(Math.min(pollIntervalMs * 2 ** failures, longestPause), signal)
+    await clock.sleep(backoffMs(failures + 1, { firstMs: pollIntervalMs, maxMs: longestPause }), signal)
   }
 }
 

@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from "node:util"
 import type { InstanceId, RolloutNumber } from "../../core/model/ids.ts"
 import type { Recorded } from "../../core/state/events.ts"
+import { LogCursor, logSize } from "../../lib/log-cursor.ts"
 import type { Agent } from "../../ports/agent.ts"
 import type { ApiParts } from "../parts.ts"
 import { possibleOwners } from "./log.ts"
@@ -46,16 +47,15 @@ export async function endOfLog(
 ): Promise<string> {
   if (await isShared(parts, "job" in log ? log.job : log.instance)) return ""
   for (const agent of parts.agents.values()) {
-    const read = (from: number, limit: number) => agent.log(log, from, limit, signal).catch(() => undefined)
-    // Beyond its end a log has no text, and says where that is.
-    const end = (await read(Number.MAX_SAFE_INTEGER, 1))?.next
+    const read = (from: number) => agent.log(log, from, piece, signal).catch(() => undefined)
+    const end = await logSize(read)
     if (end === undefined) continue
+    const cursor = new LogCursor(Math.max(0, end - most))
     let text = ""
-    for (let from = Math.max(0, end - most); from < end; ) {
-      const chunk = await read(from, piece)
-      if (!chunk || chunk.next <= from) break
+    while (cursor.position < end) {
+      const chunk = await cursor.next(read)
+      if (!chunk?.bytes) break
       text += chunk.text
-      from = chunk.next
     }
     return text
   }

@@ -1,6 +1,7 @@
 import type { Command } from "commander"
 import type { InstanceView } from "../../api/contract/views.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import { LogCursor } from "../../lib/log-cursor.ts"
 import { logText } from "./log-text.ts"
 import { appName, base, type Common, client } from "./target.ts"
 
@@ -65,49 +66,45 @@ async function printAccessLog(app: string, options: Options): Promise<void> {
 
 async function ofOne(name: string, options: Options): Promise<void> {
   const kind = /-(build|test|hook)-|-release-r\d+-0$/.test(name) ? "job" : "instance"
-  let from = 0
+  const cursor = new LogCursor()
   for (;;) {
-    const { text, next, ended } = await read(kind, name, from, options)
-    process.stdout.write(logText(text))
-    const stuck = next === from
-    from = next
-    if (ended || (stuck && !options.follow)) return
-    if (stuck) await pause()
+    const chunk = await cursor.next((from) => read(kind, name, from, options))
+    process.stdout.write(logText(chunk?.text ?? ""))
+    if (!chunk || chunk.ended || (chunk.bytes === 0 && !options.follow)) return
+    if (chunk.bytes === 0) await pause()
   }
 }
 
 /** The last lines of a job's log; none if its server no longer has it. */
 export async function tailOfJob(job: string, count: number, options: Common): Promise<readonly string[]> {
   let tail = ""
-  for (let from = 0; ; ) {
-    const chunk = await read("job", job, from, options).catch(() => undefined)
-    if (!chunk || chunk.next === from)
-      return tail === "" ? [] : logText(tail).trimEnd().split("\n").slice(-count)
+  const cursor = new LogCursor()
+  for (;;) {
+    const chunk = await cursor.next((from) => read("job", job, from, options)).catch(() => undefined)
+    if (!chunk?.bytes) return tail === "" ? [] : logText(tail).trimEnd().split("\n").slice(-count)
     tail = (tail + chunk.text).slice(-16_384)
-    from = chunk.next
   }
 }
 
 /** Whole lines, each after the name of its instance. */
 async function ofAll(app: string, first: readonly InstanceView[], options: Options): Promise<void> {
-  const places = new Map<string, { from: number; rest: string }>()
+  const cursors = new Map<string, LogCursor>()
   const width = Math.max(...first.map(({ id }) => id.length), 0)
-  const tell = (id: string, text: string) => process.stdout.write(`${id.padEnd(width)} | ${logText(text)}\n`)
+  const printLine = (id: string, text: string) =>
+    process.stdout.write(`${id.padEnd(width)} | ${logText(text)}\n`)
   for (let instances = first; ; instances = (await instancesOf(app, options)) ?? []) {
     let moved = false
     for (const { id } of instances) {
-      const place = places.get(id) ?? { from: 0, rest: "" }
+      const cursor = cursors.get(id) ?? new LogCursor()
+      cursors.set(id, cursor)
       // Its log is gone with an instance that has just been removed.
-      const chunk = await read("instance", id, place.from, options).catch(() => undefined)
+      const chunk = await cursor.next((from) => read("instance", id, from, options)).catch(() => undefined)
       if (!chunk) continue
-      const lines = `${place.rest}${chunk.text}`.split("\n")
-      const rest = lines.pop() ?? ""
-      for (const text of lines) tell(id, text)
-      moved ||= chunk.next !== place.from
-      places.set(id, { from: chunk.next, rest })
+      for (const text of cursor.linesOf(chunk.text)) printLine(id, text)
+      moved ||= chunk.bytes > 0
     }
     if (!moved && !options.follow) break
     if (!moved) await pause()
   }
-  for (const [id, { rest }] of places) if (rest !== "") tell(id, rest)
+  for (const [id, { partialLine }] of cursors) if (partialLine !== "") printLine(id, partialLine)
 }

@@ -9,6 +9,7 @@ import {
   type WindowSize,
 } from "../../api/contract/session.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import { SerialQueue } from "../../lib/serial-queue.ts"
 import type { Client } from "../client.ts"
 import { safe } from "../print.ts"
 
@@ -23,7 +24,7 @@ export class RunSession {
   readonly #closed = new AbortController()
   /** Sent with every request, since any single one may arrive before the agent has the command. */
   #cancel = false
-  #resizing: Promise<unknown> = Promise.resolve()
+  readonly #resizes = new SerialQueue()
 
   constructor(client: Client, path: string) {
     this.#client = client
@@ -61,7 +62,7 @@ export class RunSession {
   }
 
   resize(size: WindowSize): void {
-    this.#resizing = this.#resizing.then(() => this.#notify({ size }))
+    void this.#resizes.run(() => this.#notify({ size }))
   }
 
   cancel(): void {

@@ -1,3 +1,52 @@
-/** Whether a router belongs to a platform, such as a cluster's gateway, instead of running on our own servers. */
-export const isPlatformRouter = (router = "embedded"): boolean =>
-  router !== "embedded" && router !== "haproxy"
+/** What a kind of router offers. Rules compare these features instead of the names of routers. */
+export type RouterFeatures = {
+  /** It belongs to a platform, such as a cluster's gateway, and serves only regions with a host name. */
+  readonly belongsToPlatform: boolean
+  /** HTTP/2 and gRPC to instances. */
+  readonly http2: boolean
+  /** It can run on joined servers as well. */
+  readonly replicas: boolean
+  readonly skewProtection: boolean
+  /** Requests wait for a pool, streams drain, and new instances start slowly. */
+  readonly handover: boolean
+  /** A timeout of 0 means no limit. */
+  readonly unlimitedTimeouts: boolean
+  /** Counts requests by endpoint. */
+  readonly endpointCounts: boolean
+}
+
+/** The built-in router. */
+export const defaultRouter = "embedded"
+
+const none: RouterFeatures = {
+  belongsToPlatform: false,
+  http2: false,
+  replicas: false,
+  skewProtection: false,
+  handover: false,
+  unlimitedTimeouts: false,
+  endpointCounts: false,
+}
+
+const platform: RouterFeatures = { ...none, belongsToPlatform: true }
+
+/** Every router by its name in immunity.yaml. */
+const routers: Readonly<Record<string, RouterFeatures>> = {
+  embedded: {
+    ...none,
+    http2: true,
+    replicas: true,
+    skewProtection: true,
+    handover: true,
+    endpointCounts: true,
+  },
+  haproxy: { ...none, unlimitedTimeouts: true },
+  gateway: platform,
+  alb: platform,
+}
+
+export const routerNames: readonly string[] = Object.keys(routers)
+
+export const featuresOf = (router: string = defaultRouter): RouterFeatures => routers[router] ?? platform
+
+export const isPlatformRouter = (router?: string): boolean => featuresOf(router).belongsToPlatform

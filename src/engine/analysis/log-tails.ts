@@ -1,6 +1,7 @@
 import { countErrors } from "../../core/learning/log-errors.ts"
 import type { InstanceId, ServerName } from "../../core/model/ids.ts"
 import type { Counts } from "../../core/model/signals.ts"
+import { logSize } from "../../lib/log-cursor.ts"
 import type { Agent } from "../../ports/agent.ts"
 import type { ClusterView } from "../cluster/cluster-view.ts"
 
@@ -45,10 +46,10 @@ export class LogTails {
     const from = this.#offsets.get(instance)
     const chunk = from === undefined ? undefined : await agent.log({ instance }, from, maxBytes, signal)
     const isComplete = from !== undefined && chunk !== undefined && chunk.next - from < maxBytes
-    const end = isComplete ? chunk : await agent.log({ instance }, Number.MAX_SAFE_INTEGER, 1, signal)
-    if (end) this.#offsets.set(instance, end.next)
-    if (from === undefined || !chunk || !end || chunk.stale !== undefined) return undefined
-    const scale = Math.max(1, (end.next - from) / maxBytes)
+    const end = isComplete ? chunk.next : await logSize((at) => agent.log({ instance }, at, 1, signal))
+    if (end !== undefined) this.#offsets.set(instance, end)
+    if (from === undefined || !chunk || end === undefined || chunk.stale !== undefined) return undefined
+    const scale = Math.max(1, (end - from) / maxBytes)
     return Object.fromEntries(
       Object.entries(countErrors(chunk.text)).map(([signature, count]) => [
         signature,

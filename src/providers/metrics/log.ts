@@ -1,5 +1,6 @@
 import { readLinePattern } from "../../core/model/line-pattern.ts"
 import type { Instant } from "../../core/model/time.ts"
+import { LogCursor, logSize } from "../../lib/log-cursor.ts"
 import type { Agent } from "../../ports/agent.ts"
 import { type MetricsSource, NoData } from "../../ports/metrics.ts"
 import { queryEachInstance } from "./per-instance.ts"
@@ -7,13 +8,8 @@ import { withSource } from "./source-error.ts"
 
 export type LogReader = Pick<Agent, "log">
 
-/** The place up to which a log was counted. `rest`: the beginning of a line that has not ended yet. */
-type LogCursor = {
-  readonly at: Instant
-  readonly agent: LogReader
-  readonly next: number
-  readonly rest: string
-}
+/** How far a log was counted, and when. */
+type Progress = { readonly at: Instant; readonly agent: LogReader; readonly cursor: LogCursor }
 
 /** An agent responds with at most this many bytes. */
 const piece = 256 * 1024
@@ -28,7 +24,7 @@ const keepMs = 10 * 60_000
  * lines are counted from then on, and again after a gap.
  */
 export function logMetrics(agents: ReadonlyMap<string, LogReader>): MetricsSource {
-  const cursors = new Map<string, LogCursor>()
+  const cursors = new Map<string, Progress>()
   return {
     async observe({ app, metric, cohort, from, to }, signal) {
       const { source } = metric
@@ -42,11 +38,11 @@ export function logMetrics(agents: ReadonlyMap<string, LogReader>): MetricsSourc
         cursors.delete(key)
         try {
           if (known?.at !== from) {
-            cursors.set(key, { at: to, rest: "", ...(await endOfLog(agents, instance, signal)) })
+            cursors.set(key, { at: to, ...(await endOfLog(agents, instance, signal)) })
             return undefined
           }
-          const { lines, next, rest } = await linesSince(known, instance, signal)
-          cursors.set(key, { at: to, agent: known.agent, next, rest })
+          const lines = await linesSince(known, instance, signal)
+          cursors.set(key, { ...known, at: to })
           return { kind: "events", events: lines.filter(matches).length, exposure: (to - from) / 1_000 }
         } catch (error) {
           throw withSource(`cannot read ${metric.name} from the log of ${instance}`, error)
@@ -60,34 +56,29 @@ async function endOfLog(
   agents: ReadonlyMap<string, LogReader>,
   instance: string,
   signal: AbortSignal,
-): Promise<Pick<LogCursor, "agent" | "next">> {
+): Promise<Pick<Progress, "agent" | "cursor">> {
   for (const agent of agents.values()) {
-    // Reading past the end returns the log's length. Other servers may be unreachable.
-    const end = await agent.log({ instance }, Number.MAX_SAFE_INTEGER, 1, signal).catch(() => undefined)
-    if (end) return { agent, next: end.next }
+    // Other servers may be unreachable.
+    const size = await logSize((from) => agent.log({ instance }, from, 1, signal)).catch(() => undefined)
+    if (size !== undefined) return { agent, cursor: new LogCursor(size) }
   }
   throw new NoData("the log is not on any reachable server")
 }
 
 async function linesSince(
-  { agent, next: start, rest: begun }: LogCursor,
+  { agent, cursor }: Progress,
   instance: string,
   signal: AbortSignal,
-): Promise<{ readonly lines: readonly string[]; readonly next: number; readonly rest: string }> {
+): Promise<readonly string[]> {
   const lines: string[] = []
-  let next = start
-  let rest = begun
+  const start = cursor.position
   for (;;) {
-    const chunk = await agent.log({ instance }, next, piece, signal)
+    const chunk = await cursor.next((from) => agent.log({ instance }, from, piece, signal))
     if (!chunk) throw new NoData("the log was removed from its server")
     if (chunk.stale !== undefined) throw new NoData(`the log is not being copied: ${chunk.stale}`)
-    if (chunk.next <= next) return { lines, next, rest }
-    if (chunk.next - start > maxBytes || chunk.next - next > Buffer.byteLength(chunk.text))
+    if (chunk.bytes === 0) return lines
+    if (cursor.position - start > maxBytes || chunk.bytes > Buffer.byteLength(chunk.text))
       throw new Error("the log grew faster than it can be read; reduce the source's `every`, or log less")
-    const [first = "", ...others] = chunk.text.split("\n")
-    const all = [rest + first, ...others]
-    rest = (all.pop() ?? "").slice(0, maxLineLength)
-    lines.push(...all)
-    next = chunk.next
+    lines.push(...cursor.linesOf(chunk.text, maxLineLength))
   }
 }

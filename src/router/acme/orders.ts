@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { writeAtomically } from "../../lib/atomic-file.ts"
+import { backoffMs } from "../../lib/backoff.ts"
 import type { Log } from "../log.ts"
 import { type Account, acmeFiles, readAccount } from "./account.ts"
 
@@ -14,7 +15,8 @@ const longest = 300_000
 const replicationDelay = 10_000
 const minute = 60_000
 /** Authorities refuse an account after about five failures of a name in an hour. */
-const pauseAfter = (failures: number): number => Math.min(24 * 60, 5 * 2 ** (failures - 1)) * minute
+const pauseAfter = (failures: number): number =>
+  backoffMs(failures, { firstMs: 5 * minute, maxMs: 24 * 60 * minute })
 
 type Failure = { readonly count: number; readonly because: string; readonly nextAt: number }
 type Failures = { readonly account: string; readonly hosts: Readonly<Record<string, Failure>> }

@@ -9,7 +9,7 @@ const hasOpenSsl = spawnSync("openssl", ["version"]).status === 0
 
 it.skipIf(!hasOpenSsl).each(["sslserver", "sslclient"])(
   "issues certificates that OpenSSL accepts as %s",
-  (purpose) => {
+  async (purpose) => {
     const folder = testFolder()
     const now = Date.now()
     const authority = await openAuthority(join(folder, "control"), now)

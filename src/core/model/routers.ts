@@ -1,4 +1,4 @@
-/** What a kind of router offers. Rules compare these features instead of the names of routers. */
+/** The features of a kind of router. Rules compare these instead of the names of routers. */
 export type RouterFeatures = {
   /** It belongs to a platform, such as a cluster's gateway, and serves only regions with a host name. */
   readonly belongsToPlatform: boolean

@@ -82,8 +82,8 @@ describe("control plane faults", () => {
         const { phase } = mirroring ?? {}
         if (phase?.name === "succeeded" || (phase?.name === "shifting" && phase.reachedAt !== undefined))
           cluster.check.violated("scenario", "it went on although the copying could not be ended")
-        const shown = [...(cluster.planes[0]?.engine?.problems("papi").keys() ?? [])]
-        if (!shown.some((label) => label.startsWith("routes")))
+        const shown = (cluster.planes[0]?.engine?.conditions("papi") ?? []).map(({ kind }) => kind)
+        if (!shown.includes("routes-unknown"))
           cluster.check.violated("scenario", `what is shown: ${shown.join(", ") || "nothing"}`)
         const copied = cluster.server.tables.papi?.routes.some(({ mirror }) => mirror !== undefined)
         if (!copied) cluster.check.violated("scenario", "the world does not copy then; move the fault")

@@ -1,4 +1,4 @@
-import { checkOutcomes, checkWholeRun, livenessOf, pendingWork } from "./check/final-rules.ts"
+import { checkOutcomes, checkWholeRun, pendingWork } from "./check/final-rules.ts"
 import type { Violation } from "./check/findings.ts"
 import { Cluster } from "./cluster.ts"
 import { type Faults, type Fired, RandomFaults } from "./faults.ts"
@@ -125,9 +125,9 @@ async function beAtRest(
     timeline.now < scenario.calmFrom + patience
   )
   if (broken()) return
-  const why = pendingWork(cluster)
-  if (why !== undefined)
-    return check.violated(livenessOf(why), `${why}, ${patience / 1_000} s after the last fault`)
+  const pending = pendingWork(cluster)
+  if (pending)
+    return check.violated(pending.rule, `${pending.reason}, ${patience / 1_000} s after the last fault`)
   if (rest === 0) return
   check.mutations = 0
   await until(timeline.now + rest)

@@ -29,7 +29,7 @@ async function told({ journal, audit }: Store): Promise<unknown> {
   await audit(async () => {})
   const events = await journal.read("papi", 0)
   const state = events.reduce(evolve, emptyApplication("papi"))
-  const view = appView(state, events.length, new Map(), 0)
+  const view = appView(state, events.length, [], 0)
   return {
     version: view.version,
     regions: view.regions.map(({ name, serving, ready, size, gate }) => ({

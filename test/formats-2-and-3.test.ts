@@ -68,7 +68,7 @@ it.each([
 
 it.each(["data folder", "backup"])("a %s of store format 3 keeps its scale and its secret", async (kind) => {
   const { events, state } = await open(kind, 3)
-  expect(appView(state, events.length, new Map(), 0).regions).toMatchObject([{ ready: 3, size: 3 }])
+  expect(appView(state, events.length, [], 0).regions).toMatchObject([{ ready: 3, size: 3 }])
   const sealer = aesSealer({
     whose: "the fixture",
     key: () => "a-key-that-protects-only-the-fixture-of-format-3",

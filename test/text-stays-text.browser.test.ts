@@ -126,7 +126,7 @@ function viewsWith(text: string) {
   )
   const now = state.rollouts[rollout().number]
   if (!now) throw new Error("the rollout is missing")
-  const app = appView(state, 1, new Map([["commits", text]]), world.now)
+  const app = appView(state, 1, [{ kind: "turn-failed", message: text }], world.now)
   return { app, rollout: rolloutView(state, now, events, [], [], world.now), timeline: events.map(entryOf) }
 }
 
@@ -143,6 +143,7 @@ function pagesWith(text: string): Readonly<Record<string, string>> {
   const row = {
     name: text,
     detail: text,
+    sampleUnit: text,
     tone: "bad",
     status: text,
     because: text,

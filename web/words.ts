@@ -1,19 +1,3 @@
-import type { RolloutSummary } from "../src/api/contract/views.ts"
-
-const phaseLabels: Readonly<Record<string, string>> = {
-  provisioning: "Starting",
-  verifying: "Testing",
-  shifting: "Canary",
-  aborting: "Rolling back",
-  "not-proven": "Inconclusive",
-}
-
-export function phaseLabel({ phase, asks, tone }: RolloutSummary): string {
-  if (phase === "queued" && asks) return "Awaiting approval"
-  if (phase === "holding") return tone === "bad" ? "Halted" : "Paused"
-  return phaseLabels[phase] ?? capitalize(phase.replaceAll("-", " "))
-}
-
 export const capitalize = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1)
 
 export const formatCount = (count: number): string => count.toLocaleString("en-US")

@@ -1,3 +1,4 @@
+import { labelOf } from "../../src/core/conditions/condition.ts"
 import { evolve } from "../../src/core/evolve.ts"
 import { keptUntil } from "../../src/core/instances/kept-pools.ts"
 import { readyCount, wantedCount } from "../../src/core/instances/pool-sizes.ts"
@@ -22,59 +23,68 @@ import { linkHash } from "../store.ts"
 import type { RolloutHistory } from "./committed-log.ts"
 import { sameData } from "./same-data.ts"
 
-/** The reason why the cluster is not idle yet, in words; undefined when it is. */
-export function pendingWork(cluster: Cluster): string | undefined {
+/** `rule`: the liveness promise that is broken if the work never ends. */
+type PendingWork = { readonly rule: string; readonly reason: string }
+
+/** Why the cluster is not idle yet; undefined when it is. */
+export function pendingWork(cluster: Cluster): PendingWork | undefined {
   const { check, planes, scenario, server, store } = cluster
-  for (const plane of planes) if (!plane.up) return `${plane.name} is down`
+  for (const plane of planes) if (!plane.up) return pending("L1", `${plane.name} is down`)
   for (const { name, releases } of scenario.apps) {
     const state = check.log.state(name)
-    if (!state) return `${name} has no events`
+    if (!state) return pending("L3", `${name} has no events`)
     if (
       state.commits.length < 1 ||
       !state.commits.some(({ id }) => id === commitId(name, releases.length - 1))
     )
-      return `${name}: the last commit was not seen`
+      return pending("L3", `${name}: the last commit was not seen`)
     const busy = state.commits.find(({ state: { name: now } }) => now === "waiting" || now === "building")
-    if (busy) return `${name}: a commit is ${busy.state.name}`
+    if (busy) return pending("L1", `${name}: a commit is ${busy.state.name}`)
     for (const rollout of Object.values(state.rollouts))
-      if (!terminal(rollout.phase)) return `${name}: rollout ${rollout.number} is ${rollout.phase.name}`
+      if (!terminal(rollout.phase))
+        return pending("L1", `${name}: rollout ${rollout.number} is ${rollout.phase.name}`)
     for (const region of state.regions)
       for (const instance of Object.values(region.instances)) {
-        if (instance.retired) return `${name}: ${instance.id} is on its way out`
-        if (instance.state !== "ready") return `${name}: ${instance.id} is ${instance.state}`
+        if (instance.retired) return pending("L2", `${name}: ${instance.id} is on its way out`)
+        if (instance.state !== "ready") return pending("L2", `${name}: ${instance.id} is ${instance.state}`)
       }
-    if (state.releaseJob) return `${name}: ${state.releaseJob.job} has not ended`
-    if (state.regions.some(({ restore }) => restore)) return `${name}: a rollback has not begun`
+    if (state.releaseJob) return pending("L1", `${name}: ${state.releaseJob.job} has not ended`)
+    if (state.regions.some(({ restore }) => restore))
+      return pending("L1", `${name}: a rollback has not begun`)
     if (state.regions.some((region) => keptUntil(state, region)))
-      return `${name}: a kept pool has not expired`
+      return pending("L1", `${name}: a kept pool has not expired`)
     if (state.regions.some((region) => lacksInstances(state, region)))
-      return `${name}: an instance is missing`
-    if (state.regions.some(({ maintenance }) => maintenance)) return `${name} is in maintenance`
-    if (state.drill) return `${name}: drill ${state.drill.number} is not gone`
+      return pending("L2", `${name}: an instance is missing`)
+    if (state.regions.some(({ maintenance }) => maintenance))
+      return pending("L1", `${name} is in maintenance`)
+    if (state.drill) return pending("L1", `${name}: drill ${state.drill.number} is not gone`)
     const wanted = new Set(state.regions.flatMap((region) => Object.keys(region.instances)))
     for (const [id, instance] of server.instances)
       if (instance.app === name && !instance.stopped && (!wanted.has(id) || instance.differences.length > 0))
-        return `${name}: ${id} was left behind`
+        return pending("L2", `${name}: ${id} was left behind`)
     for (const [id, group] of server.platform?.groups ?? []) {
       if (group.app !== name) continue
       const recorded = state.regions.find(({ groups }) => groups?.[id])?.groups?.[id]
       if (recorded?.size !== group.size || recorded.retired !== undefined)
-        return `${name}: ${id} was left behind`
-      if (recorded.revision !== group.spec.revision) return `${name}: the last revision of ${id} is missing`
+        return pending("L2", `${name}: ${id} was left behind`)
+      if (recorded.revision !== group.spec.revision)
+        return pending("L2", `${name}: the last revision of ${id} is missing`)
     }
     for (const id of wanted)
       if (server.instances.get(id)?.stopped !== false || server.instances.get(id)?.endedAt !== undefined)
-        return `${name}: ${id} is missing`
+        return pending("L2", `${name}: ${id} is missing`)
     for (const { name: plane, engine } of planes) {
       if (engine?.version(name) !== store.streams.get(name)?.length)
-        return `${name}: ${plane} has not heard of everything`
-      const [problem] = engine?.problems(name) ?? []
-      if (problem) return `${name}: ${plane} reports ${problem[0]}: ${problem[1]}`
+        return pending("L3", `${name}: ${plane} has not heard of everything`)
+      const [problem] = engine?.conditions(name) ?? []
+      if (problem) return pending("L1", `${name}: ${plane} reports ${labelOf(problem)}: ${problem.message}`)
     }
   }
-  if (store.outbox.some(({ dead }) => !dead)) return "notices wait to be told"
+  if (store.outbox.some(({ dead }) => !dead)) return pending("L4", "notices wait to be told")
   return undefined
 }
+
+const pending = (rule: string, reason: string): PendingWork => ({ rule, reason })
 
 /** True during a restart backoff, when a pool has no record of the instances that it lacks. */
 const lacksInstances = (state: Application, region: Region): boolean =>
@@ -85,14 +95,6 @@ const lacksInstances = (state: Application, region: Region): boolean =>
         (type) => readyCount(region, pool, type) < (wantedCount(state, region, pool, type) ?? 0),
       ),
     )
-
-/** The liveness promise that is broken by a reason of `unrest`. */
-export function livenessOf(unrest: string): string {
-  if (/left behind|missing|on its way out|is starting|is unready|is ended/.test(unrest)) return "L2"
-  if (/has no events|not seen|not heard/.test(unrest)) return "L3"
-  if (/notices/.test(unrest)) return "L4"
-  return "L1"
-}
 
 /** Checks the rules that concern a whole run. */
 export function checkWholeRun(cluster: Cluster): void {

@@ -41,7 +41,7 @@ export const engineMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/engine/loop.ts", {
     "orders of a term that has ended are still given": [
-      'if (until.aborted) return "this control plane no longer holds the lease"',
+      'if (until.aborted) throw new Error("this control plane no longer holds the lease")',
       "",
       {
         also: [
@@ -52,9 +52,9 @@ export const engineMutants: readonly Mutant[] = [
         scenario: "a term ends while its orders are given",
       },
     ],
-    "the age of the lease is not looked at": ["if (age > actWithin) return", "if (age > 1e12) return"],
+    "the age of the lease is not looked at": ["if (age > actWithin) throw", "if (age > 1e12) throw"],
     "the kill switch is read once a turn": [
-      "    if (this.#parts.killed()) return killSwitchSet\n    const age",
+      "    if (this.#parts.killed()) throw new Suspended(killSwitchSet)\n    const age",
       "    const age",
       {
         needs: ['"kill-switch"', '"slow-ack"'],
@@ -62,12 +62,12 @@ export const engineMutants: readonly Mutant[] = [
       },
     ],
     "the kill switch is ignored": [
-      "    if (this.#parts.killed()) return killSwitchSet\n    const age",
+      "    if (this.#parts.killed()) throw new Suspended(killSwitchSet)\n    const age",
       "    const age",
-      { also: [["    if (this.#parts.killed()) return false\n", ""]] },
+      { also: [["    if (killed()) return false\n", ""]] },
     ],
     "the watch forgets what it was asked to measure": [
-      "if (this.#measures.length > 0) void this.#watch(until)",
+      "if (this.#measures.length > 0 || runningAnalysis(state)) void this.#measure(until)",
       "",
     ],
     "what was observed is not applied": [
@@ -75,24 +75,30 @@ export const engineMutants: readonly Mutant[] = [
       'if (fact.type !== "observed") await this.ledger.apply({ ...fact, at: clock.now(), by: "immunity" })',
     ],
   }),
-  ...mutantsOf("src/engine/reconciler.ts", {
+  ...mutantsOf("src/engine/reconciler/command-channel.ts", {
     "no barrier before the first order": [
-      "const response = await this.#timed(signal, (limit) => agent.fence(app, this.#epoch, limit))",
+      "const response = await this.#timed(signal, (limit) => agent.fence(this.app, this.epoch, limit))",
       'const response = { kind: "done" as const, because: "" }',
     ],
+    "every table has the same generation": ["    this.#generation += 1\n", ""],
+  }),
+  ...mutantsOf("src/engine/reconciler/route-pusher.ts", {
     "an unknown outcome counts as done": [
-      "this.#pushed.delete(agent.server)",
-      "this.#pushed.set(agent.server, { table, at: clock.mono() })",
+      "> generation) this.#pushed.delete(server)",
+      "> generation) this.#pushed.set(server, { table, at: clock.mono() })",
       { needs: ['"lost-ack"'], scenario: "it is not known what became of a table" },
     ],
-    "every table has the same generation": ["    this.#generation += 1\n", ""],
     "the table is pushed every turn": ["if (!due && !forgotten) return false", ""],
     "the table is pushed once": ["const due = !last || last.table !== table ||", "const due = !last ||"],
-    "a command is repeated although it took effect": ["if (!isSatisfied) return false", "return false"],
+  }),
+  ...mutantsOf("src/engine/reconciler/execute-effect.ts", {
     "a test runs without its route": ["if (!listener || !serves) return undefined", ""],
+  }),
+  ...mutantsOf("src/engine/reconciler/reconciler.ts", {
+    "a command is repeated although it took effect": ["if (!isSatisfied) return false", "return false"],
     "a failed start is not tried again": [
-      "const label = labelOf(effect)\n    try {",
-      "const label = labelOf(effect)\n    if (this.problems.has(label)) return true\n    try {",
+      "    const transfer = (",
+      "    if (channel.failures.has(subject)) return true\n    const transfer = (",
     ],
   }),
   ...mutantsOf("src/engine/journal/ledger.ts", {
@@ -113,7 +119,10 @@ export const engineMutants: readonly Mutant[] = [
       "commandId === undefined ? undefined :",
       'commandId !== "" ? undefined :',
     ],
-    "notices are not stored with their events": ["notificationsFor(this.state, decided.events)", "[]"],
+    "notices are not stored with their events": [
+      "notificationsFor(this.state, decided.events, this.#callbacks.conditions)",
+      "[]",
+    ],
     "events are applied twice": [
       "const news = stored.filter(({ version }) => version > this.version)",
       "const news = stored",

@@ -4,6 +4,7 @@ import type {
   InstanceView,
   RegionView,
   RolloutView,
+  StatusView,
   TimelineEntry,
   Tone,
   VerdictView,
@@ -41,8 +42,12 @@ const untilWhen = (at: number | undefined): string =>
 
 export const clock = (at: number): string => new Date(at).toISOString().slice(11, 19)
 
+/** The state's name and sentence. Some sentences begin with the name, and older servers send none. */
+export const headline = ({ word, sentence }: StatusView): string =>
+  !word || sentence.startsWith(word) ? sentence : `${word}: ${sentence}`
+
 export function printApp(app: AppView): void {
-  line(`${app.app}  ${app.sentence}`, app.tone)
+  line(`${app.app}  ${headline(app)}`, app.tone)
   line(`  ${app.todo}`)
   line()
   for (const region of app.regions) {
@@ -71,7 +76,8 @@ export function printApp(app: AppView): void {
     if (drill) line(`  ${drill.state === "failed" ? "!" : "-"} drill ${drill.number}: ${drill.sentence}`)
   if (app.drill) line(`  ~ drill ${app.drill.number}: ${app.drill.sentence}`)
   for (const lock of app.locks) line(`  lock ${lock.id} (${lock.scope}) by ${lock.by}: ${lock.because}`)
-  for (const problem of app.problems) line(`  ! ${problem.part}: ${problem.problem}`)
+  for (const { part, problem, informational } of app.problems)
+    line(`  ${informational ? "-" : "!"} ${part}: ${problem}`)
   for (const warning of app.warnings ?? []) line(`  warning: ${warning}`)
 }
 
@@ -84,11 +90,15 @@ export const processSummary = ({ processes = [] }: RegionView): string =>
     )
     .join(", ")
 
-export function printRollout(view: RolloutView): void {
+/** `hasStatus`: the application's status has just been printed. Servers of released versions send fewer fields. */
+export function printRollout(view: RolloutView, hasStatus = false): void {
   const { summary } = view
-  line(`${view.app}#${summary.number}  ${summary.commit}  ${summary.phase} at ${summary.region}`)
+  line(
+    `${view.app}#${summary.number}  ${summary.commit}  ${summary.word ?? summary.phase} in ${summary.region}`,
+  )
   line(`  ${summary.sentence}`)
-  if (view.behind) line(`  ${view.behind}`)
+  if (view.status && !hasStatus) printStatusBeside(view.status, summary)
+  else if (view.behind && !hasStatus) line(`  ${view.behind}`)
   if (view.major) line(`  ${view.major}`)
   if (view.search) line(`  ${view.search.sentence}`)
   line()
@@ -98,6 +108,7 @@ export function printRollout(view: RolloutView): void {
       `  rule     ${look.decision.rule} -> ${look.decision.action} (${look.decision.autonomy}): ${look.decision.because}`,
     )
     for (const verdict of look.verdicts) line(`  ${verdictLine(verdict)}`)
+    if (view.figuresNote) line(`  note     ${view.figuresNote}`)
     line(`  evidence ${look.evidence}`)
   }
   const { migration } = view
@@ -132,10 +143,16 @@ export function printRollout(view: RolloutView): void {
     line(`  rollback all traffic was on ${view.back.to} ${view.back.milliseconds / 1000}s after the decision`)
   if (summary.wait)
     line(`  waiting  for ${summary.wait.for}${untilWhen(summary.wait.until)}; then ${summary.wait.then}`)
-  if (view.actions.length > 0)
+  const actions = view.suggested ?? view.actions
+  if (actions.length > 0)
     line(
-      `  next     ${view.actions.map((action) => `immunity ${action} ${view.app}#${summary.number}`).join("   |   ")}`,
+      `  next     ${actions.map((action) => `immunity ${action} ${view.app}#${summary.number}`).join("   |   ")}`,
     )
+}
+
+function printStatusBeside(status: StatusView, summary: RolloutView["summary"]): void {
+  if (status.sentence !== summary.sentence) line(`  ${headline(status)}`, status.tone)
+  line(`  ${status.todo}`)
 }
 
 function verdictLine(verdict: VerdictView): string {

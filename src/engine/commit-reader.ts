@@ -1,7 +1,7 @@
 import { fractionOf } from "../core/model/chance.ts"
 import type { CommitId, ServerName } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
-import { errorText } from "../lib/error-text.ts"
+import type { ConditionSet } from "./condition-set.ts"
 import { type Dependencies, news } from "./dependencies.ts"
 import type { Ledger } from "./journal/ledger.ts"
 import { type Head, newCommits, pollPause } from "./poll.ts"
@@ -20,7 +20,7 @@ export type ReaderParts = {
   readonly foundAt: () => Instant | undefined
   /** How many applications are held here. */
   readonly held: () => number
-  readonly problem: (part: "source" | "commits", problem: string | undefined) => void
+  readonly conditions: ConditionSet
 }
 
 /** Polls an application's repository while its lease is held. */
@@ -69,20 +69,20 @@ export class CommitReader {
       this.#unheard.abort(news)
       this.#unheard = undefined
     } else
-      this.#of.problem(
-        "commits",
+      this.#of.conditions.set(
+        { kind: "polling-delayed" },
         `polling for commits is delayed by up to ${unheardFor / 1_000}s: ${silent.join(", ")} has not responded and may have releases that are not in the journal`,
       )
   }
 
   /** Reads until the term ends. */
   async read(until: AbortSignal): Promise<void> {
-    const { parts, ledger, foundAt, held, problem } = this.#of
+    const { parts, ledger, foundAt, held, conditions } = this.#of
     const pause = () => pollPause(foundAt(), parts, held())
     // Servers that know later rollout numbers reveal a stale journal, so no number is assigned before.
     if (this.#unheard) await parts.clock.sleep(unheardFor, this.#unheard.signal)
     this.#unheard = undefined
-    problem("commits", undefined)
+    conditions.clear({ kind: "polling-delayed" })
     // Polls are staggered after startup, but a new repository does not wait.
     if (foundAt() !== undefined)
       await this.#sleep(Math.max(0, pause() - parts.pace.poll) * fractionOf(ledger.app), until)
@@ -99,10 +99,10 @@ export class CommitReader {
           // A stale journal takes nothing in: the same is said again until it does.
           if (this.#head && again === undefined && seen.inputs.length === 0) this.#head.isRead = true
         })
-        problem("source", undefined)
+        conditions.clear({ kind: "source-unreadable" })
       } catch (error) {
         if (until.aborted) return
-        if (!reading.signal.aborted) problem("source", errorText(error))
+        if (!reading.signal.aborted) conditions.setError({ kind: "source-unreadable" }, error)
       }
       if (reading.signal.aborted) continue
       await this.#sleep(Math.min(pause(), again ?? Number.POSITIVE_INFINITY), until)

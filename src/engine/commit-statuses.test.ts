@@ -32,10 +32,10 @@ it("a commit shows its build, and in each region how far its release is", () => 
   expect(statusesOf("immunity/papi", state, events)).toEqual(["pending, is being built", "success, built"])
   expect(statusesOf("immunity/papi/sandbox1", state, events)).toEqual([
     "pending, queued",
-    "pending, in progress",
+    "pending, deploying",
     "success, ok",
   ])
-  expect(statusesOf("immunity/papi/prod3", state, events)).toContain("pending, waiting for approval")
+  expect(statusesOf("immunity/papi/prod3", state, events)).toContain("pending, needs a decision")
   expect(statusesOf("immunity/papi/prod4", state, events).slice(-3)).toEqual([
     "success, ok",
     "pending, rolling back",

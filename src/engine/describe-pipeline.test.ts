@@ -6,7 +6,7 @@ describe("the pipeline in words", () => {
   it("shows a release's progress in each region", () => {
     const { world, rollout } = atProd3()
     const line = () => describePipeline(world.state, rollout().release)
-    expect(line()).toBe("sandbox1 ok > sandbox2 ok > prod3 in progress > prod4")
+    expect(line()).toBe("sandbox1 ok > sandbox2 ok > prod3 deploying > prod4")
     world.give({ type: "rollback", rollout: rollout().number, reason: "it is slow" })
     expect(line()).toBe("sandbox1 ok > sandbox2 ok > prod3 rolling back > prod4")
     world.settle()
@@ -17,11 +17,11 @@ describe("the pipeline in words", () => {
     const { world } = atGate()
     const { number } = newest(world, "prod3")
     expect(describePipeline(world.state)).toBe(
-      "sandbox1 ok > sandbox2 ok > prod3 waiting for approval > prod4 ok",
+      "sandbox1 ok > sandbox2 ok > prod3 needs a decision > prod4 ok",
     )
     world.approveAll()
     expect(world.state.rollouts[number]?.approval).toBeDefined()
-    expect(describePipeline(world.state)).not.toContain("waiting for approval")
+    expect(describePipeline(world.state)).not.toContain("needs a decision")
   })
 
   it("is that of each region's newest rollout without a release", () => {

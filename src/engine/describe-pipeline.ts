@@ -1,7 +1,7 @@
 import type { ReleaseId } from "../core/model/ids.ts"
-import { unreachable } from "../core/model/unreachable.ts"
 import type { Rollout } from "../core/rollout/rollout.ts"
 import type { Application } from "../core/state/application.ts"
+import { rolloutState } from "../core/status/rollout-state.ts"
 
 /**
  * The way through the regions on one line: `sandbox ok > staging ok > prod4 rolled back`. It is that of one
@@ -19,32 +19,6 @@ export function describePipeline(app: Application, release?: ReleaseId): string 
     .join(" > ")
 }
 
-/** The state of a rollout in a word or two. */
-export function wordFor({ phase, approval }: Rollout): string {
-  switch (phase.name) {
-    case "queued":
-      return phase.gate && !approval ? "waiting for approval" : "queued"
-    case "provisioning":
-    case "verifying":
-    case "mirroring":
-    case "shifting":
-    case "baking":
-      return "in progress"
-    case "holding":
-      return phase.hold.why === "halted" ? "halted" : "on hold"
-    case "aborting":
-    case "rolling-back":
-      return phase.then === "rolled-back" ? "rolling back" : "stopping"
-    case "succeeded":
-      return "ok"
-    case "rolled-back":
-    case "rollback-failed":
-    case "not-proven":
-    case "failed":
-    case "superseded":
-    case "cancelled":
-      return phase.name.replaceAll("-", " ")
-    default:
-      return unreachable(phase)
-  }
-}
+/** The name of a rollout's state for use inside a line of text. */
+export const wordFor = (rollout: Rollout): string =>
+  rollout.phase.name === "succeeded" ? "ok" : rolloutState(rollout).name.toLowerCase()

@@ -1,3 +1,4 @@
+import type { Condition } from "../core/conditions/condition.ts"
 import type { AppName, RegionName } from "../core/model/ids.ts"
 import type { Application, Source } from "../core/state/application.ts"
 import type { Command } from "../core/state/input.ts"
@@ -5,20 +6,20 @@ import type { QueuedCommand } from "../ports/command-queue.ts"
 import type { StoredEvent } from "../ports/journal.ts"
 import { type Traffic, UserErrors } from "./analysis/user-errors.ts"
 import { checkRepository, type RepositoryCheck } from "./check-repository.ts"
-import { type ClusterView, certificateProblems, failingProbes } from "./cluster/cluster-view.ts"
+import type { ClusterView } from "./cluster/cluster-view.ts"
 import { LeaseManager } from "./cluster/lease-manager.ts"
 import { ServerObserver } from "./cluster/server-observer.ts"
 import { shareCertificates } from "./cluster/share-certificates.ts"
-import { unreachableRegions } from "./cluster/unreachable-regions.ts"
 import { type NewsPace, watchAgents } from "./cluster/watch-agents.ts"
 import { CoalescedTimer } from "./coalesced-timer.ts"
 import { forward, takeForwarded } from "./command-forwarding.ts"
+import { currentConditions } from "./current-conditions.ts"
 import { deliverNotifications } from "./deliver-notifications.ts"
 import { type Dependencies, untilNextCheck } from "./dependencies.ts"
 import { keyConflict } from "./journal/idempotency.ts"
 import { JournalFeed } from "./journal/journal-feed.ts"
 import { SnapshotKeeper } from "./journal/keep-snapshots.ts"
-import { killSwitchSet, type Result } from "./journal/ledger.ts"
+import type { Result } from "./journal/ledger.ts"
 import { replay } from "./journal/replay.ts"
 import { StateCache } from "./journal/state-cache.ts"
 import { keepRunning } from "./keep-running.ts"
@@ -38,10 +39,8 @@ export interface Engine {
   version(app: AppName): number
   /** The last reports of all servers about one application. */
   world(app: AppName): ClusterView | undefined
-  /** Problems that keep an application from being worked on, by part, as sentences. */
-  problems(app: AppName): ReadonlyMap<string, string>
-  /** Whether the problem of this part is a timeout, which a retry may resolve. */
-  timedOut(app: AppName, part: string): boolean
+  /** Everything that currently delays or harms an application, apart from its journal. */
+  conditions(app: AppName): readonly Condition[]
   /** Live requests by region, as far as this control plane has counted them. */
   traffic(app: AppName): ReadonlyMap<RegionName, Traffic>
   /** Whether another control plane holds the application. */
@@ -89,6 +88,7 @@ export function createEngine(world: Dependencies): Engine {
     rounds: new CoalescedTimer(parts.clock, parts.pace.idle, stopping.signal),
     repositoryPolls: new Semaphore(maxRepositoryPolls),
     idleInterval: () => Math.max(parts.pace.push, leases.held * idleSpacingMs),
+    conditions: (app) => currentConditions(app, loops.get(app), shared, userErrors),
     heard,
     setActive(app, isMoving) {
       if (!isMoving) moving.delete(app)
@@ -169,29 +169,7 @@ export function createEngine(world: Dependencies): Engine {
     state: (app) => loops.get(app)?.ledger.peek(),
     version: (app) => loops.get(app)?.ledger.version ?? 0,
     world: (app) => loops.get(app)?.world,
-    problems(app) {
-      const problems = new Map(loops.get(app)?.problems)
-      // The kill switch applies to all at once, so an application's own entry may be out of date.
-      for (const [part, problem] of problems) if (problem === killSwitchSet) problems.delete(part)
-      if (parts.killed()) problems.set("kill switch", killSwitchSet)
-      if (leases.problem !== undefined) problems.set("lease", leases.problem)
-      const slower = moving.has(app) ? budget.slower(parts.clock.now()) : undefined
-      if (slower !== undefined) problems.set("pace", slower)
-      for (const [region, errors] of userErrors.of(app)) {
-        problems.set(`errors ${region}`, errors)
-        const releaseJob = loops.get(app)?.ledger.peek().releaseJob
-        if (releaseJob && userErrors.beganAfter(app, region, releaseJob.startedAt))
-          problems.set(`release command ${region}`, `requests began to fail after ${releaseJob.job} started`)
-      }
-      for (const [region, because] of unreachable(loops.get(app), problems))
-        problems.set(`unreachable ${region}`, because)
-      for (const [part, trouble] of certificateProblems(app, loops.get(app)?.world, parts.clock.now()))
-        problems.set(part, trouble)
-      for (const [id, failure] of failingProbes(app, loops.get(app)?.world, parts.clock.now()))
-        problems.set(`health ${id}`, failure)
-      return problems
-    },
-    timedOut: (app, part) => loops.get(app)?.timedOut.has(part) ?? false,
+    conditions: shared.conditions,
     traffic: (app) => userErrors.traffic(app),
     follows: (app) => loops.get(app)?.follows ?? false,
     defaultBranch: (url) =>
@@ -234,19 +212,6 @@ const maxIdleTurns = 16
 const maxRepositoryPolls = 4
 /** Spaces out idle turns, each of which pushes a routing table: ten per second across all applications. */
 const idleSpacingMs = 100
-
-/** Unpacks the state only if a router reports a problem. */
-function unreachable(
-  loop: ApplicationLoop | undefined,
-  problems: ReadonlyMap<string, string>,
-): ReadonlyMap<string, string> {
-  const routerProblems = [...problems].flatMap(([part, problem]) =>
-    /^(router|routes) /.test(part) ? [problem] : [],
-  )
-  return routerProblems.length > 0 && loop?.world
-    ? unreachableRegions(loop.ledger.peek(), loop.world, routerProblems)
-    : new Map()
-}
 
 /** Reports changes of the kill switch and of the free disk space, which concern all applications. */
 async function watchLimits(

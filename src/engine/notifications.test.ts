@@ -54,7 +54,9 @@ it("a failed build and an invalid immunity.yaml are notified with their reasons"
   const told = { subject: "a slip", author: "Ana", email: "ana@example.com", committedAt: 0, changed: [] }
   const config = { problems: ["immunity.yaml:3:1 C101 unknown key"] }
   world.give({ type: "commit-seen", commit: "c3".padEnd(40, "0"), ...told, config }, "immunity")
-  expect(notificationsFor(state, world.events.slice(since)).map(({ text }) => text)).toEqual([
+  expect(
+    notificationsFor(state, world.events.slice(since)).map(({ text }) => text.split(". Status: ")[0]),
+  ).toEqual([
     "papi: commit b200000 could not be built: no compiler",
     "papi: commit c300000 was rejected: immunity.yaml:3:1 C101 unknown key",
   ])
@@ -69,6 +71,6 @@ it("a certificate problem is notified as a hold, with its cause and fix", () => 
   const servers = [{ server: "local", instances: [], routes: {}, released: [], certificates }]
   world.give({ type: "observed", servers }, "immunity")
   expect(notificationsFor(state, world.events.slice(since))).toMatchObject([
-    { type: "certificate-failing", text: `papi: ${problem}` },
+    { type: "certificate-failing", text: expect.stringContaining(`papi: ${problem}`) },
   ])
 })

@@ -1,11 +1,14 @@
+import type { Condition } from "../core/conditions/condition.ts"
 import { evolve } from "../core/evolve.ts"
 import { describeExternal } from "../core/external/describe.ts"
-import { type AppName, type ReleaseId, shortCommit } from "../core/model/ids.ts"
+import { type AppName, type ReleaseId, type RolloutNumber, shortCommit } from "../core/model/ids.ts"
 import { forges, type NotifyPolicy } from "../core/model/policy.ts"
-import { acceptCommand } from "../core/releases/intended-changes.ts"
 import { headRelease, newestRelease } from "../core/releases/newest-release.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
+import { joinSentences } from "../core/status/finding.ts"
+import { holdName } from "../core/status/rollout-state.ts"
+import { needsAttention, statusOf } from "../core/status/status.ts"
 import type { CommitStatus } from "../ports/commit-status.ts"
 import type { Delivery } from "../ports/delivery.ts"
 import type { OutboundNotification } from "../ports/notifier.ts"
@@ -19,6 +22,7 @@ type Topic = NotifyPolicy["on"][number]
 export function notificationsFor(
   app: Application,
   events: readonly Recorded[],
+  conditions: () => readonly Condition[] = () => [],
 ): readonly OutboundNotification[] {
   const all = newestPolicy(app)
   if (all.length === 0) return []
@@ -30,7 +34,11 @@ export function notificationsFor(
     const text = `${app.app}: ${sentenceOf(app, recorded)}`
     after ??= events.reduce(evolve, app)
     const pipeline = after.removed ? undefined : describePipeline(after, releaseIn(after, recorded.event))
-    const nextStep = howToAccept(after, recorded.event)
+    const status = statusOf(
+      { app: after, conditions: conditions(), at: recorded.at },
+      rolloutIn(recorded.event),
+    )
+    const nextStep = needsAttention(status.tone) ? `Status: ${status.name}. ${status.action}` : undefined
     return targets
       .filter((target) => target.on.includes(topic))
       .map((target) => ({
@@ -40,7 +48,7 @@ export function notificationsFor(
         at: recorded.at,
         app: app.app,
         type: recorded.event.type,
-        text: text + nextStep,
+        text: joinSentences([text, nextStep]),
         page: pageOf(app.app, recorded.event),
         ...(pipeline && { pipeline }),
         data: recorded.event,
@@ -81,12 +89,6 @@ const stepNotices = (
     page: pageOf(app, event),
     data,
   }))
-
-function howToAccept(app: Application, event: Event): string {
-  const rollout = event.type === "held" ? app.rollouts[event.rollout] : undefined
-  const command = rollout && acceptCommand(app, rollout)
-  return command ? `. If the change is intended, run: ${command}` : ""
-}
 
 function newestPolicy(app: Application): readonly NotifyPolicy[] {
   return app.external?.notify ?? (headRelease(app) ?? newestRelease(app))?.policy.notify ?? []
@@ -154,10 +156,12 @@ function pageOf(app: AppName, event: Event): string {
 
 /** The release that an event is about; undefined for matters of the whole application. */
 function releaseIn(app: Application, event: Event): ReleaseId | undefined {
-  const rollout =
-    event.type === "locked" ? event.lock.rollout : "rollout" in event ? event.rollout : undefined
+  const rollout = rolloutIn(event)
   return rollout === undefined ? undefined : app.rollouts[rollout]?.release
 }
+
+const rolloutIn = (event: Event): RolloutNumber | undefined =>
+  event.type === "locked" ? event.lock.rollout : "rollout" in event ? event.rollout : undefined
 
 function sentenceOf(app: Application, recorded: Recorded): string {
   const { event } = recorded
@@ -172,8 +176,10 @@ function sentenceOf(app: Application, recorded: Recorded): string {
     return `commit ${shortCommit(event.commit)} could not be built: ${event.because}`
   if (event.type === "hook-answered" && event.rollout === undefined)
     return `commit ${shortCommit(event.commit)} is waiting to be built: ${recorded.because}`
-  const halted = event.type === "held" && event.hold.why === "halted"
-  const label = halted ? "halted" : (labels[event.type] ?? event.type.replaceAll("-", " "))
+  const label =
+    event.type === "held"
+      ? holdName(event.hold).toLowerCase()
+      : (labels[event.type] ?? event.type.replaceAll("-", " "))
   if (!("rollout" in event) || event.rollout === undefined) return `${label}: ${recorded.because}`
   const rollout = app.rollouts[event.rollout]
   const where = rollout ? `${shortCommit(rollout.release)} in ${rollout.region}` : `rollout ${event.rollout}`
@@ -182,7 +188,6 @@ function sentenceOf(app: Application, recorded: Recorded): string {
 
 /** Labels for the event types that are not self-explanatory. */
 const labels: Partial<Record<Event["type"], string>> = {
-  held: "paused",
   "contract-held": "contract migration waiting",
   "drill-ended": "drill failed",
   "hook-answered": "hook failed",

@@ -55,7 +55,7 @@ export class RollbackBudget {
   slower(now: Instant): string | undefined {
     const apps = [...this.#known].filter(([, rollbacks]) => rollbacks.some((at) => at > now - within))
     if (apps.length < several) return undefined
-    return `${apps.length} applications were rolled back within ten minutes, so every analysis runs twice as long`
+    return `${apps.length} applications were rolled back within ten minutes, so every analysis takes twice as long`
   }
 
   /** Counts a decision's rollback while it is being stored. */

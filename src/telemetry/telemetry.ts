@@ -1,9 +1,10 @@
-import { isDown } from "../api/views/outage.ts"
+import { type Condition, isProblem, ofKind } from "../core/conditions/condition.ts"
 import { activeRollouts, waitsFor } from "../core/lifecycle/operator-actions.ts"
 import { isGone } from "../core/lifecycle/remove.ts"
 import type { RolloutNumber } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { Application } from "../core/state/application.ts"
+import { isDown } from "../core/status/traffic.ts"
 import type { Engine } from "../engine/engine.ts"
 import type { FalseAlarmBudget } from "../engine/false-alarm-budget.ts"
 import { CachedProjection } from "../engine/journal/cached-projection.ts"
@@ -73,7 +74,7 @@ export function telemetry(parts: Observable): { readonly text: () => Promise<str
         ["immunity_build_info", { version: parts.version }, 1],
         ...present.flatMap(({ app, value = [] }) => [
           ...value,
-          ...ofProblems(app, engine.problems(app)),
+          ...ofProblems(app, engine.conditions(app)),
           ...ofTraffic(engine, app),
           // A counter that begins at its first rollback would hide it from `increase`.
           ["immunity_rollbacks_total", { app }, rollbacks.of({ app })] as const,
@@ -122,10 +123,10 @@ function ofState(state: Application): readonly Sample[] {
   ]
 }
 
-function ofProblems(app: string, problems: ReadonlyMap<string, string>): readonly Sample[] {
-  const errors = [...problems.keys()].filter((part) => /^(errors|unreachable) /.test(part))
+function ofProblems(app: string, conditions: readonly Condition[]): readonly Sample[] {
+  const errors = ofKind(conditions, "requests-failing", "region-unreachable")
   return [
-    ["immunity_problems", { app }, problems.size],
+    ["immunity_problems", { app }, conditions.filter(isProblem).length],
     ["immunity_regions_with_errors", { app }, errors.length],
   ]
 }

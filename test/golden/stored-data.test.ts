@@ -16,6 +16,8 @@ async function emptyStore(): Promise<Store> {
   return store
 }
 
+const backupOf = (store: Store): Promise<string[]> => Readable.from(store.backup()).toArray()
+
 const rowsOf = (backup: readonly string[], name: string) =>
   backup.map((line) => JSON.parse(line)).flatMap(({ table, row }) => (table === name ? [row] : []))
 
@@ -37,7 +39,7 @@ describe.each([
   }
 
   it("is restored and backed up byte for byte", async () => {
-    const backup = await Array.fromAsync((await restored()).backup())
+    const backup = await backupOf(await restored())
     for (const table of ["event", "interval", "evidence"]) {
       expect(rowsOf(golden, table)).not.toEqual([])
       expect(rowsOf(backup, table)).toEqual(rowsOf(golden, table))
@@ -50,7 +52,7 @@ describe.each([
     const lease = await copy.leases.acquire("app/papi", "test", 60_000)
     await copy.journal.append({ stream: "papi", expected: 0, epoch: lease?.epoch ?? 0, events, outbox: [] })
     await copy.audit(async () => {})
-    expect(chainOf(await Array.fromAsync(copy.backup()))).toEqual(chainOf(golden))
+    expect(chainOf(await backupOf(copy))).toEqual(chainOf(golden))
   })
 
   it("has evidence that is read unchanged and matches its hash", async () => {

@@ -12,7 +12,7 @@ type Props = PageProps<"apps"> & PageProps<"app"> & PageProps<"rollout"> & PageP
 
 /** The data of the main pages for an application and its newest rollout, without logs or measurements. */
 export function pageProps(state: Application, now = 1): Props {
-  const app = appView(state, 1, new Map(), now)
+  const app = appView(state, 1, [], now)
   const rollout = Object.values(state.rollouts).at(-1)
   if (!rollout) throw new Error("the application has no rollout")
   return {

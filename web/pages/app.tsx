@@ -72,13 +72,22 @@ export function AppPage(props: PageProps<"app">): VNode {
 }
 
 function Notices({ app, now }: { readonly app: AppView; readonly now: number }): VNode {
-  const { problems, warnings = [], locks, drill } = app
+  const { warnings = [], locks, drill } = app
+  const describe = ({ part, problem }: AppView["problems"][number]): string => `${part}: ${problem}`
+  const problems = app.problems.filter(({ informational }) => !informational).map(describe)
+  const delays = app.problems.filter(({ informational }) => informational).map(describe)
   return (
     <>
       {problems.length > 0 && (
         <section class="notice bad">
           <h2>Problems</h2>
-          <List items={problems.map(({ part, problem }) => `${part}: ${problem}`)} />
+          <List items={problems} />
+        </section>
+      )}
+      {delays.length > 0 && (
+        <section class="notice busy">
+          <h2>In progress</h2>
+          <List items={delays} />
         </section>
       )}
       {warnings.length > 0 && (

@@ -65,9 +65,14 @@ const AppRow = ({ app }: { readonly app: AppSummary }): VNode => (
     <span>
       <Badge tone={app.tone} word={app.word} />
     </span>
-    <p class="muted clamp" title={app.sentence}>
-      {app.sentence}
-    </p>
+    <div>
+      <p class="muted clamp" title={app.sentence}>
+        {app.sentence}
+      </p>
+      <small class="clamp" title={app.todo}>
+        {app.todo}
+      </small>
+    </div>
     <ol class="stages inline" aria-label={`Pipeline of ${app.app}`}>
       {app.pipeline.map((stage) => (
         <Stage app={app.app} stage={stage} />
@@ -77,7 +82,8 @@ const AppRow = ({ app }: { readonly app: AppSummary }): VNode => (
 )
 
 function Stage({ app, stage }: { readonly app: string; readonly stage: StageView }): VNode {
-  const { tone, word } = stage.rollout ?? stage
+  // Trouble with the traffic of a region matters more than a rollout to it.
+  const { tone, word } = stage.tone === "bad" ? stage : (stage.rollout ?? stage)
   const rollout = stage.rollout ?? stage.serving
   return (
     <li>

@@ -18,7 +18,7 @@ it("appears on the application's page and in the list, with each state as icon a
     expect(stages).toHaveLength(view.regions.length)
     for (const stage of stages) expect(stage).toMatch(/<span aria-hidden="true">.<\/span> \w+/)
     const gate = stages[view.regions.findIndex(({ name }) => name === "prod3")]
-    expect(gate).toMatch(/waiting for approval/i)
+    expect(gate).toMatch(/needs a decision/i)
   }
   expect(pages.render("app", props)).toMatch(/Waiting for an operator.s approval/)
 })

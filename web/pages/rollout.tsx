@@ -6,7 +6,7 @@ import { CommandForm, UnlockForm } from "../components/command-form.tsx"
 import { Timeline } from "../components/timeline.tsx"
 import { Layout } from "../layout.tsx"
 import { subjectsOf } from "../subjects.ts"
-import { formatDuration, phaseLabel } from "../words.ts"
+import { formatDuration } from "../words.ts"
 import { ChangeList, ErrorList } from "./rollout/causes.tsx"
 import { Checks, Details, Migration, ResponseChanges } from "./rollout/details.tsx"
 import { Incident } from "./rollout/incident.tsx"
@@ -28,7 +28,7 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
       <div class="heading">
         <div class="grow">
           <h1>
-            {summary.subject || summary.commit} <Badge tone={summary.tone} word={phaseLabel(summary)} />
+            {summary.subject || summary.commit} <Badge tone={summary.tone} word={summary.word} />
           </h1>
           <p class="muted">
             Rollout #{summary.number} to {summary.region} · <code>{summary.commit}</code> · {summary.author} ·{" "}
@@ -70,14 +70,17 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
 }
 
 function Status(props: PageProps<"rollout">): VNode {
-  const { app, summary, major, search, newRules } = props.rollout
+  const { app, summary, status, major, search, newRules } = props.rollout
   const { wait } = summary
   return (
     <div class={`notice ${summary.tone}`}>
       <p>
         <strong>{summary.sentence}</strong>
       </p>
-      <p>{nextStep(props)}</p>
+      <p>
+        {status.sentence !== summary.sentence && <ApplicationState {...props} />}
+        {status.todo}
+      </p>
       {wait && (
         <p>
           {!summary.sentence.includes(wait.for) && `Waiting for ${wait.for}. `}
@@ -99,14 +102,17 @@ function Status(props: PageProps<"rollout">): VNode {
   )
 }
 
-function nextStep({ app, rollout: { summary, behind, back } }: PageProps<"rollout">): string {
-  if (behind) return behind
-  const isLocked = app.locks.some(({ rollout }) => rollout === summary.number)
-  const isRecovered = app.pipeline.every(({ tone }) => tone !== "bad") && app.problems.length === 0
-  if (isLocked && back && isRecovered && summary.phase === "rolled-back")
-    return `Traffic was returned to ${back.to}. Deployments are locked: fix the cause, then unlock.`
-  if (app.locks.length > 0 || app.tone === "bad" || summary.phase === "holding") return app.todo
-  return summary.asks ? "Review the changes below before you decide." : "No action is needed."
+/** A lock's reason is the rollout's own sentence, so only its name is repeated. */
+function ApplicationState({ app, rollout: { status, summary } }: PageProps<"rollout">): VNode {
+  const isOwnLock = app.locks.some(
+    ({ rollout, because }) => rollout === summary.number && status.sentence.endsWith(because),
+  )
+  return (
+    <>
+      Application: <Badge tone={status.tone} word={status.word} />{" "}
+      {!isOwnLock && status.tone !== "ok" && `${status.sentence} `}
+    </>
+  )
 }
 
 const isCommand = (name: string): name is CommandName => name in commands
@@ -117,7 +123,7 @@ function Actions({ app, rollout, signedIn }: PageProps<"rollout">): VNode {
   return (
     <div class="inline">
       {lock && !rollout.behind && <UnlockForm app={app.app} lock={lock} />}
-      {rollout.actions.filter(isCommand).map((action) => (
+      {rollout.suggested.filter(isCommand).map((action) => (
         <CommandForm
           app={app.app}
           command={action === "resume" ? "resume-rollout" : action}

@@ -6,7 +6,7 @@ import { verdict } from "../../src/testing/core-world.ts"
 import { pageProps } from "../../test/support/page-props.ts"
 import { pages } from "../pages.tsx"
 
-const viewOf = (app: Application) => appView(app, 1, new Map(), 0)
+const viewOf = (app: Application) => appView(app, 1, [], 0)
 
 it("after a rollback the badge says that it is locked, its rollout that it was rolled back, its commit that it is blocked", () => {
   const { world, rollout, commit } = atProd3()

@@ -38,6 +38,8 @@ export type Progress = {
 export type SignalRow = Pick<VerdictView, "unit" | "canary" | "control" | "because"> & {
   readonly name: string
   readonly detail: string
+  /** The thing that `samples` counts, in the plural. */
+  readonly sampleUnit: string
   readonly tone: Tone
   readonly status: string
   readonly charts: readonly Chart[]

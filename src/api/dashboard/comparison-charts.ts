@@ -1,8 +1,8 @@
 import type { Measurement } from "../../core/model/measurement.ts"
 import type { Rollout } from "../../core/rollout/rollout.ts"
+import { percent } from "../../core/status/text.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { Chart } from "../contract/dashboard.ts"
-import { percent } from "../views/words.ts"
 
 export type Side = "canary" | "baseline"
 

@@ -46,7 +46,18 @@ export function endpointTable({ lastLook, policy }: Rollout, periods: Periods): 
     )
     const isElevated = count(onCanary, check.onCanary) >= minFailures && rate(onCanary) > tolerated.high
     const status = statusOf(found, isElevated, Math.min(canary?.samples ?? 0, control?.samples ?? 0))
-    return [{ name, detail: shown.chart.title, unit: shown.chart.unit, canary, control, charts, ...status }]
+    return [
+      {
+        name,
+        detail: shown.chart.title,
+        unit: shown.chart.unit,
+        sampleUnit: "requests",
+        canary,
+        control,
+        charts,
+        ...status,
+      },
+    ]
   })
   return { rows, omittedEndpoints: names.length - rows.length }
 }

@@ -1,21 +1,28 @@
+import { type Condition, ofKind } from "../../core/conditions/condition.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import { underway } from "../../core/rollout/evolve-rollout.ts"
-import { type Rollout, regionPolicy } from "../../core/rollout/rollout.ts"
+import { type Rollout, regionPolicy, requiredTime } from "../../core/rollout/rollout.ts"
 import { lastWeight } from "../../core/rollout/schedule.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import type { Event, Recorded } from "../../core/state/events.ts"
+import { percent } from "../../core/status/text.ts"
 import type { PoolView, Progress, TrackerStep } from "../contract/dashboard.ts"
-import { percent } from "../views/words.ts"
 
-export function progressOf(app: Application, rollout: Rollout, events: readonly Recorded[]): Progress {
+export function progressOf(
+  app: Application,
+  rollout: Rollout,
+  events: readonly Recorded[],
+  conditions: readonly Condition[] = [],
+): Progress {
   const region = app.regions.find(({ name }) => name === rollout.region)
   const own = events.flatMap(({ event }) =>
     "rollout" in event && event.rollout === rollout.number ? [event] : [],
   )
-  return { steps: stepsOf(rollout, own), pools: region ? poolsOf(app, region) : [] }
+  const isSlowed = ofKind(conditions, "analysis-slowed").length > 0
+  return { steps: stepsOf(rollout, own, isSlowed), pools: region ? poolsOf(app, region) : [] }
 }
 
-function stepsOf(rollout: Rollout, events: readonly Event[]): readonly TrackerStep[] {
+function stepsOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean): readonly TrackerStep[] {
   const plan = planOf(rollout, events)
   const reached = Math.max(
     0,
@@ -24,7 +31,8 @@ function stepsOf(rollout: Rollout, events: readonly Event[]): readonly TrackerSt
   const state = stateOf(rollout)
   const phase = underway(rollout.phase)
   const window = phase && "window" in phase ? phase.window : undefined
-  return plan.map(({ label, durationMs }, i): TrackerStep => {
+  return plan.map(({ label, durationMs: needed }, i): TrackerStep => {
+    const durationMs = requiredTime({ needed, observed: 0, extensions: 0 }, isSlowed)
     const step = { label, durationMs, remainingMs: 0 }
     if (i < reached) return { ...step, state: "done" }
     if (i > reached)
@@ -32,7 +40,7 @@ function stepsOf(rollout: Rollout, events: readonly Event[]): readonly TrackerSt
         ? { ...step, state: "skipped" }
         : { ...step, state: "pending", remainingMs: durationMs }
     if (!window) return { ...step, state, remainingMs: phase ? durationMs : 0 }
-    const extended = window.needed * (1 + window.extensions)
+    const extended = requiredTime(window, isSlowed)
     return { label, state, durationMs: extended, remainingMs: Math.max(0, extended - window.observed) }
   })
 }

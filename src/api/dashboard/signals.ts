@@ -1,12 +1,12 @@
 import type { Measurement } from "../../core/model/measurement.ts"
 import type { ResourceSample } from "../../core/model/signals.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
-import type { Rollout } from "../../core/rollout/rollout.ts"
+import { type Rollout, regionPolicy } from "../../core/rollout/rollout.ts"
+import { rolloutState } from "../../core/status/rollout-state.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { Chart, SignalRow, SignalTable } from "../contract/dashboard.ts"
 import type { Tone } from "../contract/views.ts"
 import { numberOf, toleratedBy } from "../views/series.ts"
-import { toneOf } from "../views/words.ts"
 import { comparisonChart, type Periods, periodsOf, type Side, sumOf } from "./comparison-charts.ts"
 import { endpointTable } from "./endpoints.ts"
 
@@ -26,6 +26,7 @@ export function signalTable(rollout: Rollout, intervals: readonly Interval[]): S
         ...statusOf(rollout, verdict),
         name: verdict.metric,
         detail: verdict.advisory ? "advisory" : verdict.critical ? "critical" : "",
+        sampleUnit: sampleUnitOf(rollout, verdict),
         charts: chartsOf(rollout, verdict, periods),
         verdict,
       }),
@@ -34,10 +35,23 @@ export function signalTable(rollout: Rollout, intervals: readonly Interval[]): S
   return { ...endpoints, rows: [...signals, ...endpoints.rows].sort((a, b) => rank(a) - rank(b)) }
 }
 
+/** The thing that a verdict's `samples` counts. */
+function sampleUnitOf(rollout: Rollout, { metric: name, assignedPerRequest }: Verdict): string {
+  const metric = rollout.policy.metrics.find((one) => one.name === name)
+  if (!metric) return name === "memory_growth" || name === "cpu_usage" ? "readings" : "requests"
+  if (metric.kind === "events") return "events"
+  if (metric.kind === "gauge") return "readings"
+  // A sticky client's requests are not independent, so a comparison counts only some of them.
+  const isSticky = assignedPerRequest !== undefined || regionPolicy(rollout).sticky.by !== "none"
+  const isCompared = metric.source.type === "router" && metric.max === undefined && rollout.from !== undefined
+  return isSticky && isCompared ? "independent requests" : "requests"
+}
+
 function statusOf(
-  { phase }: Rollout,
+  rollout: Rollout,
   { metric, kind, paths, canary, control }: Verdict,
 ): Pick<SignalRow, "tone" | "status"> {
+  const { phase } = rollout
   if (kind === "worse") return { tone: "bad", status: "Regression" }
   // These signals are `ok` until they prove a regression, which must not look like proof of health.
   const isUnproven =
@@ -46,7 +60,7 @@ function statusOf(
   if (kind === "ok" && !isUnproven) return { tone: "ok", status: "OK" }
   if (kind === "nodata") return { tone: "wait", status: "No data" }
   if (paths?.some(({ state }) => state === "suspected")) return { tone: "wait", status: "Suspected" }
-  if (toneOf(phase) === "busy") return { tone: "busy", status: "Collecting" }
+  if (rolloutState(rollout).tone === "busy") return { tone: "busy", status: "Collecting" }
   const isCause = phase.name === "not-proven" || (phase.name === "holding" && phase.hold.why === "unsure")
   return { tone: isCause ? "wait" : "none", status: "Inconclusive" }
 }

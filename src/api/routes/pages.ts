@@ -68,7 +68,10 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
   }))
   page("rollout", "/a/:app/r/:n", async ({ app, n }) => {
     const { view, state, rollout, events, intervals } = await readRollout(parts, app, n)
-    const [current, progress] = [readApp(parts, app), progressOf(stateOf(parts, app), rollout, events)]
+    const [current, progress] = [
+      readApp(parts, app),
+      progressOf(stateOf(parts, app), rollout, events, parts.engine.conditions(app)),
+    ]
     const [errors, log, changes] = await Promise.all([
       readErrors(parts, app, rollout.number, events),
       readLastLines(parts, rollout.number, events),

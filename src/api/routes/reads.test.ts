@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest"
+import type { Condition } from "../../core/conditions/condition.ts"
 import { CoreWorld, papiPolicy } from "../../testing/core-world.ts"
 import { listsOf } from "../lists.ts"
 import type { ApiParts } from "../parts.ts"
@@ -18,14 +19,14 @@ function twelve() {
   const engine = {
     apps: () => [...states.keys()],
     version: (app: string) => versions.get(app) ?? 1,
-    problems: (app: string) => problems.get(app) ?? new Map(),
+    conditions: (app: string) => problems.get(app) ?? [],
     state: (app: string) => {
       opened.push(app)
       return states.get(app)
     },
   }
   const versions = new Map<string, number>()
-  const problems = new Map<string, ReadonlyMap<string, string>>()
+  const problems = new Map<string, readonly Condition[]>()
   const parts = { engine, clock: { mono: () => 0, now: () => 0 } } as unknown as ApiParts
   const lists = listsOf(parts)
   return {
@@ -48,10 +49,21 @@ describe("the list of applications", () => {
 
   it("counts applications with failing requests, and lists them first", async () => {
     const { list, problems } = twelve()
-    problems.set("app-20", new Map([["errors prod3", "22% of 500 requests failed in the last 10s"]]))
+    problems.set("app-20", [
+      { kind: "requests-failing", region: "prod3", message: "22% of 500 requests failed" },
+    ])
     const { apps, asking } = await list({ limit: "2" })
     expect(apps.map(({ word }) => word).sort()).toEqual(["Errors", "Locked"])
     expect(asking).toBe(2)
+  })
+
+  it("counts every application under the kill switch, without reading the states of other pages", async () => {
+    const { list, problems, states, opened } = twelve()
+    await list({ limit: "1" })
+    for (const app of states.keys()) problems.set(app, [{ kind: "kill-switch", message: "set" }])
+    opened.length = 0
+    expect(await list({ limit: "1" })).toMatchObject({ asking: 12 })
+    expect(opened).toHaveLength(1)
   })
 
   it("paginates without repeating an application", async () => {

@@ -6,6 +6,7 @@ import type { Rollout } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
 import { routeName } from "../../core/state/input.ts"
 import { placesOf } from "../../core/state/places.ts"
+import { needsAttention } from "../../core/status/status.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
 import { permit } from "../access.ts"
@@ -21,14 +22,15 @@ import type {
   TimelineEntry,
 } from "../contract/views.ts"
 import type { Lists } from "../lists.ts"
+import { listedTone } from "../lists.ts"
 import { ApiError, type ApiParts } from "../parts.ts"
 import { stateWithRollout } from "../past-state.ts"
 import { maySee } from "../private-reading.ts"
-import { appSummary, appView, liveStatusBadge } from "../views/app-view.ts"
+import { appSummary, appView } from "../views/app-view.ts"
 import { configurationView } from "../views/configuration-view.ts"
 import { rollbackPlan } from "../views/rollback-plan.ts"
 import { entryOf, rolloutView } from "../views/rollout-view.ts"
-import { affectsTraffic } from "../views/trouble.ts"
+import { statusView } from "../views/status-view.ts"
 import { warningsIn } from "../views/warnings.ts"
 import { readAccessLog } from "./access-log.ts"
 import { readLog } from "./log.ts"
@@ -152,9 +154,7 @@ export async function listApps(
   const found = (await lists.all())
     .filter(({ app, value }) => app.includes(q) && !value.gone && maySee(app))
     .map(({ app, value }) => {
-      const problems = engine.problems(app)
-      const state = affectsTraffic(problems) ? engine.state(app) : undefined
-      const tone = state ? liveStatusBadge(state, problems, clock.now()).tone : value.tone
+      const tone = listedTone({ engine, clock }, app, value)
       return { place: `${toneOrder[tone]}${app}`, tone, app }
     })
   found.sort((a, b) => (a.place < b.place ? -1 : 1))
@@ -164,11 +164,11 @@ export async function listApps(
   return {
     apps: page.flatMap(({ app }) => {
       const state = engine.state(app)
-      return state ? [appSummary(state, engine.problems(app), clock.now())] : []
+      return state ? [appSummary(state, engine.conditions(app), clock.now())] : []
     }),
     next: first >= 0 && first + size < found.length ? page.at(-1)?.place : undefined,
     total: found.length,
-    asking: found.filter(({ tone }) => tone === "bad" || tone === "wait").length,
+    asking: found.filter(({ tone }) => needsAttention(tone)).length,
   }
 }
 
@@ -203,16 +203,9 @@ export function presentState(parts: ApiParts, app: string): Application {
 }
 
 export function readApp(parts: ApiParts, app: string): AppView {
-  const view = appView(
-    stateOf(parts, app),
-    parts.engine.version(app),
-    parts.engine.problems(app),
-    parts.clock.now(),
-  )
-  const problems = view.problems.map((problem) =>
-    parts.engine.timedOut(app, problem.part) ? { ...problem, code: "timeout" as const } : problem,
-  )
-  return { ...view, problems, warnings: [...warningsIn(parts.engine.world(app))] }
+  const { engine, clock } = parts
+  const view = appView(stateOf(parts, app), engine.version(app), engine.conditions(app), clock.now())
+  return { ...view, warnings: [...warningsIn(engine.world(app))] }
 }
 
 /** A rollout's view and its sources. `state` is the last one that contains the rollout. */
@@ -239,9 +232,18 @@ export async function readRollout(parts: ApiParts, app: string, n: string): Prom
     parts.evidence.intervals(app, rollout.number),
     rollout.from === undefined ? [] : parts.evidence.intervals(app, rollout.from),
   ])
-  const view = rolloutView(then, rollout, events, intervals, before, parts.clock.now())
+  const [at, conditions] = [parts.clock.now(), parts.engine.conditions(app)]
+  const view = rolloutView(then, rollout, events, intervals, before, at, conditions)
   return {
-    view: isPast ? { ...view, actions: [], consequences: {} } : view,
+    view: isPast
+      ? {
+          ...view,
+          status: statusView({ app: state, conditions, at }),
+          actions: [],
+          suggested: [],
+          consequences: {},
+        }
+      : view,
     state: then,
     rollout,
     events,

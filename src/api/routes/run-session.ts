@@ -1,3 +1,4 @@
+import { ofKind } from "../../core/conditions/condition.ts"
 import { runJobId } from "../../core/runs/runs.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { actorOf } from "../access.ts"
@@ -25,7 +26,8 @@ export function runSessionRoute(api: Api, parts: ApiParts): void {
         const response = await parts.agents
           .get(run.server)
           ?.session?.(run.job, request.body, AbortSignal.timeout(10_000))
-        return response ?? { ...nothing, waiting: parts.engine.problems(app).get(`job ${run.job}`) }
+        const blocked = ofKind(parts.engine.conditions(app), "job-blocked").find(({ job }) => job === run.job)
+        return response ?? { ...nothing, waiting: blocked?.message }
       } catch (error) {
         return { ...nothing, waiting: `server ${run.server}: ${errorText(error)}` }
       }

@@ -1,5 +1,5 @@
+import { type Condition, isProblem, labelOf } from "../../core/conditions/condition.ts"
 import { nextDrillAt } from "../../core/drills/drill.ts"
-import { activeRollouts } from "../../core/lifecycle/operator-actions.ts"
 import { whyBehind } from "../../core/lifecycle/stale-journal.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Policy } from "../../core/model/policy.ts"
@@ -10,28 +10,29 @@ import { terminal } from "../../core/rollout/rollout.ts"
 import { treatmentOf } from "../../core/rollout/treatment.ts"
 import type { Application, Commit, Region } from "../../core/state/application.ts"
 import { webInstances } from "../../core/state/places.ts"
+import { crashLoopOf, webSize } from "../../core/status/crash-loops.ts"
+import { lastDrill } from "../../core/status/idle.ts"
 import { regionRoute } from "../../core/wanted.ts"
 import type { AppSummary, AppView, CommitView, LockView, RegionView, Tone } from "../contract/views.ts"
 import { costNow } from "./cost.ts"
-import { drillView, drillViews, lastDrill, resultView } from "./drills.ts"
+import { drillView, drillViews, resultView } from "./drills.ts"
 import { externalView } from "./external.ts"
 import { pipelineView } from "./pipeline.ts"
-import { crashLoopOf, processViews, webSize } from "./processes.ts"
+import { processViews } from "./processes.ts"
 import { removalView, removedView } from "./removal.ts"
 import { pausedBecause, resumeView } from "./resume.ts"
 import { summaryOf } from "./rollout-view.ts"
-import { statusBadge, statusMessage } from "./status.ts"
+import { statusView } from "./status-view.ts"
 import { strengthView } from "./strength.ts"
-import { affectsTraffic, errorsOf, routingProblem } from "./trouble.ts"
 
 /** One application on one page: the sentence first, then where everything is. */
 export function appView(
   app: Application,
   version: number,
-  problems: ReadonlyMap<string, string>,
+  conditions: readonly Condition[],
   at: Instant,
 ): AppView {
-  const summary = appSummary(app, problems, at)
+  const summary = appSummary(app, conditions, at)
   return {
     ...summary,
     version,
@@ -46,7 +47,7 @@ export function appView(
     drill: drillView(app),
     drills: drillViews(app),
     locks: app.locks.map((lock) => lockView(app, lock)),
-    regions: app.regions.map((region) => regionView(app, region, at)),
+    regions: app.regions.map((region) => regionView(app, region, conditions, at)),
     commits: app.commits
       .slice(-20)
       .reverse()
@@ -54,40 +55,37 @@ export function appView(
     rollouts: Object.values(app.rollouts)
       .sort((a, b) => b.number - a.number)
       .slice(0, 20)
-      .map((rollout) => summaryOf(app, rollout)),
+      .map((rollout) => summaryOf(app, rollout, conditions)),
     quarantined: Object.entries(app.quarantine).map(([commit, { because }]) => ({
       commit: shortCommit(commit),
       because,
     })),
-    problems: [...problems].map(([part, problem]) => ({ part, problem })),
-    removal: removalView(app, problems),
+    problems: conditions.map(conditionView),
+    removal: removalView(app, conditions),
     removed: removedView(app),
   }
 }
 
-export function appSummary(app: Application, problems: ReadonlyMap<string, string>, at: Instant): AppSummary {
-  return {
-    app: app.app,
-    ...liveStatusBadge(app, problems, at),
-    ...statusMessage(app, problems, at),
-    pipeline: [...pipelineView(app)],
-  }
-}
+export const appSummary = (app: Application, conditions: readonly Condition[], at: Instant): AppSummary => ({
+  app: app.app,
+  ...statusView({ app, conditions, at }),
+  pipeline: [...pipelineView(app, conditions)],
+})
 
-/** Live problems override the journal's status if they affect traffic or need an operator. */
-export function liveStatusBadge(
+const conditionView = (condition: Condition): AppView["problems"][number] => ({
+  part: labelOf(condition),
+  problem: condition.message,
+  code: condition.timedOut && "timeout",
+  kind: condition.kind,
+  informational: isProblem(condition) ? undefined : true,
+})
+
+function regionView(
   app: Application,
-  problems: ReadonlyMap<string, string>,
+  region: Region,
+  conditions: readonly Condition[],
   at: Instant,
-): Pick<AppSummary, "tone" | "word"> {
-  const stands = statusBadge(app)
-  if (stands.tone === "bad" || !affectsTraffic(problems)) return stands
-  if (errorsOf(app, problems, at)) return { tone: "bad", word: "Errors" }
-  const stuck = activeRollouts(app).some((rollout) => routingProblem(rollout, problems) !== undefined)
-  return stuck ? { tone: "bad", word: "Routing failed" } : stands
-}
-
-function regionView(app: Application, region: Region, at: Instant): RegionView {
+): RegionView {
   const stable = region.stable === undefined ? undefined : app.rollouts[region.stable]
   const newest = newestRelease(app)
   const drilled = lastDrill(app, region)
@@ -124,8 +122,8 @@ function regionView(app: Application, region: Region, at: Instant): RegionView {
     strength: strengthView(app, region),
     drill: drilled && resultView(drilled),
     nextDrillAt: nextDrillAt(app, region),
-    active: running && summaryOf(app, running),
-    last: last && summaryOf(app, last),
+    active: running && summaryOf(app, running, conditions),
+    last: last && summaryOf(app, last, conditions),
   }
 }
 

@@ -7,10 +7,10 @@ import { fallbackPool } from "../../core/rollout/rollback.ts"
 import { type Rollout, regionPolicy, terminal } from "../../core/rollout/rollout.ts"
 import { instancesFor } from "../../core/rollout/schedule.ts"
 import type { Application } from "../../core/state/application.ts"
+import { percent } from "../../core/status/text.ts"
 import { costView } from "./cost.ts"
 import { releaseCommandConsequences } from "./release-command.ts"
 import { rollbackPlan } from "./rollback-plan.ts"
-import { percent } from "./words.ts"
 
 /** The consequences of an action on a rollout, shown for confirmation. */
 export function consequencesOf(app: Application, rollout: Rollout, action: string, at: Instant): string[] {

@@ -3,8 +3,8 @@ import { shortCommit } from "../../core/model/ids.ts"
 import type { RunPolicy } from "../../core/model/policy.ts"
 import { type Rollout, regionPolicy, terminal } from "../../core/rollout/rollout.ts"
 import type { Application, Region } from "../../core/state/application.ts"
+import { formatDuration } from "../../core/status/text.ts"
 import type { CostView } from "../contract/views.ts"
-import { formatDuration } from "./words.ts"
 
 const minutes = (time: number): number => Math.round(time / 6_000) / 10
 const plural = (count: number, what: string): string => `${count} ${what}${count === 1 ? "" : "s"}`

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest"
+import type { Condition } from "../../core/conditions/condition.ts"
 import { decide } from "../../core/decide.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Command } from "../../core/state/input.ts"
@@ -33,12 +34,7 @@ function commandOf(line: string): Command | undefined {
   }
 }
 
-type State = readonly [
-  name: string,
-  world: CoreWorld,
-  says: RegExp,
-  problems?: Readonly<Record<string, string>>,
-]
+type State = readonly [name: string, world: CoreWorld, says: RegExp, conditions?: readonly Condition[]]
 
 function firstReleaseFails(): CoreWorld {
   const world = new CoreWorld("papi", { failingTests: new Set(["a1".padEnd(40, "0")]) })
@@ -104,7 +100,7 @@ function withoutData(forMs: number): CoreWorld {
 
 it("tells the operator to check a metric before the rollout times out", () => {
   const { state, now } = withoutData(1_000)
-  expect(appSummary(state, new Map(), now)).toMatchObject({
+  expect(appSummary(state, [], now)).toMatchObject({
     tone: "wait",
     todo: expect.stringContaining("immunity metrics check papi"),
   })
@@ -113,7 +109,7 @@ it("tells the operator to check a metric before the rollout times out", () => {
 it("tells the operator when the previous release is failing too", () => {
   const { world } = atProd3()
   world.look([verdict("worse", true, { controlAlsoBad: true })])
-  expect(appSummary(world.state, new Map(), world.now).todo).toContain("previous release is failing too")
+  expect(appSummary(world.state, [], world.now).todo).toContain("previous release is failing too")
 })
 
 it("does not call users safe while a halted release keeps its traffic", () => {
@@ -121,11 +117,15 @@ it("does not call users safe while a halted release keeps its traffic", () => {
     "db/1.sql",
   ])
   world.look([verdict("worse", true)])
-  expect(appSummary(world.state, new Map(), world.now).todo).toContain("still receiving traffic in prod3")
+  expect(appSummary(world.state, [], world.now).todo).toContain("still receiving traffic in prod3")
 })
 
-const busy = { "routes local": "127.0.0.1:8103 is taken by another program" }
-const errors = { "errors prod3": "20% of 500 requests failed in the last 10s" }
+const busy: Condition[] = [
+  { kind: "routes-unknown", server: "local", message: "127.0.0.1:8103 is taken by another program" },
+]
+const errors: Condition[] = [
+  { kind: "requests-failing", region: "prod3", message: "20% of 500 requests failed in the last 10s" },
+]
 const states: readonly State[] = [
   ["a first release that fails", firstReleaseFails(), /failed in sandbox1: test test failed/],
   ["a port that is taken", atProd3().world, /is taken by another program/, busy],
@@ -153,10 +153,10 @@ const notArrived = ({ state }: CoreWorld): Application => ({
   ),
 })
 
-for (const [name, world, says, problems = {}] of states)
+for (const [name, world, says, conditions = []] of states)
   it(`the status reports ${name} and suggests a valid command`, () => {
-    const state = problems === busy ? notArrived(world) : world.state
-    const { sentence, todo } = appSummary(state, new Map(Object.entries(problems)), world.now)
+    const state = conditions === busy ? notArrived(world) : world.state
+    const { sentence, todo } = appSummary(state, conditions, world.now)
     expect(sentence).toMatch(says)
     const orders = [...todo.matchAll(/immunity [^.`|,]*/g)].flatMap(([line]) => commandOf(line) ?? [])
     expect(orders.length > 0 || /push/i.test(todo), todo).toBe(true)

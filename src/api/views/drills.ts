@@ -1,7 +1,7 @@
 import { shortCommit } from "../../core/model/ids.ts"
-import type { Application, Drill, DrillResult, Region } from "../../core/state/application.ts"
+import type { Application, Drill, DrillResult } from "../../core/state/application.ts"
+import { describeDrill } from "../../core/status/idle.ts"
 import type { DrillView } from "../contract/views.ts"
-import { formatDuration } from "./words.ts"
 
 /** Describes the drill in progress. */
 export function drillView({ drill }: Application): DrillView | undefined {
@@ -12,7 +12,7 @@ export function drillView({ drill }: Application): DrillView | undefined {
     return {
       ...resultView(result),
       state: "clearing",
-      sentence: `${sentenceOf(result)}; its temporary instances are stopping`,
+      sentence: `${describeDrill(result)}; its temporary instances are stopping`,
     }
   return { ...view, state: "under-way", sentence: underWay(drill), ...rebuilt(drill) }
 }
@@ -39,30 +39,8 @@ export function resultView(result: DrillResult): DrillView {
     by,
     at,
     state: kind,
-    sentence: sentenceOf(result),
+    sentence: describeDrill(result),
     tookMs: endedAt - at,
     ...(rebuiltMs === undefined ? {} : { rebuiltMs }),
   }
-}
-
-function sentenceOf({ release, region, at, endedAt, kind, because, rebuiltMs }: DrillResult): string {
-  const commit = shortCommit(release)
-  switch (kind) {
-    case "passed":
-      return `${region} was rebuilt from the images of ${commit} in ${formatDuration(rebuiltMs ?? 0)} and passed its tests after ${formatDuration(endedAt - at)}`
-    case "failed":
-      return `${region} could not be rebuilt from the images of ${commit}: ${because}`
-    default:
-      return `the drill of ${region} was cancelled: ${because}`
-  }
-}
-
-/** The last drill of a region that has a result. */
-export const lastDrill = ({ drills }: Application, { name }: Region): DrillResult | undefined =>
-  (drills ?? []).find(({ region, kind }) => region === name && kind !== "gave-way")
-
-/** A failed drill needs an operator's attention. */
-export function drillAttention(app: Application, region: Region): string | undefined {
-  const last = lastDrill(app, region)
-  return last?.kind === "failed" ? sentenceOf(last) : undefined
 }

@@ -2,8 +2,8 @@ import { shortCommit } from "../../core/model/ids.ts"
 import { contractWait, rollbackBarrier } from "../../core/releases/migrations.ts"
 import { type Rollout, terminal } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
+import { formatDuration } from "../../core/status/text.ts"
 import type { MigrationView, RolloutSummary } from "../contract/views.ts"
-import { formatDuration } from "./words.ts"
 
 export const kindOf = ({ migrations }: Rollout): MigrationView["kind"] | undefined =>
   migrations && (migrations.contract.length > 0 ? "contract" : "expand")

@@ -1,10 +1,11 @@
 import { expect, it } from "vitest"
+import type { Condition } from "../../core/conditions/condition.ts"
 import { newest, served } from "../../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy } from "../../testing/core-world.ts"
 import { appSummary, appView } from "./app-view.ts"
 
-const summary = ({ state }: CoreWorld, problems: readonly (readonly [string, string])[] = []) =>
-  appSummary(state, new Map(problems), 0)
+const summary = ({ state }: CoreWorld, conditions: readonly Condition[] = []) =>
+  appSummary(state, conditions, 0)
 
 const refuse = (world: CoreWorld, id: string, problems: readonly string[]): void => {
   const commit = id.padEnd(40, "0")
@@ -23,10 +24,8 @@ it("the status names a refused newest commit, the reason and the remedy", () => 
   expect(summary(world)).toMatchObject({
     tone: "wait",
     sentence:
-      'Not deployed: the newest commit b200000 "change b2" was rejected: there is no immunity.yaml at this commit. Currently, nothing is in production yet.',
-    todo: expect.stringMatching(
-      /^Running instances are unaffected\. Write one with: immunity init\. Fix immunity\.yaml/,
-    ),
+      'Not deployed: the newest commit b200000 "change b2" was rejected: there is no immunity.yaml at this commit; write one with: immunity init. Currently, nothing is in production yet.',
+    todo: expect.stringMatching(/^Running instances are unaffected\. Fix immunity\.yaml/),
   })
 })
 
@@ -43,8 +42,9 @@ it("shows the live release and the rejected commit until a valid commit arrives"
   expect(summary(world).sentence).not.toContain("b200000")
   refuse(world, "d4", ["immunity.yaml:3:1 C101 unknown key"])
   expect(summary(world)).toMatchObject({
-    tone: "busy",
-    todo: expect.stringMatching(/Also, the newest commit d400000 .* was rejected/),
+    word: "Deploying",
+    tone: "wait",
+    todo: expect.stringMatching(/^Also, the newest commit d400000 .* was rejected/),
   })
 })
 
@@ -64,7 +64,7 @@ it("reports a newest commit that failed to build or is quarantined", () => {
   world.push("c3", papiPolicy())
   world.settle()
   const { number } = newest(world, "sandbox1")
-  expect(appView(world.state, 1, new Map(), 0)).toMatchObject({
+  expect(appView(world.state, 1, [], 0)).toMatchObject({
     tone: "wait",
     sentence: expect.stringMatching(/the newest commit c300000 .* is quarantined: /),
     todo: expect.stringContaining(`immunity why papi#${number}`),
@@ -74,7 +74,11 @@ it("reports a newest commit that failed to build or is quarantined", () => {
 it("reports why the newest commit's files cannot be fetched", () => {
   const world = served()
   world.push("b2", papiPolicy())
-  const problem = ["job papi-build-b200000-1", "logo.png is kept in Git LFS and cannot be fetched."] as const
+  const problem = {
+    kind: "job-blocked",
+    job: "papi-build-b20000000000-1",
+    message: "logo.png is kept in Git LFS and cannot be fetched.",
+  } as const
   expect(summary(world, [problem])).toMatchObject({
     sentence:
       "Build blocked: a100000 is live in production, but the newest commit cannot be built yet: logo.png is kept in Git LFS and cannot be fetched.",
@@ -85,7 +89,7 @@ it("reports why the newest commit's files cannot be fetched", () => {
 it("reports an unreadable repository and how to fix it", () => {
   const world = new CoreWorld()
   world.give({ type: "add-app", source: { url: "/srv/papo.git", branch: "main" } }, "Mira")
-  const unread = [["source", "/srv/papo.git is no repository."]] as const
+  const unread = [{ kind: "source-unreadable", message: "/srv/papo.git is no repository." }] as const
   expect(summary(world, unread)).toMatchObject({
     sentence:
       "The repository cannot be read: /srv/papo.git is no repository. Currently, nothing is in production yet.",
@@ -107,7 +111,7 @@ it("suggests a retry for an inconclusive newest commit", () => {
   const because = "inconclusive: 9 requests, 1 failed; continuing risks at most 40 extra failures per minute"
   const phase = { name: "not-proven" as const, at: world.now, because }
   const rollouts = { ...world.state.rollouts, [rollout.number]: { ...rollout, phase } }
-  expect(appSummary({ ...world.state, rollouts }, new Map(), 0)).toMatchObject({
+  expect(appSummary({ ...world.state, rollouts }, [], 0)).toMatchObject({
     word: "Inconclusive",
     sentence: expect.stringContaining(because),
     todo: expect.stringContaining(`immunity retry papi#${rollout.number} --reason`),

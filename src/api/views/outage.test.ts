@@ -30,16 +30,25 @@ const allGone = (world: CoreWorld) => {
 
 it("reports a production outage first, with the reason why instances cannot start", () => {
   const world = served()
-  expect(appSummary(world.state, new Map(), 0).sentence).toMatch(/^Healthy: .* is live in production/)
+  expect(appSummary(world.state, [], 0).sentence).toMatch(/^Healthy: .* is live in production/)
   expect(allGone(world)).toBeGreaterThan(0)
-  const said = appSummary(world.state, new Map(), 0)
+  const said = appSummary(world.state, [], 0)
   expect(said).toMatchObject({
     tone: "bad",
     todo: expect.stringContaining("Replacement instances are starting"),
   })
   expect(said.sentence).toMatch(/^Outage in prod3 \(0 of \d instances of [0-9a-f]{7} are ready\)\.$/)
-  const problems = new Map([["start papi-prod3-r9-9", "the agent refused: there is no artifact sha256:5a"]])
-  expect(appSummary(world.state, problems, 0).todo).toMatch(
+  const failure = (region: string) =>
+    ({
+      kind: "start-failed",
+      instance: "papi-9",
+      rollout: world.region(region)?.stable,
+      message: "the agent refused: there is no artifact sha256:5a",
+    }) as const
+  expect(appSummary(world.state, [failure("sandbox1")], 0).todo).toMatch(
+    /^Replacement instances .* papi-9 cannot start in sandbox1/,
+  )
+  expect(appSummary(world.state, [failure("prod3")], 0).todo).toMatch(
     /^Instances cannot start: .* no artifact sha256:5a\. Fix this problem/,
   )
 })

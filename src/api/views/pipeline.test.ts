@@ -20,14 +20,14 @@ it("shows the live release and the one waiting for approval", () => {
   const { world, commit } = atGate()
   const stage = stageOf(world.state, "prod3")
   expect(stage).toMatchObject({ word: "healthy", waitsFor: "an operator's approval" })
-  expect(stage?.rollout).toMatchObject({ word: "waiting for approval", tone: "wait", weight: 0 })
+  expect(stage?.rollout).toMatchObject({ word: "needs a decision", tone: "wait", weight: 0 })
   expect(commit.startsWith(stage?.rollout?.commit ?? "none")).toBe(true)
   expect(stage?.serving?.commit).not.toBe(stage?.rollout?.commit)
 })
 
 it("shows a canary's weight, and a rollback's lock in its region", () => {
   const { world } = atProd3()
-  expect(stageOf(world.state, "prod3")?.rollout).toMatchObject({ word: "in progress", weight: 25 })
+  expect(stageOf(world.state, "prod3")?.rollout).toMatchObject({ word: "deploying", weight: 25 })
   world.look([verdict("worse", true)])
   world.settle()
   expect(stageOf(world.state, "prod3")).toMatchObject({

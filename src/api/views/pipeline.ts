@@ -1,38 +1,44 @@
+import { type Condition, ofKind } from "../../core/conditions/condition.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import { blockOf } from "../../core/releases/soundness.ts"
 import { type Rollout, terminal } from "../../core/rollout/rollout.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import { activeIn, webInstances } from "../../core/state/places.ts"
-import { wordFor } from "../../engine/describe-pipeline.ts"
+import { webSize } from "../../core/status/crash-loops.ts"
+import { rolloutState } from "../../core/status/rollout-state.ts"
 import type { StageView } from "../contract/views.ts"
-import { webSize } from "./processes.ts"
 import { summaryOf } from "./rollout-view.ts"
-import { toneOf } from "./words.ts"
 
 /** The regions in order: what serves in each, what is on its way there, and what that waits for. */
-export function pipelineView(app: Application): readonly StageView[] {
+export function pipelineView(app: Application, conditions: readonly Condition[] = []): readonly StageView[] {
   const newest = new Map<string, Rollout>()
   for (const rollout of Object.values(app.rollouts)) if (!rollout.bisects) newest.set(rollout.region, rollout)
-  return app.regions.map((region) => stageView(app, region, newest.get(region.name)))
+  return app.regions.map((region) => stageView(app, region, newest.get(region.name), conditions))
 }
 
-function stageView(app: Application, region: Region, newest: Rollout | undefined): StageView {
+function stageView(
+  app: Application,
+  region: Region,
+  newest: Rollout | undefined,
+  conditions: readonly Condition[],
+): StageView {
   const serving = app.rollouts[servingIn(region) ?? -1]
   const ready = webInstances(region).filter(
     ({ pool, state, retired }) => pool === serving?.number && state === "ready" && !retired,
   ).length
-  const moves = newest && (!terminal(newest.phase) || toneOf(newest.phase) === "bad")
+  const state = newest && rolloutState(newest)
+  const moves = newest && state && (!terminal(newest.phase) || state.tone === "bad")
   return {
     region: region.name,
-    ...stateOf(app, region, serving, ready),
+    ...stateOf(app, region, serving, ready, conditions),
     serving: serving && named(app, serving),
     ready,
     size: webSize(app, region),
     rollout: moves
       ? {
           ...named(app, newest),
-          tone: toneOf(newest.phase),
-          word: wordFor(newest),
+          tone: state.tone,
+          word: state.name.toLowerCase(),
           weight: region.weights[newest.number] ?? 0,
         }
       : undefined,
@@ -51,18 +57,28 @@ function stateOf(
   region: Region,
   serving: Rollout | undefined,
   ready: number,
+  conditions: readonly Condition[],
 ): Pick<StageView, "tone" | "word"> {
   if (!serving) return { tone: "none", word: "no release" }
   if (region.maintenance) return { tone: "wait", word: "maintenance" }
   if (activeIn(app, region)?.strategy === "recreate" && ready === 0)
     return { tone: "busy", word: "being replaced" }
   if (ready === 0) return { tone: "bad", word: "down" }
+  const failure = trafficFailure(region, conditions)
+  if (failure !== undefined) return { tone: "bad", word: failure }
   if (ready < webSize(app, region)) return { tone: "bad", word: "too few ready" }
   const release = app.releases[serving.release]
   if (release?.withdrawn) return { tone: "wait", word: "withdrawn" }
   return release && blockOf(app, release)
     ? { tone: "wait", word: "blocked" }
     : { tone: "ok", word: "healthy" }
+}
+
+function trafficFailure({ name, policy }: Region, conditions: readonly Condition[]): string | undefined {
+  if (ofKind(conditions, "region-unreachable").some(({ region }) => region === name)) return "unreachable"
+  if (ofKind(conditions, "certificate-missing").some(({ host }) => policy.hosts?.includes(host)))
+    return "no certificate"
+  return ofKind(conditions, "requests-failing").some(({ region }) => region === name) ? "errors" : undefined
 }
 
 const named = (app: Application, { number, release }: Rollout) => ({

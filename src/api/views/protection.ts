@@ -1,6 +1,6 @@
 import { canonicalJson } from "../../core/model/canonical-json.ts"
 import type { Policy, RegionPolicy } from "../../core/model/policy.ts"
-import { formatDuration, percent } from "./words.ts"
+import { formatDuration, percent } from "../../core/status/text.ts"
 
 /** The safeguards that a policy change removes, as Markdown. */
 export function lostProtection(before: Policy, after: Policy): readonly string[] {

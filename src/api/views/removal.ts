@@ -1,12 +1,13 @@
-import { addAgain, whyNotRemoved } from "../../core/lifecycle/remove.ts"
+import { type Condition, ofKind } from "../../core/conditions/condition.ts"
+import { whyNotRemoved } from "../../core/lifecycle/remove.ts"
 import { shortCommit } from "../../core/model/ids.ts"
-import type { Application, Removed } from "../../core/state/application.ts"
+import type { Application } from "../../core/state/application.ts"
 import { placesOf } from "../../core/state/places.ts"
-import type { AppSummary, AppView } from "../contract/views.ts"
+import type { AppView } from "../contract/views.ts"
 
 /** The consequences of removing an application, shown for confirmation. */
-export function removalView(app: Application, problems: ReadonlyMap<string, string>): AppView["removal"] {
-  const refused = whyNotRemoved(app, problems.get("kill switch"))
+export function removalView(app: Application, conditions: readonly Condition[]): AppView["removal"] {
+  const refused = whyNotRemoved(app, ofKind(conditions, "kill-switch")[0]?.message)
   return { consequences: consequencesOf(app), ...(refused === undefined ? {} : { refused }) }
 }
 
@@ -41,41 +42,6 @@ function consequencesOf(app: Application): string[] {
 
 export const removedView = ({ removed }: Application): AppView["removed"] =>
   removed && { at: removed.at, by: removed.by, reason: removed.reason, endedAt: removed.clearedAt }
-
-/** The state of a removed application. `problems`: by part. */
-export function removalStatus(
-  app: Application,
-  { at, by, reason, clearedAt }: Removed,
-  problems: ReadonlyMap<string, string>,
-): Pick<AppSummary, "sentence" | "todo"> {
-  const left = instancesOf(app)
-  if (clearedAt === undefined)
-    return {
-      sentence: `Being removed by ${by} (${reason}): ${left} instance${left === 1 ? " is" : "s are"} still stopping.`,
-      todo: waitsFor(app, problems),
-    }
-  const day = new Date(at).toISOString().slice(0, 16).replace("T", " ")
-  return {
-    sentence: `Removed by ${by} on ${day} UTC: ${reason}. No instances are running.`,
-    todo: `Its history can still be read. ${addAgain(app.app)}`,
-  }
-}
-
-/** Traffic is described from the routers' reported state, not the desired state. */
-function waitsFor(app: Application, problems: ReadonlyMap<string, string>): string {
-  const open = running(app).filter(({ released }) => !released).length
-  const users =
-    open === 0
-      ? "It no longer receives traffic."
-      : `A router may still be sending traffic to ${open === 1 ? "one" : open} of them.`
-  const killed = problems.get("kill switch")
-  if (killed !== undefined)
-    return `${users} The removal is waiting because ${killed}. To continue, run: immunity kill-switch lift --reason WHY`
-  const servers = [...problems.keys()].flatMap((part) => part.match(/^(?:server|router) (.+)$/)?.[1] ?? [])
-  if (open > 0 && servers.length > 0)
-    return `${users} The removal is waiting for ${servers.join(", ")}; fix the problems listed for those servers.`
-  return `${users} No action is needed.`
-}
 
 const running = (app: Application) => placesOf(app).flatMap(({ instances }) => Object.values(instances))
 const instancesOf = (app: Application): number => running(app).length

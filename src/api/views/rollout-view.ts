@@ -1,37 +1,48 @@
-import { needsOperator } from "../../core/lifecycle/operator-actions.ts"
+import { type Condition, ofKind } from "../../core/conditions/condition.ts"
+import { acceptable, decisionsAbout, needsOperator } from "../../core/lifecycle/operator-actions.ts"
 import { recoveryAdvice, whyBehind } from "../../core/lifecycle/stale-journal.ts"
 import { canonicalJson } from "../../core/model/canonical-json.ts"
 import { changesBetween, noConfiguration } from "../../core/model/configuration.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
-import { unreachable } from "../../core/model/unreachable.ts"
 import { whyNotBisect } from "../../core/releases/bisect.ts"
 import { suspectsOf } from "../../core/releases/bisection.ts"
 import { underway } from "../../core/rollout/evolve-rollout.ts"
 import { boundInWords } from "../../core/rollout/ramp.ts"
-import { awaitsReleaseCommand } from "../../core/rollout/release-command.ts"
-import { type Rollout, terminal, type Underway } from "../../core/rollout/rollout.ts"
-import { lastWeight } from "../../core/rollout/schedule.ts"
+import {
+  type Rollout,
+  requiredTime,
+  terminal,
+  type Underway,
+  type Window,
+} from "../../core/rollout/rollout.ts"
 import { testOf } from "../../core/rollout/test-jobs.ts"
 import type { Application } from "../../core/state/application.ts"
+import { lastDrill } from "../../core/status/idle.ts"
+import { describeRollout, rolloutState, runsReleaseCommand } from "../../core/status/rollout-state.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
 import type { RolloutSummary, RolloutView, TimelineEntry } from "../contract/views.ts"
 import { answersOf } from "./answers.ts"
 import { consequencesOf } from "./consequences.ts"
 import { costView } from "./cost.ts"
-import { lastDrill, resultView } from "./drills.ts"
+import { resultView } from "./drills.ts"
 import { foresightOf } from "./foresight.ts"
 import { hooksOf } from "./hooks.ts"
 import { contractWaitOf, kindOf, migrationOf } from "./migration.ts"
 import { seriesOf } from "./series.ts"
+import { statusView } from "./status-view.ts"
 import { strengthView } from "./strength.ts"
-import { describeChange, formatDuration, percent, titleOf, toneOf } from "./words.ts"
+import { describeChange, titleOf } from "./words.ts"
 
-export function summaryOf(app: Application, rollout: Rollout): RolloutSummary {
+export function summaryOf(
+  app: Application,
+  rollout: Rollout,
+  conditions: readonly Condition[] = [],
+): RolloutSummary {
   const release = app.releases[rollout.release]
   const region = app.regions.find((known) => known.name === rollout.region)
-  const { phase } = rollout
+  const { name, tone } = rolloutState(rollout)
   return {
     number: rollout.number,
     region: rollout.region,
@@ -40,14 +51,15 @@ export function summaryOf(app: Application, rollout: Rollout): RolloutSummary {
     author: release?.author ?? "",
     attempt: rollout.attempt,
     strategy: rollout.strategy,
-    phase: phase.name,
-    tone: toneOf(phase),
-    sentence: contractSentence(app, rollout) ?? migratingSentence(app, rollout) ?? sentenceOf(rollout),
+    phase: rollout.phase.name,
+    word: name,
+    tone,
+    sentence: describeRollout(app, rollout, conditions),
     queuedAt: rollout.queuedAt,
     startedAt: rollout.startedAt,
     endedAt: rollout.endedAt,
     weight: region?.weights[rollout.number] ?? 0,
-    wait: migratingSentence(app, rollout) ? undefined : (waitOf(rollout) ?? contractWaitOf(app, rollout)),
+    wait: runsReleaseCommand(app, rollout) ? undefined : (waitOf(rollout) ?? contractWaitOf(app, rollout)),
     migration: kindOf(rollout),
     asks: needsOperator(rollout),
   }
@@ -60,6 +72,7 @@ export function rolloutView(
   intervals: readonly Interval[],
   before: readonly Interval[],
   at: Instant,
+  conditions: readonly Condition[] = [],
 ): RolloutView {
   const current = underway(rollout.phase)
   const actions = actionsFor(app, rollout)
@@ -67,7 +80,9 @@ export function rolloutView(
   const from = rollout.from === undefined ? undefined : app.rollouts[rollout.from]
   return {
     app: app.app,
-    summary: summaryOf(app, rollout),
+    summary: summaryOf(app, rollout, conditions),
+    status: statusView({ app, conditions, at }, rollout.number),
+    figuresNote: figuresNote(rollout, conditions),
     behind: app.ahead && `Changes are suspended: ${whyBehind(app.ahead)}. ${recoveryAdvice(app)}.`,
     major: rollout.major && majorInWords(rollout),
     ...searchOf(app, rollout),
@@ -83,7 +98,7 @@ export function rolloutView(
       weight: step.weight,
       state: stateOfStep(rollout, mine, i),
     })),
-    window: current && "window" in current ? current.window : undefined,
+    window: current && "window" in current ? windowView(current.window, conditions) : undefined,
     tests: testsOf(current, mine),
     releaseCommand: rollout.releaseCommand,
     hooks: hooksOf(app, rollout.number),
@@ -99,6 +114,7 @@ export function rolloutView(
     answers: answersOf(app, rollout),
     series: seriesOf(rollout.policy.metrics, intervals, rollout.lastLook?.verdicts),
     actions,
+    suggested: suggestedActions(app, rollout, actions, at),
     consequences: Object.fromEntries(
       actions.map((action) => [action, consequencesOf(app, rollout, action, at)]),
     ),
@@ -106,6 +122,23 @@ export function rolloutView(
     ...backOf(app, rollout, mine),
     timeline: mine.map(entryOf),
   }
+}
+
+/** `needed` includes a slowdown, so that clients can compute the remaining time. */
+function windowView(window: Window, conditions: readonly Condition[]): Window {
+  const isSlowed = ofKind(conditions, "analysis-slowed").length > 0
+  return { ...window, needed: requiredTime({ ...window, extensions: 0 }, isSlowed) }
+}
+
+/** The status and the analysis count different requests, so their error rates can differ. */
+function figuresNote(
+  { region, lastLook, endedAt }: Rollout,
+  conditions: readonly Condition[],
+): string | undefined {
+  const errors = ofKind(conditions, "requests-failing").find((condition) => condition.region === region)
+  if (!errors || !lastLook) return undefined
+  const period = endedAt === undefined ? "since its comparison began" : "until its rollout ended"
+  return `In all of ${region}, ${errors.message}. The analysis counts each release separately, ${period}, so its figures can differ.`
 }
 
 /** All that a verdict and what follows from it depend on. */
@@ -187,8 +220,8 @@ function actionsFor(app: Application, rollout: Rollout): string[] {
   if (app.removed || app.ahead) return []
   if (phase.name === "queued") return phase.gate && !rollout.approval ? ["approve", "reject"] : ["halt"]
   if (phase.name === "holding") {
-    const asks = phase.hold.proposal !== undefined ? ["approve", "reject"] : ["resume"]
-    return phase.hold.why === "halted" ? [...asks, "rollback"] : [...asks, "halt", "rollback"]
+    const decisions = phase.hold.proposal !== undefined ? ["approve", "reject"] : ["resume"]
+    return phase.hold.why === "halted" ? [...decisions, "rollback"] : [...decisions, "halt", "rollback"]
   }
   if (underway(phase)) return ["halt", "rollback"]
   const serving = app.regions.find((region) => region.name === rollout.region)?.stable === rollout.number
@@ -200,6 +233,17 @@ function actionsFor(app: Application, rollout: Rollout): string[] {
   return ["rolled-back", "failed", "not-proven", "cancelled"].includes(phase.name)
     ? ["retry", ...search, ...stop]
     : stop
+}
+
+/** A waiting rollout is offered the same commands that the status suggests, and no others. */
+function suggestedActions(
+  app: Application,
+  rollout: Rollout,
+  actions: readonly string[],
+  at: Instant,
+): string[] {
+  if (actions.length === 0 || !needsOperator(rollout)) return [...actions]
+  return acceptable(app, decisionsAbout(rollout), at).map(({ type }) => type)
 }
 
 /** The time from the decision until the release stopped receiving traffic. */
@@ -300,92 +344,3 @@ function waitOf(rollout: Rollout): RolloutSummary["wait"] {
   }
   return undefined
 }
-
-/** A contract migration's reason for waiting is shown once no approval is pending. */
-function contractSentence(app: Application, rollout: Rollout): string | undefined {
-  const asks = rollout.phase.name === "queued" && rollout.phase.gate && !rollout.approval
-  const wait = asks ? undefined : contractWaitOf(app, rollout)
-  return wait && `${shortCommit(rollout.release)} is waiting to deploy to ${rollout.region}: ${wait.for}.`
-}
-
-function migratingSentence(app: Application, rollout: Rollout): string | undefined {
-  if (rollout.phase.name !== "provisioning" || !awaitsReleaseCommand(app, rollout)) return undefined
-  const { release, region, releaseCommand } = rollout
-  if (releaseCommand)
-    return `${shortCommit(release)} is running its release command in ${region} (immunity logs ${releaseCommand.job}).`
-  const other = app.releaseJob ? `, after that of rollout ${app.releaseJob.rollout}` : ""
-  return `${shortCommit(release)} is waiting to run its release command in ${region}${other}.`
-}
-
-function sentenceOf(rollout: Rollout): string {
-  const { phase, region } = rollout
-  const what = shortCommit(rollout.release)
-  switch (phase.name) {
-    case "queued":
-      return phase.gate && !rollout.approval
-        ? `${what} is waiting for approval to deploy to ${region}.`
-        : phase.lacks
-          ? `${what} is waiting for capacity in ${region}: ${phase.lacks.because}.`
-          : `${what} is queued for ${region}.`
-    case "provisioning":
-      return `${what} is starting instances in ${region} (step ${phase.step + 1} of ${rollout.schedule.length}).`
-    case "verifying":
-      return phase.step > 0
-        ? `Additional instances of ${what} are being tested in ${region} before they receive traffic.`
-        : `${what} is being tested in ${region} before it receives traffic.`
-    case "mirroring":
-      return `${what} is receiving mirrored read-only requests in ${region} (analysis ${progressOf(phase.window)}).`
-    case "shifting":
-      return `Canary ${what} is receiving ${percent(rollout.schedule[phase.step]?.weight ?? 0)} of ${region} traffic${watched(rollout, phase.window)}.`
-    case "baking":
-      return `${what} is receiving ${whole(rollout, region)} and is still monitored (bake ${progressOf(phase.window)}).`
-    case "holding":
-      return `${what} is paused in ${region}: ${phase.hold.because}.`
-    case "aborting":
-      return `${what} is being rolled back in ${region}: ${phase.because}.`
-    case "rolling-back":
-      return `${what} is being rolled back in ${region}; its instances are draining.`
-    case "succeeded":
-      return `${what} succeeded in ${region}${rollout.startedAt === undefined ? "" : ` after ${formatDuration(phase.at - rollout.startedAt)}`}.`
-    case "rolled-back":
-      return `${what} was rolled back in ${region}: ${phase.because}.`
-    case "failed":
-      return `${what} failed in ${region} before it received traffic: ${phase.because}.`
-    case "not-proven":
-      return `${what} was rolled back in ${region}: ${phase.because}. Nothing is quarantined or locked.`
-    case "rollback-failed":
-      return `${what} could not be rolled back in ${region}: ${phase.because}.`
-    case "superseded":
-      return `${what} was superseded in ${region} by ${shortCommit(phase.by)}.`
-    case "cancelled":
-      return `${what} was cancelled in ${region}: ${phase.because}.`
-    default:
-      return unreachable(phase)
-  }
-}
-
-/** During baking, one old instance may keep its share of traffic. */
-function whole({ schedule }: Rollout, region: string): string {
-  const weight = lastWeight(schedule)
-  return weight < 1
-    ? `${percent(weight)} of ${region} traffic, with one baseline instance held back,`
-    : `all ${region} traffic`
-}
-
-/**
- * The comparison's progress or, for a region's first release without a baseline, its observation; empty where
- * the rollout waits for neither.
- */
-const watched = (rollout: Rollout, window: Parameters<typeof progressOf>[0]): string =>
-  window.needed === 0
-    ? ""
-    : rollout.from === undefined
-      ? ` (no baseline; analysis ${progressOf(window)})`
-      : ` (analysis ${progressOf(window)})`
-
-const progressOf = (window: {
-  readonly needed: number
-  readonly observed: number
-  readonly extensions: number
-}): string =>
-  `${formatDuration(Math.min(window.observed, window.needed * (1 + window.extensions)))}/${formatDuration(window.needed * (1 + window.extensions))}`

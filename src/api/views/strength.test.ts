@@ -7,7 +7,7 @@ const day = 86_400_000
 
 it("shows the recovery from a planned failure, and alerts if there is none", () => {
   const world = served(papiPolicy({ failures: { every: day } }))
-  const view = () => appView(world.state, 1, new Map(), 0)
+  const view = () => appView(world.state, 1, [], 0)
   const prod4 = () => view().regions.find(({ name }) => name === "prod4")?.strength
   expect(prod4()).toMatchObject({ sentence: "no planned failure has run yet", failures: [] })
   expect(prod4()?.nextAt).toBeGreaterThan(world.now)
@@ -32,7 +32,7 @@ it("shows the recovery from a planned failure, and alerts if there is none", () 
 
 it("shows a drill's duration, and alerts if it failed", () => {
   const world = served()
-  const view = () => appView(world.state, 1, new Map(), 0)
+  const view = () => appView(world.state, 1, [], 0)
   const order = () => world.give({ type: "drill", region: "prod4", reason: "the audit" })
   order()
   expect(view().drill).toMatchObject({

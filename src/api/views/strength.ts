@@ -1,8 +1,8 @@
-import { nextKillAt, open, policyFor } from "../../core/drills/planned-failures.ts"
-import { strengthOf } from "../../core/lifecycle/idle.ts"
+import { nextKillAt, policyFor } from "../../core/drills/planned-failures.ts"
 import type { Application, Region } from "../../core/state/application.ts"
+import { missedRecovery } from "../../core/status/idle.ts"
+import { formatDuration } from "../../core/status/text.ts"
 import type { StrengthView } from "../contract/views.ts"
-import { formatDuration } from "./words.ts"
 
 /** Results of a region's planned failures; undefined where none are planned and none happened. */
 export function strengthView(app: Application, region: Region): StrengthView | undefined {
@@ -10,7 +10,7 @@ export function strengthView(app: Application, region: Region): StrengthView | u
   const nextAt = nextKillAt(app, region)
   const [last] = failures
   if (!last && !policyFor(app, region)) return undefined
-  const attention = attentionOf(app, region)
+  const attention = missedRecovery(app, region)
   return {
     sentence: attention ?? sentenceOf(region),
     attention,
@@ -38,12 +38,4 @@ function sentenceOf(region: Region): string {
   const others =
     failures.length > 1 ? ` (at most ${formatDuration(longest)} in the last ${failures.length})` : ""
   return `full capacity was restored ${formatDuration(last.end.at - last.at)} after ${what}${others}`
-}
-
-/** A region that does not recover from a planned failure needs attention. */
-export function attentionOf(app: Application, region: Region): string | undefined {
-  const failure = open(region)
-  if (!failure || failure.late === undefined) return undefined
-  const { ready, size } = strengthOf(app, region, failure.pool)
-  return `${region.name} has not recovered (${ready} of ${size} instances ready) since the planned failure of ${failure.instance}`
 }

@@ -3,42 +3,9 @@ import { type ConfigChange, changedKeys } from "../../core/model/configuration.t
 import { shortCommit } from "../../core/model/ids.ts"
 import { unreachable } from "../../core/model/unreachable.ts"
 import { verdictLabels } from "../../core/model/verdict.ts"
-import type { Phase } from "../../core/rollout/rollout.ts"
 import type { Event } from "../../core/state/events.ts"
-import type { Tone } from "../contract/views.ts"
-
-export const percent = (share: number): string => `${Math.round(share * 1_000) / 10}%`
-
-/** 64_000 → `1m 4s`. */
-export function formatDuration(ms: number): string {
-  const s = Math.max(0, Math.round(ms / 1_000))
-  if (s < 60) return ms < 10_000 && ms % 1_000 !== 0 ? `${Math.round(ms / 100) / 10}s` : `${s}s`
-  if (s < 3_600) return s % 60 === 0 ? `${s / 60}m` : `${Math.floor(s / 60)}m ${s % 60}s`
-  return `${Math.floor(s / 3_600)}h ${Math.floor((s % 3_600) / 60)}m`
-}
-
-export function toneOf(phase: Phase): Tone {
-  switch (phase.name) {
-    case "succeeded":
-      return "ok"
-    case "rolled-back":
-    case "failed":
-    case "rollback-failed":
-    case "aborting":
-    case "rolling-back":
-      return "bad"
-    case "queued":
-      return phase.gate || phase.lacks ? "wait" : "busy"
-    case "holding":
-      return phase.hold.why === "halted" ? "bad" : "wait"
-    case "superseded":
-    case "cancelled":
-    case "not-proven":
-      return "none"
-    default:
-      return "busy"
-  }
-}
+import { holdName } from "../../core/status/rollout-state.ts"
+import { formatDuration, percent } from "../../core/status/text.ts"
 
 /** An event as a line of a timeline. */
 export function titleOf(event: Event): string {
@@ -159,7 +126,7 @@ export function titleOf(event: Event): string {
     case "window-extended":
       return "Analysis extended: not enough evidence yet"
     case "held":
-      return event.hold.why === "halted" ? "Halted" : `Paused: ${event.hold.because}`
+      return event.hold.why === "halted" ? "Halted" : `${holdName(event.hold)}: ${event.hold.because}`
     case "hold-ended":
       return "Rollout resumed"
     case "bake-started":

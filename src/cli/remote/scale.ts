@@ -37,7 +37,7 @@ export async function scale(
     const isReady = regions.every(({ processes = [] }) =>
       processes.every(({ name, ready, size }) => !sizes.has(name) || ready >= size),
     )
-    const problems = view.problems.filter(({ part }) => part.startsWith("start "))
+    const problems = view.problems.filter(isStartFailure)
     const now = performance.now()
     failingSince = problems.length === 0 ? undefined : (failingSince ?? now)
     const obstacle =
@@ -55,6 +55,10 @@ export async function scale(
     for (const scaled of regions) line(`${scaled.name}: ${processSummary(scaled)}`)
   })
 }
+
+/** Servers of released versions send no kind. */
+const isStartFailure = ({ kind, part }: AppView["problems"][number]): boolean =>
+  kind === undefined ? part.startsWith("start ") : kind === "start-failed"
 
 export const fatalStartProblem = (problems: AppView["problems"], failingForMs: number): string | undefined =>
   problems.find(({ code }) => code !== "timeout" || failingForMs >= startProblemGraceMs)?.problem

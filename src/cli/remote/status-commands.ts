@@ -9,7 +9,7 @@ import type {
 } from "../../api/contract/views.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { unreachableServer } from "../client.ts"
-import { line, print, printApp, printInstances, printRollout, printTimeline } from "../print.ts"
+import { headline, line, print, printApp, printInstances, printRollout, printTimeline } from "../print.ts"
 import { addLogs } from "./logs.ts"
 import { addLs } from "./ls.ts"
 import { addOpen } from "./open.ts"
@@ -57,7 +57,7 @@ async function status(name: string | undefined, options: Common): Promise<void> 
   }
   const apps = await client(options).get<AppSummary[]>("/v1/apps")
   print(options, apps, () => {
-    for (const app of apps) line(`${app.app.padEnd(16)} ${app.sentence}  ${app.todo}`, app.tone)
+    for (const app of apps) line(`${app.app.padEnd(16)} ${headline(app)}  ${app.todo}`, app.tone)
     if (apps.length === 0) line("No applications yet. Add one with: immunity app add URL")
   })
 }
@@ -83,8 +83,8 @@ async function why(target: string | undefined, options: Common): Promise<void> {
     })
   const view = await rolloutOf(options, app ? relevantRollout(app) : String(target))
   print(options, view, () => {
-    if (app) for (const text of [app.sentence, app.todo, ""]) line(text)
-    printRollout(view)
+    if (app) for (const text of [headline(app), app.todo, ""]) line(text)
+    printRollout(view, app !== undefined)
   })
   const { phase } = view.summary
   if (["rolled-back", "failed", "rollback-failed", "aborting", "rolling-back"].includes(phase))

@@ -1,8 +1,17 @@
+import type { Subject } from "../conditions/condition.ts"
 import { builtRelease } from "../model/configuration.ts"
 import type { InstanceId, JobId, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { Application } from "../state/application.ts"
 import { placesOf } from "../state/places.ts"
 import { buildsOf } from "./promotion.ts"
+
+/** The release that a condition is about; undefined if it concerns none. */
+export function releaseConcerned(app: Application, subject: Subject): ReleaseId | undefined {
+  if ("instance" in subject) return releaseBehind(app, subject.instance)
+  if ("rollout" in subject) return releaseBehind(app, subject.rollout)
+  if ("job" in subject) return releaseBehind(app, subject.job)
+  return "target" in subject ? releaseBehind(app, subject.target) : undefined
+}
 
 /** The release that a rollout, an instance or a job is about, also after these have ended. */
 export function releaseBehind(

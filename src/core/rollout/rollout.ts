@@ -167,6 +167,10 @@ export type TestRun = {
 /** Healthy observed time: needed, observed so far, and the number of extensions. */
 export type Window = { readonly needed: Duration; readonly observed: Duration; readonly extensions: number }
 
+/** The observed time after which a window ends. It doubles while several applications have trouble at once. */
+export const requiredTime = ({ needed, extensions }: Window, isSlowed: boolean): Duration =>
+  needed * (1 + extensions) * (isSlowed ? 2 : 1)
+
 /** Why a rollout is paused, and what happens without intervention. */
 export type Hold = {
   readonly why:

@@ -54,3 +54,12 @@ export function productionRegions({ regions }: Application): readonly Region[] {
   const production = regions.filter(({ policy }) => policy.production)
   return production.length > 0 ? production : regions
 }
+
+/** The rollout whose pool has this instance or group; undefined for a drill's or an unknown one. */
+export function poolOf({ regions }: Application, id: string): Rollout["number"] | undefined {
+  for (const { instances, groups } of regions) {
+    const known = instances[id] ?? groups?.[id]
+    if (known) return known.pool
+  }
+  return undefined
+}

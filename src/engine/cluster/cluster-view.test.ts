@@ -4,7 +4,8 @@ import type { RouterState } from "../../ports/router.ts"
 import { served } from "../../testing/core-scenarios.ts"
 import { papiPolicy } from "../../testing/core-world.ts"
 import { serverWith } from "../../testing/observed.ts"
-import { certificateProblems, factsFor } from "./cluster-view.ts"
+import { certificateConditions } from "./cluster-conditions.ts"
+import { factsFor } from "./cluster-view.ts"
 
 it("the end of a job is ignored while servers are ahead: a rollout with a number in use might begin", () => {
   const core = served()
@@ -42,9 +43,13 @@ it("a certificate problem affects only its host's application, and is an error a
     degraded: undefined,
   }
   const world = { servers: new Map([["local", { ...serverWith("local", []), router }]]), problems: {} }
-  expect(certificateProblems("papi", world, 999)).toEqual([["certificate shop.test", trouble.problem]])
-  expect(certificateProblems("papi", world, 1_000)).toEqual([["no certificate shop.test", trouble.problem]])
-  expect(certificateProblems("other", world, 999)).toEqual([])
+  expect(certificateConditions("papi", world, 999)).toEqual([
+    { kind: "certificate-expiring", host: "shop.test", message: trouble.problem },
+  ])
+  expect(certificateConditions("papi", world, 1_000)).toEqual([
+    { kind: "certificate-missing", host: "shop.test", message: trouble.problem },
+  ])
+  expect(certificateConditions("other", world, 999)).toEqual([])
   expect(factsFor(served().state, world, new Map(), [])).toMatchObject([
     { type: "observed", servers: [{ certificates: [trouble] }] },
   ])

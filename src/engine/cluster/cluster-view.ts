@@ -1,9 +1,9 @@
+import { type Condition, ofKind } from "../../core/conditions/condition.ts"
 import { awaitedJobs } from "../../core/facts.ts"
 import { laterThan } from "../../core/lifecycle/stale-journal.ts"
 import type { ObservedCapacity } from "../../core/model/capacity.ts"
-import { isUncertified } from "../../core/model/certificate-trouble.ts"
+import type { CertificateTrouble } from "../../core/model/certificate-trouble.ts"
 import type { AppName, InstanceId, ServerName } from "../../core/model/ids.ts"
-import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Fact, ServerFacts, ServerStatus } from "../../core/state/input.ts"
 import type { Agent, Observed } from "../../ports/agent.ts"
@@ -68,48 +68,19 @@ export function factsFor(
 }
 
 /** Problems with the certificates of the application's own host names. */
-function troublesIn(app: AppName, { apps, certificateTroubles = [] }: RouterState) {
+export function troublesIn(
+  app: AppName,
+  { apps, certificateTroubles = [] }: RouterState,
+): readonly CertificateTrouble[] {
   const hosts = new Set(apps[app]?.routes.flatMap((route) => route.hosts ?? []))
   return certificateTroubles.filter(({ host }) => hosts.has(host))
 }
-
-/** Certificate problems by part; `no certificate HOST` if clients are already affected. */
-export const certificateProblems = (
-  app: AppName,
-  world: ClusterView | undefined,
-  now: Instant,
-): readonly (readonly [string, string])[] =>
-  [...(world?.servers.values() ?? [])].flatMap(({ router }) =>
-    (router ? troublesIn(app, router) : []).map(
-      (trouble) =>
-        [`${isUncertified(trouble, now) ? "no " : ""}certificate ${trouble.host}`, trouble.problem] as const,
-    ),
-  )
-
-/** The time that a fresh instance usually needs until its probe passes. */
-const usualStart: Duration = 5_000
-
-/** Probe results of instances that are not healthy, by instance. */
-export const failingProbes = (
-  app: AppName,
-  world: ClusterView | undefined,
-  now: Instant,
-): readonly (readonly [InstanceId, string])[] =>
-  [...(world?.servers.values() ?? [])].flatMap(({ instances }) =>
-    instances.flatMap(({ id, app: owner, state, probe, startedAt }) =>
-      owner === app &&
-      probe !== undefined &&
-      (state === "unready" || (state === "starting" && now - startedAt > usualStart))
-        ? [[id, probe] as const]
-        : [],
-    ),
-  )
 
 /** Free capacity of the servers, and instances that were refused for lack of it. */
 export function roomIn(
   world: ClusterView,
   refused: ReadonlyMap<InstanceId, string>,
-  problems: ReadonlyMap<string, string> = new Map(),
+  conditions: readonly Condition[] = [],
 ): ObservedCapacity {
   const seen = [...world.servers.values()]
   return {
@@ -122,9 +93,7 @@ export function roomIn(
       ),
     ),
     failing: Object.fromEntries(
-      [...problems].flatMap(([label, problem]) =>
-        label.startsWith("start ") ? [[label.slice(6), problem]] : [],
-      ),
+      ofKind(conditions, "start-failed").map(({ instance, message }) => [instance, message]),
     ),
     refused: Object.fromEntries([
       ...refused,

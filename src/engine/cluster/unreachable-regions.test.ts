@@ -4,16 +4,19 @@ import type { ClusterView } from "./cluster-view.ts"
 import { unreachableRegions } from "./unreachable-regions.ts"
 
 const problem = "route papi/prod3 cannot listen at 127.0.0.1:8103: listen EADDRINUSE"
+const degraded = (message: string) => [{ kind: "router-degraded", server: "local", message } as const]
 const worldWith = (listeners: Readonly<Record<string, string>>) =>
   ({ servers: new Map([["local", { router: { listeners } }]]) }) as unknown as ClusterView
 
 test("a region whose port another program took is unreachable, with the reason", () => {
-  expect([...unreachableRegions(served().state, worldWith({}), [problem])]).toEqual([["prod3", problem]])
+  expect(unreachableRegions(served().state, worldWith({}), degraded(problem))).toEqual([
+    { kind: "region-unreachable", region: "prod3", message: problem },
+  ])
 })
 
 test("a region that is still served at its old address is reachable", () => {
   const old = worldWith({ "papi/prod3": "127.0.0.1:8093" })
-  expect(unreachableRegions(served().state, old, [problem]).size).toBe(0)
+  expect(unreachableRegions(served().state, old, degraded(problem)).length).toBe(0)
 })
 
 test.each([
@@ -22,5 +25,5 @@ test.each([
   ["route papi/prod30 cannot listen at 127.0.0.1:8103", 0],
   ["route old-papi/prod3 cannot listen at 127.0.0.1:8103", 0],
 ])("matches the route's name in any wording: %s", (text, count) => {
-  expect(unreachableRegions(served().state, worldWith({}), [text]).size).toBe(count)
+  expect(unreachableRegions(served().state, worldWith({}), degraded(text)).length).toBe(count)
 })

@@ -1,3 +1,4 @@
+import type { Condition } from "../../core/conditions/condition.ts"
 import { decide } from "../../core/decide.ts"
 import { evolve } from "../../core/evolve.ts"
 import type { ObservedCapacity } from "../../core/model/capacity.ts"
@@ -36,6 +37,8 @@ type LedgerCallbacks = {
   readonly fenced: () => void
   /** The servers' last reports of their free capacity. */
   readonly room?: () => ObservedCapacity
+  /** For the status that notifications include. */
+  readonly conditions?: () => readonly Condition[]
 }
 
 type LedgerParts = Pick<Dependencies, "journal" | "room" | "killed" | "wentBack" | "falseAlarms">
@@ -177,7 +180,7 @@ export class Ledger {
           events: decided.events,
           unlessKilled: !isKilled,
           command: commandId === undefined ? undefined : { id: commandId, result: keptOf(command, expected) },
-          outbox: notificationsFor(this.state, decided.events),
+          outbox: notificationsFor(this.state, decided.events, this.#callbacks.conditions),
         }),
       )
       switch (outcome.kind) {

@@ -3,7 +3,6 @@ import type { ReleaseRow } from "../../../src/api/contract/dashboard.ts"
 import type { PageProps } from "../../../src/api/contract/pages.ts"
 import { Badge, Card, Rows, Time } from "../../components/basics.tsx"
 import { CommandForm } from "../../components/command-form.tsx"
-import { phaseLabel } from "../../words.ts"
 
 /** The release history of each region, production first. */
 export function Releases({ app, releases, now }: PageProps<"app">): VNode {
@@ -31,7 +30,7 @@ export function Releases({ app, releases, now }: PageProps<"app">): VNode {
       {release.phase === "succeeded" ? (
         <Badge tone={release.isLive ? "ok" : "none"} word={release.isLive ? "Live" : "Replaced"} />
       ) : (
-        <Badge tone={release.tone} word={phaseLabel(release)} />
+        <Badge tone={release.tone} word={release.word} />
       )}
     </li>
   )

@@ -1,5 +1,5 @@
 import type { PageData } from "../../../src/api/contract/pages.ts"
-import { formatCount, formatDuration, phaseLabel, plural } from "../../words.ts"
+import { formatCount, formatDuration, plural } from "../../words.ts"
 
 type Data = PageData["rollout"]
 
@@ -45,7 +45,7 @@ export function incidentReport(data: Data): string {
   const section = (title: string, items: readonly string[]): readonly string[] =>
     items.length === 0 ? [] : [`## ${title}`, items.map((item) => `- ${item}`).join("\n")]
   return [
-    `# ${phaseLabel(summary)}: ${rollout.app} ${summary.commit} in ${summary.region}`,
+    `# ${summary.word}: ${rollout.app} ${summary.commit} in ${summary.region}`,
     code(summary.sentence),
     `Started at ${new Date(summary.startedAt ?? summary.queuedAt).toISOString()}: <${url}>`,
     ...section(

@@ -6,14 +6,17 @@ import { Card, logUrl, toneIcons } from "../../components/basics.tsx"
 import { formatDuration } from "../../words.ts"
 
 export function Progress({ progress: { steps, pools }, rollout }: PageProps<"rollout">): VNode {
-  const { region, tone } = rollout.summary
+  const { region, tone, word } = rollout.summary
   const remainingMs = steps.reduce((sum, step) => sum + step.remainingMs, 0)
   return (
     <div class="columns wide">
-      <Card title="Steps" aside={remainingMs > 0 && `About ${formatDuration(remainingMs)} remaining`}>
+      <Card
+        title="Steps"
+        aside={tone === "busy" && remainingMs > 0 && `About ${formatDuration(remainingMs)} remaining`}
+      >
         <ol class="tracker">
           {steps.map((step) => (
-            <Step step={step} hasFailed={tone === "bad"} />
+            <Step step={step} hasFailed={tone === "bad"} rolloutState={word} />
           ))}
         </ol>
       </Card>
@@ -28,18 +31,21 @@ export function Progress({ progress: { steps, pools }, rollout }: PageProps<"rol
   )
 }
 
-const stepStyles: Readonly<Record<TrackerStep["state"], readonly [Tone, string]>> = {
+const stepStyles: Readonly<Record<TrackerStep["state"], readonly [Tone, string | undefined]>> = {
   done: ["ok", "Done"],
   current: ["busy", "In progress"],
-  waiting: ["wait", "Waiting"],
+  waiting: ["wait", undefined],
   stopped: ["none", "Stopped"],
   pending: ["none", "Pending"],
   skipped: ["none", "Skipped"],
 }
 
-function Step({ step, hasFailed }: { readonly step: TrackerStep; readonly hasFailed: boolean }): VNode {
+type StepProps = { readonly step: TrackerStep; readonly hasFailed: boolean; readonly rolloutState: string }
+
+/** The step at which a rollout waits shows the name of the rollout's state. */
+function Step({ step, hasFailed, rolloutState }: StepProps): VNode {
   const { label, state, durationMs, remainingMs } = step
-  const [usualTone, word] = stepStyles[state]
+  const [usualTone, word = rolloutState] = stepStyles[state]
   const tone = hasFailed && (state === "stopped" || state === "waiting") ? "bad" : usualTone
   const isActive = state === "current" || state === "waiting"
   const done = state === "done" ? 1 : isActive && durationMs > 0 ? 1 - remainingMs / durationMs : 0

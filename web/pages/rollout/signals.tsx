@@ -34,6 +34,7 @@ export function Signals({ signals: { rows, omittedEndpoints }, rollout }: PagePr
           <Row row={row} open={i === 0 && (row.tone === "bad" || row.tone === "wait")} />
         ))}
       </div>
+      {rollout.figuresNote && <p class="muted">{rollout.figuresNote}</p>}
       {omittedEndpoints > 0 && (
         <small>Not shown: {plural(omittedEndpoints, "endpoint")} with less traffic.</small>
       )}
@@ -61,7 +62,7 @@ function Row({ row, open }: { readonly row: SignalRow; readonly open: boolean })
         </span>
         <span class="muted">
           <span class="hidden">Samples </span>
-          {canary ? formatCount(Math.round(canary.samples)) : "–"}
+          {canary ? `${formatCount(Math.round(canary.samples))} ${row.sampleUnit}` : "–"}
         </span>
         <span>
           <Badge tone={row.tone} word={row.status} />

@@ -1,5 +1,5 @@
 import { type Static, Type } from "typebox"
-import { maybe, Tone } from "./common.ts"
+import { maybe, StatusView, Tone } from "./common.ts"
 import { ExternalView } from "./external.ts"
 import { DrillView, RegionView } from "./region.ts"
 import { RolloutSummary } from "./rollout.ts"
@@ -62,13 +62,7 @@ export const AppView = Type.Object({
   external: Type.Optional(ExternalView),
   /** The application whose branch it shows, and when it is removed. */
   preview: maybe(Type.Object({ of: Type.String(), until: Type.Number() })),
-  /** The state of the application in one sentence. */
-  sentence: Type.String(),
-  tone: Tone,
-  /** The state in few words: `Locked`. */
-  word: Type.String(),
-  /** The operator's next step, if any. */
-  todo: Type.String(),
+  ...StatusView.properties,
   paused: maybe(Type.String()),
   /**
    * Why the application is not changed and accepts no command but resume: its servers are ahead of this
@@ -93,7 +87,11 @@ export const AppView = Type.Object({
     Type.Object({
       part: Type.String(),
       problem: Type.String(),
-      code: Type.Optional(Type.Literal("timeout")),
+      code: maybe(Type.Literal("timeout")),
+      /** The kind of condition, such as `start-failed`; absent from servers that predate it. */
+      kind: maybe(Type.String()),
+      /** It only explains a delay that ends by itself. */
+      informational: maybe(Type.Boolean()),
     }),
   ),
   /** Conditions that do not stop instances, each with its fix. */
@@ -114,11 +112,7 @@ export type AppView = Static<typeof AppView>
 
 export const AppSummary = Type.Object({
   app: Type.String(),
-  sentence: Type.String(),
-  tone: Tone,
-  /** The state in few words: `Locked`. */
-  word: Type.String(),
-  todo: Type.String(),
+  ...StatusView.properties,
   pipeline: Type.Array(StageView),
 })
 export type AppSummary = Static<typeof AppSummary>

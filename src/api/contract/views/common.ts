@@ -21,3 +21,16 @@ export const Problem = Type.Object({
   code: Type.String(),
 })
 export type Problem = Static<typeof Problem>
+
+/** The state of an application. The CLI, every page and notifications show the same one. */
+export const StatusView = Type.Object({
+  /** The name of the state: `Locked`. */
+  word: Type.String(),
+  tone: Tone,
+  sentence: Type.String(),
+  /** The operator's next step, or that none is needed. */
+  todo: Type.String(),
+  /** The rollout that explains the state. */
+  rollout: maybe(Type.Number()),
+})
+export type StatusView = Static<typeof StatusView>

@@ -1,6 +1,6 @@
 import { type Static, Type } from "typebox"
 import { AnswersView, LookView, Series } from "./analysis.ts"
-import { maybe, Tone } from "./common.ts"
+import { maybe, StatusView, Tone } from "./common.ts"
 
 const WaitView = Type.Object({
   /** The reason for the wait. */
@@ -38,6 +38,8 @@ export const RolloutSummary = Type.Object({
   attempt: Type.Number(),
   strategy: Type.String(),
   phase: Type.String(),
+  /** The name of its state: `Halted`. */
+  word: Type.String(),
   tone: Tone,
   /** One sentence: the rollout's progress, with the number, the limit and the time. */
   sentence: Type.String(),
@@ -82,6 +84,10 @@ export type CostView = Static<typeof CostView>
 export const RolloutView = Type.Object({
   app: Type.String(),
   summary: RolloutSummary,
+  /** The application's state, or the state in which this rollout needs attention. */
+  status: StatusView,
+  /** Why the error rate in the status differs from that of the analysis. */
+  figuresNote: maybe(Type.String()),
   /** Why no change is made to the application, whatever this view says, and the remedy. */
   behind: maybe(Type.String()),
   digest: maybe(Type.String()),
@@ -136,6 +142,8 @@ export const RolloutView = Type.Object({
   answers: maybe(AnswersView),
   series: Type.Array(Series),
   actions: Type.Array(Type.String()),
+  /** The actions to offer. Of a rollout that needs a decision, those that would be accepted now. */
+  suggested: Type.Array(Type.String()),
   /** The consequences of each action, one sentence each. */
   consequences: Type.Record(Type.String(), Type.Array(Type.String())),
   /** User impact: the live requests that the release failed, and how long it had traffic. */

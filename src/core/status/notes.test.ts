@@ -2,17 +2,23 @@ import { expect, it } from "vitest"
 import { oneRegion, release, served, setKey, unlockAll } from "../../testing/core-scenarios.ts"
 import { type CoreWorld, verdict } from "../../testing/core-world.ts"
 import { metricOf } from "../../testing/metric.ts"
-import { statusMessage } from "./status.ts"
-import { nothingToDo } from "./trouble.ts"
+import type { Condition } from "../conditions/condition.ts"
+import { noActionNeeded, statusOf } from "./status.ts"
 
-function status(world: CoreWorld, problems: Record<string, string> = {}) {
-  const { sentence, todo } = statusMessage(world.state, new Map(Object.entries(problems)), world.now)
-  expect(todo).not.toContain(nothingToDo)
-  return `${sentence} ${todo}`
+function status(world: CoreWorld, ...conditions: Condition[]) {
+  const { sentence, action } = statusOf({ app: world.state, conditions, at: world.now })
+  expect(action).not.toContain(noActionNeeded)
+  return `${sentence} ${action}`
 }
 
+const failing = (region: string, message: string): Condition => ({
+  kind: "requests-failing",
+  region,
+  message,
+})
+
 it("leads with production when a sandbox fails too", () => {
-  expect(status(served(), { "errors sandbox1": "9 failed", "errors prod3": "7 failed" })).toMatch(
+  expect(status(served(), failing("sandbox1", "9 failed"), failing("prod3", "7 failed"))).toMatch(
     /prod3.*7 failed/,
   )
 })
@@ -24,7 +30,7 @@ it("reports a rollback that waits for the budget, also while requests fail", () 
   world.limits = { noAutomaticRollback: "3 automatic rollbacks in ten minutes" }
   world.look([verdict("worse", true)])
   world.settle()
-  const text = status(world, { "errors prod": "34% failed" })
+  const text = status(world, failing("prod", "34% failed"))
   expect(text).toContain("rollback of b200000 in prod (papi#2) is pending")
   expect(text).not.toContain("would not help")
 })
@@ -36,18 +42,18 @@ it("names a running release command, and suspects it if the errors began with it
   world.push("b2", policy)
   world.settle()
   const running = /release command of b200000 has been running in prod.*immunity rollback papi#2/
-  const errors = { "errors prod": "89% failed" }
+  const errors = failing("prod", "89% failed")
   expect(status(world, errors)).toMatch(running)
-  const suspected = status(world, { ...errors, "release command prod": "" })
+  const suspected = status(world, errors, { kind: "release-command-suspected", region: "prod", message: "" })
   expect(suspected).toMatch(running)
   expect(suspected).toContain("may be the cause")
   expect(suspected).not.toContain("previous release")
   world.give({ type: "halt", rollout: 2, reason: "test" })
   expect(status(world)).toMatch(running)
   world.give({ type: "rollback", rollout: 2, reason: "test" })
-  expect(status(world, { "stop papi-release-r2-0": "unknown endpoint" })).toContain(
-    "could not be stopped yet",
-  )
+  expect(
+    status(world, { kind: "stop-failed", target: "papi-release-r2-0", message: "unknown endpoint" }),
+  ).toContain("could not be stopped yet")
 })
 
 it("names a failing baseline, and does not suggest rolling back the fix", () => {
@@ -58,7 +64,7 @@ it("names a failing baseline, and does not suggest rolling back the fix", () => 
     [verdict("unsure", true, { canary: { value: 0, samples: 3 }, control: { value: 1, samples: 9 } })],
     1_000,
   )
-  const text = status(world, { "errors prod": "75% failed" })
+  const text = status(world, failing("prod", "75% failed"))
   expect(text).toContain("previous release a100000, not from a100000.c1")
   expect(text).not.toContain("immunity rollback")
 })

@@ -1,35 +1,30 @@
-import { groupOf } from "../../core/instances/groups.ts"
-import { web } from "../../core/instances/process-types.ts"
-import { activeRollouts } from "../../core/lifecycle/operator-actions.ts"
-import { changedKeys, changesBetween, commitOf } from "../../core/model/configuration.ts"
-import { shortCommit } from "../../core/model/ids.ts"
-import { newestRelease } from "../../core/releases/newest-release.ts"
-import { configurationBase, isSound, newestCommit, releaseOf } from "../../core/releases/soundness.ts"
-import { awaitsRollbackBudget } from "../../core/rollout/hold.ts"
-import type { Application } from "../../core/state/application.ts"
-import { stableIn } from "../../core/state/places.ts"
-import type { AppSummary } from "../contract/views.ts"
+import { ofKind } from "../conditions/condition.ts"
+import { groupOf } from "../instances/groups.ts"
+import { web } from "../instances/process-types.ts"
+import { activeRollouts } from "../lifecycle/operator-actions.ts"
+import { changedKeys, changesBetween, commitOf } from "../model/configuration.ts"
+import { shortCommit } from "../model/ids.ts"
+import { newestRelease } from "../releases/newest-release.ts"
+import { configurationBase, isSound, newestCommit, releaseOf } from "../releases/soundness.ts"
+import { awaitsRollbackBudget } from "../rollout/hold.ts"
+import type { Application } from "../state/application.ts"
+import { stableIn } from "../state/places.ts"
+import { clause, type Finding, joinSentences, type Situation } from "./finding.ts"
+import { runningReleaseCommand } from "./release-command.ts"
 
-/** Matters that an operator must know of, whatever the headline is about. */
-export const statusNotes = (app: Application): readonly string[] => [
-  ...pendingRollbacks(app),
-  ...revertedSettings(app),
-  ...failedHooks(app),
-  ...undeployedCommit(app),
-  ...idleAutoscalers(app),
-]
-
-export function maintenanceOf({
-  app,
-  regions,
-}: Application): Pick<AppSummary, "sentence" | "todo"> | undefined {
-  const closed = regions.filter(({ maintenance }) => maintenance)
-  const { by, reason } = closed[0]?.maintenance ?? {}
-  if (by === undefined) return undefined
-  return {
-    sentence: `Maintenance: ${closed.map(({ name }) => name).join(", ")} responds with a 503 page (${by}: ${reason}).`,
-    todo: `To end it, run: immunity maintenance off ${app}`,
-  }
+/** Matters that an operator must know of in any state, but that are not a state themselves. */
+export function notesOn(situation: Situation, headline: Finding): readonly string[] {
+  const { app, conditions } = situation
+  const running = headline.coversReleaseCommand ? undefined : runningReleaseCommand(situation)
+  return [
+    ...(running ? [joinSentences([running.sentence, running.action])] : []),
+    ...pendingRollbacks(app),
+    ...revertedSettings(app),
+    ...failedHooks(app),
+    ...undeployedCommit(app),
+    ...idleAutoscalers(app),
+    ...ofKind(conditions, "certificate-expiring", "sticky-address-shared").map(({ message }) => message),
+  ].map((note) => `${clause(note)}.`)
 }
 
 const pendingRollbacks = (app: Application): readonly string[] =>

@@ -1,9 +1,10 @@
 import { Readable } from "node:stream"
 import { expect, it } from "vitest"
-import type { Agent, Observed } from "../ports/agent.ts"
-import { CoreWorld, papiPolicy } from "../testing/core-world.ts"
-import type { ClusterView } from "./cluster/cluster-view.ts"
-import type { Dependencies } from "./dependencies.ts"
+import type { Agent, Observed } from "../../ports/agent.ts"
+import { CoreWorld, papiPolicy } from "../../testing/core-world.ts"
+import type { ClusterView } from "../cluster/cluster-view.ts"
+import type { Dependencies } from "../dependencies.ts"
+import { CommandChannel } from "./command-channel.ts"
 import { Reconciler } from "./reconciler.ts"
 
 const signal = AbortSignal.timeout(60_000)
@@ -37,10 +38,11 @@ function building(pausedAt: "archive" | "putSource" | undefined) {
   } as unknown as Dependencies
   const seen = { server: "local", instances: [], jobs: [] } as unknown as Observed
   const there: ClusterView = { servers: new Map([["local", seen]]), problems: {} }
-  const reconciler = new Reconciler(parts, 1, () => undefined)
+  const channel = new CommandChannel(parts, "papi", 1, () => undefined)
+  const reconciler = new Reconciler(channel)
   const turn = () => reconciler.perform(world.state, world.wants(), there, signal)
   const begin = async () => {
-    await reconciler.fence("papi", { isSilent: () => false }, signal)
+    await channel.fence(() => false, signal)
     await turn()
   }
   return { world, calls, paused, tar, begin, turn }
@@ -78,10 +80,10 @@ it("marks a problem as a timeout only if the call exceeded its deadline", async 
     pace: { call: 5_000 },
     clock: { mono: () => 0, sleep: async () => undefined },
   } as unknown as Dependencies
-  const reconciler = new Reconciler(parts, 1, () => undefined)
-  await reconciler.fence("papi", { isSilent: () => false }, signal)
-  expect([...reconciler.timedOut]).toEqual(["fence local"])
+  const channel = new CommandChannel(parts, "papi", 1, () => undefined)
+  await channel.fence(() => false, signal)
+  expect(channel.failures.all).toMatchObject([{ kind: "fence-failed", server: "local", timedOut: true }])
   hangs = false
-  await reconciler.fence("papi", { isSilent: () => false }, signal)
-  expect([[...reconciler.problems.keys()], [...reconciler.timedOut]]).toEqual([["fence local"], []])
+  await channel.fence(() => false, signal)
+  expect(channel.failures.all).toEqual([{ kind: "fence-failed", server: "local", message: "timed out" }])
 })

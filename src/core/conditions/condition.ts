@@ -1,0 +1,145 @@
+import type { GroupId, InstanceId, JobId, RegionName, RolloutNumber, ServerName } from "../model/ids.ts"
+import { unreachable } from "../model/unreachable.ts"
+
+/** Something that the engine observes now. Unlike an event, it is not stored, and it ends with its cause. */
+export type Condition = Subject & {
+  /** For users only: no code may decide on it. */
+  readonly message: string
+  /** A call timed out. It may still take effect, and it is retried. */
+  readonly timedOut?: true | undefined
+  /** The command was not sent, because the kill switch was set. */
+  readonly suspended?: true | undefined
+}
+
+/** An instance or a managed group. `rollout` names its pool, and is undefined for a drill's or an unknown one. */
+type OfInstance = { readonly instance: InstanceId | GroupId; readonly rollout: RolloutNumber | undefined }
+
+/** The kind of a condition, and the thing that it concerns. */
+export type Subject =
+  // The control plane
+  | { readonly kind: "kill-switch" }
+  | { readonly kind: "disk-full" }
+  | { readonly kind: "lease-uncertain" }
+  | { readonly kind: "journal-unreadable" }
+  | { readonly kind: "turn-failed" }
+  // The repository
+  | { readonly kind: "source-unreadable" }
+  | { readonly kind: "polling-delayed" }
+  // Servers and routers. `isUsed`: the application has instances or routes there, or may place instances there.
+  | { readonly kind: "server-unreachable"; readonly server: ServerName; readonly isUsed: boolean }
+  | { readonly kind: "router-degraded"; readonly server: ServerName }
+  | { readonly kind: "fence-failed"; readonly server: ServerName }
+  | { readonly kind: "routes-unknown"; readonly server: ServerName }
+  // Jobs and instances
+  | { readonly kind: "job-blocked"; readonly job: JobId }
+  | ({ readonly kind: "start-failed" } & OfInstance)
+  | ({ readonly kind: "instance-starting" } & OfInstance)
+  | ({ readonly kind: "instance-unhealthy" } & OfInstance)
+  | { readonly kind: "drain-failed"; readonly instance: InstanceId }
+  | { readonly kind: "stop-failed"; readonly target: InstanceId | GroupId | JobId }
+  // Analysis
+  | { readonly kind: "analysis-slowed" }
+  | { readonly kind: "counters-unreadable" }
+  | { readonly kind: "measurement-failed"; readonly rollout: RolloutNumber }
+  | { readonly kind: "external-analysis-failed" }
+  | { readonly kind: "sticky-address-shared" }
+  // Traffic
+  | { readonly kind: "requests-failing"; readonly region: RegionName }
+  | { readonly kind: "release-command-suspected"; readonly region: RegionName }
+  | { readonly kind: "region-unreachable"; readonly region: RegionName }
+  | { readonly kind: "responses-unreadable" }
+  | { readonly kind: "certificate-missing"; readonly host: string }
+  | { readonly kind: "certificate-expiring"; readonly host: string }
+
+export type ConditionKind = Subject["kind"]
+export type ConditionOf<Kind extends ConditionKind> = Extract<Subject, { kind: Kind }> & Condition
+
+export const ofKind = <Kind extends ConditionKind>(
+  conditions: readonly Condition[],
+  ...kinds: readonly Kind[]
+): readonly ConditionOf<Kind>[] =>
+  conditions.filter((condition): condition is ConditionOf<Kind> =>
+    kinds.some((kind) => kind === condition.kind),
+  )
+
+/** Whether an operator should look into it. Other conditions only explain a delay that ends by itself. */
+export function isProblem(condition: Condition): boolean {
+  switch (condition.kind) {
+    case "instance-starting":
+    case "analysis-slowed":
+    case "polling-delayed":
+      return false
+    case "server-unreachable":
+      return condition.isUsed
+    case "start-failed":
+    case "stop-failed":
+    case "drain-failed":
+    case "job-blocked":
+      return !condition.timedOut
+    default:
+      return true
+  }
+}
+
+/** Identifies a subject. It is also the `part` of logs and of the API, so released labels must not change. */
+export function labelOf(subject: Subject): string {
+  switch (subject.kind) {
+    case "kill-switch":
+      return "kill switch"
+    case "disk-full":
+      return "room"
+    case "lease-uncertain":
+      return "lease"
+    case "journal-unreadable":
+      return "journal"
+    case "turn-failed":
+      return "turn"
+    case "source-unreadable":
+      return "source"
+    case "polling-delayed":
+      return "commits"
+    case "server-unreachable":
+      return `server ${subject.server}`
+    case "router-degraded":
+      return `router ${subject.server}`
+    case "fence-failed":
+      return `fence ${subject.server}`
+    case "routes-unknown":
+      return `routes ${subject.server}`
+    case "job-blocked":
+      return `job ${subject.job}`
+    case "start-failed":
+      return `start ${subject.instance}`
+    case "instance-starting":
+    case "instance-unhealthy":
+      return `health ${subject.instance}`
+    case "drain-failed":
+      return `release ${subject.instance}`
+    case "stop-failed":
+      return `stop ${subject.target}`
+    case "analysis-slowed":
+      return "pace"
+    case "counters-unreadable":
+      return "metrics"
+    case "measurement-failed":
+      return `watch ${subject.rollout}`
+    case "external-analysis-failed":
+      return "analysis"
+    case "sticky-address-shared":
+      return "sticky"
+    case "requests-failing":
+      return `errors ${subject.region}`
+    case "release-command-suspected":
+      return `release command ${subject.region}`
+    case "region-unreachable":
+      return `unreachable ${subject.region}`
+    case "responses-unreadable":
+      return "answers"
+    case "certificate-missing":
+      return `no certificate ${subject.host}`
+    case "certificate-expiring":
+      return `certificate ${subject.host}`
+    default:
+      return unreachable(subject)
+  }
+}

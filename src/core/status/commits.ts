@@ -1,0 +1,142 @@
+import { isProblem, ofKind } from "../conditions/condition.ts"
+import { knownHooks } from "../hooks/hooks.ts"
+import { commitOf } from "../model/configuration.ts"
+import { type RolloutNumber, shortCommit } from "../model/ids.ts"
+import { blockOf, configurationBase, newestCommit, releaseOf } from "../releases/soundness.ts"
+import type { Rollout } from "../rollout/rollout.ts"
+import type { Application, Commit, Quarantine } from "../state/application.ts"
+import { productionRegions, stableIn } from "../state/places.ts"
+import { clause, type Finding, type Situation } from "./finding.ts"
+import { formatDuration, inProduction } from "./text.ts"
+
+const unaffected = "Running instances are unaffected."
+
+export function building({ app, at }: Situation): Finding | undefined {
+  const commit = app.commits.find(({ state }) => state.name === "building")
+  if (commit?.state.name !== "building") return undefined
+  return {
+    sentence: `${shortCommit(commit.id)} "${commit.subject.slice(0, 60)}" is being built (${formatDuration(at - commit.state.since)} so far); ${inProduction(app)}.`,
+    hint: `Build log: immunity logs ${commit.state.job}`,
+  }
+}
+
+export function buildBlocked({ app, conditions }: Situation): Finding | undefined {
+  const cause = ofKind(conditions, "job-blocked").find(
+    (condition) =>
+      isProblem(condition) &&
+      app.commits.some(({ state }) => state.name === "building" && state.job === condition.job),
+  )
+  return (
+    cause && {
+      sentence: `Build blocked: ${inProduction(app)}, but the newest commit cannot be built yet: ${clause(cause.message)}.`,
+      action: `${unaffected} Fix this problem, and the build starts automatically.`,
+      explains: cause,
+    }
+  )
+}
+
+export const heldByHook = ({ app }: Situation): Finding | undefined => blockingHook(app, undefined)
+
+/** The hook that holds a rollout or, without `rollout`, the build of a commit. */
+export function blockingHook(app: Application, rollout: RolloutNumber | undefined): Finding | undefined {
+  const blocking = knownHooks(app).find(
+    ({ run }) => run.rollout === rollout && run.stage.startsWith("before-") && run.answer?.passed === false,
+  )
+  if (!blocking) return undefined
+  const { run, rollout: held } = blocking
+  const where = held ? `in ${held.region}` : "to be built"
+  return {
+    sentence: `${shortCommit(held?.release ?? run.commit)} is waiting ${where}: blocked by hook ${run.hook}: ${clause(run.answer?.because ?? "")}.`,
+    action: `The hook is retried every 30s. To bypass it, run: immunity override ${app.app} --for 1h --reason WHY`,
+  }
+}
+
+export function refused({ app }: Situation): Finding | undefined {
+  const commit = newestCommit(app)
+  if (commit?.state.name !== "refused") return undefined
+  const [first = "its immunity.yaml is invalid", ...others] = commit.state.problems
+  const more = others.length > 0 ? ` (and ${others.length} more)` : ""
+  return notDeployed(
+    app,
+    `${nameOf(commit)} was rejected: ${shortened(first, 600)}${more}`,
+    `${unaffected} Fix immunity.yaml, check it with \`immunity validate\`, then commit and push.`,
+  )
+}
+
+export function buildFailed({ app }: Situation): Finding | undefined {
+  const commit = newestCommit(app)
+  if (commit?.state.name !== "failed") return undefined
+  return notDeployed(
+    app,
+    `${nameOf(commit)} could not be built: ${shortened(commit.state.because, 300)}`,
+    `${unaffected} Find the cause with \`immunity logs ${commit.state.job}\`, then push a fix.`,
+  )
+}
+
+export function inconclusive({ app }: Situation): Finding | undefined {
+  const commit = newestCommit(app)
+  const rollout = commit && lastRolloutOf(app, commit)
+  if (!commit || rollout?.phase.name !== "not-proven") return undefined
+  const finding = notDeployed(
+    app,
+    `${nameOf(commit)} was rolled back in ${rollout.region}: ${shortened(rollout.phase.because, 300)}`,
+    `Nothing is quarantined or locked, and new commits deploy automatically. To retry when there is more traffic, run \`immunity retry ${app.app}#${rollout.number} --reason WHY\`.`,
+  )
+  return { ...finding, rollout: rollout.number }
+}
+
+export function quarantined({ app }: Situation): Finding | undefined {
+  const commit = newestCommit(app)
+  const release = commit && releaseOf(app, commit.id)
+  const quarantine = release && blockOf(app, release)
+  if (!commit || !release || !quarantine) return undefined
+  if (productionRegions(app).some((region) => stableIn(app, region)?.release === release.id)) return undefined
+  // A reverted setting is reported on its own, and is not the fault of a commit that still serves.
+  if (release.reverted && commitOf(configurationBase(app)?.id ?? "") === commit.id) return undefined
+  const fix =
+    quarantine.rollout === undefined
+      ? "Push a fix."
+      : `Find the cause with \`immunity why ${app.app}#${quarantine.rollout}\`, then push a fix.`
+  const cause = `${nameOf(commit)} is quarantined: ${shortened(whyQuarantined(app, quarantine), 300)}`
+  // Locks and rollouts already say which release failed, so it needs no reminder.
+  return {
+    ...notDeployed(app, cause, `${unaffected} ${fix}`),
+    reminder: undefined,
+    rollout: quarantine.rollout,
+  }
+}
+
+export const sourceUnreadable = ({ app, conditions }: Situation): readonly Finding[] =>
+  ofKind(conditions, "source-unreadable").map(({ message }) => ({
+    sentence: `The repository cannot be read: ${clause(message)}. Currently, ${inProduction(app)}.`,
+    action:
+      app.commits.length > 0
+        ? `${unaffected} Restore access to the repository, and deployments resume automatically.`
+        : `Fix this problem, or correct the URL: immunity app add URL --name ${app.app}`,
+    reminder: `Also, the repository cannot be read: ${clause(message)}.`,
+  }))
+
+const notDeployed = (app: Application, cause: string, action: string): Finding => ({
+  sentence: `Not deployed: ${clause(cause)}. Currently, ${inProduction(app)}.`,
+  action,
+  reminder: `Also, ${clause(cause)}. ${action}`,
+})
+
+const nameOf = ({ id, subject }: Commit): string =>
+  `the newest commit ${shortCommit(id)} "${shortened(subject, 60)}"`
+
+function lastRolloutOf(app: Application, commit: Commit): Rollout | undefined {
+  const release = releaseOf(app, commit.id)
+  return release && Object.values(app.rollouts).findLast((rollout) => rollout.release === release.id)
+}
+
+/** The failed rollout gives a more specific reason. */
+function whyQuarantined(app: Application, { rollout, because }: Quarantine): string {
+  const ended = rollout === undefined ? undefined : app.rollouts[rollout]
+  if (!ended || !("because" in ended.phase)) return because
+  const how = ended.phase.name === "rolled-back" ? "rolled back in" : "failed in"
+  return `${how} ${ended.region}: ${ended.phase.because}`
+}
+
+const shortened = (text: string, maxLength: number): string =>
+  text.length > maxLength ? `${text.slice(0, maxLength)}…` : text

@@ -1,0 +1,44 @@
+import { readyCount, wantedCount } from "../instances/pool-sizes.ts"
+import { sizeOf, web } from "../instances/process-types.ts"
+import { restartAt } from "../instances/restarts.ts"
+import { shortCommit } from "../model/ids.ts"
+import type { Instant } from "../model/time.ts"
+import type { Restarts, Rollout } from "../rollout/rollout.ts"
+import { latestServing } from "../rollout/traffic.ts"
+import type { Application, Region } from "../state/application.ts"
+import { activeIn, stableIn } from "../state/places.ts"
+import { clause, type Finding } from "./finding.ts"
+import { formatDuration } from "./text.ts"
+
+/** The first crash loop in these regions, with its exit code and last log line. */
+export function crashLoopOf(app: Application, regions: readonly Region[], at: Instant): Finding | undefined {
+  const [loop] = regions.flatMap((region) => crashLoopIn(app, region, at) ?? [])
+  if (!loop) return undefined
+  const { pool, type, restarts } = loop
+  const wait = (restartAt(pool, type) ?? at) - at
+  return {
+    sentence: `Process ${type} of ${shortCommit(pool.release)} has crashed ${restarts.consecutive} times in a row in ${pool.region}: ${clause(restarts.because)}.`,
+    action: `${wait > 0 ? `The next restart is in ${formatDuration(wait)}` : "It has been restarted"}. To find the cause, run: immunity logs ${restarts.instance}`,
+    rollout: pool.number,
+  }
+}
+
+/** The number of web instances that a region should have. */
+export function webSize(app: Application, region: Region): number {
+  const pool = stableIn(app, region) ?? activeIn(app, region)
+  return pool ? sizeOf(pool, web) : region.policy.size
+}
+
+type CrashLoop = { readonly pool: Rollout; readonly type: string; readonly restarts: Restarts }
+
+/** A loop that leaves a pool short of instances, or that crashed repeatedly until a moment ago. */
+function crashLoopIn(app: Application, region: Region, at: Instant): CrashLoop | undefined {
+  for (const pool of [stableIn(app, region), latestServing(app, region)].flatMap((rollout) => rollout ?? []))
+    for (const [type, restarts] of Object.entries(pool.restarts ?? {})) {
+      const [next, wanted = 0] = [restartAt(pool, type), wantedCount(app, region, pool, type)]
+      if (next === undefined || wanted === 0) continue
+      const isRecent = restarts.consecutive > 2 * wanted && at < next + 30_000
+      if (isRecent || readyCount(region, pool, type) < wanted) return { pool, type, restarts }
+    }
+  return undefined
+}

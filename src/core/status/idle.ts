@@ -1,0 +1,140 @@
+import { open } from "../drills/planned-failures.ts"
+import { outcomeLabels } from "../external/describe.ts"
+import type { ExternalAnalysis } from "../external/model.ts"
+import { intervalCount } from "../external/settings.ts"
+import { strengthOf } from "../lifecycle/idle.ts"
+import { acceptable } from "../lifecycle/operator-actions.ts"
+import { leftOver } from "../lifecycle/remove.ts"
+import { shortCommit } from "../model/ids.ts"
+import { newestCommit } from "../releases/soundness.ts"
+import type { Application, DrillResult, Region } from "../state/application.ts"
+import { productionRegions, stableIn } from "../state/places.ts"
+import { type Finding, type Situation, type StateName, withReminder } from "./finding.ts"
+import { commandLine, formatDuration, inProduction } from "./text.ts"
+
+export function failedDrill({ app }: Situation): Finding | undefined {
+  const [failure] = app.regions.flatMap((region) => {
+    const drill = lastDrill(app, region)
+    return missedRecovery(app, region) ?? (drill?.kind === "failed" ? describeDrill(drill) : [])
+  })
+  if (failure === undefined) return undefined
+  return withReminder({
+    sentence: `A recovery drill failed: ${failure}.`,
+    action:
+      "Recovery from a real failure may fail too. Investigate with immunity why, immunity logs and immunity servers.",
+  })
+}
+
+/** The last drill of a region that has a result. */
+export const lastDrill = ({ drills }: Application, { name }: Region): DrillResult | undefined =>
+  (drills ?? []).find(({ region, kind }) => region === name && kind !== "gave-way")
+
+export function describeDrill({
+  release,
+  region,
+  at,
+  endedAt,
+  kind,
+  because,
+  rebuiltMs,
+}: DrillResult): string {
+  const commit = shortCommit(release)
+  switch (kind) {
+    case "passed":
+      return `${region} was rebuilt from the images of ${commit} in ${formatDuration(rebuiltMs ?? 0)} and passed its tests after ${formatDuration(endedAt - at)}`
+    case "failed":
+      return `${region} could not be rebuilt from the images of ${commit}: ${because}`
+    default:
+      return `the drill of ${region} was cancelled: ${because}`
+  }
+}
+
+/** Says so if a region has not recovered from a planned failure in time. */
+export function missedRecovery(app: Application, region: Region): string | undefined {
+  const failure = open(region)
+  if (!failure || failure.late === undefined) return undefined
+  const { ready, size } = strengthOf(app, region, failure.pool)
+  return `${region.name} has not recovered (${ready} of ${size} instances ready) since the planned failure of ${failure.instance}`
+}
+
+const outcomeTones = {
+  pass: "ok",
+  fail: "bad",
+  inconclusive: "wait",
+  "no-data": "wait",
+  superseded: "none",
+} as const
+
+export const analysisState = ({ outcome }: ExternalAnalysis): StateName =>
+  outcome
+    ? { name: outcomeLabels[outcome], tone: outcomeTones[outcome] }
+    : { name: "Analyzing", tone: "busy" }
+
+export const describeAnalysis = ({ decision, intervals, spec }: ExternalAnalysis): string =>
+  decision?.because ?? `${intervals} of ${intervalCount(spec)} intervals`
+
+/** The newest analysis of an application that another system deploys. */
+export function externalAnalysis({ app: { app, external } }: Situation): readonly (StateName & Finding)[] {
+  if (!external) return []
+  const [newest] = external.analyses
+  if (!newest)
+    return [
+      {
+        name: "No analysis",
+        tone: "none",
+        sentence: "No release has been analyzed yet.",
+        action: `In your pipeline, run: immunity analyze --app ${app}`,
+      },
+    ]
+  const state = analysisState(newest)
+  const isSettled = !newest.outcome || newest.outcome === "pass" || newest.rollback?.state === "done"
+  return [
+    {
+      ...state,
+      sentence: `${state.name}${external.mode === "dry-run" ? " (dry run)" : ""}: ${newest.release}: ${describeAnalysis(newest)}.`,
+      action: isSettled ? undefined : "Immunity did not roll it back. Check the release in your pipeline.",
+    },
+  ]
+}
+
+/** A force push does not move traffic, so the status reports that a withdrawn commit is live. */
+export function withdrawnInProduction({ app, at }: Situation): Finding | undefined {
+  const rollout = productionRegions(app)
+    .flatMap((region) => stableIn(app, region) ?? [])
+    .find(({ release }) => app.releases[release]?.withdrawn)
+  if (!rollout) return undefined
+  const rollback = acceptable(app, [{ type: "rollback", rollout: rollout.number, reason: "WHY" }], at).map(
+    (command) => ` Or roll it back: ${commandLine(app.app, command)}`,
+  )
+  return {
+    sentence: `${shortCommit(rollout.release)} is live in ${rollout.region}, but a force push removed it from ${app.source.branch}.`,
+    action: `Push a commit to replace it.${rollback.join("")}`,
+    rollout: rollout.number,
+  }
+}
+
+/** A region deleted from immunity.yaml may still have traffic, so only an operator removes it. */
+export function unusedRegion({ app }: Situation): Finding | undefined {
+  const [region] = leftOver(app)
+  if (!region) return undefined
+  const command = commandLine(app.app, { type: "remove-region", region: region.name, reason: "WHY" })
+  return {
+    sentence: `Region ${region.name} was removed from immunity.yaml but is still running; ${inProduction(app)}.`,
+    action: `When it is no longer needed, run: ${command}`,
+  }
+}
+
+export function healthy({ app }: Situation): Finding | undefined {
+  // A preview has no production, so the region that it has counts.
+  const hasProduction = app.regions.some(({ policy }) => policy.production)
+  const live = app.regions.findLast(
+    ({ policy, stable }) => policy.production === hasProduction && stable !== undefined,
+  )
+  return live && { sentence: `Healthy: ${inProduction(app)}.` }
+}
+
+export const noRelease = ({ app }: Situation): Finding => ({
+  sentence: newestCommit(app)
+    ? `Idle: ${inProduction(app)}.`
+    : `No commit has been read from ${app.source.branch} yet; ${inProduction(app)}.`,
+})

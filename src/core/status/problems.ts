@@ -1,0 +1,81 @@
+import { type Condition, isProblem } from "../conditions/condition.ts"
+import { unreachable } from "../model/unreachable.ts"
+import type { Application } from "../state/application.ts"
+import { clause, type Finding, type Situation } from "./finding.ts"
+import { inProduction } from "./text.ts"
+
+type Description = readonly [cause: string, action: string]
+
+/** The first problem that has no state of its own, so that no problem is shown beside "No action is needed". */
+export function remaining({ app, conditions }: Situation): Finding | undefined {
+  for (const condition of conditions.filter(isProblem)) {
+    const [cause, action] = describe(app, condition) ?? []
+    if (cause === undefined) continue
+    const problem = `${cause}: ${clause(condition.message)}.`
+    return {
+      sentence: app.external ? problem : `${problem} Currently, ${inProduction(app)}.`,
+      action,
+      reminder: `${problem} ${action}`,
+      rollout: "rollout" in condition ? condition.rollout : undefined,
+      explains: condition,
+    }
+  }
+  return undefined
+}
+
+function describe({ app, rollouts }: Application, condition: Condition): Description | undefined {
+  const checkServer = "It is retried automatically. If it persists, run on that server: immunity doctor"
+  const checkMetrics = `It is retried automatically. If it persists, run: immunity metrics check ${app}`
+  switch (condition.kind) {
+    case "lease-uncertain":
+    case "turn-failed":
+      return [
+        "The control plane cannot act",
+        "If it persists, check the database and serve.log: immunity doctor",
+      ]
+    case "server-unreachable":
+    case "fence-failed":
+      return [`Server ${condition.server} is unreachable`, "Check that its agent is running: immunity doctor"]
+    case "router-degraded":
+    case "routes-unknown":
+      return [
+        `The router on server ${condition.server} has a problem`,
+        "Fix it, and the router recovers automatically.",
+      ]
+    case "job-blocked":
+      return [`Job ${condition.job} cannot start`, checkServer]
+    case "start-failed": {
+      const region = rollouts[condition.rollout ?? 0]?.region
+      return [`${condition.instance} cannot start${region === undefined ? "" : ` in ${region}`}`, checkServer]
+    }
+    case "instance-unhealthy":
+      return [`${condition.instance} is unhealthy`, `Check its log: immunity logs ${condition.instance}`]
+    case "drain-failed":
+      return [`${condition.instance} cannot be drained`, checkServer]
+    case "stop-failed":
+      return [`${condition.target} cannot be stopped`, checkServer]
+    case "counters-unreadable":
+    case "measurement-failed":
+    case "external-analysis-failed":
+      return ["The analysis cannot measure", checkMetrics]
+    case "responses-unreadable":
+      return ["Responses are invalid", "Fix the application's HTTP responses, then push a commit."]
+    // The ranking has a state or a note for these.
+    case "kill-switch":
+    case "disk-full":
+    case "journal-unreadable":
+    case "source-unreadable":
+    case "requests-failing":
+    case "release-command-suspected":
+    case "region-unreachable":
+    case "certificate-missing":
+    case "certificate-expiring":
+    case "sticky-address-shared":
+    case "instance-starting":
+    case "analysis-slowed":
+    case "polling-delayed":
+      return undefined
+    default:
+      return unreachable(condition)
+  }
+}

@@ -1,0 +1,161 @@
+import { ofKind } from "../conditions/condition.ts"
+import { rollbackLabel } from "../external/describe.ts"
+import { canRollBack, lockedAnalysis } from "../external/rollback.ts"
+import { acceptable, activeRollouts } from "../lifecycle/operator-actions.ts"
+import { addAgain } from "../lifecycle/remove.ts"
+import { recoveryAdvice, whyBehind } from "../lifecycle/stale-journal.ts"
+import { shortCommit } from "../model/ids.ts"
+import { acceptCommand } from "../releases/intended-changes.ts"
+import type { Rollout } from "../rollout/rollout.ts"
+import type { Application, Lock } from "../state/application.ts"
+import { placesOf } from "../state/places.ts"
+import { clause, type Finding, joinSentences, type Situation, withReminder } from "./finding.ts"
+import { describeRollout } from "./rollout-state.ts"
+import { commandLine, formatMinute, inProduction } from "./text.ts"
+
+const liftKillSwitch = "immunity kill-switch lift --reason WHY"
+
+export const staleJournal = ({ app }: Situation): Finding | undefined =>
+  app.ahead && {
+    sentence: `Changes are suspended: ${whyBehind(app.ahead)}.`,
+    action: `${recoveryAdvice(app)}. This status shows the journal's state.`,
+  }
+
+/** Traffic is described from the routers' reported state, not the desired state. */
+export function beingRemoved({ app, conditions }: Situation): Finding | undefined {
+  if (!app.removed || app.removed.clearedAt !== undefined) return undefined
+  const instances = placesOf(app).flatMap((place) => Object.values(place.instances))
+  const routed = instances.filter(({ released }) => !released).length
+  const traffic =
+    routed === 0
+      ? "It no longer receives traffic."
+      : `A router may still be sending traffic to ${routed === 1 ? "one" : routed} of them.`
+  const sentence = `Being removed by ${app.removed.by} (${app.removed.reason}): ${instances.length} instance${instances.length === 1 ? " is" : "s are"} still stopping.`
+  const [killSwitch] = ofKind(conditions, "kill-switch")
+  if (killSwitch)
+    return {
+      sentence,
+      action: `${traffic} The removal is waiting because ${killSwitch.message}. To continue, run: ${liftKillSwitch}`,
+    }
+  const servers = ofKind(conditions, "server-unreachable", "router-degraded").map(({ server }) => server)
+  if (routed === 0 || servers.length === 0) return { sentence, hint: traffic }
+  return {
+    sentence,
+    action: `${traffic} The removal is waiting for ${servers.join(", ")}; fix the problems listed for those servers.`,
+  }
+}
+
+export const removed = ({ app: { app, removed } }: Situation): Finding | undefined =>
+  removed && {
+    sentence: `Removed by ${removed.by} on ${formatMinute(removed.at)}: ${removed.reason}. No instances are running.`,
+    action: `Its history can still be read. ${addAgain(app)}`,
+  }
+
+export function maintenance({ app: { app, regions } }: Situation): Finding | undefined {
+  const closed = regions.filter((region) => region.maintenance)
+  const { by, reason } = closed[0]?.maintenance ?? {}
+  if (by === undefined) return undefined
+  return withReminder({
+    sentence: `Maintenance: ${closed.map(({ name }) => name).join(", ")} responds with a 503 page (${by}: ${reason}).`,
+    action: `To end it, run: immunity maintenance off ${app}`,
+  })
+}
+
+export function locked(situation: Situation): Finding | undefined {
+  const { app, at } = situation
+  const [lock] = app.locks
+  if (!lock) return undefined
+  const sentence = `Locked: ${lock.because}`
+  if (app.external) return withReminder({ sentence, action: externalUnlockAdvice(app, lock) })
+  const rollout = lock.rollout === undefined ? undefined : app.rollouts[lock.rollout]
+  const exposure = rollout && remainingTraffic(app, rollout)
+  const takeOffline =
+    rollout && servesAlone(app, rollout)
+      ? acceptable(app, [{ type: "rollback", rollout: rollout.number, reason: "WHY" }], at)
+      : []
+  const accept = rollout && acceptCommand(app, rollout)
+  const first = accept ? `If the change is intended, run: ${accept}. Otherwise` : "Review the change, then"
+  const steps = joinSentences([
+    `${first} unlock with a reason: ${unlockCommand(app, lock)}`,
+    ...takeOffline.map(
+      (command) => `To take the region offline instead, run: ${commandLine(app.app, command)}`,
+    ),
+    "You can then deploy a fix.",
+  ])
+  return {
+    sentence,
+    action: joinSentences([exposure ?? `Traffic is safe: ${inProduction(app)}`, steps]),
+    // Beside a more urgent state, traffic may not be safe.
+    reminder: joinSentences([sentence, exposure, steps]),
+    rollout: lock.rollout,
+  }
+}
+
+/** Says so if the release that caused a lock still serves users. */
+function remainingTraffic(app: Application, rollout: Rollout): string | undefined {
+  const { phase, release, number } = rollout
+  const serving = `${shortCommit(release)} is still receiving traffic in ${rollout.region}`
+  if (servesAlone(app, rollout)) return `${serving}, because there is no previous release`
+  if (phase.name === "aborting" && rollout.hadTraffic)
+    return `Traffic is returning to the previous release in ${rollout.region}`
+  const keepsTraffic = app.regions.some(({ stable }) => stable === number)
+    ? app.quarantine[release] !== undefined
+    : phase.name === "holding" && phase.hold.weight === "frozen" && rollout.hadTraffic
+  return keepsTraffic ? serving : undefined
+}
+
+const servesAlone = ({ regions }: Application, { number }: Rollout): boolean =>
+  regions.some(({ stable, active, weights }) => stable === undefined && active === number && weights[number])
+
+function externalUnlockAdvice(app: Application, lock: Lock): string {
+  const failed = lockedAnalysis(app)
+  const rollback =
+    failed && canRollBack(failed)
+      ? `The release may still be receiving traffic. To roll it back, run: immunity analysis rollback ${app.app} --reason WHY`
+      : failed?.rollback && `${rollbackLabel(failed.rollback)} ${failed.release}: ${failed.rollback.because}`
+  return joinSentences([rollback, `To allow deployments, run: ${unlockCommand(app, lock)}`])
+}
+
+const unlockCommand = ({ app }: Application, { id }: Lock): string =>
+  commandLine(app, { type: "unlock", lock: id, reason: "WHY", preventive: undefined })
+
+/** The engine changes nothing, not even to roll back or to replace an instance. */
+export const suspended = ({ conditions }: Situation): readonly Finding[] =>
+  ofKind(conditions, "kill-switch", "journal-unreadable").map(({ kind, message }) =>
+    withReminder(
+      kind === "kill-switch"
+        ? {
+            sentence: "The kill switch is set, so nothing is deployed, rolled back or restarted.",
+            action: `To continue, run: ${liftKillSwitch}`,
+          }
+        : {
+            sentence: "The journal cannot be read, so this status may be out of date.",
+            action: `The cause: ${clause(message)}.`,
+          },
+    ),
+  )
+
+export function paused({ app, conditions }: Situation): Finding | undefined {
+  if (!app.paused) return undefined
+  const [rollout] = activeRollouts(app)
+  const pause = `Paused by ${app.paused.by}: ${clause(app.paused.reason)}`
+  const action = `To resume deployments, run: immunity resume ${app.app} --reason WHY`
+  return {
+    sentence: app.external
+      ? pause
+      : joinSentences([
+          `${pause}; ${inProduction(app)}.`,
+          rollout && describeRollout(app, rollout, conditions),
+        ]),
+    action,
+    reminder: joinSentences([pause, action]),
+    rollout: rollout?.number,
+  }
+}
+
+export const diskFull = ({ app, conditions }: Situation): readonly Finding[] =>
+  ofKind(conditions, "disk-full").map(({ message }) => ({
+    sentence: `New builds and rollouts cannot start; ${inProduction(app)}.`,
+    action: `The cause: ${clause(message)}.`,
+    reminder: `Also, ${clause(message)}.`,
+  }))

@@ -1,0 +1,162 @@
+import { type Condition, ofKind } from "../conditions/condition.ts"
+import { needsOperator } from "../lifecycle/operator-actions.ts"
+import { shortCommit } from "../model/ids.ts"
+import type { Duration } from "../model/time.ts"
+import { unreachable } from "../model/unreachable.ts"
+import { contractWait } from "../releases/migrations.ts"
+import { awaitsReleaseCommand } from "../rollout/release-command.ts"
+import { type Hold, type Rollout, requiredTime, type Window } from "../rollout/rollout.ts"
+import { lastWeight } from "../rollout/schedule.ts"
+import type { Application } from "../state/application.ts"
+import type { StateName } from "./finding.ts"
+import { formatDuration, percent } from "./text.ts"
+
+/** The one name of a rollout's state, wherever it is shown. */
+export function rolloutState(rollout: Rollout): StateName {
+  const { phase } = rollout
+  switch (phase.name) {
+    case "queued":
+      if (needsOperator(rollout)) return { name: "Needs a decision", tone: "wait" }
+      return phase.lacks
+        ? { name: "Held", tone: "wait" }
+        : { name: progressName(rollout, "Queued"), tone: "busy" }
+    case "provisioning":
+    case "verifying":
+    case "mirroring":
+    case "shifting":
+    case "baking":
+      return { name: progressName(rollout, "Deploying"), tone: "busy" }
+    case "holding":
+      if (phase.hold.why === "halted") return { name: "Halted", tone: "bad" }
+      return { name: needsOperator(rollout) ? "Needs a decision" : holdName(phase.hold), tone: "wait" }
+    case "aborting":
+    case "rolling-back":
+      if (phase.then === "rolled-back") return { name: "Rolling back", tone: "bad" }
+      return { name: "Stopping", tone: phase.then === "failed" ? "bad" : "busy" }
+    case "succeeded":
+      return { name: "Succeeded", tone: "ok" }
+    case "rolled-back":
+      return { name: "Rolled back", tone: "bad" }
+    case "failed":
+      return { name: "Failed", tone: "bad" }
+    case "rollback-failed":
+      return { name: "Rollback failed", tone: "bad" }
+    case "not-proven":
+      return { name: "Inconclusive", tone: "none" }
+    case "superseded":
+      return { name: "Superseded", tone: "none" }
+    case "cancelled":
+      return { name: "Cancelled", tone: "none" }
+    default:
+      return unreachable(phase)
+  }
+}
+
+const progressName = ({ restores, bisects }: Rollout, usual: string): string =>
+  restores ? "Rolling back" : bisects ? "Bisecting" : usual
+
+/** The name of a hold by itself; "Paused" means only that an operator paused the application. */
+export function holdName({ why, proposal }: Hold): string {
+  if (why === "halted") return "Halted"
+  if (proposal !== undefined) return "Needs a decision"
+  return why === "paused" ? "Paused" : "Held"
+}
+
+/** A rollout's progress in one sentence. */
+export function describeRollout(
+  app: Application,
+  rollout: Rollout,
+  conditions: readonly Condition[],
+): string {
+  const [slowed] = ofKind(conditions, "analysis-slowed")
+  return (
+    contractSentence(app, rollout) ??
+    releaseCommandSentence(app, rollout) ??
+    phaseSentence(rollout, slowed?.message)
+  )
+}
+
+/** A contract migration's reason for waiting is shown once no approval is pending. */
+function contractSentence(app: Application, rollout: Rollout): string | undefined {
+  const wait = rollout.phase.name === "queued" && !needsOperator(rollout) && contractWait(app, rollout)
+  if (!wait) return undefined
+  return `${shortCommit(rollout.release)} is waiting to deploy to ${rollout.region}: ${wait.because}.`
+}
+
+export const runsReleaseCommand = (app: Application, rollout: Rollout): boolean =>
+  rollout.phase.name === "provisioning" && awaitsReleaseCommand(app, rollout)
+
+function releaseCommandSentence(app: Application, rollout: Rollout): string | undefined {
+  if (!runsReleaseCommand(app, rollout)) return undefined
+  const { release, region, releaseCommand } = rollout
+  if (releaseCommand)
+    return `${shortCommit(release)} is running its release command in ${region} (immunity logs ${releaseCommand.job}).`
+  const other = app.releaseJob ? `, after that of rollout ${app.releaseJob.rollout}` : ""
+  return `${shortCommit(release)} is waiting to run its release command in ${region}${other}.`
+}
+
+function phaseSentence(rollout: Rollout, slowedBecause: string | undefined): string {
+  const { phase, region } = rollout
+  const release = shortCommit(rollout.release)
+  const progress = (window: Window): string => describeWindow(window, slowedBecause)
+  switch (phase.name) {
+    case "queued":
+      if (needsOperator(rollout)) return `${release} is waiting for approval to deploy to ${region}.`
+      return phase.lacks
+        ? `${release} is waiting for capacity in ${region}: ${phase.lacks.because}.`
+        : `${release} is queued for ${region}.`
+    case "provisioning":
+      return `${release} is starting instances in ${region} (step ${phase.step + 1} of ${rollout.schedule.length}).`
+    case "verifying":
+      return phase.step > 0
+        ? `Additional instances of ${release} are being tested in ${region} before they receive traffic.`
+        : `${release} is being tested in ${region} before it receives traffic.`
+    case "mirroring":
+      return `${release} is receiving mirrored read-only requests in ${region} (analysis ${progress(phase.window)}).`
+    case "shifting": {
+      const baseline = rollout.from === undefined ? "no baseline; " : ""
+      const analysis = phase.window.needed === 0 ? "" : ` (${baseline}analysis ${progress(phase.window)})`
+      return `Canary ${release} is receiving ${percent(rollout.schedule[phase.step]?.weight ?? 0)} of ${region} traffic${analysis}.`
+    }
+    case "baking":
+      return `${release} is receiving ${bakeTraffic(rollout)} and is still monitored (bake ${progress(phase.window)}).`
+    case "holding": {
+      const { why, because } = phase.hold
+      return `${release} is ${why === "halted" || why === "paused" ? why : "held"} in ${region}: ${because}.`
+    }
+    case "aborting":
+      return `${release} is being rolled back in ${region}: ${phase.because}.`
+    case "rolling-back":
+      return `${release} is being rolled back in ${region}; its instances are draining.`
+    case "succeeded":
+      return `${release} succeeded in ${region}${rollout.startedAt === undefined ? "" : ` after ${formatDuration(phase.at - rollout.startedAt)}`}.`
+    case "rolled-back":
+      return `${release} was rolled back in ${region}: ${phase.because}.`
+    case "failed":
+      return `${release} failed in ${region} before it received traffic: ${phase.because}.`
+    case "not-proven":
+      return `${release} was rolled back in ${region}: ${phase.because}. Nothing is quarantined or locked.`
+    case "rollback-failed":
+      return `${release} could not be rolled back in ${region}: ${phase.because}.`
+    case "superseded":
+      return `${release} was superseded in ${region} by ${shortCommit(phase.by)}.`
+    case "cancelled":
+      return `${release} was cancelled in ${region}: ${phase.because}.`
+    default:
+      return unreachable(phase)
+  }
+}
+
+/** During the bake, one old instance may keep its share of traffic. */
+function bakeTraffic({ schedule, region }: Rollout): string {
+  const weight = lastWeight(schedule)
+  return weight < 1
+    ? `${percent(weight)} of ${region} traffic, with one baseline instance held back,`
+    : `all ${region} traffic`
+}
+
+function describeWindow(window: Window, slowedBecause: string | undefined): string {
+  const total: Duration = requiredTime(window, slowedBecause !== undefined)
+  const progress = `${formatDuration(Math.min(window.observed, total))}/${formatDuration(total)}`
+  return slowedBecause === undefined ? progress : `${progress}; ${slowedBecause}`
+}

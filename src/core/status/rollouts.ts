@@ -1,0 +1,189 @@
+import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
+import {
+  acceptable,
+  activeRollouts,
+  decisionsAbout,
+  hasTimedOut,
+  needsOperator,
+} from "../lifecycle/operator-actions.ts"
+import { shortCommit } from "../model/ids.ts"
+import { acceptCommand } from "../releases/intended-changes.ts"
+import { blockerOf } from "../rollout/blockers.ts"
+import { underway } from "../rollout/evolve-rollout.ts"
+import { awaitsReleaseCommand } from "../rollout/release-command.ts"
+import { type Rollout, terminal, type Underway } from "../rollout/rollout.ts"
+import type { Application } from "../state/application.ts"
+import { blockingHook } from "./commits.ts"
+import { clause, type Finding, type Situation, type StateName } from "./finding.ts"
+import { describeRollout, rolloutState, runsReleaseCommand } from "./rollout-state.ts"
+import { commandLine, formatDuration, formatMinute } from "./text.ts"
+
+// A state that is about one rollout takes the name that the rollout has everywhere else.
+type RolloutFinding = StateName & Finding
+
+/** A rollback runs under a lock, and matters more than the lock does. */
+export function restoring(situation: Situation): readonly RolloutFinding[] {
+  const { app } = situation
+  return activeRollouts(app)
+    .filter((rollout) => rollout.restores && !needsOperator(rollout))
+    .map((rollout) => {
+      const progress = describe(situation, rollout)
+      const delay = routingFailure(situation, rollout) ?? obstacleOf(situation, rollout)
+      return {
+        ...progress,
+        sentence: `Rolling back ${rollout.region} to ${shortCommit(rollout.release)}. ${(delay ?? progress).sentence}`,
+        action:
+          delay?.action ?? remedyFor(app, rollout) ?? "Traffic moves as soon as its instances are healthy.",
+      }
+    })
+}
+
+export function awaitingDecision(situation: Situation): readonly RolloutFinding[] {
+  const { app, at } = situation
+  return activeRollouts(app)
+    .filter(needsOperator)
+    .map((rollout) => {
+      const commands = acceptable(app, decisionsAbout(rollout), at).map((one) => commandLine(app.app, one))
+      const task =
+        rollout.phase.name === "holding" && hasTimedOut(rollout.phase.hold)
+          ? "Fix the metric, then resume the rollout"
+          : `Rollout ${rollout.number} in ${rollout.region} needs your decision`
+      const accept = acceptCommand(app, rollout)
+      const intended = accept ? `If the change is intended, run: ${accept}. ` : ""
+      return { ...describe(situation, rollout), action: `${intended}${task}: ${commands.join(", or ")}.` }
+    })
+}
+
+export const routingFailed = (situation: Situation): readonly Finding[] =>
+  unfinished(situation.app).flatMap((rollout) => routingFailure(situation, rollout) ?? [])
+
+/** Rollouts that cannot continue until an operator has fixed something outside of Immunity. */
+export const stalled = (situation: Situation): readonly Finding[] =>
+  unfinished(situation.app).flatMap((rollout) => obstacleOf(situation, rollout) ?? [])
+
+/** Rollouts that continue by themselves when the cause of their hold has ended. */
+export const held = (situation: Situation): readonly RolloutFinding[] =>
+  unfinished(situation.app).flatMap((rollout) => {
+    const remedy = remedyFor(situation.app, rollout)
+    const hold = freezeOf(situation, rollout) ?? (remedy && { action: remedy })
+    return hold ? [{ ...describe(situation, rollout), ...hold }] : []
+  })
+
+export const inProgress = (situation: Situation): readonly RolloutFinding[] =>
+  unfinished(situation.app).map((rollout) => describe(situation, rollout))
+
+const unfinished = (app: Application): readonly Rollout[] =>
+  activeRollouts(app).filter(({ phase }) => !terminal(phase))
+
+const describe = ({ app, conditions }: Situation, rollout: Rollout): RolloutFinding => ({
+  ...rolloutState(rollout),
+  sentence: describeRollout(app, rollout, conditions),
+  rollout: rollout.number,
+  coversReleaseCommand: runsReleaseCommand(app, rollout) && rollout.releaseCommand !== undefined,
+})
+
+function remedyFor({ app }: Application, { phase, number }: Rollout): string | undefined {
+  const hold = phase.name === "holding" ? phase.hold : undefined
+  if (hold?.why === "no-room" || (phase.name === "queued" && phase.lacks))
+    return `The rollout continues when there is enough capacity. Free some or add a server: immunity servers ${app}`
+  if (hold?.why === "sick-world")
+    return `The previous release is failing too, and the rollout continues when it recovers. Check the dependencies that they share: immunity why ${app}#${number}`
+  if (hold?.why === "blind")
+    return `The rollout continues if data arrives before compare.noDataTimeout expires. Check the metrics source: immunity metrics check ${app}`
+  return undefined
+}
+
+function freezeOf({ app, at }: Situation, rollout: Rollout): Finding | undefined {
+  const { phase } = rollout
+  const isBetweenSteps =
+    phase.name === "queued" ||
+    phase.name === "verifying" ||
+    (phase.name === "holding" && phase.hold.why === "frozen")
+  const blocker = isBetweenSteps ? blockerOf(app, rollout, at) : undefined
+  if (blocker?.why !== "frozen" || blocker.until === undefined) return undefined
+  return {
+    sentence: `${shortCommit(rollout.release)} is waiting in ${rollout.region} until ${formatMinute(blocker.until)}: ${blocker.because}.`,
+    action: `The rollout then continues automatically. To bypass the freeze, run: immunity override ${app.app} --for 1h --reason WHY`,
+  }
+}
+
+/** Why a router cannot send traffic to a rollout, such as a port in use. */
+function routingFailure({ conditions, at }: Situation, rollout: Rollout): Finding | undefined {
+  const phase = underway(rollout.phase)
+  const [routes] = ofKind(conditions, "routes-unknown")
+  if (!routes || phase?.name !== "shifting" || phase.reachedAt !== undefined) return undefined
+  return {
+    sentence: `${shortCommit(rollout.release)} has been unable to receive traffic in ${rollout.region} for ${formatDuration(at - phase.since)}: ${clause(routes.message)}.`,
+    action: "Fix this problem, and the rollout continues automatically. Or push a commit that avoids it.",
+    rollout: rollout.number,
+    explains: routes,
+  }
+}
+
+function obstacleOf(situation: Situation, rollout: Rollout): Finding | undefined {
+  const { app } = situation
+  const phase = underway(rollout.phase)
+  const found =
+    blockingHook(app, rollout.number) ??
+    (phase?.name === "verifying" ? blockedTest(situation, rollout, phase) : undefined) ??
+    (phase?.name === "provisioning" ? blockedStart(situation, rollout, phase) : undefined)
+  return found && { ...found, rollout: rollout.number }
+}
+
+function blockedTest(
+  { conditions }: Situation,
+  { release, region }: Rollout,
+  { tests }: Extract<Underway, { name: "verifying" }>,
+): Finding | undefined {
+  const blocked = ofKind(conditions, "job-blocked").find(
+    (condition) => isProblem(condition) && tests.some(({ job }) => job === condition.job),
+  )
+  return (
+    blocked && {
+      sentence: `${shortCommit(release)} is waiting to be tested in ${region}: ${clause(blocked.message)}.`,
+      action: "Fix this problem, and the rollout continues automatically.",
+      explains: blocked,
+    }
+  )
+}
+
+/** A start that is merely slow is normal progress until half of its deadline has passed. */
+function blockedStart(
+  situation: Situation,
+  rollout: Rollout,
+  { since, deadline }: Extract<Underway, { name: "provisioning" }>,
+): Finding | undefined {
+  const { app, conditions, at } = situation
+  if (awaitsReleaseCommand(app, rollout)) return blockedReleaseCommand(situation, rollout)
+  const isLate = at - since >= (deadline - since) / 2
+  const own = ofKind(conditions, "start-failed", "instance-unhealthy", "instance-starting").filter(
+    (condition) => condition.rollout === rollout.number,
+  )
+  const cause = own.find(isProblem) ?? (isLate ? own[0] : undefined)
+  if (!cause) return undefined
+  const [release, elapsed] = [shortCommit(rollout.release), formatDuration(at - since)]
+  const limit = `The rollout fails unless its instances are healthy within ${formatDuration(deadline - at)}.`
+  const state =
+    cause.kind === "start-failed" && !cause.timedOut
+      ? `cannot start in ${rollout.region}`
+      : `has not become healthy in ${rollout.region} after ${elapsed}`
+  return {
+    sentence: `${release} ${state}: ${clause(cause.message)}.`,
+    action: cause.kind === "start-failed" ? limit : `${limit} Check the log: immunity logs ${cause.instance}`,
+    explains: cause,
+  }
+}
+
+function blockedReleaseCommand({ app, conditions }: Situation, rollout: Rollout): Finding | undefined {
+  const { releaseJob } = app
+  const concernsJob = (condition: Condition): boolean =>
+    (condition.kind === "job-blocked" && condition.job === releaseJob?.job && isProblem(condition)) ||
+    (condition.kind === "server-unreachable" && condition.server === releaseJob?.server)
+  const cause = conditions.find(concernsJob)
+  if (!cause || !releaseJob) return undefined
+  return {
+    sentence: `${shortCommit(rollout.release)} is waiting for a release command on server ${releaseJob.server}: ${clause(cause.message)}.`,
+    action: `Fix this problem, and the rollout continues automatically. To cancel it: immunity rollback ${app.app}#${rollout.number}`,
+    explains: cause,
+  }
+}

@@ -1,0 +1,112 @@
+import type { RolloutNumber } from "../model/ids.ts"
+import * as commits from "./commits.ts"
+import { type Finding, joinSentences, type Situation, type StateName, type Tone } from "./finding.ts"
+import * as idle from "./idle.ts"
+import { notesOn } from "./notes.ts"
+import * as problems from "./problems.ts"
+import * as restrictions from "./restrictions.ts"
+import * as rollouts from "./rollouts.ts"
+import * as traffic from "./traffic.ts"
+
+/** The state of an application, as the CLI, the dashboard and notifications show it. */
+export type Status = StateName & {
+  readonly sentence: string
+  /** The suggested action, followed by reminders of less urgent states. */
+  readonly action: string
+  /** The rollout that explains the state. */
+  readonly rollout: RolloutNumber | undefined
+}
+
+export const noActionNeeded = "No action is needed."
+
+type Found<T> = T | readonly T[] | undefined
+type State = StateName & Finding
+type Rule = (situation: Situation) => readonly State[]
+
+/** The journal of such an application does not describe what runs, so no other state applies. */
+const exclusive: readonly Rule[] = [
+  named("Held", "wait", restrictions.staleJournal),
+  named("Being removed", "busy", restrictions.beingRemoved),
+  named("Removed", "none", restrictions.removed),
+]
+
+/** All other states, most urgent first. The last one always applies. */
+const ranking: readonly Rule[] = [
+  named("Down", "bad", traffic.outage),
+  rollouts.restoring,
+  named("Crash loop", "bad", traffic.productionCrashLoop),
+  named("Errors", "bad", traffic.productionErrors),
+  named("Errors", "bad", traffic.unreachableRegion),
+  named("Errors", "bad", traffic.missingCertificate),
+  named("Errors", "bad", traffic.otherErrors),
+  named("Maintenance", "wait", restrictions.maintenance),
+  named("Locked", "bad", restrictions.locked),
+  named("Suspended", "wait", restrictions.suspended),
+  named("Paused", "wait", restrictions.paused),
+  rollouts.awaitingDecision,
+  named("Routing failed", "bad", rollouts.routingFailed),
+  named("Disk full", "wait", restrictions.diskFull),
+  named("Stalled", "wait", rollouts.stalled),
+  rollouts.held,
+  rollouts.inProgress,
+  named("Crash loop", "wait", traffic.otherCrashLoop),
+  named("Drill failed", "bad", idle.failedDrill),
+  named("Stalled", "wait", commits.buildBlocked),
+  named("Building", "busy", commits.building),
+  named("Held", "wait", commits.heldByHook),
+  named("Refused", "wait", commits.refused),
+  named("Build failed", "wait", commits.buildFailed),
+  named("Inconclusive", "wait", commits.inconclusive),
+  named("Blocked", "wait", commits.quarantined),
+  named("Degraded", "wait", commits.sourceUnreadable),
+  named("Degraded", "wait", problems.remaining),
+  idle.externalAnalysis,
+  named("Withdrawn", "wait", idle.withdrawnInProduction),
+  named("Unused region", "wait", idle.unusedRegion),
+  named("Healthy", "ok", idle.healthy),
+  named("No release", "none", idle.noRelease),
+]
+
+/**
+ * The most urgent state. For the page of the rollout `focus`, a state in which that rollout needs attention
+ * comes first, unless something is failing.
+ */
+export function statusOf(situation: Situation, focus?: RolloutNumber): Status {
+  const [alone] = exclusive.flatMap((rule) => rule(situation))
+  if (alone) return compose(alone, [], [])
+  const states = ranking.flatMap((rule) => rule(situation))
+  const [first] = states
+  if (!first) throw new Error(`${situation.app.app}: no state applies`)
+  const own = states.find(
+    ({ rollout, tone }) => focus !== undefined && rollout === focus && needsAttention(tone),
+  )
+  const headline = first.tone === "bad" ? first : (own ?? first)
+  const outranked = states.filter(
+    ({ reminder, explains }, index) =>
+      reminder !== undefined && states[index] !== headline && (!explains || explains !== headline.explains),
+  )
+  return compose(headline, outranked, notesOn(situation, headline))
+}
+
+export const needsAttention = (tone: Tone): boolean => tone === "bad" || tone === "wait"
+
+/** A less urgent state must not be hidden by a calm colour. */
+export const mostUrgent = (tone: Tone, others: readonly Tone[]): Tone =>
+  (["bad", "wait"] as const).find((urgent) => urgent === tone || others.includes(urgent)) ?? tone
+
+function compose(headline: State, outranked: readonly State[], notes: readonly string[]): Status {
+  const reminders = [...new Set([...outranked.map(({ reminder }) => reminder), ...notes])]
+  const action = headline.action ?? (reminders.length === 0 ? noActionNeeded : undefined)
+  const tones = outranked.map(({ tone }) => tone)
+  return {
+    name: headline.name,
+    tone: mostUrgent(headline.tone, tones),
+    sentence: headline.sentence,
+    action: joinSentences([action, headline.hint, ...reminders]),
+    rollout: headline.rollout,
+  }
+}
+
+function named(name: string, tone: Tone, find: (situation: Situation) => Found<Finding>): Rule {
+  return (situation) => [find(situation) ?? []].flat().map((finding) => ({ ...finding, name, tone }))
+}

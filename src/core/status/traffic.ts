@@ -1,0 +1,166 @@
+import { isProblem, ofKind } from "../conditions/condition.ts"
+import { isRecreating } from "../instances/pool-sizes.ts"
+import { acceptable } from "../lifecycle/operator-actions.ts"
+import { shortCommit } from "../model/ids.ts"
+import { underway } from "../rollout/evolve-rollout.ts"
+import { errorVerdict } from "../rollout/failing-baseline.ts"
+import { awaitsRollbackBudget } from "../rollout/hold.ts"
+import { isOpen, terminal } from "../rollout/rollout.ts"
+import type { Application, Region } from "../state/application.ts"
+import type { Command } from "../state/input.ts"
+import { activeIn, productionRegions, stableIn, webInstances } from "../state/places.ts"
+import { crashLoopOf, webSize } from "./crash-loops.ts"
+import { clause, type Finding, type Situation } from "./finding.ts"
+import { runningReleaseCommand } from "./release-command.ts"
+import { commandLine } from "./text.ts"
+
+/** Whether a production region has a release but no healthy instance that serves it. */
+export const isDown = (region: Region): boolean =>
+  region.policy.production &&
+  region.stable !== undefined &&
+  !webInstances(region).some(
+    ({ state, retired, pool }) => state === "ready" && !retired && !region.kept.includes(pool),
+  )
+
+export function outage({ app, conditions, at }: Situation): Finding | undefined {
+  const down = app.regions.filter(isDown)
+  if (down.length === 0) return undefined
+  const replacing = down
+    .flatMap((region) => activeIn(app, region) ?? [])
+    .find((rollout) => isRecreating(app, rollout))
+  if (replacing && down.length === 1)
+    return {
+      sentence: `${replacing.region} is not serving while ${shortCommit(replacing.release)} replaces the previous release (strategy: recreate).`,
+      action: `If it does not start, see immunity logs ${app.app}, or run: immunity rollback ${app.app}#${replacing.number}`,
+      rollout: replacing.number,
+    }
+  const crashLoop = crashLoopOf(app, down, at)
+  const regions = down.map((region) => {
+    const release = stableIn(app, region)?.release
+    const ofRelease = release === undefined ? "" : ` of ${shortCommit(release)}`
+    return `${region.name} (0 of ${webSize(app, region)} instances${ofRelease} are ready)`
+  })
+  const cause = ofKind(conditions, "start-failed").find(
+    (condition) =>
+      isProblem(condition) && down.some(({ name }) => name === app.rollouts[condition.rollout ?? 0]?.region),
+  )
+  return {
+    sentence: `Outage in ${regions.join(", ")}.${crashLoop ? ` ${crashLoop.sentence}` : ""}`,
+    action: cause
+      ? `Instances cannot start: ${clause(cause.message)}. Fix this problem, or push a commit to build and deploy a new release.`
+      : (crashLoop?.action ??
+        "Replacement instances are starting. If they do not become healthy, check immunity servers and immunity logs."),
+    rollout: down[0]?.stable,
+    explains: cause,
+  }
+}
+
+export const productionCrashLoop = ({ app, at }: Situation): Finding | undefined =>
+  crashLoopOf(app, productionRegions(app), at)
+
+export const otherCrashLoop = ({ app, at }: Situation): Finding | undefined =>
+  crashLoopOf(app, app.regions, at)
+
+export const productionErrors = (situation: Situation): readonly Finding[] => errorsIn(situation, true)
+export const otherErrors = (situation: Situation): readonly Finding[] => errorsIn(situation, false)
+
+export const unreachableRegion = ({ app, conditions }: Situation): readonly Finding[] =>
+  ofKind(conditions, "region-unreachable").map(({ region, message }) => ({
+    sentence: `Region ${region} is unreachable: ${clause(message)}.`,
+    action: "Free the listen address or change it in immunity.yaml. Traffic then resumes automatically.",
+    rollout: app.regions.find(({ name }) => name === region)?.stable,
+  }))
+
+export const missingCertificate = ({ conditions }: Situation): readonly Finding[] =>
+  ofKind(conditions, "certificate-missing").map(({ host, message }) => ({
+    sentence: `${host} is unreachable over TLS.`,
+    action: `${clause(message)}.`,
+    reminder: `${clause(message)}.`,
+  }))
+
+/** Failing requests are reported in any phase, because the analysis may have missed them. */
+function errorsIn(situation: Situation, isProduction: boolean): readonly Finding[] {
+  const { app, conditions } = situation
+  const failing = ofKind(conditions, "requests-failing")
+  return app.regions.flatMap((region) => {
+    const errors = failing.find((condition) => condition.region === region.name)
+    if (!errors || region.policy.production !== isProduction) return []
+    const summary = `Requests in ${region.name} are failing: ${clause(errors.message)}`
+    const cause = suspectedReleaseCommand(situation, region) ?? failingSide(app, region)
+    return cause
+      ? [{ ...cause, sentence: `${summary}. ${cause.sentence}` }]
+      : [blameServingRelease(situation, region, summary)]
+  })
+}
+
+function blameServingRelease({ app, at }: Situation, region: Region, summary: string): Finding {
+  const serving = activeIn(app, region)?.hadTraffic ? region.active : (region.stable ?? region.active)
+  const release = serving === undefined ? undefined : app.rollouts[serving]?.release
+  const rollback: readonly Command[] =
+    serving === undefined ? [] : [{ type: "rollback", rollout: serving, reason: "WHY" }]
+  const [command] = acceptable(app, rollback, at)
+  return {
+    sentence: `${summary}${release === undefined ? "" : `; ${shortCommit(release)} is live there`}.`,
+    action:
+      `Check the instance logs (immunity servers ${app.app}, immunity logs), then push a fix.` +
+      (command ? ` If that release is the cause, run: ${commandLine(app.app, command)}` : ""),
+    rollout: serving,
+  }
+}
+
+/** A migration can lock the data of the release that is serving. */
+function suspectedReleaseCommand(situation: Situation, { name }: Region): Finding | undefined {
+  const isSuspected = ofKind(situation.conditions, "release-command-suspected").some(
+    ({ region }) => region === name,
+  )
+  const running = isSuspected ? runningReleaseCommand(situation) : undefined
+  return (
+    running && {
+      ...running,
+      sentence: `${running.sentence} The errors began after it started, so it may be the cause.`,
+    }
+  )
+}
+
+/** During a rollout, says so if the errors do not come from the new release, which may well be the fix. */
+function failingSide(app: Application, region: Region): Finding | undefined {
+  const [active, stable] = [activeIn(app, region), stableIn(app, region)]
+  if (!active || !stable) return undefined
+  const [next, previous] = [shortCommit(active.release), shortCommit(stable.release)]
+  const target = `${app.app}#${active.number}`
+  if (!isOpen(active) && !terminal(active.phase) && active.hadTraffic)
+    return {
+      sentence: `${next} is being rolled back to ${previous}.`,
+      action: `Check that the errors stop: immunity status ${app.app}`,
+      rollout: active.number,
+    }
+  if (!underway(active.phase)) return undefined
+  if (awaitsRollbackBudget(active))
+    return {
+      sentence: `This includes the time before ${next} failed its analysis and lost its traffic.`,
+      action: `To complete its rollback now, run: immunity rollback ${target} --reason WHY`,
+      rollout: active.number,
+    }
+  const { canary, control: baseline } = errorVerdict(active, active.lastLook?.verdicts ?? []) ?? {}
+  const isBaselineFailing =
+    active.expedited ||
+    !region.weights[active.number] ||
+    (canary && baseline && baseline.value > 2 * canary.value)
+  if (isBaselineFailing) {
+    const needsApproval = active.phase.name === "holding" && active.phase.hold.proposal === "advance"
+    return {
+      sentence: `The errors come from the previous release ${previous}, not from ${next}.`,
+      action: needsApproval
+        ? `To promote ${next}, run: immunity approve ${target} --reason WHY`
+        : `Rolling back ${next} would not help. Follow its rollout: immunity why ${target}`,
+      rollout: active.number,
+    }
+  }
+  if (!region.weights[stable.number] || (canary && baseline && canary.value > 2 * baseline.value))
+    return undefined
+  return {
+    sentence: `${previous} and ${next} both receive traffic, and the errors cannot be attributed to one of them yet.`,
+    action: `Compare them: immunity why ${target}. If ${next} is the cause: immunity rollback ${target} --reason WHY`,
+    rollout: active.number,
+  }
+}

@@ -1,0 +1,146 @@
+import { ofKind, type Subject } from "../../core/conditions/condition.ts"
+import { runningAnalysis } from "../../core/external/analyses.ts"
+import type { ExternalAnalysis } from "../../core/external/model.ts"
+import type { MeasureSpec } from "../../core/state/effects.ts"
+import { type Fact, poolName } from "../../core/state/input.ts"
+import type { Writer } from "../../ports/evidence.ts"
+import type { RequestMetrics } from "../../ports/request-metrics.ts"
+import type { Dependencies } from "../dependencies.ts"
+import type { Ledger } from "../journal/ledger.ts"
+import { UnattributedRequests } from "../unattributed-requests.ts"
+import { AnalysisRun } from "./analysis-run.ts"
+import { CounterReader, type CounterReading, type CounterSources } from "./counter-reader.ts"
+import { ExternalRun } from "./external-run.ts"
+
+export type RunnerParts = CounterSources & {
+  readonly parts: Dependencies
+  readonly ledger: Ledger
+  /** The comparisons that the last turn wanted. */
+  readonly wanted: () => readonly MeasureSpec[]
+  /** Called when the store reports that another control plane holds the application. */
+  readonly onFenced: () => void
+}
+
+/** Undefined while there is nothing new to report. */
+type Measured = Fact | "fenced" | undefined
+
+/** One measurement of one analysis. */
+type Task = {
+  /** The subject of the condition that reports its failure. */
+  readonly subject: Subject
+  readonly measure: () => Promise<Measured>
+  /** Called after the rules have decided on the result; returns whether the next measurement is already due. */
+  readonly onDecided?: () => boolean
+}
+
+/**
+ * Measures an application's rollouts, or its external analysis, until there is nothing left to measure. It runs
+ * beside the turns, so that a slow command does not delay a verdict.
+ */
+export class AnalysisRunner {
+  readonly #of: RunnerParts
+  readonly #by: Writer
+  readonly #signal: AbortSignal
+  readonly #counters: CounterReader
+  readonly #unattributed = new UnattributedRequests()
+  /** By rollout and stage. */
+  readonly #runs = new Map<string, AnalysisRun>()
+  #external: ExternalRun | undefined
+
+  constructor(of: RunnerParts, signal: AbortSignal) {
+    this.#of = of
+    this.#by = { app: of.ledger.app, epoch: of.ledger.epoch }
+    this.#signal = signal
+    this.#counters = new CounterReader(of.ledger.app, of)
+  }
+
+  async run(): Promise<void> {
+    const { parts, ledger, conditions, onFenced } = this.#of
+    const signal = this.#signal
+    while (!signal.aborted && (this.#of.wanted().length > 0 || runningAnalysis(ledger.state))) {
+      let isBehind = false
+      for (const { subject, measure, onDecided } of await this.#tasks()) {
+        try {
+          const result = await measure()
+          if (signal.aborted) break
+          if (result === "fenced") onFenced()
+          else if (result) {
+            const input = { ...this.#withRouting(result), at: parts.clock.now(), by: "immunity" }
+            if ((await ledger.apply(input)).kind === "done") isBehind = onDecided?.() ?? false
+          }
+          conditions.clear(subject)
+        } catch (error) {
+          if (!signal.aborted) conditions.setError(subject, error)
+        }
+      }
+      if (!isBehind) await parts.clock.sleep(parts.pace.measure, signal)
+    }
+    for (const condition of ofKind(conditions.all, ...ownConditions)) conditions.clear(condition)
+  }
+
+  async #tasks(): Promise<readonly Task[]> {
+    const { parts, ledger, wanted } = this.#of
+    const external = runningAnalysis(ledger.state)
+    if (external) return parts.requests ? [this.#externalTask(external, parts.requests)] : []
+    const specs = wanted()
+    const counters = await this.#counters.read(this.#signal)
+    return specs.map((spec) => ({
+      subject: { kind: "measurement-failed", rollout: spec.rollout },
+      measure: () => this.#measureRollout(spec, counters),
+    }))
+  }
+
+  async #measureRollout(spec: MeasureSpec, counters: CounterReading): Promise<Measured> {
+    const { parts, ledger, world } = this.#of
+    const key = `${spec.rollout}/${spec.stage}`
+    const known = this.#runs.get(key)
+    // Accepting a difference re-evaluates all measurements.
+    const run = known?.judges(spec)
+      ? known
+      : await AnalysisRun.open(this.#by, this.#withOwnHistory(spec), parts)
+    this.#runs.set(key, run)
+    const reading = this.#unattributed.check(counters, spec.canary.route)
+    return run.look(ledger.state, spec, reading, this.#signal, world().servers)
+  }
+
+  #externalTask(analysis: ExternalAnalysis, requests: RequestMetrics): Task {
+    return {
+      subject: { kind: "external-analysis-failed" },
+      measure: async () => {
+        if (this.#external?.number !== analysis.number)
+          this.#external = await ExternalRun.open(this.#by, analysis, this.#of.parts)
+        return this.#external.measure(requests, this.#signal)
+      },
+      onDecided: () => {
+        this.#external?.reported()
+        return this.#external?.isBehind ?? false
+      },
+    }
+  }
+
+  /** A run learns from the bake of the region's previous release whatever its baseline is, as `verify` does. */
+  #withOwnHistory(spec: MeasureSpec): MeasureSpec {
+    const from = this.#of.ledger.state.rollouts[spec.rollout]?.from
+    return spec.control && from !== undefined
+      ? { ...spec, control: { ...spec.control, pool: poolName(from) } }
+      : spec
+  }
+
+  /** Adds the routers' own reports about instances, which need no monitoring. */
+  #withRouting(fact: Fact): Fact {
+    if (fact.type !== "looked") return fact
+    const routers = [...this.#of.world().servers.values()].flatMap(({ router }) => router ?? [])
+    return {
+      ...fact,
+      refusing: routers.flatMap((router) => router.refusing ?? []),
+      routesUnknown: routers.length === 0 || ofKind(this.#of.conditions.all, "routes-unknown").length > 0,
+    }
+  }
+}
+
+const ownConditions = [
+  "counters-unreadable",
+  "sticky-address-shared",
+  "measurement-failed",
+  "external-analysis-failed",
+] as const

@@ -1,0 +1,80 @@
+import type { Condition } from "../../core/conditions/condition.ts"
+import { isUncertified } from "../../core/model/certificate-trouble.ts"
+import type { AppName, ServerName } from "../../core/model/ids.ts"
+import type { Duration, Instant } from "../../core/model/time.ts"
+import type { Application } from "../../core/state/application.ts"
+import { placesOf, poolOf } from "../../core/state/places.ts"
+import type { Agent } from "../../ports/agent.ts"
+import type { ConditionSet } from "../condition-set.ts"
+import { type ClusterView, troublesIn } from "./cluster-view.ts"
+
+/** The time that a new instance usually needs until its probe passes. */
+const usualStart: Duration = 5_000
+
+/** Records the conditions of servers and routers after an observation. */
+export function recordServerConditions(
+  conditions: ConditionSet,
+  state: Application,
+  world: ClusterView,
+  agents: ReadonlyMap<ServerName, Pick<Agent, "instancesOnly">>,
+): void {
+  const isFailing = (server: ServerName): boolean => world.problems[server] !== undefined
+  conditions.clearWhere(
+    (known) =>
+      (known.kind === "server-unreachable" &&
+        (world.servers.has(known.server) || !isFailing(known.server))) ||
+      (known.kind === "router-degraded" && (!world.servers.has(known.server) || !isFailing(known.server))),
+  )
+  for (const [server, message] of Object.entries(world.problems)) {
+    // If the agent responded, the problem is its router's.
+    if (world.servers.has(server)) conditions.add({ kind: "router-degraded", server, message })
+    else {
+      const isUsed = !agents.get(server)?.instancesOnly || usesServer(state, server)
+      conditions.add({ kind: "server-unreachable", server, isUsed, message })
+    }
+  }
+  conditions.set({ kind: "responses-unreadable" }, unreadableResponses(world))
+}
+
+const usesServer = (state: Application, server: ServerName): boolean =>
+  placesOf(state).some(
+    ({ policy, instances }) =>
+      policy.servers.includes(server) ||
+      policy.routers?.includes(server) ||
+      Object.values(instances).some((instance) => instance.server === server),
+  )
+
+/** Names the first instance whose responses a router cannot forward. */
+function unreadableResponses({ servers }: ClusterView): string | undefined {
+  const observed = [...servers.values()]
+  for (const { router } of observed)
+    for (const [id, because] of Object.entries(router?.unreadable ?? {}))
+      if (observed.some(({ instances }) => instances.some((instance) => instance.id === id)))
+        return `the router cannot forward responses from ${id}, so clients receive 502: ${because}`
+  return undefined
+}
+
+export const certificateConditions = (app: AppName, world: ClusterView, now: Instant): readonly Condition[] =>
+  [...world.servers.values()].flatMap(({ router }) =>
+    (router ? troublesIn(app, router) : []).map((trouble) => ({
+      kind: isUncertified(trouble, now) ? "certificate-missing" : "certificate-expiring",
+      host: trouble.host,
+      message: trouble.problem,
+    })),
+  )
+
+/** The probe results of instances that are not healthy. */
+export const probeConditions = (
+  app: AppName,
+  world: ClusterView,
+  application: () => Application,
+  now: Instant,
+): readonly Condition[] =>
+  [...world.servers.values()].flatMap(({ instances }) =>
+    instances.flatMap(({ id, app: owner, state, probe, startedAt }): readonly Condition[] => {
+      const isSlow = state === "starting" && now - startedAt > usualStart
+      if (owner !== app || probe === undefined || (state !== "unready" && !isSlow)) return []
+      const kind = isSlow ? "instance-starting" : "instance-unhealthy"
+      return [{ kind, instance: id, rollout: poolOf(application(), id), message: probe }]
+    }),
+  )

@@ -47,6 +47,12 @@ describe("a metric without data is never ok and never worse", () => {
     )
   })
 
+  it("does not deny earlier traffic when both releases fall silent", () => {
+    const quiet = watched(good(60), 5, (i) => second(60 + i, errors, requests(0, 0), requests(0, 0)))
+    expect(only(quiet).canary?.samples).toBeGreaterThan(0)
+    expect(only(quiet).because).toContain("had traffic earlier, but none in the last 5 intervals")
+  })
+
   it("distinguishes very low traffic from missing data", () => {
     const quiet = watched(startJudge([errors]), 5, (i) => second(i, errors, requests(0, 0), requests(0, 0)))
     expect(only(quiet)).toMatchObject({

@@ -84,7 +84,9 @@ export const isSourceBroken = (availability: DataAvailability): boolean => avail
 export function describeMissingTraffic(availability: DataAvailability): string {
   const forHowLong =
     availability.silent === 1 ? "in the last interval" : `in the last ${availability.silent} intervals`
-  return `too little traffic to evaluate: the canary received none ${forHowLong}`
+  return availability.canary === 0
+    ? `too little traffic to evaluate: the canary received none ${forHowLong}`
+    : `too little recent traffic to evaluate: the canary had traffic earlier, but none ${forHowLong}`
 }
 
 /** Why there is no data, in one sentence. */

@@ -35,3 +35,9 @@ export async function until<T>(
     await sleep(intervalMs)
   }
 }
+
+/** Like `until`, but returns false after `timeoutMs`, for callers that report what is left themselves. */
+export const becomesTrue = (
+  check: () => boolean | Promise<boolean>,
+  timeoutMs = slowMinute,
+): Promise<boolean> => until("a condition", check, timeoutMs).catch(() => false)

@@ -7,7 +7,7 @@ import type { InstanceView } from "../../src/api/contract/views.ts"
 import { agentFolderMode } from "../../src/installation/folders.ts"
 import { errorText } from "../../src/lib/error-text.ts"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
-import { sleep, until } from "../../src/testing/wait.ts"
+import { becomesTrue, until } from "../../src/testing/wait.ts"
 import { buildBaseImage } from "../../src/tools/containers/base-image.ts"
 import { startEngine } from "../../src/tools/containers/own-engine.ts"
 import { processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
@@ -135,5 +135,5 @@ export async function endAll(plane: ControlPlane): Promise<void> {
   const { dir } = plane.options
   await plane.end("SIGTERM")
   await shutdownAgent(socketPath(join(dir, "agent")), AbortSignal.timeout(30_000)).catch(() => undefined)
-  for (let tries = 0; processesOf(dir).length > 0 && tries < 600; tries++) await sleep(100)
+  await becomesTrue(() => processesOf(dir).length === 0, 60_000)
 }

@@ -6,7 +6,7 @@ import { answers } from "../../src/agent/server.ts"
 import type { AppView, RolloutView, TimelineEntry } from "../../src/api/contract/views.ts"
 import { agentFolderMode } from "../../src/installation/folders.ts"
 import type { Agent } from "../../src/ports/agent.ts"
-import { slowMinute, until } from "../../src/testing/wait.ts"
+import { becomesTrue, slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { leftovers, processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { kill } from "../../src/tools/demo/on-interruption.ts"
@@ -27,6 +27,8 @@ export class Cluster {
   readonly ports: readonly number[]
   readonly plane: ControlPlane
   readonly #others: ControlPlane[] = []
+  /** The application of each repository that `add` has added. */
+  readonly #apps = new Map<string, string>()
   readonly #dispose: (dir: string) => void
 
   private constructor(ports: readonly number[], options: ClusterOptions) {
@@ -97,6 +99,7 @@ export class Cluster {
 
   /** Adds the application to a control plane that may still be starting. */
   async add(plane = this.plane, app = "papi", url = this.repository): Promise<void> {
+    this.#apps.set(url, app)
     const known = async () => plane.app(app).catch(() => undefined)
     await until(
       "the server",
@@ -128,7 +131,16 @@ export class Cluster {
     }
     git(repository, "add", "--all")
     git(repository, "-c", "user.name=Ana", "-c", "user.email=ana@example.com", "commit", "-qm", subject)
+    this.#announcePush(this.#apps.get(repository) ?? "papi")
     return git(repository, "rev-parse", "HEAD").trim()
+  }
+
+  /** Calls the webhook as a Git host would, which saves up to 5s. If the call fails, the next poll finds the commit. */
+  #announcePush(app: string): void {
+    for (const { url } of [this.plane, ...this.#others].filter(({ lives }) => lives))
+      fetch(`${url}/webhooks/${app}`, { method: "POST", signal: AbortSignal.timeout(5_000) })
+        .then((response) => response.arrayBuffer())
+        .catch(() => undefined)
   }
 
   app(): Promise<AppView> {
@@ -197,10 +209,8 @@ export class Cluster {
     // The supervisor of the agent is gone, but may have started a last one before.
     await shutdownAgent(this.#agentSocket, AbortSignal.timeout(60_000)).catch(() => undefined)
     // The agent responds before it deletes the files of its instances, and closes its socket afterwards.
-    for (let tries = 0; (await answers(this.#agentSocket)) && tries < 1_200; tries++)
-      await new Promise((resolve) => setTimeout(resolve, 100))
-    for (let tries = 0; processesOf(this.dir).length > 0 && tries < 100; tries++)
-      await new Promise((resolve) => setTimeout(resolve, 100))
+    await becomesTrue(async () => !(await answers(this.#agentSocket)))
+    await becomesTrue(() => processesOf(this.dir).length === 0, 60_000)
     const left = (await leftovers(this.dir, this.ports)).filter((name) => name !== this.dir)
     for (const { pid } of processesOf(this.dir)) kill(pid)
     this.#dispose(this.dir)

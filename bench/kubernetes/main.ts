@@ -2,6 +2,7 @@
  * Counts the requests of an agent to the API server of a real control plane, with applications on simulated nodes,
  * while nothing moves and during rollouts: node bench/kubernetes/main.ts [--apps 500] [--rollouts 50] [--json]
  */
+
 import { execFileSync } from "node:child_process"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -13,6 +14,7 @@ import { endAll, onCluster } from "../../test/kubernetes/place.ts"
 import { ControlPlane } from "../../test/support/control-plane.ts"
 import type { RealCluster } from "../../test/support/kubernetes.ts"
 import { login, realRegistry } from "../../test/support/registry.ts"
+import { reportSkipped } from "../../test/support/skip.ts"
 import { SimulatedNodes } from "./simulated-nodes.ts"
 
 const { values } = parseArgs({
@@ -166,10 +168,11 @@ async function measure(cluster: RealCluster, dir: string) {
 }
 
 await onCluster(
-  "nothing was measured.",
+  reportSkipped,
   async (cluster, dir) => {
     const measured = await measure(cluster, dir)
     if (values.json) process.stdout.write(`${JSON.stringify(measured)}\n`)
   },
   { nodes: [] },
 )
+process.exit()

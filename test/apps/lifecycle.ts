@@ -1,7 +1,7 @@
 import { equal, ok } from "node:assert/strict"
 import { sleep } from "../../src/testing/wait.ts"
+import { progress, step } from "../support/steps.ts"
 import { Operator, type Setup } from "./operator.ts"
-import type { Report } from "./report.ts"
 import { request, Traffic } from "./traffic.ts"
 
 type Step = {
@@ -11,21 +11,16 @@ type Step = {
 }
 
 /** Takes an application through all operations under traffic. Returns the totals; throws if a step fails. */
-export async function runLifecycle(
-  setup: Setup,
-  window: string | undefined,
-  report: Report,
-): Promise<string> {
+export async function runLifecycle(setup: Setup, window: string | undefined): Promise<string> {
   const { framework, project } = setup
   const operator = new Operator(setup)
   const hasWrites = framework.storage !== "static"
-  const check = async (title: string, run: Step["run"]): Promise<void> => {
-    if (await report.check(project.name, title, run)) return
-    const output = (command: string): Promise<string> => project.immunity(command, project.name).catch(String)
-    throw new Error(
-      `stopped at "${title}"\n${await output("status")}\n${(await output("logs")).slice(-4_000)}`,
-    )
-  }
+  const output = (command: string): Promise<string> => project.immunity(command, project.name).catch(String)
+  const check = (title: string, run: Step["run"]): Promise<void> =>
+    step(`${project.name}, ${title}`, run).catch(async (error: unknown) => {
+      progress(`${await output("status")}\n${(await output("logs")).slice(-4_000)}`)
+      throw error
+    })
   await check("first release", async () => {
     const outcome = await operator.firstRelease(window)
     await framework.verify(project, operator.expected)

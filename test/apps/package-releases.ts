@@ -1,7 +1,7 @@
 import type { Cluster } from "../support/cluster.ts"
+import { step } from "../support/steps.ts"
 import type { Package } from "./packages.ts"
 import { Project } from "./project.ts"
-import type { Report } from "./report.ts"
 import { Traffic } from "./traffic.ts"
 
 /** Releases a first, a good and a bad commit of a published application. */
@@ -9,28 +9,28 @@ export async function releasePackage(
   { name, fetch: download, good, bad, paths }: Package,
   cluster: Cluster,
   window: string | undefined,
-  report: Report,
+  skip: (reason: string) => void,
 ): Promise<void> {
   const project = new Project(name, cluster)
   try {
     await download(project.folder)
   } catch (error) {
-    return report.skip(name, `the download failed: ${error}`)
+    return skip(`the download failed: ${error}`)
   }
-  const isLive = await report.check(name, "first release", async () => {
+  await step(`${name}, first release`, async () => {
     await project.init(window)
     const commit = project.commit("Add immunity.yaml")
     await project.immunity("app", "add", ".")
     return project.expectOutcome(commit, "succeeded")
   })
-  const release = (title: string, change: Package["good"], phase: string): Promise<boolean> =>
-    report.check(name, title, async () => {
+  const release = (title: string, change: Package["good"], phase: string): Promise<void> =>
+    step(`${name}, ${title}`, async () => {
       change(project.folder)
       const commit = project.commit(title)
       const traffic = new Traffic(project.url, paths)
       const outcome = await project.expectOutcome(commit, phase).finally(() => traffic.stop())
       return `${traffic.failures.length} of ${traffic.requests} requests failed. ${outcome}`
     })
-  if (isLive && (await release("good release", good, "succeeded")))
-    await release("bad release", bad, "rolled-back")
+  await release("good release", good, "succeeded")
+  await release("bad release", bad, "rolled-back")
 }

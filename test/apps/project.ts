@@ -7,7 +7,7 @@ import { parseDocument } from "yaml"
 import type { InstanceView, RolloutView } from "../../src/api/contract/views.ts"
 import { sleep } from "../../src/testing/wait.ts"
 import { type Cluster, git } from "../support/cluster.ts"
-import { print } from "./report.ts"
+import { progress } from "../support/steps.ts"
 
 const rolloutTimeoutMs = 30 * 60_000
 
@@ -34,7 +34,7 @@ export class Project {
     this.commit("Create the project")
     await this.immunity("init")
     const file = parseDocument(this.read("immunity.yaml"))
-    if (this.#isVerbose) print(this.read("immunity.yaml"))
+    if (this.#isVerbose) progress(this.read("immunity.yaml"))
     this.url = `http://127.0.0.1:${file.getIn(["regions", 1, "listen"])}`
     if (window !== undefined) {
       file.setIn(["regions", 1, "compare"], { for: window })
@@ -114,7 +114,7 @@ export class Project {
 
   async immunity(...args: readonly string[]): Promise<string> {
     const output = await this.run(resolve("bin/immunity"), ...args)
-    if (this.#isVerbose && args[0] !== "logs") print(`$ immunity ${args.join(" ")}\n${output}`)
+    if (this.#isVerbose && args[0] !== "logs") progress(`$ immunity ${args.join(" ")}\n${output}`)
     return output
   }
 

@@ -2,7 +2,7 @@ import { Project } from "../apps/project.ts"
 import type { Cluster } from "../support/cluster.ts"
 import type { Frontend, Release } from "./frontends.ts"
 
-type Overrides = { readonly window?: string; readonly "skew-protection"?: string }
+type Overrides = { readonly window: string | undefined; readonly skewProtection: string | undefined }
 
 /** A generated front end, deployed with the file that `immunity init` writes. */
 export class Site extends Project {
@@ -14,7 +14,7 @@ export class Site extends Project {
   }
 
   /** Returns the first commit. */
-  async create(release: Release, { window, "skew-protection": skewProtection }: Overrides): Promise<string> {
+  async create(release: Release, { window, skewProtection }: Overrides): Promise<string> {
     await this.run("npx", ...this.frontend.generator)
     await this.run("npm", "install", "--no-audit", "--no-fund")
     await this.init(window)

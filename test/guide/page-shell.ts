@@ -1,10 +1,12 @@
+import { ok } from "node:assert/strict"
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process"
+import { sleep, until } from "../../src/testing/wait.ts"
+import { step } from "../support/steps.ts"
 import { missingIn, type Step } from "./read-page.ts"
 
-const mostMinutes = 12
-const say = (line: string): void => void process.stdout.write(`${line}\n`)
-/** Questions are repeated until their answer matches the page, which says that it may take a moment. */
-const question = /^(immunity (status|why)|curl|kubectl .*get )/
+const timeoutMs = 12 * 60_000
+/** These commands are repeated until their output matches the page, which says that it may take a moment. */
+const query = /^(immunity (status|why)|curl|kubectl .*get )/
 
 export type PageShellParts = {
   readonly dir: string
@@ -34,43 +36,31 @@ export class PageShell {
       stream.setEncoding("utf8").on("data", (text) => (this.#output += text))
   }
 
-  /** Prints a line for each step, and returns whether all passed; ends at the first that does not. */
-  async follow(steps: readonly Step[]): Promise<boolean> {
-    let passed = 0
-    for (const step of steps) {
-      await this.#parts.before?.(step.commands)
-      const began = performance.now()
-      const problem = await this.#problemOf(step)
-      const seconds = Math.round((performance.now() - began) / 1_000)
-      const commands = step.commands.trim().split("\n").join("; ")
-      say(`${problem === undefined ? "ok  " : "FAIL"} ${seconds} s: ${commands}`)
-      if (problem !== undefined) {
-        say(problem)
-        break
-      }
-      passed++
+  /** Throws at the first step whose exit code or output differs from the page. */
+  async follow(steps: readonly Step[]): Promise<void> {
+    ok(steps.length > 0, "the page has no commands")
+    for (const { commands, printed } of steps) {
+      await this.#parts.before?.(commands)
+      await step(commands.trim().split("\n").join("; "), () => this.#expectOutput({ commands, printed }))
       // A server in the background needs a moment, or much longer on a busy machine.
-      if (/&( +#.*)?$/.test(step.commands.trimEnd()))
+      if (/&( +#.*)?$/.test(commands.trimEnd()))
         await this.#type("for _ in $(seq 60); do sleep 1; immunity status >/dev/null 2>&1 && break; done")
     }
-    const failed = passed < steps.length ? 1 : 0
-    say(`${passed} passed, ${failed} failed, ${steps.length - passed - failed} skipped`)
-    return failed === 0
   }
 
   end(): void {
     this.#shell.stdin.end()
   }
 
-  async #problemOf({ commands, printed }: Step): Promise<string | undefined> {
-    const until = performance.now() + mostMinutes * 60_000
+  async #expectOutput({ commands, printed }: Step): Promise<void> {
+    const deadline = performance.now() + timeoutMs
     for (;;) {
       const { text, code } = await this.#type(commands)
       const missing = missingIn(text, printed)
-      if (code === 0 && missing.length === 0) return undefined
-      if (!question.test(commands) || performance.now() > until)
-        return `exit code ${code}; not printed: ${missing.join(" | ")}\n${text.slice(-1_500)}`
-      await new Promise((done) => setTimeout(done, 1_000))
+      if (code === 0 && missing.length === 0) return
+      if (!query.test(commands) || performance.now() > deadline)
+        throw new Error(`exit code ${code}; not printed: ${missing.join(" | ")}\n${text.slice(-1_500)}`)
+      await sleep(1_000)
     }
   }
 
@@ -83,11 +73,10 @@ export class PageShell {
       commands,
     )
     this.#shell.stdin.write(`${own}\necho "\n${end} $?"\n`)
-    for (;;) {
-      const text = this.#output.slice(from)
-      const found = new RegExp(`${end} (\\d+)`).exec(text)
-      if (found) return { text: text.slice(0, found.index), code: Number(found[1]) }
-      await new Promise((done) => setTimeout(done, 50))
-    }
+    const marker = new RegExp(`${end} (\\d+)`)
+    const output = (): string => this.#output.slice(from)
+    const findMarker = () => marker.exec(output()) ?? undefined
+    const found = await until("the commands to end", findMarker, 5 * timeoutMs, async () => output())
+    return { text: output().slice(0, found.index), code: Number(found[1]) }
   }
 }

@@ -7,7 +7,8 @@ import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import type { ControlPlane } from "../support/control-plane.ts"
 import { PostgresServer, postgresBin } from "../support/postgres.ts"
 import { login } from "../support/registry.ts"
-import { chart, check, type Stage, withoutFailures } from "./chart-checks.ts"
+import { step } from "../support/steps.ts"
+import { chart, type Stage, withoutFailures } from "./chart-checks.ts"
 import type { ChartShop } from "./chart-shop.ts"
 import type { Installation } from "./installation.ts"
 
@@ -30,7 +31,7 @@ export async function availabilityScenario(stage: Stage): Promise<void> {
     const installation = await stage.install("europe", { "registry-login": "ci:expired" })
     const repository = join(stage.dir, "repository")
     const shop = stage.shop(repository)
-    await check("a new installation spreads over both nodes", async () => {
+    await step("a new installation spreads over both nodes", async () => {
       await installation.deploy(chart, {
         database: { url: `postgres://immunity@${stage.cluster.gateway}:${port}/postgres` },
         controlPlane: await installation.mountRepository(repository),
@@ -41,11 +42,11 @@ export async function availabilityScenario(stage: Stage): Promise<void> {
       await assertSpread(installation)
     })
     const scene = { stage, installation, plane: await installation.plane(), shop }
-    await check("users, tokens and keys of one control plane work on the other", () => shareSettings(scene))
-    await check("the agent uses a registry password that changed after its start", () => rotateLogin(scene))
-    await check("without control planes and agent, new routers serve new pods", () => serveUnattended(scene))
+    await step("users, tokens and keys of one control plane work on the other", () => shareSettings(scene))
+    await step("the agent uses a registry password that changed after its start", () => rotateLogin(scene))
+    await step("without control planes and agent, new routers serve new pods", () => serveUnattended(scene))
     for (const round of [1, 2]) await loseAgentNode(scene, round)
-    await check("a second installation joins, and serves its region itself", () => joinCluster(scene))
+    await step("a second installation joins, and serves its region itself", () => joinCluster(scene))
   } finally {
     await database.close()
   }
@@ -125,11 +126,11 @@ async function serveUnattended({ installation }: Scene): Promise<string> {
 async function loseAgentNode(scene: Scene, round: number): Promise<void> {
   const { stage, installation, plane, shop } = scene
   const [previous] = await servingInstances(plane)
-  await check(`release ${round} is promoted`, () =>
+  await step(`release ${round} is promoted`, () =>
     withoutFailures(installation, () => shop.release(plane, `good ${round}`)),
   )
   const [{ node } = { node: "" }] = await installation.component("agent", 1)
-  await check(`without node ${node}, traffic and rollback work`, async () => {
+  await step(`without node ${node}, traffic and rollback work`, async () => {
     const users = await installation.traffic()
     const lostAt = Date.now()
     const since = (at: number): string => `${Math.round((at - lostAt) / 1_000)}s`
@@ -209,7 +210,7 @@ async function joinCluster({ stage, installation, plane, shop }: Scene): Promise
   writeFileSync(shop.file, text.replace("build:", `${region}build:`))
   await withoutFailures(installation, () => shop.release(plane, "two regions", { region: "america" }))
   await america.pods("immunity.region=america", 1)
-  await check("a bad release is rolled back from the counters of the routers", async () => {
+  await step("a bad release is rolled back from the counters of the routers", async () => {
     const users = await installation.traffic()
     await shop.release(plane, "bad", { status: 500, phase: "rolled-back" }).finally(() => users.stop())
   })

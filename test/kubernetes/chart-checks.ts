@@ -2,7 +2,6 @@ import assert from "node:assert/strict"
 import type { Builder } from "./chart-images.ts"
 import type { ChartShop } from "./chart-shop.ts"
 import type { Installation } from "./installation.ts"
-import { say } from "./place.ts"
 
 export const chart = "deploy/kubernetes"
 
@@ -10,14 +9,6 @@ export const chart = "deploy/kubernetes"
 export type Stage = Builder & {
   readonly install: (namespace: string, secrets?: Readonly<Record<string, string>>) => Promise<Installation>
   readonly shop: (repository: string) => ChartShop
-}
-
-/** Runs one check, and prints its duration and its result. */
-export async function check(name: string, act: () => Promise<unknown>): Promise<void> {
-  const began = performance.now()
-  const result = await act()
-  const seconds = Math.round((performance.now() - began) / 1_000)
-  say(`ok   ${name} (${seconds}s)${typeof result === "string" ? `: ${result}` : ""}`)
 }
 
 /** Runs `act` under traffic, of which no request may fail. */

@@ -6,7 +6,8 @@ import { until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { imageUser } from "../image/story.ts"
 import { programs } from "../support/kubernetes.ts"
-import { chart, check, type Stage, withoutFailures } from "./chart-checks.ts"
+import { step } from "../support/steps.ts"
+import { chart, type Stage, withoutFailures } from "./chart-checks.ts"
 import { loadOldImages, oldCommit } from "./chart-images.ts"
 import type { ChartShop } from "./chart-shop.ts"
 import type { Installation } from "./installation.ts"
@@ -15,20 +16,20 @@ const secret = "a secret from before the upgrade"
 
 /** Upgrades an installation of chart version 1 under traffic, and then upgrades it again. */
 export async function upgradeScenario(stage: Stage): Promise<void> {
-  await check(`the images of ${oldCommit} are loaded`, () => loadOldImages(stage))
+  await step(`the images of ${oldCommit} are loaded`, () => loadOldImages(stage))
   const installation = await stage.install("shop")
   await installation.addVolume("data-immunity-postgres-0", 999, "b")
   const repository = join(await installation.addVolume("immunity", imageUser, "a"), "repository")
   const shop = stage.shop(repository)
   const controlPlane = await installation.mountRepository(repository)
   let token = ""
-  await check(`the chart of ${oldCommit} serves a release`, async () => {
+  await step(`the chart of ${oldCommit} serves a release`, async () => {
     token = await installOldChart(stage, installation, shop)
   })
   const ciToken = await installation.immunity("immunity-1", "token create ci --role look")
   const before = await installation.pods("immunity.app=shop", 2)
 
-  await check("it upgrades to this chart", () =>
+  await step("it upgrades to this chart", () =>
     withoutFailures(installation, async () => {
       await installation.deploy(chart, { controlPlane })
       await installation.pods("app.kubernetes.io/name=immunity-router,!app.kubernetes.io/component", 0)
@@ -41,7 +42,7 @@ export async function upgradeScenario(stage: Stage): Promise<void> {
       )
     }),
   )
-  await check("its tokens, pods and secrets key are kept", () =>
+  await step("its tokens, pods and secrets key are kept", () =>
     withoutFailures(installation, async () => {
       assert.deepEqual(await installation.pods("immunity.app=shop", 2), before)
       const host = await installation.clusterIp("immunity")
@@ -54,7 +55,7 @@ export async function upgradeScenario(stage: Stage): Promise<void> {
       assert.ok(handed.every((data) => Buffer.from(data, "base64").toString().includes(secret)))
     }),
   )
-  await check("helm upgrade replaces every router, control plane and agent", () =>
+  await step("helm upgrade replaces every router, control plane and agent", () =>
     withoutFailures(installation, async () => {
       const selector = "app.kubernetes.io/component in (control-plane,agent,router)"
       const old = await installation.pods(selector, 5)

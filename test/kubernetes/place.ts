@@ -5,7 +5,6 @@ import { shutdownAgent } from "../../src/agent/client.ts"
 import { socketPath } from "../../src/agent/server.ts"
 import type { InstanceView } from "../../src/api/contract/views.ts"
 import { agentFolderMode } from "../../src/installation/folders.ts"
-import { errorText } from "../../src/lib/error-text.ts"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
 import { becomesTrue, until } from "../../src/testing/wait.ts"
 import { buildBaseImage } from "../../src/tools/containers/base-image.ts"
@@ -14,30 +13,23 @@ import { processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo
 import type { ControlPlane } from "../support/control-plane.ts"
 import { type RealCluster, realCluster } from "../support/kubernetes.ts"
 import { login, realRegistry } from "../support/registry.ts"
-import { reportSkipped } from "../support/skip.ts"
 
-export const say = (line: string): void => void process.stdout.write(`${line}\n`)
-
-/** Runs `act` on a cluster with a folder of its own, and ends the process. `skipped`: what is not proved without. */
+/** Runs `act` on a new cluster with a folder of its own, or calls `skip` where no cluster can run. */
 export async function onCluster(
-  skipped: string,
+  skip: (reason: string) => void,
   act: (cluster: RealCluster, dir: string) => Promise<void>,
   options?: Parameters<typeof realCluster>[0],
-): Promise<never> {
+): Promise<void> {
+  const cluster = await realCluster(options)
+  if (!cluster) return skip("no Kubernetes cluster can run here")
   const dir = temporaryFolder("immunity-on-kubernetes")
   chmodSync(dir, agentFolderMode())
-  const cluster = await realCluster(options)
   try {
-    if (cluster) await act(cluster, dir)
-    else reportSkipped(`${skipped} See the line above.`)
-  } catch (error) {
-    process.stderr.write(`FAILED: ${errorText(error)}\n`)
-    process.exitCode = 1
+    await act(cluster, dir)
   } finally {
-    cluster?.close()
+    cluster.close()
     removeFolder(dir)
   }
-  process.exit()
 }
 
 export type Place = Awaited<ReturnType<typeof openPlace>>

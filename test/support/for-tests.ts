@@ -1,5 +1,5 @@
 import { join } from "node:path"
-import { afterAll, expect } from "vitest"
+import { afterAll, afterEach, beforeEach, expect } from "vitest"
 import { slowMinute } from "../../src/testing/wait.ts"
 import { Cluster } from "./cluster.ts"
 import { immunity, type Ran } from "./run.ts"
@@ -11,6 +11,15 @@ export async function clusterForTests(...options: Parameters<typeof Cluster.open
     expect(await cluster.close()).toEqual([])
   }, slowMinute)
   return cluster
+}
+
+/** For a group of tests that build on each other: after one fails, the rest are skipped instead of timing out. */
+export function stopAtFirstFailure(): void {
+  let hasFailed = false
+  beforeEach(({ skip }) => skip(hasFailed, "an earlier test of this group failed"))
+  afterEach(({ task }) => {
+    hasFailed ||= task.result?.state === "fail"
+  })
 }
 
 /** The command line as Mira uses it on the machine of a control plane. */

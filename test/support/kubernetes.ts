@@ -24,7 +24,7 @@ const patience = () => AbortSignal.timeout(60_000)
 export const programs = fetchedPrograms("kubernetes", "IMMUNITY_KUBERNETES")
 
 /** Why no cluster can run here; undefined when one can. */
-function obstacle(): string | undefined {
+export function clusterObstacle(): string | undefined {
   if (process.getuid?.() !== 0) return "a cluster needs root; this user is not"
   const missing = [
     ...[
@@ -66,7 +66,7 @@ export async function realCluster({
   /** Runs kube-proxy, so that this machine and the pods can reach Services at their cluster IP addresses. */
   readonly hasClusterIps?: boolean
 } = {}) {
-  const impossible = obstacle()
+  const impossible = clusterObstacle()
   if (impossible !== undefined) {
     process.stderr.write(`SKIPPED, no Kubernetes can run here: ${impossible}\n`)
     return undefined

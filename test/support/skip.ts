@@ -1,6 +1,6 @@
 import { exit } from "../../src/lib/exit.ts"
 
-/** For suites that run as commands of their own: one that was asked for and could not run has not passed. */
+/** For the fault campaign and benchmarks, which run outside Vitest: one that was asked for and could not run has not passed. */
 export function reportSkipped(reason: string): void {
   process.stderr.write(`SKIPPED: ${reason}\n`)
   process.once("exit", (code) => {

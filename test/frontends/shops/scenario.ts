@@ -4,8 +4,8 @@ import type { RolloutSummary } from "../../../src/api/contract/views.ts"
 import { sleep, until } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { Project } from "../../apps/project.ts"
-import type { Report } from "../../apps/report.ts"
 import type { Cluster } from "../../support/cluster.ts"
+import { step } from "../../support/steps.ts"
 import { Tab } from "../tab.ts"
 import { cachedShop } from "./cached.ts"
 import { protectedPath, type Shop, type ShopRelease } from "./shop.ts"
@@ -14,17 +14,13 @@ import { workboxShop } from "./workbox.ts"
 
 export const shops: readonly Shop[] = [workboxShop, cachedShop, signInShop]
 
-type Stage = { readonly cluster: Cluster; readonly browser: Browser; readonly report: Report }
+type Stage = { readonly cluster: Cluster; readonly browser: Browser }
 
 /** Visits to each release while the traffic is split. */
 const visitsPerRelease = 5
 
 /** Takes a shop through a good release, a rollback and a security fix. Each canary waits for its visitors. */
-export async function shopScenario(
-  shop: Shop,
-  { cluster, browser, report }: Stage,
-  settings: string,
-): Promise<void> {
+export async function shopScenario(shop: Shop, { cluster, browser }: Stage, settings: string): Promise<void> {
   const { name } = shop
   const project = new Project(name, cluster)
   const [port = 0] = await freePorts(1)
@@ -40,7 +36,7 @@ export async function shopScenario(
   project.git("init", "--quiet", "--initial-branch=main")
   const first = await release({ version: "v1" })
   await project.immunity("app", "add", ".")
-  if (!(await report.check(name, "first release", () => project.expectOutcome(first, "succeeded")))) return
+  await step(`${name}, first release`, () => project.expectOutcome(first, "succeeded"))
   const { url, checkAtRest, close } = await shop.deploy(project, port)
   const visitors = new Visitors(browser, url, shop.interactions)
   const atRest = async (version: string): Promise<string> =>
@@ -71,17 +67,17 @@ export async function shopScenario(
   }
   const promote = (): Promise<unknown> => approveUntil("the promotion", (active) => active === undefined)
   try {
-    await report.check(name, "at rest", () => atRest("v1"))
-    await report.check(name, "canary of a good release", () => canary({ version: "v2" }, "v1"))
-    await report.check(name, "after the good release", () => promote().then(() => atRest("v2")))
-    await report.check(name, "canary that is rolled back", () => canary({ version: "v3" }, "v2"))
-    await report.check(name, "after the rollback", async () => {
+    await step(`${name}, at rest`, () => atRest("v1"))
+    await step(`${name}, canary of a good release`, () => canary({ version: "v2" }, "v1"))
+    await step(`${name}, after the good release`, () => promote().then(() => atRest("v2")))
+    await step(`${name}, canary that is rolled back`, () => canary({ version: "v3" }, "v2"))
+    await step(`${name}, after the rollback`, async () => {
       await project.immunity("rollback", name, "--reason", "wrong prices", "--yes")
       await project.immunity("lock", "release", name, "--reason", "investigated", "--yes")
       return atRest("v2")
     })
-    await report.check(name, "canary of a security fix", () => canary({ version: "v4", isFixed: true }, "v2"))
-    await report.check(name, "protected file", async () => {
+    await step(`${name}, canary of a security fix`, () => canary({ version: "v4", isFixed: true }, "v2"))
+    await step(`${name}, protected file`, async () => {
       await promote()
       for (const headers of [{ "sec-fetch-dest": "image" }, { "sec-fetch-dest": "script" }])
         equal((await fetch(new URL(protectedPath, url), { headers })).status, 404)
@@ -94,7 +90,7 @@ export async function shopScenario(
       )
       return "404 for new clients at once, and for old tabs after pools close"
     })
-    await report.check(name, "after the security fix", () => atRest("v4"))
+    await step(`${name}, after the security fix`, () => atRest("v4"))
   } finally {
     await visitors.close()
     close?.()

@@ -3,6 +3,7 @@ import { execFile, execFileSync } from "node:child_process"
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
+import { expect, it } from "vitest"
 import { connectAgent } from "../../src/agent/client.ts"
 import { socketPath } from "../../src/agent/server.ts"
 import type { InstanceView } from "../../src/api/contract/views.ts"
@@ -13,11 +14,11 @@ import { buildCommit } from "../support/build-commit.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { programs, type RealCluster } from "../support/kubernetes.ts"
 import { Shop } from "../support/shop.ts"
+import { progress, step } from "../support/steps.ts"
 import { externalMetric } from "./external-metric.ts"
-import { endAll, leftIn, onCluster, openPlace, say } from "./place.ts"
+import { endAll, leftIn, onCluster, openPlace } from "./place.ts"
 import { checkRefusedRights, checkUsedRights } from "./rights.ts"
 
-// Upgrades a released installation to ReplicaSets, then drains nodes and autoscales, all under load.
 const released = "73b371d"
 const nodes = ["node-a", "node-b"]
 const autoscale = {
@@ -82,33 +83,31 @@ async function story(cluster: RealCluster, dir: string, plane: ControlPlane, lis
   await until("the first release to serve", async () => (await fetch(`http://127.0.0.1:${listen}`)).ok)
 
   const users = new Users(listen, 50)
-  const step = async (name: string, act: () => Promise<unknown>): Promise<void> => {
-    const [began, before] = [performance.now(), users.seen.length]
-    await act()
-    const seen = users.seen.slice(before)
-    assert.deepEqual(
-      seen.flatMap(({ failure }) => failure ?? []),
-      [],
-      `requests failed: ${name}`,
-    )
-    say(
-      `ok ${Math.round((performance.now() - began) / 1_000)}s: ${name}: 0 of ${seen.length} requests failed`,
-    )
-  }
-  try {
-    await step(`an upgrade from ${released} names the missing permissions and keeps releasing`, async () => {
-      await plane.end("SIGTERM")
-      process.kill((await observe()).pid ?? Number.NaN, "SIGTERM")
-      plane.program = "bin/immunity"
-      plane.start()
-      await until(
-        "a warning",
-        async () => (await observe()).warnings?.join().includes("create replicasets.apps") || undefined,
-      )
-      await reached(shop.commit("without permissions"), "succeeded")
-      assert.deepEqual(await field("replicasets", ".metadata.name"), [])
+  const underLoad = (name: string, act: () => Promise<unknown>): Promise<void> =>
+    step(name, async () => {
+      const before = users.seen.length
+      await act()
+      const seen = users.seen.slice(before)
+      expect(seen.flatMap(({ failure }) => failure ?? [])).toEqual([])
+      return `0 of ${seen.length} requests failed`
     })
-    await step("with the permissions, a release is a ReplicaSet and its commands are Jobs", async () => {
+  try {
+    await underLoad(
+      `an upgrade from ${released} names the missing permissions and keeps releasing`,
+      async () => {
+        await plane.end("SIGTERM")
+        process.kill((await observe()).pid ?? Number.NaN, "SIGTERM")
+        plane.program = "bin/immunity"
+        plane.start()
+        await until(
+          "a warning",
+          async () => (await observe()).warnings?.join().includes("create replicasets.apps") || undefined,
+        )
+        await reached(shop.commit("without permissions"), "succeeded")
+        assert.deepEqual(await field("replicasets", ".metadata.name"), [])
+      },
+    )
+    await underLoad("with the permissions, a release is a ReplicaSet and its commands are Jobs", async () => {
       await kubectl("apply", "--filename", "deploy/kubernetes/namespace.yaml")
       await until("the permissions", async () => ((await observe()).warnings ? undefined : true))
       writeFileSync(join(shop.path, "smoke.js"), smokeTest)
@@ -143,15 +142,15 @@ async function story(cluster: RealCluster, dir: string, plane: ControlPlane, lis
       )
       for (const kind of ["release", "test"]) assert.match(jobs, new RegExp(`shop-${kind}-r3`))
     })
-    await step("kubectl drain while idle", async () => drainNodeOf((await serving())[0]?.id ?? ""))
-    await step("kubectl drain of the canary's only pod", async () => {
+    await underLoad("kubectl drain while idle", async () => drainNodeOf((await serving())[0]?.id ?? ""))
+    await underLoad("kubectl drain of the canary's only pod", async () => {
       edit("for: 6s", "for: 40s")
       const commit = await inCanary("drained")
       await drainNodeOf((await instances()).toSorted((a, b) => b.since - a.since)[0]?.id ?? "")
       await reached(commit, "succeeded")
     })
     const load = await externalMetric(cluster)
-    await step("an autoscaler enlarges the canary, and its size stays", async () => {
+    await underLoad("an autoscaler enlarges the canary, and its size stays", async () => {
       edit("size: 2", `size: 2, autoscale: ${JSON.stringify(autoscale)}`)
       const commit = await inCanary("autoscaled")
       const sizes = async () => (await field("replicasets", ".spec.replicas")).map(Number)
@@ -164,7 +163,7 @@ async function story(cluster: RealCluster, dir: string, plane: ControlPlane, lis
       }
       await until("three instances", async () => (await serving()).length === 3 || undefined)
     })
-    await step("between rollouts, the autoscaler returns to the declared size", async () => {
+    await underLoad("between rollouts, the autoscaler returns to the declared size", async () => {
       load.value = 1
       await until("two instances", async () => (await instances()).length === 2 || undefined)
     })
@@ -178,40 +177,41 @@ async function story(cluster: RealCluster, dir: string, plane: ControlPlane, lis
   const { sentence = "" } =
     (await plane.app("shop")).rollouts.find(({ commit }) => crashing.startsWith(commit)) ?? {}
   assert.match(sentence, /crashed 3 times.*no database/)
-  say(`ok: restarts count against a release: ${sentence}`)
+  progress(`ok: restarts count against a release: ${sentence}`)
 }
 
-await onCluster(
-  "no node was drained.",
-  async (cluster, dir) => {
-    const place = await openPlace(cluster, dir)
-    const [port = 0, listen = 0] = await freePorts(2)
-    const plane = new ControlPlane({
-      dir: join(dir, "server"),
-      port,
-      args: place.flags(place.own.kubeconfig),
-    })
-    try {
-      await story(cluster, dir, plane, listen)
-      await endAll(plane)
-      const left = () => leftIn(place.own.admin)
-      await until(
-        "an empty namespace",
-        async () => (await left()).length === 0 || undefined,
-        slowMinute,
-        async () => `${await left()}`,
-      )
-      const [used, refused] = [
-        checkUsedRights(cluster, "shop"),
-        await checkRefusedRights(place.own.kubeconfig),
-      ]
-      say(
-        `the agent used each of its ${used} permissions, and ${refused} other verbs are refused to its account`,
-      )
-    } finally {
-      await endAll(plane)
-      await place.close()
-    }
-  },
-  { nodes },
-)
+it("a released installation is upgraded to ReplicaSets, drained and autoscaled under load", ({ skip }) =>
+  onCluster(
+    skip,
+    async (cluster, dir) => {
+      const place = await openPlace(cluster, dir)
+      const [port = 0, listen = 0] = await freePorts(2)
+      const plane = new ControlPlane({
+        dir: join(dir, "server"),
+        port,
+        args: place.flags(place.own.kubeconfig),
+      })
+      try {
+        await story(cluster, dir, plane, listen)
+        await endAll(plane)
+        const left = () => leftIn(place.own.admin)
+        await until(
+          "an empty namespace",
+          async () => (await left()).length === 0 || undefined,
+          slowMinute,
+          async () => `${await left()}`,
+        )
+        const [used, refused] = [
+          checkUsedRights(cluster, "shop"),
+          await checkRefusedRights(place.own.kubeconfig),
+        ]
+        progress(
+          `the agent used each of its ${used} permissions, and ${refused} other verbs are refused to its account`,
+        )
+      } finally {
+        await endAll(plane)
+        await place.close()
+      }
+    },
+    { nodes },
+  ))

@@ -1,22 +1,18 @@
+import assert from "node:assert/strict"
 import { execFile, spawnSync } from "node:child_process"
 import { chmodSync, chownSync, mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import { errorText } from "../../src/lib/error-text.ts"
+import { afterAll, beforeAll, describe, it } from "vitest"
 import { until } from "../../src/testing/wait.ts"
 import { type OwnEngine, startEngine } from "../../src/tools/containers/own-engine.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { ControlPlane } from "../support/control-plane.ts"
-import { reportSkipped } from "../support/skip.ts"
+import { progress } from "../support/steps.ts"
 import { imageUser, story } from "./story.ts"
 
-/**
- * Builds the images in an engine of its own, and takes an application through a bad commit in a single
- * container and in those of compose.yaml.
- */
 const run = promisify(execFile)
-const say = (line: string): void => void process.stdout.write(`${line}\n`)
 
 /** A folder that the image's user owns. */
 function folderFor(dir: string, name: string): string {
@@ -78,7 +74,7 @@ async function composed(engine: OwnEngine, dir: string): Promise<object> {
     await compose("up", "--detach")
     return await story({ plane, repository: join(data, "repository"), listen, meanwhile })
   } catch (error) {
-    say((await compose("logs", "--tail", "20")).stdout)
+    progress((await compose("logs", "--tail", "20")).stdout)
     throw error
   } finally {
     await compose("down", "--volumes")
@@ -91,34 +87,31 @@ function hasCompose(): boolean {
 }
 
 const dir = temporaryFolder("immunity-image")
-const engine = await startEngine(join(dir, "engine"))
-if ("impossible" in engine) {
-  reportSkipped(`test:image proved nothing here. ${engine.impossible}`)
+const started = await startEngine(join(dir, "engine"))
+const engine = "impossible" in started ? undefined : started
+if ("impossible" in started) {
+  progress(`no container engine can run here: ${started.impossible}`)
   removeFolder(dir)
-} else {
-  const ways = [["one container", alone] as const, ["compose.yaml", composed] as const]
-  let [passed, failed, skipped] = [0, 0, 0]
-  try {
-    const { stdout } = await run("node", ["scripts/image.ts", "--engine", engine.socket])
-    say(stdout.trim())
-    for (const [name, way] of ways) {
-      if (way === composed && !hasCompose()) {
-        skipped++
-        reportSkipped(`${name}: there is no docker-compose 2 or newer on this machine`)
-        continue
-      }
-      const began = performance.now()
-      const found = await way(engine, dir).catch((error: unknown) => {
-        failed++
-        return `FAILED: ${errorText(error)}`
-      })
-      if (typeof found !== "string") passed++
-      say(`${name}, ${Math.round((performance.now() - began) / 1_000)} s: ${JSON.stringify(found)}`)
-    }
-  } finally {
-    engine.close()
-    removeFolder(dir)
-  }
-  say(`${passed} passed, ${failed} failed, ${skipped} skipped`)
-  process.exitCode = failed === 0 ? 0 : 1
 }
+
+describe.skipIf(!engine)("the images take an application through a bad commit", () => {
+  beforeAll(async () => {
+    const { stdout } = await run("node", ["scripts/image.ts", "--engine", engine?.socket ?? ""])
+    progress(stdout.trim())
+  })
+
+  afterAll(() => {
+    engine?.close()
+    removeFolder(dir)
+  })
+
+  it("in one container", async () => {
+    assert(engine)
+    progress(JSON.stringify(await alone(engine, dir)))
+  })
+
+  it.skipIf(!hasCompose())("in the containers of compose.yaml, with docker-compose 2 or newer", async () => {
+    assert(engine)
+    progress(JSON.stringify(await composed(engine, dir)))
+  })
+})

@@ -2,6 +2,7 @@ import { spawn } from "node:child_process"
 import { readFileSync, writeFileSync } from "node:fs"
 import { get } from "node:http"
 import { join } from "node:path"
+import { it } from "vitest"
 import type { InstanceView } from "../../src/api/contract/views.ts"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
 import { sleep, slowMinute, until } from "../../src/testing/wait.ts"
@@ -11,14 +12,10 @@ import { Users } from "../hosts/users.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { type RealGateway, realGateway } from "../support/gateway.ts"
 import { Shop } from "../support/shop.ts"
-import { endAll, evict, leftIn, onCluster, openPlace, say } from "./place.ts"
+import { progress } from "../support/steps.ts"
+import { endAll, evict, leftIn, onCluster, openPlace } from "./place.ts"
 
-/**
- * Takes an application behind a real Gateway through a good and a bad commit, while everything of Immunity is
- * killed and its HTTPRoute is removed. With --preset, the measurements come from Prometheus.
- */
 const host = "shop.example.com"
-const usesPreset = process.argv.includes("--preset")
 const routes = "apis/gateway.networking.k8s.io/v1 httproutes"
 /** A field that each pod gets besides Immunity's own. */
 const podFields = { hostAliases: [{ ip: "192.0.2.1", hostnames: ["db"] }] }
@@ -51,7 +48,14 @@ async function prometheusFor(gateway: RealGateway, dir: string) {
   return { url: `http://127.0.0.1:${port}`, stop: () => child.kill("SIGKILL") }
 }
 
-async function story(plane: ControlPlane, dir: string, gateway: RealGateway, pods: ClusterApi) {
+/** A good and a bad commit, while everything of Immunity is killed and its HTTPRoute is removed. */
+async function story(
+  plane: ControlPlane,
+  dir: string,
+  gateway: RealGateway,
+  pods: ClusterApi,
+  usesPreset: boolean,
+) {
   const shop = new Shop(join(dir, "repository"), `host: ${host}`, process.getuid?.())
   const file = join(shop.path, "immunity.yaml")
   const text = readFileSync(file, "utf8").replace("drain: 1s", `drain: 1s, pod: ${JSON.stringify(podFields)}`)
@@ -73,8 +77,8 @@ async function story(plane: ControlPlane, dir: string, gateway: RealGateway, pod
   const users = new Users(gateway.port, 50, host)
   try {
     await ended(shop.commit("good"), "succeeded")
-    say(`evicted: ${await evict(plane, pods)}`)
-    say(`a good commit: ${failuresOf(users).length} of ${users.seen.length} requests failed`)
+    progress(`evicted: ${await evict(plane, pods)}`)
+    progress(`a good commit: ${failuresOf(users).length} of ${users.seen.length} requests failed`)
     const all = await plane.ask<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
     const serving = all.filter(({ state, weight }) => state === "ready" && weight > 0).map(({ id }) => id)
     await plane.end("SIGKILL")
@@ -89,7 +93,7 @@ async function story(plane: ControlPlane, dir: string, gateway: RealGateway, pod
       return instance !== undefined && !before.includes(instance)
     })
     await sleep(5_000)
-    say(
+    progress(
       `without Immunity, a deleted pod was replaced and received traffic: ${failuresOf(users, alone).length} of ${users.seen.length - alone} requests failed`,
     )
     plane.start()
@@ -99,7 +103,7 @@ async function story(plane: ControlPlane, dir: string, gateway: RealGateway, pod
     const bad = shop.commit("bad", 500)
     await ended(bad, "rolled-back")
     const rollout = (await plane.app("shop")).rollouts.find((one) => bad.startsWith(one.commit))
-    say(`a bad commit: ${failuresOf(users).length} of ${users.seen.length - good} requests failed`)
+    progress(`a bad commit: ${failuresOf(users).length} of ${users.seen.length - good} requests failed`)
     await pods.ask({ method: "DELETE", path: `${routes}/shop-production`, signal: soon() })
     await until("the removed HTTPRoute", () =>
       pods.ask({ method: "GET", path: `${routes}/shop-production`, signal: soon() }).catch(() => undefined),
@@ -110,33 +114,40 @@ async function story(plane: ControlPlane, dir: string, gateway: RealGateway, pod
   }
 }
 
-await onCluster("no gateway led users here.", async (cluster, dir) => {
-  const gateway = await realGateway(cluster)
-  if (!gateway) return
-  const place = await openPlace(cluster, dir)
-  await cluster.createAll(readFileSync("deploy/kubernetes/gateway.yaml", "utf8"), "shop")
-  const [port = 0] = await freePorts(1)
-  const prometheus = usesPreset ? await prometheusFor(gateway, dir) : undefined
-  const flags = [
-    ...place.flags(place.own.kubeconfig),
-    "--gateway",
-    gateway.name,
-    "--gateway-metrics",
-    prometheus?.url ?? gateway.metrics,
-    "--pod-fields",
-  ]
-  const plane = new ControlPlane({ dir: join(dir, "server"), port, args: flags })
-  try {
-    plane.start()
-    say(`behind a Gateway: ${JSON.stringify(await story(plane, dir, gateway, place.own.admin))}`)
-    await endAll(plane)
-    const left = () => leftIn(place.own.admin, ["pods", "secrets", "services", routes])
-    const isGone = async () => (await left()).length === 0 || undefined
-    await until("everything to be removed", isGone, slowMinute, async () => (await left()).join(", "))
-  } finally {
-    prometheus?.stop()
-    await endAll(plane)
-    await place.close()
-    gateway.close()
-  }
-})
+it.for([
+  ["the gateway", false],
+  ["Prometheus", true],
+] as const)("releases behind a Gateway are analyzed with metrics from %s", ([, usesPreset], { skip }) =>
+  onCluster(skip, async (cluster, dir) => {
+    const gateway = await realGateway(cluster)
+    if (!gateway) return skip("Traefik is not installed")
+    const place = await openPlace(cluster, dir)
+    await cluster.createAll(readFileSync("deploy/kubernetes/gateway.yaml", "utf8"), "shop")
+    const [port = 0] = await freePorts(1)
+    const prometheus = usesPreset ? await prometheusFor(gateway, dir) : undefined
+    const flags = [
+      ...place.flags(place.own.kubeconfig),
+      "--gateway",
+      gateway.name,
+      "--gateway-metrics",
+      prometheus?.url ?? gateway.metrics,
+      "--pod-fields",
+    ]
+    const plane = new ControlPlane({ dir: join(dir, "server"), port, args: flags })
+    try {
+      plane.start()
+      progress(
+        `behind a Gateway: ${JSON.stringify(await story(plane, dir, gateway, place.own.admin, usesPreset))}`,
+      )
+      await endAll(plane)
+      const left = () => leftIn(place.own.admin, ["pods", "secrets", "services", routes])
+      const isGone = async () => (await left()).length === 0 || undefined
+      await until("everything to be removed", isGone, slowMinute, async () => (await left()).join(", "))
+    } finally {
+      prometheus?.stop()
+      await endAll(plane)
+      await place.close()
+      gateway.close()
+    }
+  }),
+)

@@ -1,6 +1,6 @@
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { parseArgs } from "node:util"
+import { afterAll, expect, it } from "vitest"
 import { connectAgent, shutdownAgent } from "../../src/agent/client.ts"
 import { slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
@@ -8,29 +8,17 @@ import { removeFolder } from "../../src/tools/demo/leftovers.ts"
 import { Users } from "../hosts/users.ts"
 import { git } from "../support/cluster.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
-import { reportSkipped } from "../support/skip.ts"
+import { progress } from "../support/steps.ts"
+import { suiteOption } from "../support/suite-options.ts"
 import { Supervised } from "./by-hand.ts"
 import type { Part } from "./part.ts"
 import { impossible, install } from "./systemd.ts"
 import { unitsIn, writeUnits } from "./unit.ts"
 import { createWorkspace } from "./workspace.ts"
 
-/**
- * Restarts control plane, agent and router again and again under load, started as the units of `immunity
- * service install` say: node test/service/main.ts [--times 20] [--rate 100]
- */
-const { values: given } = parseArgs({
-  options: { times: { type: "string", default: "20" }, rate: { type: "string", default: "100" } },
-})
-const say = (line: string): void =>
-  void process.stderr.write(`${new Date().toISOString().slice(11, 19)}  ${line}\n`)
-
-const isRoot = process.getuid?.() === 0
-const noSystemd = impossible()
-if (noSystemd !== undefined) {
-  say(`NO SYSTEMD: ${noSystemd}. A loop restarts the command lines of the units, as systemd would`)
-  if (!isRoot) reportSkipped("without root: read-only mounts and capabilities of the units")
-}
+// Flags: --times 20 restarts of each part, and --rate 100 in requests per second.
+const times = Number(suiteOption("times") ?? 20)
+const rate = Number(suiteOption("rate") ?? 100)
 
 const workspace = createWorkspace("immunity-service")
 const { dir, program } = workspace
@@ -43,56 +31,66 @@ const agent = connectAgent({ server: "local", socketPath: agentSocket })
 const soon = () => AbortSignal.timeout(5_000)
 const options = ["--dir", data, "--port", String(port), "--listen", String(listen)]
 let parts: readonly Part[] = []
-let end = () => {}
-let users: Users | undefined
+let stopUnits = () => {}
 
-try {
+afterAll(() => removeFolder(dir))
+
+it("restarts of control plane, agent and router, started as their units say, fail no request and no instance", async ({
+  skip,
+}) => {
+  let users: Users | undefined
+  try {
+    await startUnits()
+    await until("the control plane", () => plane.ask("GET", "/v1/apps"))
+    await release("first")
+    users = new Users(listen, rate)
+    const instances = await running()
+    const slowestMs: Record<string, number> = {}
+    for (const part of parts) {
+      const from = users.seen.length
+      for (let done = 0; done < times; done++) await restarted(part, done % 2 ? "SIGTERM" : "SIGKILL")
+      slowestMs[part.name] = Math.round(Math.max(...users.seen.slice(from).map(({ ms }) => ms)))
+      progress(`${part.name}: restarted ${times} times`)
+    }
+    expect(await running()).toEqual(instances)
+    await release("second")
+    await users.stop()
+    const failed = users.seen.filter(({ failure }) => failure !== undefined)
+    progress(JSON.stringify({ requests: users.seen.length, failed: failed.length, slowestMs }))
+    expect(failed).toEqual([])
+  } catch (error) {
+    for (const part of parts) progress(part.log())
+    throw error
+  } finally {
+    await users?.stop()
+    await shutdownAgent(agentSocket, AbortSignal.timeout(60_000)).catch((error: Error) =>
+      progress(error.message),
+    )
+    stopUnits()
+  }
+  skip(
+    process.getuid?.() !== 0,
+    "without root, the units ran without their read-only mounts and capabilities",
+  )
+})
+
+async function startUnits(): Promise<void> {
+  const noSystemd = impossible()
   if (noSystemd === undefined) {
     const installed = install(program, options)
     parts = installed.parts
-    end = installed.remove
-  } else {
-    writeUnits(units, program, options)
-    mkdirSync(join(data, "router"), { recursive: true })
-    chmodSync(data, 0o711)
-    const supervised = await Promise.all(unitsIn(units).map((unit) => Supervised.start(unit, workspace)))
-    parts = supervised
-    end = () => {
-      for (const part of supervised) part.stop()
-    }
+    stopUnits = installed.remove
+    return
   }
-  await until("the control plane", () => plane.ask("GET", "/v1/apps"))
-  await release("first")
-  users = new Users(listen, Number(given.rate))
-  const instances = await running()
-  const slowest: Record<string, number> = {}
-  for (const part of parts) {
-    const from = users.seen.length
-    for (let times = 0; times < Number(given.times); times++)
-      await restarted(part, times % 2 ? "SIGTERM" : "SIGKILL")
-    slowest[part.name] = Math.round(Math.max(...users.seen.slice(from).map(({ ms }) => ms)))
-    say(`${part.name}: restarted ${given.times} times`)
+  progress(`NO SYSTEMD: ${noSystemd}. A loop restarts the command lines of the units, as systemd would`)
+  writeUnits(units, program, options)
+  mkdirSync(join(data, "router"), { recursive: true })
+  chmodSync(data, 0o711)
+  const supervised = await Promise.all(unitsIn(units).map((unit) => Supervised.start(unit, workspace)))
+  parts = supervised
+  stopUnits = () => {
+    for (const part of supervised) part.stop()
   }
-  const same = JSON.stringify(await running()) === JSON.stringify(instances)
-  await release("second")
-  await users.stop()
-  const failed = users.seen.filter(({ failure }) => failure !== undefined)
-  for (const { at, failure } of failed.slice(0, 10))
-    say(`failed at ${new Date(at).toISOString()}: ${failure}`)
-  const found = {
-    requests: users.seen.length,
-    failed: failed.length,
-    slowestMs: slowest,
-    instancesLivedOn: same,
-  }
-  process.stdout.write(`${JSON.stringify(found)}\n`)
-  process.exitCode = failed.length === 0 && same ? 0 : 1
-} finally {
-  await users?.stop()
-  if (process.exitCode !== 0) for (const part of parts) say(part.log())
-  await shutdownAgent(agentSocket, AbortSignal.timeout(60_000)).catch((error: Error) => say(error.message))
-  end()
-  removeFolder(dir)
 }
 
 /** Ends the main process of a part, waits for the next one, and makes sure that the others are the same. */
@@ -141,5 +139,5 @@ async function release(subject: string): Promise<void> {
     slowMinute,
     async () => JSON.stringify(await plane.app().catch(String)),
   )
-  say(`the ${subject} release has users`)
+  progress(`the ${subject} release has users`)
 }

@@ -1,36 +1,33 @@
 // Releases README commits of services that must warm up, with default settings at 20 requests per second, and
 // then a release that stays slow. Takes about an hour; `--only tomcat` and `--releases 1` shorten it.
+
 import { ok } from "node:assert/strict"
 import { existsSync } from "node:fs"
-import { parseArgs } from "node:util"
+import { beforeAll, it } from "vitest"
 import { sleep, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { Project } from "../apps/project.ts"
-import { print, Report } from "../apps/report.ts"
-import { Cluster } from "../support/cluster.ts"
+import { clusterForTests } from "../support/for-tests.ts"
+import { step } from "../support/steps.ts"
+import { suiteOption } from "../support/suite-options.ts"
 import { type Service, services } from "./services.ts"
 
-const { values: options } = parseArgs({
-  options: { only: { type: "string" }, releases: { type: "string", default: "5" } },
-})
-const chosen = services.filter(({ name }) => (options.only ?? name) === name)
-if (chosen.length === 0)
-  throw new Error(`--only must be one of ${services.map(({ name }) => name)}, not "${options.only}"`)
-const report = new Report()
+const releases = Number(suiteOption("releases") ?? 5)
+const cluster = await clusterForTests(0, () => "")
 
-const cluster = await Cluster.open(0, () => "")
-try {
+beforeAll(async () => {
   cluster.serve()
   await until("the control plane", () => cluster.ask("GET", "/v1/apps"))
-  const ports = await freePorts(chosen.length)
-  await Promise.all(chosen.map((service, i) => scenario(service, ports[i] ?? 0)))
-} finally {
-  for (const left of await cluster.close()) print(`left behind: ${left}`)
-}
-report.exit()
+})
 
-async function scenario({ name, run, files, paths, slower, needs }: Service, port: number): Promise<void> {
-  if (needs && !existsSync(needs)) return report.skip(name, `${needs} is missing`)
+for (const service of services)
+  it.skipIf(service.needs !== undefined && !existsSync(service.needs)).concurrent(
+    `${service.name} is promoted while it warms up, and rolled back when it stays slow`,
+    () => scenario(service),
+  )
+
+async function scenario({ name, run, files, paths, slower }: Service): Promise<void> {
+  const [port = 0] = await freePorts(1)
   const project = new Project(name, cluster)
   const pipeline = (more: string): Record<string, string> => ({
     "immunity.yaml": `version: 1\napp: ${name}\n${run}\nregions: [{ name: production, listen: ${port}, size: 2${more} }]\n`,
@@ -40,7 +37,7 @@ async function scenario({ name, run, files, paths, slower, needs }: Service, por
   project.write({ ...files, ...pipeline(", bake: 0s") })
   const first = project.commit("Create the service")
   await project.immunity("app", "add", ".")
-  if (!(await report.check(name, "first release", () => project.expectOutcome(first, "succeeded")))) return
+  await step(`${name}, first release`, () => project.expectOutcome(first, "succeeded"))
   let sent = 0
   const traffic = setInterval(() => {
     fetch(`http://127.0.0.1:${port}${paths[sent++ % paths.length]}`)
@@ -48,12 +45,12 @@ async function scenario({ name, run, files, paths, slower, needs }: Service, por
       .catch(() => undefined)
   }, 50)
   try {
-    for (let release = 1; release <= Number(options.releases); release++) {
+    for (let release = 1; release <= releases; release++) {
       project.write({ ...pipeline(""), README: `Edition ${release}\n` })
-      if (!(await report.check(name, `README commit ${release}`, () => promote(project)))) return
+      await step(`${name}, README commit ${release}`, () => promote(project))
     }
     project.write(slower)
-    await report.check(name, "release that stays slow", async () => {
+    await step(`${name}, release that stays slow`, async () => {
       const commit = project.commit("Become slower")
       const stopped = await until(
         "the end of the rollout",

@@ -1,20 +1,22 @@
 // Operates generated and published applications under traffic, with the file that `immunity init` writes.
-// Options: --only NAME,NAME; --window 1m, or "default" to leave the file unchanged; --verbose for CLI output.
+// Flags: --only NAME,NAME; --window 1m, or "default" to leave the file unchanged; --verbose for CLI output.
+
 import { existsSync } from "node:fs"
-import { parseArgs } from "node:util"
+import { afterAll, beforeAll, describe, it } from "vitest"
 import { noBrowser } from "../support/browser.ts"
 import { postgresBin } from "../support/postgres.ts"
+import { step } from "../support/steps.ts"
+import { suiteOption } from "../support/suite-options.ts"
 import { Database } from "./database.ts"
 import { django, python } from "./frameworks/django.ts"
 import type { Framework } from "./frameworks/framework.ts"
 import { next } from "./frameworks/next.ts"
 import { vite } from "./frameworks/vite.ts"
 import { runLifecycle } from "./lifecycle.ts"
-import { type AgentKind, isRoot, openMachine } from "./machine.ts"
+import { type AgentKind, isRoot, type Machine, openMachine } from "./machine.ts"
 import { releasePackage } from "./package-releases.ts"
 import { packages } from "./packages.ts"
 import { Project } from "./project.ts"
-import { Report } from "./report.ts"
 
 type Case = { readonly name: string; readonly framework: Framework; readonly agent: AgentKind }
 
@@ -26,40 +28,36 @@ const cases: readonly Case[] = [
   { name: "nextjs", framework: next, agent: "root" },
 ]
 
-const { values: options } = parseArgs({
-  options: {
-    only: { type: "string" },
-    window: { type: "string", default: "20s" },
-    verbose: { type: "boolean" },
-  },
-})
-const names = [...cases, ...packages].map(({ name }) => name)
-const chosen = options.only?.split(",") ?? names
-if (chosen.some((name) => !names.includes(name)))
-  throw new Error(`--only must list some of ${names.join(", ")}, not "${options.only}"`)
-const window = options.window === "default" ? undefined : options.window
-const report = new Report()
+const chosenWindow = suiteOption("window") ?? "20s"
+const window = chosenWindow === "default" ? undefined : chosenWindow
 
-for (const one of cases.filter(({ name }) => chosen.includes(name))) {
-  const missing = missingFor(one)
-  if (missing) report.skip(one.name, missing)
-  else await report.check(one.name, `total, ${one.agent}`, () => runCase(one))
-}
-const published = packages.filter(({ name }) => chosen.includes(name))
-if (published.length > 0) {
-  await using cleanup = new AsyncDisposableStack()
-  const { cluster } = await openMachine(isRoot ? "root" : "non-root", cleanup)
-  await Promise.all(published.map((one) => releasePackage(one, cluster, window, report)))
-}
-report.exit()
+for (const one of cases)
+  it(`${one.name} goes through every operation with a ${one.agent} agent`, async ({ skip }) => {
+    const missing = missingFor(one)
+    skip(missing !== undefined, missing)
+    await step(`${one.name}, total`, () => runCase(one))
+  })
+
+describe("a published application", () => {
+  const cleanup = new AsyncDisposableStack()
+  let machine: Machine
+  beforeAll(async () => {
+    machine = await openMachine(isRoot ? "root" : "non-root", cleanup)
+  })
+  afterAll(() => cleanup.disposeAsync())
+
+  for (const one of packages)
+    it.concurrent(`${one.name} has a good release promoted and a bad one rolled back`, ({ skip }) =>
+      releasePackage(one, machine.cluster, window, skip))
+})
 
 async function runCase({ name, framework, agent }: Case): Promise<string> {
   await using cleanup = new AsyncDisposableStack()
   const database =
     framework.storage === "postgres" ? await Database.open(postgresBin ?? "", cleanup) : undefined
   const machine = await openMachine(agent, cleanup)
-  const project = new Project(name, machine.cluster, options.verbose)
-  return await runLifecycle({ framework, project, machine, database }, window, report)
+  const project = new Project(name, machine.cluster, suiteOption("verbose") !== undefined)
+  return await runLifecycle({ framework, project, machine, database }, window)
 }
 
 function missingFor({ name, framework, agent }: Case): string | undefined {

@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process"
 import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { it } from "vitest"
 import { shutdownAgent } from "../../src/agent/client.ts"
 import { socketPath } from "../../src/agent/server.ts"
 import type { InstanceView, InvitationView } from "../../src/api/contract/views.ts"
@@ -10,13 +11,10 @@ import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import type { RealCluster } from "../support/kubernetes.ts"
 import { Shop } from "../support/shop.ts"
-import { endAll, onCluster, openPlace, say } from "./place.ts"
+import { progress } from "../support/steps.ts"
+import { endAll, onCluster, openPlace } from "./place.ts"
 
-/**
- * Takes commits through two regions, each with an agent, a kubeconfig and a namespace of its own, as two clusters
- * have. A bad commit must not reach the second one.
- */
-
+/** Each region has an agent, a kubeconfig and a namespace of its own, as two clusters have. */
 async function releases(cluster: RealCluster, dir: string): Promise<void> {
   const place = await openPlace(cluster, dir, "europe")
   const america = await cluster.namespace("america", place.registry)
@@ -32,7 +30,8 @@ async function releases(cluster: RealCluster, dir: string): Promise<void> {
     const where = ["--to", invited.to, "--address", `127.0.0.1:${joined}`, "--dir", other]
     spawn("bin/immunity", ["agent", "join", ...where, ...place.flags(america.kubeconfig)], {
       env: { ...process.env, IMMUNITY_JOIN_TOKEN: invited.token },
-      ...{ stdio: ["ignore", log, log], detached: true },
+      stdio: ["ignore", log, log],
+      detached: true,
     })
     closeSync(log)
 
@@ -69,7 +68,9 @@ async function releases(cluster: RealCluster, dir: string): Promise<void> {
     await reached(bad, "europe", "rolled-back").finally(() => clearInterval(asking))
     if ((await phaseOf(plane, bad, "america", "shop")) !== "none") throw new Error("the bad commit went on")
     const left = await plane.ask<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
-    say(`ok   a region in each of two namespaces, ${left.length} instances; a bad commit stayed in the first`)
+    progress(
+      `ok   a region in each of two namespaces, ${left.length} instances; a bad commit stayed in the first`,
+    )
   } finally {
     await shutdownAgent(socketPath(other), AbortSignal.timeout(30_000)).catch(() => undefined)
     await endAll(plane)
@@ -84,4 +85,5 @@ async function regionsOf(api: ClusterApi): Promise<readonly (string | undefined)
   return items.map(({ metadata }) => metadata.labels["immunity.region"])
 }
 
-await onCluster("no region was served by a cluster.", releases)
+it("a good commit reaches two regions, and a bad one stays in the first", ({ skip }) =>
+  onCluster(skip, releases))

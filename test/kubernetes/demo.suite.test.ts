@@ -1,15 +1,15 @@
+import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
+import { chmodSync } from "node:fs"
+import { afterAll, beforeAll, describe, expect, it } from "vitest"
+import { agentFolderMode } from "../../src/installation/folders.ts"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
-import { until } from "../../src/testing/wait.ts"
-import { runDemos } from "../demo/run-demo.ts"
-import type { RealCluster } from "../support/kubernetes.ts"
-import { leftIn, onCluster, openNamespace, say } from "./place.ts"
+import { becomesTrue, until } from "../../src/testing/wait.ts"
+import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
+import { expectDemo } from "../demo/run-demo.ts"
+import { clusterObstacle, type RealCluster, realCluster } from "../support/kubernetes.ts"
+import { leftIn, openNamespace } from "./place.ts"
 
-/**
- * Runs the demo with pods once for each kind of bad commit, all in one namespace, which must be empty after each;
- * then interrupts one: node test/kubernetes/demo.ts [KIND | interrupt]
- */
-const [, , only] = process.argv
 const back = { outcome: "rolled-back", locked: true, quarantined: true }
 const kinds = [
   { args: ["--bad", "errors"], ends: { ...back, region: "prod3", metric: "error_rate" } },
@@ -26,7 +26,7 @@ const kinds = [
 /** Names all that a demo left for good. The kubelet removes a pod some seconds after its end. */
 async function remains(api: ClusterApi): Promise<readonly string[]> {
   const gone = async () => (await objectsIn(api)).length === 0
-  await until("an empty namespace", gone, 30_000).catch(() => undefined)
+  await becomesTrue(gone, 30_000)
   return objectsIn(api)
 }
 
@@ -44,19 +44,38 @@ async function interrupt(flags: readonly string[], api: ClusterApi): Promise<voi
   const ended = new Promise<number | null>((resolve) => demo.once("exit", resolve))
   await until("pods of the demo", async () => (await leftIn(api)).length > 2)
   demo.kill("SIGINT")
-  const [code, left] = [await ended, await remains(api)]
-  if (code !== 130 || left.length > 0)
-    throw new Error(`an interrupted demo ended with ${code} and left ${left.join(", ") || "nothing"}`)
-  say("an interrupted demo left nothing")
+  expect(await ended).toBe(130)
+  expect(await remains(api)).toEqual([])
 }
 
-await onCluster("no demo ran with pods.", async (cluster: RealCluster, dir: string) => {
-  const { registry, own, flags } = await openNamespace(cluster, dir)
-  try {
-    const chosen = kinds.filter(({ args }) => only === undefined || args.includes(only))
-    if (only !== "interrupt") await runDemos(chosen, flags(own.kubeconfig), () => remains(own.admin))
-    if (only === undefined || only === "interrupt") await interrupt(flags(own.kubeconfig), own.admin)
-  } finally {
-    await registry.stop()
-  }
+describe.skipIf(clusterObstacle() !== undefined)("the demo with pods, all in one namespace,", () => {
+  let dir: string
+  let cluster: RealCluster | undefined
+  let namespace: Awaited<ReturnType<typeof openNamespace>>
+
+  beforeAll(async () => {
+    dir = temporaryFolder("immunity-on-kubernetes")
+    cluster = await realCluster()
+    assert(cluster)
+    chmodSync(dir, agentFolderMode())
+    namespace = await openNamespace(cluster, dir)
+  })
+
+  afterAll(async () => {
+    await namespace?.registry.stop()
+    cluster?.close()
+    removeFolder(dir)
+  })
+
+  for (const kind of kinds)
+    it(`ends as ${kind.ends.outcome} with ${kind.args.join(" ")}, and leaves nothing`, async () => {
+      const { own, flags } = namespace
+      await expectDemo(kind, flags(own.kubeconfig))
+      expect(await remains(own.admin)).toEqual([])
+    })
+
+  it("leaves nothing after an interrupt", async () => {
+    const { own, flags } = namespace
+    await interrupt(flags(own.kubeconfig), own.admin)
+  })
 })

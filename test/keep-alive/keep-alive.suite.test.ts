@@ -1,25 +1,20 @@
-/**
- * Sends bursts of POSTs through the router to servers that close idle connections after a second, with pauses around
- * that timeout: node test/keep-alive/main.ts [--requests 1000000]
- */
 import assert from "node:assert/strict"
 import { type ChildProcess, spawn } from "node:child_process"
 import { existsSync } from "node:fs"
-import { homedir } from "node:os"
 import { join } from "node:path"
-import { setTimeout as sleep } from "node:timers/promises"
-import { parseArgs } from "node:util"
 import { Pool } from "undici"
-import { slowMinute, until } from "../../src/testing/wait.ts"
+import { afterAll, describe, it } from "vitest"
+import { sleep, slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
-import { reportSkipped } from "../support/skip.ts"
+import { fetchedPrograms } from "../support/fetched.ts"
+import { progress } from "../support/steps.ts"
+import { suiteOption } from "../support/suite-options.ts"
 
-const total = Number(
-  parseArgs({ options: { requests: { type: "string", default: "1000000" } } }).values.requests,
-)
+// Sends bursts of POSTs through the router to servers that close idle connections after a second, with pauses
+// around that timeout. Flag: --requests 1000000.
+const total = Number(suiteOption("requests") ?? 1_000_000)
 assert.ok(total >= 100_000, "--requests must be a number of at least 100000")
-const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "immunity")
-const gunicorn = join(process.env.IMMUNITY_DJANGO ?? join(cache, "django"), "bin", "gunicorn")
+const gunicorn = join(fetchedPrograms("django", "IMMUNITY_DJANGO"), "gunicorn")
 const clients = 32
 const bursts = Math.round(total / 10_000)
 const children: ChildProcess[] = []
@@ -30,7 +25,8 @@ function start(program: string, ...args: readonly string[]): void {
   )
 }
 
-async function check(name: string, requests: number, backend: number, port: number): Promise<void> {
+async function check(name: string, requests: number, backend: number): Promise<void> {
+  const [port = 0] = await freePorts(1)
   start("bin/immunity", "router", `--listen=${port}`, `--to=${backend}`)
   const pool = new Pool(`http://127.0.0.1:${port}`, { connections: clients })
   const report = async () =>
@@ -53,30 +49,34 @@ async function check(name: string, requests: number, backend: number, port: numb
   }
   const { received, distinct, connections } = await report()
   await pool.close()
-  console.log(
+  progress(
     JSON.stringify({ name, sent, failed, duplicated: received - distinct, connections, pauses: bursts }),
   )
   assert.deepEqual([failed, received, distinct], [0, sent, sent])
   assert.ok(connections < sent / 4, "connections were not reused")
 }
 
-if (!existsSync(gunicorn)) reportSkipped("test:keep-alive needs gunicorn; run scripts/setup.sh apps")
-else
-  try {
-    const [node = 0, python = 0, first = 0, second = 0] = await freePorts(4)
-    start(process.execPath, "test/keep-alive/backend.ts", String(node))
+afterAll(() => {
+  for (const child of children) child.kill()
+})
+
+describe.concurrent("no POST fails or is duplicated when idle connections are closed by", () => {
+  it("Node", async () => {
+    const [port = 0] = await freePorts(1)
+    start(process.execPath, "test/keep-alive/backend.ts", String(port))
+    await check("Node", total * 0.85, port)
+  })
+
+  it.skipIf(!existsSync(gunicorn))("gunicorn", async () => {
+    const [port = 0] = await freePorts(1)
     start(
       gunicorn,
       "--chdir=test/keep-alive",
-      `--bind=127.0.0.1:${python}`,
+      `--bind=127.0.0.1:${port}`,
       "--threads=2",
       "--keep-alive=1",
       "backend:app",
     )
-    await Promise.all([
-      check("Node", total * 0.85, node, first),
-      check("gunicorn", total * 0.15, python, second),
-    ])
-  } finally {
-    for (const child of children) child.kill()
-  }
+    await check("gunicorn", total * 0.15, port)
+  })
+})

@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { connect, createServer, type Socket } from "node:net"
 import { join } from "node:path"
+import { it } from "vitest"
 import type { InstanceView } from "../../src/api/contract/views.ts"
 import { agentFolderMode } from "../../src/installation/folders.ts"
 import type { ClusterApi } from "../../src/ports/cluster-api.ts"
@@ -11,16 +12,10 @@ import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import type { RealCluster } from "../support/kubernetes.ts"
 import { PostgresServer, postgresBin } from "../support/postgres.ts"
 import { Shop } from "../support/shop.ts"
-import { reportSkipped } from "../support/skip.ts"
-import { endAll, leftIn, onCluster, openPlace, type Place, say } from "./place.ts"
+import { progress } from "../support/steps.ts"
+import { endAll, leftIn, onCluster, openPlace, type Place } from "./place.ts"
 
-/**
- * Releases commits while parts of a real cluster fail in the middle of each rollout and users come in. Each good
- * commit must arrive, no request may fail, and nothing may be left: node test/kubernetes/faults.ts [WORDS]
- */
 const perSecond = 100
-/** Words in the name of a fault, to strike with that one alone. */
-const [, , only = ""] = process.argv
 const nodes = ["node-a", "node-b"] as const
 
 /** A way to the API server that can be cut, with every watch in it. */
@@ -172,7 +167,7 @@ async function story(world: World, { dir, listen, strangersListen, stranger }: P
 
   const users = new Users(listen, perSecond)
   try {
-    for (const { name, strike } of faults.filter(({ name }) => name.includes(only))) {
+    for (const { name, strike } of faults) {
       const [began, before] = [performance.now(), users.seen.length]
       const commit = shop.commit(name)
       await reached(commit, "shifting")
@@ -184,19 +179,19 @@ async function story(world: World, { dir, listen, strangersListen, stranger }: P
       const failed = seen.filter(({ failure }) => failure !== undefined)
       const slowest = Math.round(Math.max(...seen.map(({ ms }) => ms)))
       const seconds = Math.round((performance.now() - began) / 1_000)
-      say(
+      progress(
         `${failed.length === 0 ? "ok  " : "FAIL"} ${seconds} s: ${name}: ${failed.length} of ${seen.length} requests failed, the slowest took ${slowest} ms`,
       )
       if (failed.length > 0) throw new Error(`${failed[0]?.failure}`)
     }
     await reached(shop.commit("bad", 500), "rolled-back")
-    say("ok   a bad commit is still rolled back")
+    progress("ok   a bad commit is still rolled back")
   } finally {
     await users.stop()
   }
   const refused = JSON.stringify(await stranger.app("shop"))
   if (!refused.includes("belongs to another agent")) throw new Error(`the other agent says: ${refused}`)
-  say("ok   the other agent was refused all the time, and told why")
+  progress("ok   the other agent was refused all the time, and told why")
   await nothingLeft(world, second)
 }
 
@@ -216,8 +211,10 @@ async function nothingLeft({ admin }: World, plane: ControlPlane): Promise<void>
     slowMinute,
     async () => JSON.stringify(await views()),
   )
-  say("ok   nothing was left in the namespace")
+  progress("ok   nothing was left in the namespace")
 }
 
-if (postgresBin === undefined) reportSkipped("no fault struck a cluster. See the line above.")
-else await onCluster("no fault struck a cluster.", campaign, { nodes })
+it.skipIf(postgresBin === undefined)(
+  "each good commit arrives and no request fails while parts of the cluster fail during its rollout",
+  ({ skip }) => onCluster(skip, campaign, { nodes }),
+)

@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process"
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
+import { it } from "vitest"
 import { buildBaseImage } from "../../src/tools/containers/base-image.ts"
 import { type OwnEngine, startEngine } from "../../src/tools/containers/own-engine.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
@@ -10,9 +11,7 @@ import { stepsOf } from "../guide/read-page.ts"
 import { programs, type RealCluster, realCluster } from "../support/kubernetes.ts"
 import { login, realRegistry } from "../support/registry.ts"
 import { Shop } from "../support/shop.ts"
-import { reportSkipped } from "../support/skip.ts"
 
-/** Runs the commands of docs/guides/kubernetes.md in order on a real cluster, and compares their output. */
 const page = "docs/guides/kubernetes.md"
 const [username = "", password = ""] = login.split(":")
 
@@ -119,7 +118,7 @@ async function reader(place: Place): Promise<NodeJS.ProcessEnv> {
   }
 }
 
-async function follow(place: Place): Promise<boolean> {
+async function follow(place: Place): Promise<void> {
   const prepared = preparations(place)
   const shell = new PageShell({
     dir: place.dir,
@@ -131,27 +130,25 @@ async function follow(place: Place): Promise<boolean> {
     },
   })
   try {
-    return await shell.follow(
-      stepsOf(readFileSync(page, "utf8")).filter(({ commands }) => !isThisTest(commands)),
-    )
+    await shell.follow(stepsOf(readFileSync(page, "utf8")).filter(({ commands }) => !isThisTest(commands)))
   } finally {
     shell.end()
   }
 }
 
-const dir = temporaryFolder("immunity-kubernetes-guide")
-const cluster = await realCluster()
-const registry = cluster && (await realRegistry(dir))
-const engine = registry && (await startEngine(join(dir, "engine")))
-try {
-  if (!cluster || !registry || !engine || "impossible" in engine) {
-    const because = engine && "impossible" in engine ? engine.impossible : "See the line above."
-    reportSkipped(`${page} was not followed. ${because}`)
-  } else if (!(await follow({ dir, cluster, engine, registry: registry.host }))) process.exitCode = 1
-} finally {
-  if (engine && "close" in engine) engine.close()
-  await registry?.stop()
-  cluster?.close()
-  removeFolder(dir)
-}
-process.exit()
+it(`the commands of ${page} print what the page shows`, async ({ skip }) => {
+  const dir = temporaryFolder("immunity-kubernetes-guide")
+  const cluster = await realCluster()
+  const registry = cluster && (await realRegistry(dir))
+  const engine = registry && (await startEngine(join(dir, "engine")))
+  try {
+    if (!cluster || !registry || !engine) return skip("no cluster or registry can run here")
+    if ("impossible" in engine) return skip(engine.impossible)
+    await follow({ dir, cluster, engine, registry: registry.host })
+  } finally {
+    if (engine && "close" in engine) engine.close()
+    await registry?.stop()
+    cluster?.close()
+    removeFolder(dir)
+  }
+})

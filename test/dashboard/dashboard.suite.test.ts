@@ -1,70 +1,108 @@
-// An on-call engineer's tasks in Chromium, against a real installation: npm run test:dashboard
 import assert from "node:assert/strict"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { gzipSync } from "node:zlib"
-import type { Locator } from "playwright-core"
-import { exit } from "../../src/lib/exit.ts"
+import type { Browser, Locator, Page } from "playwright-core"
+import { afterAll, beforeAll, describe, expect, it } from "vitest"
 import { flawsOf, noBrowser, openBrowser } from "../support/browser.ts"
+import type { ControlPlane } from "../support/control-plane.ts"
+import { stopAtFirstFailure } from "../support/for-tests.ts"
 import { immunity } from "../support/run.ts"
+import { progress } from "../support/steps.ts"
 import { Scenario } from "./scenario.ts"
 
-if (noBrowser !== undefined) {
-  console.error(`SKIPPED: ${noBrowser}`)
-  process.exit(exit.skipped)
-}
-const scenario = await Scenario.open(6)
-const { plane } = scenario.cluster
-const browser = await openBrowser()
-const page = await browser.newPage({
-  viewport: { width: 1280, height: 800 },
-  permissions: ["clipboard-read", "clipboard-write"],
-})
-const form = page.locator(".command[open]")
+let scenario: Scenario
+let plane: ControlPlane
+let browser: Browser
+let page: Page
+let form: Locator
 const link = (name: string | RegExp): Locator => page.getByRole("link", { name, exact: true })
 const button = (hasText: string): Locator => page.locator("summary.button", { hasText })
 const browserErrors: string[] = []
-page.on("pageerror", (error) => browserErrors.push(error.message))
-page.on("console", (message) => message.type() === "error" && browserErrors.push(message.text()))
 let clicks = 0
 
-try {
-  await page.goto(`${plane.url}/login`)
-  await page.getByLabel("Token").fill(plane.token)
-  await page.keyboard.press("Enter")
-  const first = await scenario.launch()
-  const good = scenario.commit("Cache product pages")
-  await scenario.rollout(good, "queued")
-  await task("approve a release and follow its canary", 4, followCanary)
-  await scenario.rollout(good, "succeeded")
-  const bad = scenario.breakCheckout()
-  await scenario.approve(bad)
-  await scenario.rollout(bad, "rolled-back")
-  scenario.stopLoad()
-  await task("find the failing endpoint", 2, findFailingEndpoint)
-  await task("copy the incident report", 2, copyReport)
-  await task("unlock under preventiveAction", 6, unlock)
-  const broken = await scenario.breakBuild()
-  await task("read a failed build's log", 2, () => readBuildLog(broken))
-  await task("restore an older release", 4, () => restore(first))
-  await task("search a live log", 3, searchLiveLog)
-  await task("scale and set a secret", 9, scaleAndConfigure)
-  await task("load less than 100 KB of compressed JavaScript", 1, measureScripts)
-  assert.deepEqual(browserErrors, [])
-  await restartAsOlderInstallation()
-} finally {
-  await browser.close()
-  await scenario.close()
-}
+describe.skipIf(noBrowser !== undefined)("an on-call engineer in Chromium", () => {
+  let first = ""
+  stopAtFirstFailure()
+
+  beforeAll(async () => {
+    scenario = await Scenario.open(6)
+    plane = scenario.cluster.plane
+    browser = await openBrowser()
+    page = await browser.newPage({
+      viewport: { width: 1280, height: 800 },
+      permissions: ["clipboard-read", "clipboard-write"],
+    })
+    form = page.locator(".command[open]")
+    page.on("pageerror", (error) => browserErrors.push(error.message))
+    page.on("console", (message) => message.type() === "error" && browserErrors.push(message.text()))
+    await page.goto(`${plane.url}/login`)
+    await page.getByLabel("Token").fill(plane.token)
+    await page.keyboard.press("Enter")
+    first = await scenario.launch()
+  })
+
+  afterAll(async () => {
+    await browser?.close()
+    await scenario?.close()
+  })
+
+  it("approves a release and follows its canary", async () => {
+    const good = scenario.commit("Cache product pages")
+    await scenario.rollout(good, "queued")
+    await withinClicks(4, followCanary)
+    await scenario.rollout(good, "succeeded")
+  })
+
+  it("finds the failing endpoint", async () => {
+    const bad = scenario.breakCheckout()
+    await scenario.approve(bad)
+    await scenario.rollout(bad, "rolled-back")
+    scenario.stopLoad()
+    await withinClicks(2, findFailingEndpoint)
+  })
+
+  it("copies the incident report", () => withinClicks(2, copyReport))
+
+  it("unlocks under preventiveAction", () => withinClicks(6, unlock))
+
+  it("reads a failed build's log", async () => {
+    const broken = await scenario.breakBuild()
+    await withinClicks(2, () => readBuildLog(broken))
+  })
+
+  it("restores an older release", () => withinClicks(4, () => restore(first)))
+
+  it("searches a live log", () => withinClicks(3, searchLiveLog))
+
+  it("scales and sets a secret", () => withinClicks(9, scaleAndConfigure))
+
+  it("loads less than 100 KB of compressed JavaScript", () => withinClicks(1, measureScripts))
+
+  it("has met no browser error in these tasks", () => {
+    expect(browserErrors).toEqual([])
+  })
+
+  it(
+    "must sign in behind a proxy, and is warned about an older installation that allows reading",
+    restartAsOlderInstallation,
+  )
+
+  it("sees traffic charts after the restart, without JavaScript", async () => {
+    const plain = await browser.newPage({ javaScriptEnabled: false })
+    await plain.goto(`${plane.url}/a/shop`)
+    expect(await plain.getByRole("img", { name: "over time" }).count()).toBe(3)
+  })
+})
 
 /** Starts at the overview. Focusing a text field counts as a click too. */
-async function task(name: string, maxClicks: number, run: () => Promise<void>): Promise<void> {
+async function withinClicks(maxClicks: number, run: () => Promise<void>): Promise<void> {
   await page.goto(plane.url)
   clicks = 0
   await run()
-  assert(clicks <= maxClicks, `${name} took ${clicks} clicks`)
+  expect(clicks).toBeLessThanOrEqual(maxClicks)
   assert.deepEqual(await flawsOf(page), [])
-  console.log(`ok: ${name} (clicks: ${clicks})`)
+  progress(`${clicks} clicks: ${expect.getState().currentTestName}`)
 }
 
 async function click(...targets: readonly Locator[]): Promise<void> {
@@ -184,7 +222,7 @@ async function measureScripts(): Promise<void> {
   let bytes = 0
   for (const url of urls.filter((one) => one.endsWith(".js")))
     bytes += gzipSync(await (await fetch(url)).text()).length
-  console.log(`JavaScript: ${bytes} bytes with gzip`)
+  progress(`JavaScript: ${bytes} bytes with gzip`)
   assert(bytes > 10_000 && bytes < 100_000)
 }
 
@@ -202,9 +240,4 @@ async function restartAsOlderInstallation(): Promise<void> {
     (await immunity(["doctor", "--dir", dir, "--server", plane.url])).stdout,
     /user reading people/,
   )
-  console.log("ok: a new installation requires sign-in behind a proxy, and doctor warns about an older one")
-  const plain = await browser.newPage({ javaScriptEnabled: false })
-  await plain.goto(`${plane.url}/a/shop`)
-  assert.equal(await plain.getByRole("img", { name: "over time" }).count(), 3)
-  console.log("ok: traffic charts survive a restart, and need no JavaScript")
 }

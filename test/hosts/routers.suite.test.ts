@@ -1,32 +1,28 @@
-/** Runs a router on each of three hosts, and cuts the control plane's machine off from all of them, then from one. */
 import assert from "node:assert/strict"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { get } from "node:http"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
-import { setTimeout as sleep } from "node:timers/promises"
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest"
 import { giveAccount, hasPebble, pebble } from "../../src/router/acme/pebble.fixture.ts"
 import { secureFetch } from "../../src/router/tls/secure-fetch.fixture.ts"
+import { sleep } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
-import { reportSkipped } from "../support/skip.ts"
+import { stopAtFirstFailure } from "../support/for-tests.ts"
+import { progress } from "../support/steps.ts"
 import { Hosts } from "./network.ts"
 import { Site } from "./site.ts"
 import { Users } from "./users.ts"
 
 const impossible = Hosts.impossible() ?? (hasPebble ? undefined : "pebble is not installed")
-if (impossible !== undefined) {
-  reportSkipped(`several routers were not tested: ${impossible}`)
-  process.exit()
-}
-
 const all = [0, 1, 2]
-const hosts = Hosts.up(all.length)
-const site = new Site(hosts, 3, false, await freePorts(3))
-const primary = join(site.dir, "server", "router")
+let hosts: Hosts
+let site: Site
 const cleanUps: (() => unknown)[] = []
-const log = (line: string): void => console.log(`${new Date().toISOString().slice(11, 19)}  ${line}`)
 
-const config = `version: 1
+const primary = (): string => join(site.dir, "server", "router")
+
+const config = (): string => `version: 1
 app: shop
 start: node server.js
 run: { keep: 0 }
@@ -82,12 +78,12 @@ async function shareCertificate(): Promise<void> {
     seconds: 3_600,
     cleanUp: (step) => cleanUps.push(step),
   })
-  await giveAccount(join(primary, "certificates"), account)
+  await giveAccount(join(primary(), "certificates"), account)
   const responses = await site.until("HTTPS on every router", () =>
     Promise.all(all.map((host) => secureFetch(`${hosts.address(host)}:443`, "shop.test"))),
   )
   assert.equal(new Set(responses.map(({ serial }) => serial)).size, 1)
-  log("a certificate was validated at b, and all routers serve it")
+  progress("a certificate was validated at b, and all routers serve it")
 }
 
 async function cutOffControlPlane(): Promise<void> {
@@ -99,7 +95,7 @@ async function cutOffControlPlane(): Promise<void> {
   assert.match(JSON.stringify((await site.app()).problems), /server a/)
   for (const host of all) assert.deepEqual(await sample(host), await sample(0))
   assert.equal(await poolsOn(0), "r1,r2")
-  log(`cut off for 25s, and the routers agree on every client. ${(await site.app()).sentence}`)
+  progress(`cut off for 25s, and the routers agree on every client. ${(await site.app()).sentence}`)
   for (const host of all) hosts.isolateFromControlPlane(host, false)
   // Slow requests are in flight on a replica when the old instances are stopped.
   const slow: Promise<readonly string[]>[] = []
@@ -112,7 +108,7 @@ async function cutOffControlPlane(): Promise<void> {
     seen.filter(({ failure }) => failure),
     [],
   )
-  log(`the rollout finished: ${seen.length} requests, none failed`)
+  progress(`the rollout finished: ${seen.length} requests, none failed`)
 }
 
 async function rollBackWithoutOneRouter(): Promise<void> {
@@ -122,8 +118,8 @@ async function rollBackWithoutOneRouter(): Promise<void> {
   const cutAt = Date.now()
   all.map(load)
   for (const host of [0, 1]) await serves(host, "r2")
-  log(`a and b stopped serving the bad release ${Date.now() - cutAt}ms after c was cut off`)
-  log((await reaches(3, "rolled-back")).sentence)
+  progress(`a and b stopped serving the bad release ${Date.now() - cutAt}ms after c was cut off`)
+  progress((await reaches(3, "rolled-back")).sentence)
   hosts.isolateFromControlPlane(2, false)
   await site.until(
     "c to get the new table",
@@ -140,27 +136,43 @@ async function rollBackWithoutOneRouter(): Promise<void> {
   const { text: lines } = await site.ask<{ text: string }>("GET", "/v1/apps/shop/access-log")
   for (const server of site.servers)
     assert.ok(lines.includes(`"router":"${server}"`), `no lines of ${server}`)
-  log("c caught up, and its router was restarted after a crash")
+  progress("c caught up, and its router was restarted after a crash")
 }
 
-let passed = false
-try {
-  mkdirSync(primary, { recursive: true, mode: 0o700 })
-  writeFileSync(join(primary, "settings.json"), '{ "http": "none", "https": "none" }')
-  await site.open()
-  // Without a graceful shutdown, an instance that is stopped before it has drained fails its requests.
-  const abrupt = readFileSync(join(site.dir, "repository/server.js"), "utf8").replace(/process\.on.*/, "")
-  site.commit("first", 5, { "immunity.yaml": config, "server.js": abrupt })
-  await site.ask("POST", "/v1/apps", { url: `${site.dir}/repository`, app: "shop" })
-  await reaches(1, "succeeded")
-  await shareCertificate()
-  await cutOffControlPlane()
-  await rollBackWithoutOneRouter()
-  passed = true
-} finally {
-  if (!passed) log(`failed; the logs are in ${site.dir}`)
-  await Promise.all(cleanUps.map((step) => step()))
-  const leftovers = await site.close(!passed)
-  hosts.down()
-  assert.deepEqual(leftovers, [])
-}
+describe.skipIf(impossible !== undefined)("a router on each of three hosts", () => {
+  let hasFailed = false
+  stopAtFirstFailure()
+  afterEach(({ task }) => {
+    hasFailed ||= task.result?.state === "fail"
+  })
+
+  beforeAll(async () => {
+    hosts = Hosts.up(all.length)
+    site = new Site(hosts, 3, false, await freePorts(3))
+  })
+
+  afterAll(async () => {
+    if (hasFailed) progress(`the logs are in ${site.dir}`)
+    await Promise.all(cleanUps.map((cleanUp) => cleanUp()))
+    const leftovers = await site.close(hasFailed)
+    hosts.down()
+    expect(leftovers).toEqual([])
+  })
+
+  it("gets a first release", async () => {
+    mkdirSync(primary(), { recursive: true, mode: 0o700 })
+    writeFileSync(join(primary(), "settings.json"), '{ "http": "none", "https": "none" }')
+    await site.open()
+    // Without a graceful shutdown, an instance that is stopped before it has drained fails its requests.
+    const abrupt = readFileSync(join(site.dir, "repository/server.js"), "utf8").replace(/process\.on.*/, "")
+    site.commit("first", 5, { "immunity.yaml": config(), "server.js": abrupt })
+    await site.ask("POST", "/v1/apps", { url: `${site.dir}/repository`, app: "shop" })
+    await reaches(1, "succeeded")
+  })
+
+  it("serves the certificate that one of them validated", shareCertificate)
+
+  it("keeps its split and fails no request while the control plane's machine is cut off", cutOffControlPlane)
+
+  it("rolls back while one router is cut off, which then catches up", rollBackWithoutOneRouter)
+})

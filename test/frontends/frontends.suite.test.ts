@@ -1,12 +1,15 @@
 // Releases Vite and Next.js applications and the shops of `shops/` while Chromium uses them; `--only vite-shop`
 // runs one. `--window 1m` shortens the first two. With `--skew-protection none`, the run must fail.
+
 import { deepEqual, equal, ok } from "node:assert/strict"
-import { parseArgs } from "node:util"
+import type { Browser } from "playwright-core"
+import { afterAll, beforeAll, describe, it } from "vitest"
 import type { RolloutView } from "../../src/api/contract/views.ts"
 import { sleep, until } from "../../src/testing/wait.ts"
-import { print, Report } from "../apps/report.ts"
 import { noBrowser, openBrowser } from "../support/browser.ts"
-import { Cluster } from "../support/cluster.ts"
+import { clusterForTests } from "../support/for-tests.ts"
+import { progress, step } from "../support/steps.ts"
+import { suiteOption } from "../support/suite-options.ts"
 import { frontends, thrownMessage } from "./frontends.ts"
 import { shopScenario, shops } from "./shops/scenario.ts"
 import { Site } from "./site.ts"
@@ -15,45 +18,42 @@ import { Tab } from "./tab.ts"
 /** The version that a new visitor saw, or the error. */
 type Load = { readonly version?: string; readonly error?: string }
 
-const { values: options } = parseArgs({
-  options: { only: { type: "string" }, window: { type: "string" }, "skew-protection": { type: "string" } },
-})
-if (noBrowser) throw new Error(noBrowser)
-const isChosen = ({ name }: { readonly name: string }): boolean => (options.only ?? name) === name
-const all = [...frontends, ...shops]
-if (!all.some(isChosen))
-  throw new Error(`--only must be one of ${all.map(({ name }) => name)}, not "${options.only}"`)
+const options = { window: suiteOption("window"), skewProtection: suiteOption("skew-protection") }
 /** Shorter windows leave no time for 200 loads. */
 const minLoads = options.window === undefined ? 200 : 20
-const report = new Report()
+const cluster = await clusterForTests(0, () => "")
+let browser: Browser
 
-const browser = await openBrowser()
-const cluster = await Cluster.open(0, () => "")
-try {
-  cluster.serve()
-  await until("the control plane", () => cluster.ask("GET", "/v1/apps"))
-  const settings = options["skew-protection"] ? `skewProtection: ${options["skew-protection"]}\n` : ""
-  for (const shop of shops.filter(isChosen)) await shopScenario(shop, { cluster, browser, report }, settings)
-  await Promise.all(frontends.filter(isChosen).map((frontend) => scenario(new Site(frontend, cluster))))
-} finally {
-  await browser.close()
-  for (const left of await cluster.close()) print(`left behind: ${left}`)
-}
-report.exit()
+describe.skipIf(noBrowser !== undefined)("no page breaks in Chromium", () => {
+  beforeAll(async () => {
+    browser = await openBrowser()
+    cluster.serve()
+    await until("the control plane", () => cluster.ask("GET", "/v1/apps"))
+  })
+  afterAll(() => browser.close())
+
+  const settings = options.skewProtection ? `skewProtection: ${options.skewProtection}\n` : ""
+  for (const shop of shops)
+    it(`while ${shop.name} has a release, a rollback and a security fix`, () =>
+      shopScenario(shop, { cluster, browser }, settings))
+
+  for (const frontend of frontends)
+    it.concurrent(`while ${frontend.name} has a good release and one that throws`, () =>
+      scenario(new Site(frontend, cluster)))
+})
 
 async function scenario(site: Site): Promise<void> {
   const { interactions } = site.frontend
-  const isLive = await report.check(site.name, "first release", async () =>
+  await step(`${site.name}, first release`, async () =>
     succeeded(await site.follow(await site.create({ version: "v1" }, options))),
   )
-  if (!isLive) return
   const shared = await browser.newContext()
   const [alone, besideNewTab] = [await Tab.open(await browser.newContext()), await Tab.open(shared)]
   for (const tab of [alone, besideNewTab]) await tab.load(site.url)
 
   const loads: Load[] = []
-  await report.check(site.name, "good release", async () => succeeded(await releaseUnderLoad(site, loads)))
-  await report.check(site.name, "page loads while traffic was split", async () => {
+  await step(`${site.name}, good release`, async () => succeeded(await releaseUnderLoad(site, loads)))
+  await step(`${site.name}, page loads while traffic was split`, async () => {
     const broken = loads.flatMap(({ error }) => error ?? [])
     const [v1 = 0, v2 = 0] = ["v1", "v2"].map((one) => loads.filter(({ version }) => version === one).length)
     const summary = `${broken.length} of ${loads.length} broken (${v1} on v1, ${v2} on v2)`
@@ -61,7 +61,7 @@ async function scenario(site: Site): Promise<void> {
     ok(loads.length >= minLoads && Math.min(v1, v2) >= minLoads / 10, `too few loads: ${summary}`)
     return summary
   })
-  await report.check(site.name, "old tab", async () => {
+  await step(`${site.name}, old tab`, async () => {
     const versions = await alone.use(interactions)
     // The tab was idle during the rollout, so it has no cookie: only its chunks and actions come from v1.
     const fromOwnRelease = versions.filter((_, i) => interactions[i] !== "navigate")
@@ -69,12 +69,12 @@ async function scenario(site: Site): Promise<void> {
     equal(await alone.load(site.url), "v2")
     return `${interactions.map((name, i) => `${name} on ${versions[i]}`).join(", ")}; v2 after a reload`
   })
-  await report.check(site.name, "old tab beside a new tab", async () => {
+  await step(`${site.name}, old tab beside a new tab`, async () => {
     equal(await (await Tab.open(shared)).load(site.url), "v2")
     const versions = await besideNewTab.use(interactions)
     return interactions.map((name, i) => `${name} on ${versions[i]}`).join(", ")
   })
-  await report.check(site.name, "bundle that throws", async () => {
+  await step(`${site.name}, bundle that throws`, async () => {
     const { summary } = await site.follow(site.release({ version: "v3", throws: true }))
     ok(summary.region === "sandbox" && summary.sentence.includes(thrownMessage), summary.sentence)
     deepEqual(await visit(site), { version: "v2" })
@@ -102,7 +102,7 @@ async function releaseUnderLoad(site: Site, loads: Load[]): Promise<RolloutView>
       const state = `${region} ${phase} at ${weight}%, ${update.window?.extensions ?? 0} extensions`
       if (state === lastState) return
       lastState = state
-      print(`     ${site.frontend.name}: ${state}`)
+      progress(`${site.frontend.name}: ${state}`)
       if (phase === "holding" || update.window?.extensions) printVerdicts(site, update)
     })
     printVerdicts(site, view)
@@ -131,7 +131,7 @@ async function visit({ url, frontend }: Site): Promise<Load> {
 
 function printVerdicts({ frontend }: Site, { look }: RolloutView): void {
   for (const { metric, kind, because } of look?.verdicts ?? [])
-    print(`     ${frontend.name}: ${metric} ${kind}: ${because}`)
+    progress(`${frontend.name}: ${metric} ${kind}: ${because}`)
 }
 
 function succeeded({ summary }: RolloutView): string {

@@ -1,0 +1,19 @@
+/** The flags of suites, as in `npm run test:upgrade -- --from 73b371d`. Each suite describes those that it reads. */
+export const suiteFlags = [
+  "compute",
+  "from",
+  "rate",
+  "releases",
+  "requests",
+  "skew-protection",
+  "times",
+  "window",
+] as const
+
+type SuiteFlag = (typeof suiteFlags)[number] | "verbose"
+
+/** Vitest rejects unknown flags, so `scripts/test.ts` passes them in the environment. */
+export const variableOf = (flag: SuiteFlag): string =>
+  `IMMUNITY_SUITE_${flag.toUpperCase().replace("-", "_")}`
+
+export const suiteOption = (flag: SuiteFlag): string | undefined => process.env[variableOf(flag)]

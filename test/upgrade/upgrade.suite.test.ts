@@ -1,0 +1,62 @@
+import { execFileSync } from "node:child_process"
+import { join } from "node:path"
+import { expect, it } from "vitest"
+import { removeFolder } from "../../src/tools/demo/leftovers.ts"
+import { createWorkspace } from "../service/workspace.ts"
+import { buildCommit, hasCommit } from "../support/build-commit.ts"
+import { progress, step } from "../support/steps.ts"
+import { suiteOption } from "../support/suite-options.ts"
+import { Installation } from "./installation.ts"
+
+// Flags: --from COMMIT, and --rate 50 in requests per second.
+
+/** Add the commit of every release. */
+const released = ["9769001", "73b371d", "a87d8e2"]
+const chosen = suiteOption("from")
+
+it.for(chosen === undefined ? [...released, ...lastPublished()] : [chosen])(
+  "upgrades two servers from %s part by part under load, and downgrades them again",
+  async (from, { skip }) => {
+    skip(
+      !hasCommit(from),
+      `this checkout lacks ${from}; run git fetch --unshallow, or name another with --from`,
+    )
+    const workspace = createWorkspace("immunity-upgrade")
+    let site: Installation | undefined
+    try {
+      progress(`building ${from}`)
+      const oldProgram = buildCommit(from, join(workspace.dir, "released"))
+      site = await Installation.open(workspace, oldProgram)
+      await site.release("first")
+      await site.receiveUsers(Number(suiteOption("rate") ?? 50))
+      await switchTo(site, "this checkout", workspace.program)
+      await switchTo(site, from, oldProgram)
+      const findings = await site.findings()
+      progress(JSON.stringify({ from, ...findings }))
+      expect(findings).toMatchObject({ failed: 0, failures: [] })
+    } catch (error) {
+      progress(site?.logs() ?? "")
+      throw error
+    } finally {
+      await site?.close()
+      removeFolder(workspace.dir)
+    }
+  },
+)
+
+/** Restarts one part after the other with the program. Each combination of versions must deploy a release. */
+async function switchTo(site: Installation, version: string, program: string): Promise<void> {
+  site.install(program)
+  for (const parts of site.order)
+    await step(`a release with ${parts.map(({ name }) => name).join(" and ")} of ${version}`, async () => {
+      for (const part of parts) await site.restart(part)
+      await site.release(`${parts[0]?.name} of ${version}`)
+    })
+}
+
+/** The published branch, unless it is this commit or a listed release. */
+function lastPublished(): readonly string[] {
+  const idOf = (name: string): string => execFileSync("git", ["rev-parse", name], { encoding: "utf8" })
+  const covered = ["HEAD", ...released].filter(hasCommit).map(idOf)
+  return ["origin/main"].filter((name) => hasCommit(name) && !covered.includes(idOf(name)))
+}

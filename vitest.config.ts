@@ -12,7 +12,12 @@ const anySuffix = suffixed("{slow,browser,system,cluster,suite}")
 const staticChecks = "test/static-checks.test.ts"
 
 /** These tests leave no global state behind, so they share workers and load each module only once. */
-const stateless = [plain("src/{core,engine,api,config,auth,cli,store,telemetry}"), plain("web")]
+const stateless = [
+  plain("src/{api,auth,cli,config,core,engine,installation,store,telemetry,testing}"),
+  plain("src/providers/{aws,builder,clock,containers,git-host,notify,sealer}"),
+  plain("src/tools/{doctor,import,init,judge-stream}"),
+  plain("web"),
+]
 
 const suites = new Set(globSync("test/*/**/*.suite.test.ts").map((file) => file.split("/")[1] ?? ""))
 
@@ -72,6 +77,7 @@ export default defineConfig({
     setupFiles: ["src/testing/property-seed.ts"],
     // The tests start hundreds of Node processes, which would each compile the same modules.
     env: { NODE_COMPILE_CACHE: join(tmpdir(), `immunity-compile-cache-${process.getuid?.()}`) },
+    expect: { poll: { timeout: 60_000 } },
     testTimeout: 300_000,
     hookTimeout: 600_000,
     // On two cores: end-to-end tests wait more than they compute.

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs"
-import { describe, expect, it } from "vitest"
-import { immunity } from "./support/run.ts"
+import { beforeAll, describe, expect, it } from "vitest"
+import { immunity, type Ran } from "./support/run.ts"
 
 /** The expected position and problem for each file. */
 const expected: Readonly<Record<string, readonly [place: string, code: string, says: string]>> = {
@@ -22,6 +22,12 @@ const expected: Readonly<Record<string, readonly [place: string, code: string, s
 }
 
 describe("a broken immunity.yaml", () => {
+  const fileOf = (name: string): string => `test/broken/${name}.yaml`
+  let validated: Ran
+  beforeAll(async () => {
+    validated = await immunity(["validate", ...Object.keys(expected).map(fileOf)])
+  })
+
   it("of every kind is reported", () => {
     expect(readdirSync("test/broken").sort()).toEqual(
       Object.keys(expected)
@@ -30,11 +36,12 @@ describe("a broken immunity.yaml", () => {
     )
   })
 
-  it.each(Object.entries(expected))("%s: line, column, code and a fix", async (name, [place, code, says]) => {
-    const file = `test/broken/${name}.yaml`
-    const { stdout, code: exit } = await immunity(["validate", file])
+  it.each(Object.entries(expected))("%s: line, column, code and a fix", (name, [place, code, says]) => {
+    const file = fileOf(name)
+    const { stdout, code: exit } = validated
     const line = stdout.split("\n").find((row) => row.startsWith(`${file}:${place} error[${code}]`))
     expect(line ?? stdout).toContain(says)
+    expect(stdout).not.toContain(`${file} is valid`)
     expect(exit).toBe(3)
   })
 

@@ -20,7 +20,7 @@ import type { Fence, Router } from "../ports/router.ts"
 import { processBuilder } from "../providers/builder/index.ts"
 import { systemClock } from "../providers/clock/system.ts"
 import { processCompute } from "../providers/compute/index.ts"
-import { until } from "../testing/wait.ts"
+import { slowMinute, until } from "../testing/wait.ts"
 import { specOf } from "../tools/driver-check/compute-world.ts"
 import { createAgent, type LocalAgent } from "./agent.ts"
 import { lockAgentFolder } from "./agent-lock.ts"
@@ -113,16 +113,13 @@ describe("the agent", () => {
   const see = async (id: string): Promise<AgentInstance | undefined> =>
     (await agent.observe(["papi"], signal)).instances.find((instance) => instance.id === id)
 
-  const becomes = async (id: string, state: AgentInstance["state"]): Promise<AgentInstance> => {
-    const deadline = Date.now() + 30_000
-    for (;;) {
-      const seen = await see(id)
-      if (seen?.state === state) return seen
-      if (Date.now() > deadline)
-        throw new Error(`${id} is ${seen?.state} (${seen?.probe}) and never became ${state}`)
-      await new Promise((resolve) => setTimeout(resolve, 30))
-    }
-  }
+  const becomes = (id: string, state: AgentInstance["state"]): Promise<AgentInstance> =>
+    until(
+      `${id} to be ${state}`,
+      async () => [await see(id)].find((seen) => seen?.state === state),
+      slowMinute,
+      async () => JSON.stringify(await see(id)),
+    )
 
   const start = (id: string, more: Partial<InstanceSpec["run"]> = {}) =>
     agent.startInstance(fence, spec(id, more), signal)
@@ -297,9 +294,7 @@ describe("the agent", () => {
 
   it("an unhealthy instance never counts as ready, and the response to its probe is reported", async () => {
     await start("prod-1", { health: { path: "/sick", every: 50, timeout: 500, healthy: 1, unhealthy: 2 } })
-    const deadline = Date.now() + 30_000
-    while ((await see("prod-1"))?.probe !== "/sick returned HTTP 503" && Date.now() < deadline)
-      await new Promise((resolve) => setTimeout(resolve, 30))
+    await until("the failed check", async () => (await see("prod-1"))?.probe === "/sick returned HTTP 503")
     expect(await see("prod-1")).toMatchObject({ state: "starting", probe: "/sick returned HTTP 503" })
   })
 
@@ -402,9 +397,7 @@ describe("the agent", () => {
     const app = join(dir, "run", "prod-1", "app")
     chmodSync(app, 0o755)
     writeFileSync(join(app, "extra.js"), "")
-    const deadline = Date.now() + 30_000
-    while ((await see("prod-1"))?.differences.length === 0 && Date.now() < deadline)
-      await new Promise((resolve) => setTimeout(resolve, 50))
+    await until("a difference", async () => (await see("prod-1"))?.differences[0])
     expect((await see("prod-1"))?.differences).toEqual([{ path: "extra.js", what: "added" }])
   })
 

@@ -18,6 +18,7 @@ import type { JobSpec } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
 import { processBuilder } from "../providers/builder/index.ts"
 import { systemClock } from "../providers/clock/system.ts"
+import { until } from "../testing/wait.ts"
 import { artifactFolder, discard } from "./artifacts.ts"
 import { confinedUser, processSandbox, unusedUser } from "./confine.ts"
 import { logPath } from "./job-records.ts"
@@ -86,15 +87,8 @@ describe("builds and tests", () => {
     return id
   }
 
-  const end = async (id: string): Promise<JobOutcome> => {
-    const deadline = Date.now() + 60_000
-    while (Date.now() < deadline) {
-      const job = jobs.list().find((known) => known.id === id)
-      if (job?.outcome) return job.outcome
-      await new Promise((resolve) => setTimeout(resolve, 20))
-    }
-    throw new Error(`${id} did not end`)
-  }
+  const end = (id: string): Promise<JobOutcome> =>
+    until(`${id} to end`, () => jobs.list().find((known) => known.id === id)?.outcome)
 
   const build = async (command: string | undefined, more: Partial<Build> = {}) =>
     end(await start(command, more))
@@ -256,7 +250,7 @@ describe("builds and tests", () => {
     const first = await start(
       'echo token > ~/.npmrc; echo "folder $(dirname $HOME)"; until [ -e finish ]; do sleep 0.05; done; grep listen server.js',
     )
-    while (!log(first).includes("\n")) await new Promise((resolve) => setTimeout(resolve, 20))
+    await until("the first output", () => log(first).includes("\n"))
     const folder = /folder (.+)/.exec(log(first))?.[1] ?? ""
     const attempt = [folder, `../../${first}`]
       .map((other) => `cat ${other}/scratch/.npmrc; echo changed > ${other}/tree/server.js; `)
@@ -314,7 +308,7 @@ describe("builds and tests", () => {
 
   it("fails a job that was interrupted by an agent restart", async () => {
     const id = await start("echo begun; sleep 30")
-    while (!log(id).includes("begun")) await new Promise((resolve) => setTimeout(resolve, 20))
+    await until("the first output", () => log(id).includes("begun"))
     await jobs.stop()
     await end(id)
     writeFileSync(

@@ -5,7 +5,7 @@ import type { RouteSpec } from "../core/state/effects.ts"
 import { allInstances } from "../ports/counters.ts"
 import type { Router } from "../ports/router.ts"
 import { pool, routeTo, TestInstance, Users } from "./router-world.ts"
-import { until } from "./wait.ts"
+import { sleep, until } from "./wait.ts"
 
 /** A router without any routes. */
 export type RouterUnderTest = {
@@ -210,9 +210,16 @@ export function routerContract(
       const swap = set(to(0)).then(() => {
         swapped = true
       })
-      await new Promise((resolve) => setTimeout(resolve, 100))
+      // Our router reports a table as soon as it holds requests for it. Others show no sign of the hold.
+      if (foreign) await sleep(1_000)
+      else
+        await until(
+          "the hold",
+          async () => (await router.state(signal())).apps.papi?.generation === generation,
+        )
       const held = users.get(await listener())
-      await new Promise((resolve) => setTimeout(resolve, 100))
+      // A request that was not held would arrive in this time.
+      await sleep(100)
       expect([swapped, b.asked.length]).toEqual([false, 0])
       a.letGo()
       await slow

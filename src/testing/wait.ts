@@ -10,8 +10,8 @@ export const slowMinute = 180_000
 const maxIntervalMs = 50
 
 /**
- * Polls until `check` returns neither undefined nor false, and returns that value. A check that throws is repeated.
- * The error after `timeoutMs` contains the text of `describeState`, or else the last error of the check.
+ * Polls until `check` returns neither undefined nor false, and returns that value. A failed assertion ends the wait;
+ * other errors are retried, and the last one is reported after `timeoutMs` unless `describeState` has a text.
  */
 export async function until<T>(
   what: string,
@@ -26,6 +26,7 @@ export async function until<T>(
       const found = await check()
       if (found !== undefined && found !== false) return found as Exclude<T, undefined | false>
     } catch (error) {
+      if (error instanceof Error && error.name === "AssertionError") throw error
       lastError = errorText(error)
     }
     if (performance.now() > deadline)

@@ -3,6 +3,7 @@ import { emptyApplication } from "../../src/core/state/empty-application.ts"
 import { presenceOf } from "../../src/ports/leases.ts"
 import { openSharedStore, openStore, type Store } from "../../src/store/store.ts"
 import { journalContract } from "../../src/testing/journal-contract.ts"
+import { until } from "../../src/testing/wait.ts"
 import { paused, stillClock, writeEvents } from "../../src/testing/written-events.ts"
 import { pgbouncer, poolerOf } from "../support/pgbouncer.ts"
 import { PostgresServer, postgresBin } from "../support/postgres.ts"
@@ -83,7 +84,7 @@ describe.skipIf(!postgresBin)("a store on PostgreSQL", () => {
     const refused = expect(appended).rejects.toThrow("cannot be reached")
     const waiting = "select pid from pg_stat_activity where wait_event = 'advisory'"
     const end = `select pg_terminate_backend(pid) from (${waiting}) as waiting`
-    while ((await other.query(end)).rowCount === 0) await new Promise((resolve) => setTimeout(resolve, 20))
+    await until("a waiting connection", async () => (await other.query(end)).rowCount !== 0)
     await refused
     await other.end()
     // The store opens a new connection; an unhandled error of the old one would have ended the process.
@@ -116,7 +117,7 @@ describe.skipIf(!postgresBin)("a store on PostgreSQL", () => {
       // On a separate connection, since a transaction keeps its first view of the activity.
       const end = "select pg_terminate_backend(pid) from pg_stat_activity where wait_event_type = 'Lock'"
       // The read may have failed already, if it got the connection that was terminated before.
-      while (!heard && (await server.ask(end)) === "") await new Promise((resolve) => setTimeout(resolve, 20))
+      await until("a waiting connection", async () => Boolean(heard) || (await server.ask(end)) !== "")
       await refused
       await other.query("rollback")
     }

@@ -4,6 +4,7 @@ import type { MetricPolicy } from "../../core/model/policy.ts"
 import type { MetricsSource } from "../../ports/metrics.ts"
 import { atProd3, newest } from "../../testing/core-scenarios.ts"
 import { verdict } from "../../testing/core-world.ts"
+import { slowMinute } from "../../testing/wait.ts"
 import { episodesOf, pastComparisons } from "./episodes.ts"
 
 it("past comparisons are queried by both sides' instances, with their outcomes", async () => {
@@ -30,7 +31,7 @@ it("past comparisons are queried by both sides' instances, with their outcomes",
     world.events,
     {} as MetricPolicy,
     source,
-    AbortSignal.timeout(1_000),
+    AbortSignal.timeout(slowMinute),
   )
   expect(first).toEqual({ bad: true, series: { queue: { canary: [9], control: [3] } } })
 })

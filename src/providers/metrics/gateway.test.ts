@@ -1,5 +1,6 @@
 import { createServer } from "node:http"
 import { expect, it } from "vitest"
+import { slowMinute } from "../../testing/wait.ts"
 import { countersOn, gatewayCounters } from "./gateway.ts"
 
 const labels = (code: number, more: string) => `{code="${code}",method="GET",protocol="http",${more}}`
@@ -68,11 +69,11 @@ it("scrapes the endpoint and resets when the gateway restarts", async () => {
   const address = server.address()
   const port = typeof address === "object" ? address?.port : 0
   const read = gatewayCounters(`http://127.0.0.1:${port}/metrics`, "shop")
-  const first = await read(AbortSignal.timeout(5_000))
+  const first = await read(AbortSignal.timeout(slowMinute))
   expect(first.services.get("shop-production-r1")?.requests).toBe(92)
   text = page.replace("1.79809450319e+09", "1.8e+09")
-  expect((await read(AbortSignal.timeout(5_000))).boot).not.toBe(first.boot)
+  expect((await read(AbortSignal.timeout(slowMinute))).boot).not.toBe(first.boot)
   server.close()
   server.closeAllConnections()
-  await expect(read(AbortSignal.timeout(5_000))).rejects.toThrow()
+  await expect(read(AbortSignal.timeout(slowMinute))).rejects.toThrow()
 })

@@ -6,6 +6,7 @@ import { join } from "node:path"
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
 import { sharedFolder } from "../../testing/folders.ts"
 import { metricOf } from "../../testing/metric.ts"
+import { until } from "../../testing/wait.ts"
 import { presetCounters } from "./gateway-presets.ts"
 import { prometheusMetrics } from "./prometheus.ts"
 
@@ -73,16 +74,8 @@ describe.skipIf(!installed)("the past of a real Prometheus", () => {
     writeFileSync(join(folder, "prometheus.yml"), "scrape_configs: []\n")
     const args = [`--config.file=${folder}/prometheus.yml`, `--storage.tsdb.path=${data}`]
     prometheus = spawn("prometheus", [...args, `--web.listen-address=127.0.0.1:${port}`], { stdio: "ignore" })
-    for (let tries = 0; tries < 200; tries++) {
-      const ready = await fetch(`${url}/-/ready`).then(
-        ({ ok }) => ok,
-        () => false,
-      )
-      if (ready) return
-      await new Promise((resolve) => setTimeout(resolve, 100))
-    }
-    throw new Error("Prometheus did not start")
-  }, 60_000)
+    await until("Prometheus", async () => (await fetch(`${url}/-/ready`)).ok)
+  })
   afterAll(() => {
     prometheus?.kill("SIGKILL")
   })

@@ -2,6 +2,7 @@ import { createServer, type IncomingHttpHeaders } from "node:http"
 import type { AddressInfo } from "node:net"
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
 import type { HookRequest } from "../../core/state/effects.ts"
+import { slowMinute } from "../../testing/wait.ts"
 import { webhookHooks } from "./hook.ts"
 
 const question: HookRequest = {
@@ -37,7 +38,7 @@ const hooks = webhookHooks({
 })
 const ask = (status: number, text = "") => {
   answer = [status, text]
-  return hooks.ask("board", question, AbortSignal.timeout(5_000))
+  return hooks.ask("board", question, AbortSignal.timeout(slowMinute))
 }
 
 describe("a webhook hook", () => {

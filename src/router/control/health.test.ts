@@ -27,7 +27,7 @@ async function askedAgain(copy: { readonly says: { asked: number } }, times: num
 }
 
 describe("active health", () => {
-  it("50: sends no traffic to an instance before its first passing check", async () => {
+  it("sends no traffic to an instance before its first passing check", async () => {
     const [old, fresh] = [await patient("old"), await patient("fresh")]
     fresh.says.status = 503
     const router = await TestRouter.open()
@@ -161,7 +161,7 @@ describe("active health", () => {
     for (let n = 0; n < 20; n++) expect((await fetchFrom(address)).body).toBe("well")
   })
 
-  it("52: uses all instances of a mostly failing stable pool, but never the canary", async () => {
+  it("uses all instances of a mostly failing stable pool, but never the canary", async () => {
     const [one, two, canary] = [await patient("one"), await patient("two"), await patient("canary")]
     const router = await TestRouter.open()
     await router.route(routeTo([pool("r6", 100, one, two), pool("r7", 0, canary)], { stable: "r6", health }))
@@ -180,7 +180,7 @@ describe("active health", () => {
     expect(canary.users()).toBe(0)
   })
 
-  it("53: falls back from a failing canary to the stable pool and counts it", async () => {
+  it("falls back from a failing canary to the stable pool and counts it", async () => {
     const [stable, canary] = [await patient("stable"), await patient("canary")]
     const router = await TestRouter.open()
     await router.route(routeTo([pool("r7", 100, canary), pool("r6", 0, stable)], { stable: "r6", health }))
@@ -210,7 +210,7 @@ describe("active health", () => {
 })
 
 describe("passive health", () => {
-  it("51: ejects an instance after five consecutive 5xx responses, if enabled", async () => {
+  it("ejects an instance after five consecutive 5xx responses, if enabled", async () => {
     const well = await named("well")
     const ill = await instance((_, response) => response.writeHead(500).end("ill"))
     const { router, address } = await inFrontOf([well, ill], { ejectAfter5xx: 5, ejection: 60_000 })
@@ -222,7 +222,7 @@ describe("passive health", () => {
     for (let n = 0; n < 20; n++) expect((await fetchFrom(address)).body).toBe("well")
   })
 
-  it("51: ejects at most 10% of a pool, but at least one instance", () => {
+  it("ejects at most 10% of a pool, but at least one instance", () => {
     const member = (at: number, bad: boolean) => {
       const one = new Instance(`r1-${at}`, "127.0.0.1:9", defaultLimits)
       for (let n = 0; bad && n < defaultLimits.ejectAfter; n++)
@@ -260,7 +260,7 @@ describe("passive health", () => {
     expect(usableMembers(all, all, true, 1).map(({ instance }) => instance.id)).toEqual(["r1-1"])
   })
 
-  it("51: lengthens repeated ejections and resets after a healthy period", () => {
+  it("lengthens repeated ejections and resets after a healthy period", () => {
     const limits = { ...defaultLimits, ejectAfter5xx: 1, ejection: 100 }
     const { passive } = new Instance("r1-0", "127.0.0.1:9", limits)
     const until = (from: number) => {

@@ -26,7 +26,7 @@ const put = (
 const code = ({ status, body }: ControlReply) => [status, (body as { error?: { code: string } }).error?.code]
 
 describe("a table", () => {
-  it("47: is swapped under load without failures, and is in effect once acknowledged", async () => {
+  it("is swapped under load without failures, and is in effect once acknowledged", async () => {
     const pools = [await named("one"), await named("two")] as const
     const router = await TestRouter.open()
     const weights = (first: number): RouteTable =>
@@ -83,7 +83,7 @@ describe("a table", () => {
     }
   })
 
-  it("48: keeps sticky assignments across a restart and sets a cookie for new clients", async () => {
+  it("keeps sticky assignments across a restart and sets a cookie for new clients", async () => {
     const router = await TestRouter.open()
     const route = routeTo([pool("r6", 50, await named("old")), pool("r7", 50, await named("new"))], {
       sticky: { by: "cookie", name: "side" },
@@ -110,7 +110,7 @@ describe("a table", () => {
     }
   })
 
-  it("57: that is older than the last one is rejected from any sender", async () => {
+  it("that is older than the last one is rejected from any sender", async () => {
     const router = await TestRouter.open()
     const route = routeTo([])
     expect(code(await put(router, 2, 5, [route]))).toEqual([200, undefined])

@@ -23,7 +23,7 @@ describe("the reads of one round of the event loop", () => {
     }
   })
 
-  it("32: beyond the end of a response makes the connection unfit for another request", async () => {
+  it("beyond the end of a response makes the connection unfit for another request", async () => {
     const one = await rawInstance(() => undefined)
     const [host = "", port] = one.address.split(":")
     const upstream = new KeepAlivePool({ host, port: Number(port) }, 1).acquire("none", 0)

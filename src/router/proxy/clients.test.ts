@@ -20,7 +20,7 @@ describe("clients", () => {
     await until("a free place", async () => (await fetchFrom(address).catch(() => undefined))?.status === 200)
   })
 
-  it("61: of one address have a limit of their own; others are served meanwhile", async () => {
+  it("of one address have a limit of their own; others are served meanwhile", async () => {
     const { address } = await routerWith({ mostClientsPerAddress: 3 })
     const slow = Array.from({ length: 3 }, () => rawClient(address, head))
     const fourth = rawClient(address)

@@ -73,7 +73,7 @@ async function echoes(tunnel: RawClient): Promise<void> {
 const isOver = async (client: RawClient) =>
   (await Promise.race([client.over, Promise.resolve("open")])) !== "open"
 
-describe("46: on an instance that has lost its weight", () => {
+describe("on an instance that has lost its weight", () => {
   it("everything in flight continues, and no new request comes", async () => {
     const { router, slow, events, tunnel, finish } = await leaving({})
     await echoes(tunnel)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import { until } from "../../testing/wait.ts"
+import { sleep, until } from "../../testing/wait.ts"
 import { fetchFrom, instance, named, pool, routeTo, TestRouter } from "../router.fixture.ts"
 
 /** An instance that responds only when the test allows it. */
@@ -16,6 +16,10 @@ async function order(router: TestRouter, generation: number, routes: readonly un
   expect(told).toMatchObject({ status: 200 })
 }
 
+/** A router reports the second table as soon as it holds requests for it. */
+const untilPaused = (router: TestRouter): Promise<true> =>
+  until("the pause", async () => (await router.state()).apps.papi?.generation === 2)
+
 for (const workers of [0, 2])
   describe(`a swap with a pause (${workers} workers)`, () => {
     it("lets the new release respond only after the old one has drained, without failures", async () => {
@@ -29,9 +33,10 @@ for (const workers of [0, 2])
       const swap = order(router, 2, [routeTo([pool("r2", 100, fresh)])], 30_000).then(() => {
         swapped = true
       })
-      await new Promise((resolve) => setTimeout(resolve, 200))
+      await untilPaused(router)
       const held = Array.from({ length: 5 }, () => fetchFrom(address, { method: "POST", body: "x" }))
-      await new Promise((resolve) => setTimeout(resolve, 200))
+      // A request that was not held would arrive in this time.
+      await sleep(200)
       expect([swapped, old.seen.length, fresh.seen.length]).toEqual([false, 1, 0])
       old.finish()
       expect((await under).body).toBe("old")
@@ -63,7 +68,7 @@ describe("requests that wait for a swap", () => {
     const under = fetchFrom(address)
     await until("the request", () => old.seen.length === 1)
     const swap = order(router, 2, [routeTo([pool("r2", 100, fresh)])], 30_000)
-    await new Promise((resolve) => setTimeout(resolve, 200))
+    await untilPaused(router)
     const asked = Array.from({ length: 5 }, () => fetchFrom(address))
     await until("a refusal", async () => {
       const own = (await router.stats()).routes["papi/prod"]?.own

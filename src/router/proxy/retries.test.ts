@@ -1,5 +1,6 @@
 import type { Socket } from "node:net"
 import { describe, expect, it } from "vitest"
+import { until } from "../../testing/wait.ts"
 import {
   fetchFrom,
   inFrontOf,
@@ -51,7 +52,7 @@ describe("an instance that dies before it responds", () => {
     },
   )
 
-  it("28: closed idle connections fail neither GET nor POST", async () => {
+  it("closed idle connections fail neither GET nor POST", async () => {
     for (const delay of [0, 1, 5]) {
       const { router, address } = await inFrontOf([await closesAfter(delay)])
       for (let n = 0; n < 20; n++) {
@@ -96,16 +97,16 @@ describe("an instance that cannot be reached", () => {
     }
   })
 
-  it("51: is ejected temporarily after five consecutive failures", async () => {
+  it("is ejected temporarily after five consecutive failures", async () => {
     const one = await named("one")
     const two = await named("two")
     await two.close()
-    const { router, address } = await inFrontOf([one, two], { ejection: 400 })
+    const { router, address } = await inFrontOf([one, two], { ejection: 3_000 })
     const failures = async () => (await router.counted("r1", "r1-1")).errors.connect
     while ((await failures()) < 5) expect((await fetchFrom(address)).body).toBe("one")
     expect((await router.state()).instances["r1-1"]?.ejected).toBe(true)
-    await new Promise((resolve) => setTimeout(resolve, 500))
-    expect((await router.state()).instances["r1-1"]?.ejected).toBe(false)
+    const hasReturned = async () => (await router.state()).instances["r1-1"]?.ejected === false
+    await until("the end of the ejection", hasReturned)
     while ((await failures()) < 6) expect((await fetchFrom(address)).body).toBe("one")
   })
 
@@ -123,7 +124,7 @@ describe("an instance that cannot be reached", () => {
 })
 
 describe("a pool without usable instances", () => {
-  it("53: falls back to the stable pool and keeps its own failure counts", async () => {
+  it("falls back to the stable pool and keeps its own failure counts", async () => {
     const stable = await named("stable")
     const router = await TestRouter.open()
     const address = await router
@@ -136,7 +137,7 @@ describe("a pool without usable instances", () => {
     expect((await fetchFrom(address)).body).toBe("stable")
   })
 
-  it("52: never sends the users of the stable pool to a canary", async () => {
+  it("never sends the users of the stable pool to a canary", async () => {
     const canary = await named("canary")
     const router = await TestRouter.open()
     await router.route(routeTo([pool("r6", 100), pool("r7", 0, canary)], { stable: "r6" }))
@@ -158,11 +159,11 @@ describe("a pool without usable instances", () => {
     expect(await fetchFrom(await router.address())).toMatchObject({ status: 503 })
   })
 
-  it("54: responds immediately when all instances are overloaded", async () => {
+  it("responds immediately when all instances are overloaded", async () => {
     const slow = await instance(() => undefined)
     const { router, address } = await inFrontOf([slow], { mostInFlight: 2 })
     const waiting = [fetchFrom(address), fetchFrom(address)].map((one) => one.catch(() => undefined))
-    while (slow.seen.length < 2) await new Promise((resolve) => setTimeout(resolve, 5))
+    await until("both requests", () => slow.seen.length >= 2)
     expect(await fetchFrom(address)).toMatchObject({
       status: 503,
       headers: { "x-immunity-router": "full", "retry-after": "1" },
@@ -199,7 +200,7 @@ describe("a retry", () => {
     expect(mayTryAgain({ ...unsent, bodyStarted: true })).toBe(false)
   })
 
-  it("58: is rejected while a fifth of all requests are second tries", () => {
+  it("is rejected while a fifth of all requests are second tries", () => {
     expect(mayTryAgain({ ...sent, replays: 19 })).toBe(true)
     expect(mayTryAgain({ ...sent, replays: 20 })).toBe(false)
     expect(mayTryAgain({ ...sent, replays: 9, underWay: 1 })).toBe(true)

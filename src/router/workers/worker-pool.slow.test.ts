@@ -82,7 +82,7 @@ describe("several workers", () => {
     expect(await router.counted("r1", "r1-0")).toMatchObject({ requests, inFlight: 0 })
   })
 
-  it("56: replace a killed worker and give it the current table", async () => {
+  it("replace a killed worker and give it the current table", async () => {
     const one = await named("one")
     const { router, address } = await inFrontOf([one], {}, { workers: 2 })
     const [victim = 0, other = 0] = await workersOf(router)

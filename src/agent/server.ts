@@ -10,8 +10,6 @@ import { localMethods } from "../protocol/legacy/agent-methods.ts"
 import { bind, closeServer, type RpcServer, requestListener, serveOnSocket } from "../protocol/rpc.ts"
 import { type Credentials, controlName } from "./trust/authority.ts"
 
-export { isListening as answers } from "../lib/is-listening.ts"
-
 /** A configuration of the largest size, in any script. */
 const maxBodyBytes = 8 * most.configuration
 

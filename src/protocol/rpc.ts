@@ -14,7 +14,7 @@ import { pipeline } from "node:stream/promises"
 import { errorText } from "../lib/error-text.ts"
 import { RemoteError, RpcError } from "./errors.ts"
 import { decodeError, encodeError, type Peer } from "./legacy/error-responses.ts"
-import { isRecord, type Read, type Reader } from "./readers.ts"
+import { isRecord, nothing, type Read, type Reader } from "./readers.ts"
 
 export type Endpoint = `${"GET" | "POST" | "PUT"} /${string}`
 
@@ -113,6 +113,8 @@ export function requestListener({ peer, methods, maxBodyBytes, authorize }: Serv
       const known = [...byEndpoint.keys()].join(", ")
       throw new RpcError("unknown-method", `unknown endpoint ${endpoint}; this ${peer} serves ${known}`)
     }
+    // Some of these methods are open to anonymous callers, who must not make the server buffer a body.
+    if (method.request === nothing) return method.handle(undefined, request)
     const message = method.inQuery ? Object.fromEntries(searchParams) : await readJson(request, maxBodyBytes)
     return method.handle(message, request)
   }

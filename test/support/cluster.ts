@@ -2,9 +2,9 @@ import { execFileSync } from "node:child_process"
 import { chmodSync, cpSync, mkdirSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { connectAgent, shutdownAgent } from "../../src/agent/client.ts"
-import { answers } from "../../src/agent/server.ts"
 import type { AppView, RolloutView, TimelineEntry } from "../../src/api/contract/views.ts"
 import { agentFolderMode } from "../../src/installation/folders.ts"
+import { isListening } from "../../src/lib/is-listening.ts"
 import type { Agent } from "../../src/ports/agent.ts"
 import { becomesTrue, slowMinute, until } from "../../src/testing/wait.ts"
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
@@ -209,7 +209,7 @@ export class Cluster {
     // The supervisor of the agent is gone, but may have started a last one before.
     await shutdownAgent(this.#agentSocket, AbortSignal.timeout(60_000)).catch(() => undefined)
     // The agent responds before it deletes the files of its instances, and closes its socket afterwards.
-    await becomesTrue(async () => !(await answers(this.#agentSocket)))
+    await becomesTrue(async () => !(await isListening(this.#agentSocket)))
     await becomesTrue(() => processesOf(this.dir).length === 0, 60_000)
     const left = (await leftovers(this.dir, this.ports)).filter((name) => name !== this.dir)
     for (const { pid } of processesOf(this.dir)) kill(pid)

@@ -1,8 +1,9 @@
 import { existsSync } from "node:fs"
 import { shutdownAgent } from "../../agent/client.ts"
-import { answers, socketPath } from "../../agent/server.ts"
+import { socketPath } from "../../agent/server.ts"
 import { foldersIn } from "../../installation/folders.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import { isListening } from "../../lib/is-listening.ts"
 import { lockStore } from "../../store/single-writer.ts"
 
 const timeout = 120_000
@@ -18,7 +19,7 @@ export async function stopAgent(options: { readonly dir: string; readonly yes?: 
   const { release } = lockStore(store)
   try {
     const socket = socketPath(agent)
-    if (!(await answers(socket)))
+    if (!(await isListening(socket)))
       throw new Stop(
         exit.broken,
         `no agent is responding at ${socket}, so nothing was stopped. Its router and instances may still be running: run immunity serve to restart the agent, stop serve, and try again`,
@@ -31,7 +32,7 @@ export async function stopAgent(options: { readonly dir: string; readonly yes?: 
     await shutdownAgent(socket, AbortSignal.timeout(timeout))
     // The agent closes its socket last, after stopping its instances and the router.
     const deadline = performance.now() + timeout
-    while (await answers(socket)) {
+    while (await isListening(socket)) {
       if (performance.now() > deadline)
         throw new Stop(
           exit.running,

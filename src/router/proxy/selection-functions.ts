@@ -8,8 +8,3 @@ export type SelectionFunction = (salt: string, key: string) => number
 export const selections = { hash: pointOf, sha256: sha256Point } as const satisfies Readonly<
   Record<string, SelectionFunction>
 >
-
-export type SelectionName = keyof typeof selections
-
-export const isSelection = (name: unknown): name is SelectionName =>
-  typeof name === "string" && Object.hasOwn(selections, name)

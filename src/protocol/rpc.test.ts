@@ -1,0 +1,111 @@
+import { join } from "node:path"
+import { Readable } from "node:stream"
+import { text } from "node:stream/consumers"
+import { expect, it, onTestFinished } from "vitest"
+import type { Agent } from "../ports/agent.ts"
+import { testFolder } from "../testing/folders.ts"
+import { agentClient, bindAgent } from "./agent-rpc.ts"
+import { RemoteError, RpcError } from "./errors.ts"
+import type { Peer } from "./legacy/error-responses.ts"
+import { nothing, object, string } from "./readers.ts"
+import {
+  type BoundMethod,
+  bind,
+  type Connection,
+  call,
+  type Methods,
+  overSocket,
+  serveOnSocket,
+} from "./rpc.ts"
+
+const signal = AbortSignal.timeout(120_000)
+const fence = { app: "papi", epoch: 1, generation: 1 }
+const digest = `sha256:${"d".repeat(64)}` as const
+const methods = {
+  save: { endpoint: "PUT /note", request: object({ note: string }), response: nothing },
+} as const satisfies Methods
+
+class Unreachable extends Error {}
+
+const connectionTo = (peer: Peer, path: string): Connection => ({
+  peer,
+  open: overSocket(path),
+  unreachable: () => new Unreachable(),
+})
+
+async function serve(peer: Peer, bound: readonly BoundMethod[]): Promise<Connection> {
+  const path = join(testFolder(), "rpc.sock")
+  const server = await serveOnSocket(path, { peer, methods: bound, maxBodyBytes: 200 })
+  onTestFinished(server.close)
+  return connectionTo(peer, path)
+}
+
+const agentWith = async (implemented: Partial<Agent>): Promise<Agent> =>
+  agentClient("local", await serve("agent", bindAgent(implemented as Agent)))
+
+it.each([
+  ["agent", new RpcError("stale", "too old"), "stale"],
+  ["router", new RpcError("not-saved", "too old"), "not-saved"],
+  ["router", new Error("too old"), "internal"],
+  ["agent", new RemoteError("router", "stale", "too old"), "internal"],
+] as const)("gives the caller the code of an error in the %s: %s", async (peer, error, code) => {
+  const connection = await serve(peer, bind(methods, { save: () => Promise.reject(error) }))
+  await expect(call(connection, methods.save, { note: "" }, signal)).rejects.toMatchObject({
+    code,
+    reason: error.message,
+  })
+})
+
+it.each(["agent", "router"] as const)("rejects bad calls to the %s before any handler runs", async (peer) => {
+  const notes: string[] = []
+  const connection = await serve(peer, bind(methods, { save: async ({ note }) => void notes.push(note) }))
+  const codeOf = (endpoint: "PUT /note" | "PUT /other", request: unknown): Promise<unknown> =>
+    call<unknown, unknown>(connection, { ...methods.save, endpoint }, request, signal).catch(
+      ({ code }) => code,
+    )
+  expect(await codeOf("PUT /note", { note: 1 })).toBe("invalid")
+  expect(await codeOf("PUT /note", { note: "a".repeat(200) })).toBe("too-large")
+  expect(await codeOf("PUT /other", { note: "a" })).toBe("unknown-method")
+  expect(notes).toEqual([])
+})
+
+it("tells a missing peer from a call that was cancelled", async () => {
+  const missing = connectionTo("agent", join(testFolder(), "none.sock"))
+  await expect(call(missing, methods.save, { note: "" }, signal)).rejects.toBeInstanceOf(Unreachable)
+  const caller = new AbortController()
+  const reason = new Error("cancelled")
+  const connection = await serve(
+    "agent",
+    bind(methods, { save: () => new Promise(() => caller.abort(reason)) }),
+  )
+  await expect(call(connection, methods.save, { note: "" }, caller.signal)).rejects.toBe(reason)
+})
+
+it("streams archives in both directions, beyond the size limit of JSON bodies", async () => {
+  const content = "tar".repeat(100_000)
+  const received: unknown[] = []
+  const agent = await agentWith({
+    getArtifact: async (_digest, _signal, lean) => Readable.from([lean ? "lean" : content]),
+    async putArtifact(sender, name, tar) {
+      received.push(sender, name, await text(tar))
+      return { kind: "done" }
+    },
+  })
+  const download = async (lean: boolean) =>
+    (await agent.getArtifact?.(digest, signal, lean)) ?? Readable.from([])
+  expect(await text(await download(true))).toBe("lean")
+  expect(await agent.putArtifact?.(fence, digest, await download(false), signal)).toEqual({ kind: "done" })
+  expect(received).toEqual([fence, digest, content])
+})
+
+it("reports a method that the agent lacks as unsupported", async () => {
+  const agent = await agentWith({})
+  await expect(agent.removeGroup?.(fence, "papi-1", "done", signal)).rejects.toMatchObject({
+    code: "unsupported",
+  })
+})
+
+it("rejects a response that does not match its declaration", async () => {
+  const agent = await agentWith({ fence: async () => JSON.parse('{"kind":"maybe"}') })
+  await expect(agent.fence("papi", 1, signal)).rejects.toThrow("invalid response to POST /v1/fence")
+})

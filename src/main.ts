@@ -1,8 +1,8 @@
 import { CommanderError } from "commander"
-import { safe } from "./cli/print.ts"
 import { createProgram } from "./cli/program.ts"
 import { errorText } from "./lib/error-text.ts"
 import { exit, Stop } from "./lib/exit.ts"
+import { safe } from "./lib/terminal.ts"
 
 // A reader such as `head` may close the pipe early: `logs` and `watch` end then, all other commands go on
 // silently.

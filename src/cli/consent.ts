@@ -1,6 +1,6 @@
 import { confirm, isCancel } from "@clack/prompts"
 import { exit, Stop } from "../lib/exit.ts"
-import { safe } from "./print.ts"
+import { safe } from "../lib/terminal.ts"
 
 /** Prints the consequences of a command and asks for consent. Without a terminal, only `--yes` gives it. */
 export async function consent(

@@ -2,6 +2,7 @@ import { Readable } from "node:stream"
 import type { FastifyRequest } from "fastify"
 import { isGone, refusedAsRemoved } from "../../core/lifecycle/remove.ts"
 import { shortCommit } from "../../core/model/ids.ts"
+import { defaultRouter } from "../../core/model/routers.ts"
 import type { Rollout } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
 import { routeName } from "../../core/state/input.ts"
@@ -311,7 +312,7 @@ export function readRouting(parts: ApiParts, app: string): readonly RouteView[] 
     (router?.apps[app]?.routes ?? []).flatMap((route): readonly RouteView[] => {
       const region = regions.find(({ name }) => routeName(app, name) === route.route)
       if (!region) return []
-      const { router: carriedBy = "embedded", mirror: _, skew: _skew, first, hosts, ...rest } = route
+      const { router: carriedBy = defaultRouter, mirror: _, skew: _skew, first, hosts, ...rest } = route
       const listen = router?.listeners[route.route] ?? route.listen
       const pools = route.pools.map((pool) => ({ ...pool, instances: [...pool.instances] }))
       const listed = first && { keys: [...first.keys], pool: first.pool }

@@ -23,7 +23,7 @@ export function addAnalyzeCommands(program: Command): void {
     .action(async (options: AnalyzeOptions) =>
       options.app === undefined
         ? (await import("../../tools/analyze/standalone.ts")).analyze(options)
-        : (await import("../../tools/analyze/on-server.ts")).analyzeOnServer(options.app, options),
+        : (await import("./analyze-on-server.ts")).analyzeOnServer(options.app, options),
     )
   withSettings(
     base(
@@ -41,7 +41,7 @@ export function addAnalyzeCommands(program: Command): void {
     .option("--rollback-hook <name>", "the webhook that rolls back, stored with: immunity webhook set")
     .option("--notify <target>", "such as slack=NAME or mail=ADDRESS (repeatable)", gather)
     .action(async (name: string, options: ProtectOptions) =>
-      (await import("../../tools/analyze/on-server.ts")).protect(name, options),
+      (await import("./analyze-on-server.ts")).protect(name, options),
     )
 }
 

@@ -1,8 +1,8 @@
 import type { Command } from "commander"
 import { exit, Stop } from "../../lib/exit.ts"
+import { line, print } from "../../lib/terminal.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
 import { group } from "../groups.ts"
-import { line, print } from "../print.ts"
 import { appName, base, type Common, client } from "../remote/target.ts"
 import { textOf } from "../remote/text-of.ts"
 

@@ -9,9 +9,9 @@ import { decodeText } from "../../core/model/decode-text.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { treatments } from "../../core/rollout/treatment.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import { line } from "../../lib/terminal.ts"
 import { addInitCommand } from "../../tools/init/command.ts"
 import { conflictsWith, deployedApps } from "../../tools/init/deployed-apps.ts"
-import { line } from "../print.ts"
 
 /** Commands that need no server. */
 export function addConfigCommands(program: Command): void {

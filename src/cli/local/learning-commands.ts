@@ -4,7 +4,7 @@ import { readPolicy } from "../../config/read-policy.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import type { Replayed } from "../../engine/learning/replay.ts"
 import { exit, Stop } from "../../lib/exit.ts"
-import { line, print } from "../print.ts"
+import { line, print } from "../../lib/terminal.ts"
 import { appName, base, type Common, client, split } from "../remote/target.ts"
 import { textOf } from "../remote/text-of.ts"
 

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs"
 import { dirname, join, relative, resolve } from "node:path"
 import type { Added } from "../../api/contract/fields.ts"
-import { line, print } from "../print.ts"
+import { line, print } from "../../lib/terminal.ts"
 import { send } from "./declared.ts"
 import type { Common } from "./target.ts"
 import { textOf } from "./text-of.ts"

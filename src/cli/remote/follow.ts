@@ -1,7 +1,7 @@
 import { durationOf, durationPattern } from "../../api/contract/durations.ts"
 import type { AppView, RolloutSummary, RolloutView } from "../../api/contract/views.ts"
 import { exit, Stop } from "../../lib/exit.ts"
-import { line, print, safe } from "../print.ts"
+import { line, print, safe } from "../../lib/terminal.ts"
 import { tailOfJob } from "./logs.ts"
 import { type Common, client } from "./target.ts"
 

@@ -1,6 +1,6 @@
 import type { Command } from "commander"
 import type { KillSwitchView } from "../../api/contract/views.ts"
-import { line, print } from "../print.ts"
+import { line, print } from "../../lib/terminal.ts"
 import { base, type Common, client } from "./target.ts"
 
 /** Shows the switch that stops every change of every application, on all control planes. */

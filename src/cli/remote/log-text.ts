@@ -1,4 +1,4 @@
-import { safe } from "../print.ts"
+import { safe } from "../../lib/terminal.ts"
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: a terminal reads colours after this one
 const kept = /(\u001b\[[\d;]{0,40}m|\t)/

@@ -1,6 +1,6 @@
 import type { Command } from "commander"
 import type { AppSummary, AppView } from "../../api/contract/views.ts"
-import { line, print } from "../print.ts"
+import { line, print } from "../../lib/terminal.ts"
 import { base, type Common, client } from "./target.ts"
 
 /** Lists the serving releases, a row for each region. */

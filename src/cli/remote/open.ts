@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process"
 import type { Command } from "commander"
-import { line } from "../print.ts"
+import { line } from "../../lib/terminal.ts"
 import { appName, base, type Common, client, split } from "./target.ts"
 
 /** Prints the address of a page and, at a terminal, opens it in the browser. */

@@ -1,7 +1,7 @@
 import type { Previewed } from "../../api/contract/fields.ts"
 import type { AppView, RouteView } from "../../api/contract/views.ts"
 import { exit } from "../../lib/exit.ts"
-import { line, print } from "../print.ts"
+import { line, print } from "../../lib/terminal.ts"
 import { send } from "./declared.ts"
 import { timeoutOf, until } from "./follow.ts"
 import { type Common, client } from "./target.ts"

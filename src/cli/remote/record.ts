@@ -1,7 +1,7 @@
 import type { Command } from "commander"
 import type { RecordView } from "../../api/contract/record-view.ts"
+import { line, print } from "../../lib/terminal.ts"
 import { group } from "../groups.ts"
-import { line, print } from "../print.ts"
 import { appName, base, type Common, client } from "./target.ts"
 
 type Rate = RecordView["metrics"][number]["precision"]

@@ -8,10 +8,10 @@ import {
   type SessionView,
   type WindowSize,
 } from "../../api/contract/session.ts"
+import type { Client } from "../../lib/api-client.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { SerialQueue } from "../../lib/serial-queue.ts"
-import type { Client } from "../client.ts"
-import { safe } from "../print.ts"
+import { safe } from "../../lib/terminal.ts"
 
 const retryMs = 100
 const heartbeatMs = 5_000

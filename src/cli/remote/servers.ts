@@ -1,6 +1,7 @@
 import type { Command } from "commander"
 import type { InstanceView, InvitationView, ServerView } from "../../api/contract/views.ts"
-import { clock, line, print, printInstances } from "../print.ts"
+import { line, print } from "../../lib/terminal.ts"
+import { clock, printInstances } from "../print.ts"
 import { send } from "./declared.ts"
 import { timeoutOf } from "./follow.ts"
 import { base, type Common, client } from "./target.ts"

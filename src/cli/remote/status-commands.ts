@@ -7,9 +7,10 @@ import type {
   RolloutView,
   TimelineEntry,
 } from "../../api/contract/views.ts"
+import { unreachableServer } from "../../lib/api-client.ts"
 import { exit, Stop } from "../../lib/exit.ts"
-import { unreachableServer } from "../client.ts"
-import { headline, line, print, printApp, printInstances, printRollout, printTimeline } from "../print.ts"
+import { line, print } from "../../lib/terminal.ts"
+import { headline, printApp, printInstances, printRollout, printTimeline } from "../print.ts"
 import { addLogs } from "./logs.ts"
 import { addLs } from "./ls.ts"
 import { addOpen } from "./open.ts"

@@ -3,8 +3,8 @@ import { dirname, join } from "node:path"
 import type { Command } from "commander"
 import { parse } from "yaml"
 import { decodeText } from "../../api/contract/decode-text.ts"
+import { Client, serverUrl } from "../../lib/api-client.ts"
 import { exit, Stop } from "../../lib/exit.ts"
-import { Client, serverUrl } from "../client.ts"
 
 /** Options of every command that calls a server. */
 export type Common = { readonly server?: string; readonly json?: boolean }

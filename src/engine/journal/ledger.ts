@@ -8,6 +8,7 @@ import { type Refusal, refuse } from "../../core/state/draft.ts"
 import { emptyApplication } from "../../core/state/empty-application.ts"
 import type { Command, Fact, Input } from "../../core/state/input.ts"
 import { errorText } from "../../lib/error-text.ts"
+import { SerialQueue } from "../../lib/serial-queue.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
 import type { Snapshot } from "../../ports/snapshots.ts"
 import type { Dependencies } from "../dependencies.ts"
@@ -56,7 +57,7 @@ export class Ledger {
   readonly #budget: RollbackBudget
   readonly #callbacks: LedgerCallbacks
   readonly #state: CacheSlot<Application>
-  #turn: Promise<unknown> = Promise.resolve()
+  readonly #queue = new SerialQueue()
 
   constructor(
     app: AppName,
@@ -134,9 +135,7 @@ export class Ledger {
 
   /** Decides on an input and stores the resulting events, one input at a time. */
   apply(input: Input, commandId?: string): Promise<Result> {
-    const next = this.#turn.then(() => this.#apply(input, commandId))
-    this.#turn = next.catch(() => undefined)
-    return next
+    return this.#queue.run(() => this.#apply(input, commandId))
   }
 
   async #apply(input: Input, commandId: string | undefined): Promise<Result> {

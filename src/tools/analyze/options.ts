@@ -1,6 +1,5 @@
 import { check } from "../../api/check.ts"
 import { Settings } from "../../api/contract/commands/external.ts"
-import type { Common } from "../../cli/remote/target.ts"
 import type { AnalysisSettings, AnalysisSpec, Selectors } from "../../core/external/model.ts"
 import { selectorsProblem, settingsProblem } from "../../core/external/settings.ts"
 import { durationOf, durationPattern } from "../../core/model/durations.ts"
@@ -9,8 +8,9 @@ import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { toleranceOf } from "../simulate/simulate.ts"
 
-type SettingsOptions = Common &
-  Partial<Pick<AnalysisSettings, "preset" | "key" | "tenant">> &
+type SettingsOptions = { readonly server?: string; readonly json?: boolean } & Partial<
+  Pick<AnalysisSettings, "preset" | "key" | "tenant">
+> &
   Readonly<Record<"for" | "interval" | "delay" | "warmup" | "tolerateErrors" | "tolerateLatency", string>> & {
     readonly prometheus?: string
   }

@@ -1,9 +1,8 @@
-import { line, print } from "../../cli/print.ts"
-import type { Common } from "../../cli/remote/target.ts"
 import { outcomeLabels } from "../../core/external/describe.ts"
 import type { Outcome } from "../../core/external/model.ts"
 import { type Verdict, verdictLabels } from "../../core/model/verdict.ts"
 import { exit } from "../../lib/exit.ts"
+import { line, print } from "../../lib/terminal.ts"
 
 type Evaluated = {
   readonly intervals: number
@@ -32,7 +31,7 @@ export const reportProgress = ({ intervals, verdicts }: Evaluated, total: number
   )
 
 /** Prints the result and sets the exit code. */
-export function reportResult(options: Common, result: Result): void {
+export function reportResult(options: { readonly json?: boolean }, result: Result): void {
   const { outcome, verdicts } = result
   print(options, result, () => {
     if (outcome !== "no-data")

@@ -1,6 +1,6 @@
 import { clearScreenDown, moveCursor } from "node:readline"
 import type { RolloutSummary } from "../../api/contract/views.ts"
-import { safe } from "../../cli/print.ts"
+import { safe } from "../../lib/terminal.ts"
 
 export const regions = ["sandbox1", "sandbox2", "prod3", "prod4"] as const
 

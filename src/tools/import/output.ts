@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs"
-import { safe } from "../../cli/print.ts"
 import type { ReportLine } from "../../config/report-line.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import { safe } from "../../lib/terminal.ts"
 
 export type OutputOptions = { readonly out?: string; readonly json?: boolean }
 

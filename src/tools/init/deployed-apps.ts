@@ -1,6 +1,6 @@
 import type { AppSummary, AppView } from "../../api/contract/views.ts"
-import { Client, serverUrl } from "../../cli/client.ts"
 import type { Policy } from "../../core/model/policy.ts"
+import { Client, serverUrl } from "../../lib/api-client.ts"
 
 /** The longest wait for a control plane, in milliseconds. */
 const timeout = 2_000

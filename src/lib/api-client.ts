@@ -4,7 +4,6 @@ import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { Readable } from "node:stream"
 import type { ReadableStream } from "node:stream/web"
-import type { Problem } from "../api/contract/views.ts"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
 
@@ -120,6 +119,9 @@ export class Client {
     return response
   }
 }
+
+/** The part of the API's error response that the client uses. */
+type Problem = { readonly detail?: string; readonly code?: string }
 
 function refusal(status: number, problem: Problem | undefined): Stop {
   const message = problem?.detail ?? `the server responded with ${status}; check its log`

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { AppView } from "../../api/contract/views.ts"
-import { line, print, safe } from "../../cli/print.ts"
-import { send } from "../../cli/remote/declared.ts"
-import { client } from "../../cli/remote/target.ts"
 import { exit, Stop } from "../../lib/exit.ts"
-import { type AnalyzeOptions, type ProtectOptions, settingsOf } from "./options.ts"
-import { note, reportProgress, reportResult } from "./report.ts"
+import { line, print, safe } from "../../lib/terminal.ts"
+import { type AnalyzeOptions, type ProtectOptions, settingsOf } from "../../tools/analyze/options.ts"
+import { note, reportProgress, reportResult } from "../../tools/analyze/report.ts"
+import { send } from "../remote/declared.ts"
+import { client } from "../remote/target.ts"
 
 const pollMs = 1_000
 const maxOutageMs = 300_000

@@ -1,6 +1,5 @@
 import { globSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { resolve } from "node:path"
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 import { Summary } from "./test/support/summary.ts"
@@ -33,10 +32,11 @@ const onlyNodeAndGit: Options = {
   setupFiles: ["test/support/restrict-path.ts"],
 }
 
-/** A suite has the machine to itself. Its steps have their own time limits, and it logs its progress as it runs. */
+/** A suite has the machine to itself. Its steps have their own time limits. */
 const alone = (position: number, maxWorkers = 1): Options => ({
   sequence: { groupOrder: 2 + position },
   maxWorkers,
+  setupFiles: ["test/support/user-environment.ts"],
   testTimeout: 0,
   hookTimeout: 0,
 })
@@ -76,7 +76,7 @@ export default defineConfig({
     ],
     setupFiles: ["src/testing/property-seed.ts"],
     // The tests start hundreds of Node processes, which would each compile the same modules.
-    env: { NODE_COMPILE_CACHE: join(tmpdir(), `immunity-compile-cache-${process.getuid?.()}`) },
+    env: { NODE_COMPILE_CACHE: resolve("node_modules/.cache/compiled") },
     expect: { poll: { timeout: 60_000 } },
     testTimeout: 300_000,
     hookTimeout: 600_000,

@@ -21,10 +21,12 @@ beforeAll(async () => {
 })
 
 for (const service of services)
-  it.skipIf(service.needs !== undefined && !existsSync(service.needs)).concurrent(
-    `${service.name} is promoted while it warms up, and rolled back when it stays slow`,
-    () => scenario(service),
-  )
+  it.concurrent(`${service.name} is promoted while it warms up, and stopped when it stays slow`, async ({
+    skip,
+  }) => {
+    skip(service.needs !== undefined && !existsSync(service.needs), `${service.needs} is missing`)
+    await scenario(service)
+  })
 
 async function scenario({ name, run, files, paths, slower }: Service): Promise<void> {
   const [port = 0] = await freePorts(1)

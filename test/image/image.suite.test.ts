@@ -1,4 +1,3 @@
-import assert from "node:assert/strict"
 import { execFile, spawnSync } from "node:child_process"
 import { chmodSync, chownSync, mkdirSync } from "node:fs"
 import { join } from "node:path"
@@ -86,32 +85,31 @@ function hasCompose(): boolean {
   return status === 0 && !stdout.startsWith("1.")
 }
 
-const dir = temporaryFolder("immunity-image")
-const started = await startEngine(join(dir, "engine"))
-const engine = "impossible" in started ? undefined : started
-if ("impossible" in started) {
-  progress(`no container engine can run here: ${started.impossible}`)
-  removeFolder(dir)
-}
+describe("the images take an application through a bad commit", () => {
+  let dir: string
+  let engine: Awaited<ReturnType<typeof startEngine>>
 
-describe.skipIf(!engine)("the images take an application through a bad commit", () => {
   beforeAll(async () => {
-    const { stdout } = await run("node", ["scripts/image.ts", "--engine", engine?.socket ?? ""])
+    dir = temporaryFolder("immunity-image")
+    engine = await startEngine(join(dir, "engine"))
+    if ("impossible" in engine) return
+    const { stdout } = await run("node", ["scripts/image.ts", "--engine", engine.socket])
     progress(stdout.trim())
   })
 
   afterAll(() => {
-    engine?.close()
+    if ("close" in engine) engine.close()
     removeFolder(dir)
   })
 
-  it("in one container", async () => {
-    assert(engine)
+  it("in one container", async ({ skip }) => {
+    if ("impossible" in engine) return skip(engine.impossible)
     progress(JSON.stringify(await alone(engine, dir)))
   })
 
-  it.skipIf(!hasCompose())("in the containers of compose.yaml, with docker-compose 2 or newer", async () => {
-    assert(engine)
+  it("in the containers of compose.yaml", async ({ skip }) => {
+    if ("impossible" in engine) return skip(engine.impossible)
+    skip(!hasCompose(), "there is no docker-compose 2 or newer on this machine")
     progress(JSON.stringify(await composed(engine, dir)))
   })
 })

@@ -127,10 +127,10 @@ async function assertOnFirstScreen(...targets: readonly Locator[]): Promise<void
 }
 
 async function followCanary(): Promise<void> {
-  await click(link(/production.*waiting for approval/), button("Approve"))
+  await click(link(/production.*needs a decision/), button("Approve"))
   await submit()
   await assertOnFirstScreen(
-    page.locator("h1", { hasText: "Canary" }),
+    page.locator("h1", { hasText: "Deploying" }),
     page.getByRole("img", { name: /Traffic split: \w+ (25|50)%/ }),
     page.getByText(/About .* remaining/),
     page.locator("[aria-current=step]"),

@@ -154,8 +154,9 @@ describe("CLI commands", () => {
     )
     expect(sentence).toContain(`the newest commit ${commit.slice(0, 7)} "renames itself" was rejected: `)
     expect(sentence).toContain("immunity.yaml has app: other, but this application is named papi")
-    expect(todo).toContain(
-      "Change it to app: papi, or add the repository again (immunity app add URL --name other)",
+    expect(todo).toContain("Fix immunity.yaml")
+    expect(sentence).toContain(
+      "change it to app: papi, or add the repository again (immunity app add URL --name other)",
     )
     const empty = join(cluster.dir, "nowhere")
     const missing = await run("app", "add", empty, "--name", "nowhere")

@@ -90,13 +90,13 @@ notify:
   const link = `${publicUrl}/a/papi/r/2`
   for (const format of formats) {
     expect(got.get(format), format).toContain(link)
-    expect(got.get(format), format).toMatch(/sandbox ok (>|&gt;) production waiting for approval/)
+    expect(got.get(format), format).toMatch(/sandbox ok (>|&gt;) production needs a decision/)
   }
   const status = await papi.until(
     "the commit status",
     async () => {
       const newest = got.get(`/api/v1/repos/ana/papi/statuses/${commit}`)
-      return newest?.includes("waiting for approval") ? newest : undefined
+      return newest?.includes("needs a decision") ? newest : undefined
     },
     slowMinute,
   )

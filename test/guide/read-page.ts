@@ -30,6 +30,8 @@ export function missingIn(output: string, printed: readonly string[]): readonly 
 const alike = (line: string): string =>
   line
     .trim()
+    // The speed of the machine decides whether a regression is found during the warm-up or after it.
+    .replace(" (during the warm-up)", "")
     .replaceAll(/\s+/g, " ")
     .replaceAll(/\b(?:\d+[dhms])+\b/g, "N")
     .replaceAll(/\b(?=[0-9a-f]*\d)(?=[0-9a-f]*[a-f])[0-9a-f]{7}\b/g, "ID")

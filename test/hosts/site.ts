@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { connectAgent, shutdownAgent } from "../../src/agent/client.ts"
 import type { AppView, InstanceView, InvitationView, ServerView } from "../../src/api/contract/views.ts"
 import { agentFolderMode } from "../../src/installation/folders.ts"
-import { slowMinute, until } from "../../src/testing/wait.ts"
+import { becomesTrue, slowMinute, until } from "../../src/testing/wait.ts"
 import { buildBaseImage } from "../../src/tools/containers/base-image.ts"
 import { type OwnEngine, startEngine } from "../../src/tools/containers/own-engine.ts"
 import { processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
@@ -168,8 +168,7 @@ regions:
       () => undefined,
     )
     for (const engine of this.#engines) engine.close()
-    for (let tries = 0; processesOf(this.dir).length > 0 && tries < 100; tries++)
-      await new Promise((resolve) => setTimeout(resolve, 100))
+    await becomesTrue(() => processesOf(this.dir).length === 0, 60_000)
     const left = processesOf(this.dir)
     for (const { pid } of left) kill(pid)
     if (!keep) removeFolder(this.dir)

@@ -2,6 +2,7 @@ import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_pro
 import { appendFileSync, chownSync, existsSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
+import { until } from "../../src/testing/wait.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 
 const versions = "/usr/lib/postgresql"
@@ -69,13 +70,10 @@ export class PostgresServer {
    */
   async start(): Promise<void> {
     await this.#copy()
-    const deadline = Date.now() + 180_000
-    while (Date.now() < deadline) {
+    await until("PostgreSQL to start", () => {
       if (!this.#child || this.#child.exitCode !== null) this.#child = this.#spawn()
-      if (this.#answers()) return
-      await new Promise((resolve) => setTimeout(resolve, 100))
-    }
-    throw new Error("PostgreSQL did not start within 60 s")
+      return this.#answers()
+    })
   }
 
   async #copy(): Promise<void> {

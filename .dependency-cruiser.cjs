@@ -32,7 +32,7 @@ const layers = {
   "src/main/": [...server, "web/"],
   [terminal]: ["src/lib/", "src/api/contract/"],
   "src/cli/remote/": [terminal, "src/lib/", "src/api/contract/"],
-  "src/tools/": [...server, "src/main/", terminal, "src/cli/remote/"],
+  "src/tools/": [...server, "src/main/"],
   "src/cli/local/": [...server, "src/main/", "src/tools/", terminal, "src/cli/remote/"],
   "src/(main|cli/program)\\.ts": ["src/lib/", "src/cli/"],
   "web/": ["src/api/contract/"],
@@ -40,6 +40,28 @@ const layers = {
   "sim/": [...base, "src/engine/", "src/testing/"],
   "conformance/": ["src/lib/", "src/router/", "src/protocol/", "src/providers/router/haproxy/strict"],
 }
+
+/** The folders of the core. Each may import only those before it; `decide.ts` and its neighbours follow `learning`. */
+const core = [
+  "model/",
+  "answers/",
+  "judge/",
+  "state/",
+  "conditions/",
+  "evolve(/|\\.ts)",
+  "decision/",
+  "releases/",
+  "hooks/",
+  "instances/",
+  "rollout/",
+  "analysis/",
+  "drills/",
+  "operations/",
+  "external/",
+  "learning/",
+  "(?!evolve)[^/]+\\.ts",
+  "status/",
+].map((name) => `src/core/${name}`)
 
 const anchored = (paths) => paths.map((path) => `^${path}`)
 const rule = (name, comment, from, to) => ({ name, comment, severity: "error", from, to })
@@ -54,6 +76,14 @@ module.exports = {
         `${folder} may import only: ${allowed.join(", ")}`,
         { path: `^${folder}`, pathNot: test },
         { path: "^(src|web|sim|conformance|test|bench)/", pathNot: anchored([folder, ...allowed]) },
+      ),
+    ),
+    ...core.map((folder, index) =>
+      rule(
+        `core-order:${folder}`,
+        "A folder of the core may import only the folders before it in the list.",
+        { path: `^${folder}`, pathNot: test },
+        { path: "^src/core/", pathNot: anchored(core.slice(0, index + 1)) },
       ),
     ),
     rule(

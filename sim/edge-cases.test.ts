@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import { isGone } from "../src/core/lifecycle/remove.ts"
+import { isGone } from "../src/core/operations/remove.ts"
 import type { Cluster } from "./cluster.ts"
 import { at, haltProduction, secondAt, tell, world } from "./edge-cases.ts"
 import type { Fired } from "./faults.ts"

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs"
 import { parseArgs } from "node:util"
 import { gunzipSync } from "node:zlib"
 import { parse } from "csv-parse/sync"
-import { leansTowardsWorse } from "../../src/core/rollout/undecided.ts"
+import { leansTowardsWorse } from "../../src/core/analysis/undecided.ts"
 import { analyzeSplit, isAlarm, type Mode, type Recorded } from "./split.ts"
 
 const { values, positionals } = parseArgs({

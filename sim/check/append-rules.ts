@@ -1,9 +1,9 @@
 import { groupOf, outgoing } from "../../src/core/instances/groups.ts"
-import { web } from "../../src/core/instances/process-types.ts"
-import { standstills } from "../../src/core/lifecycle/operator-actions.ts"
+import { lastWeight } from "../../src/core/instances/schedule.ts"
 import { commitOf } from "../../src/core/model/configuration.ts"
-import { type Rollout, terminal } from "../../src/core/rollout/rollout.ts"
-import { lastWeight } from "../../src/core/rollout/schedule.ts"
+import { web } from "../../src/core/state/process-types.ts"
+import { type Rollout, terminal } from "../../src/core/state/rollout.ts"
+import { standstills } from "../../src/core/status/operator-actions.ts"
 import type { Append, StoredEvent } from "../../src/ports/journal.ts"
 import type { World } from "../world.ts"
 import type { RolloutHistory } from "./committed-log.ts"
@@ -305,7 +305,7 @@ export class AppendRules {
         if (event.step > 0 && rollout) this.#passed(rollout, event.step - 1, batch, report)
         return
       case "rollout-succeeded":
-        if (rollout && !rollout.restores) this.#baked(rollout, batch, report)
+        if (rollout && rollout.purpose !== "restore") this.#baked(rollout, batch, report)
         // A stopgap is kept as the only release, also while its instances are being restarted.
         if (event.stopgap && this.#injects("instance-")) return
         if (rollout && this.#routed(stream, rollout) < lastWeight(rollout.schedule) * 100 - 0.01)
@@ -373,7 +373,8 @@ export class AppendRules {
   ): void {
     if (batch.some(({ event, by }) => event.type === "hold-ended" && by !== "immunity")) return
     if (batch.some(({ event }) => event.type === "rollout-succeeded" && event.stopgap)) return
-    if (rollout.lastLook?.decision.rule === "failing-baseline") return this.#replacesFailing(rollout, report)
+    if (rollout.lastEvaluation?.decision.rule === "failing-baseline")
+      return this.#replacesFailing(rollout, report)
     const needed = rollout.policy.regions.find(({ name }) => name === rollout.region)?.bake ?? 0
     const { phase } = rollout
     if (phase.name !== "baking" || phase.window.observed < needed)
@@ -382,12 +383,13 @@ export class AppendRules {
 
   /** No good release with a control is judged worse, whatever the monitoring reports. */
   #checkFalseAlarm(rollout: Rollout, report: (rule: string, what: string) => void): void {
-    const { lastLook, release, from } = rollout
+    const { lastEvaluation, release, from } = rollout
     const harmful = ["instance-crash", "instance-flap", "instance-vanish", "instance-modified"]
     if (this.#world.source.natureOf(release) !== "good" || from === undefined) return
     if (this.#world.scenario.happenings.some(({ kind }) => harmful.includes(kind))) return
-    if (lastLook?.stage !== "shifting" || !lastLook.verdicts.some(({ kind }) => kind === "worse")) return
-    const worse = lastLook.verdicts.find(({ kind }) => kind === "worse")
+    if (lastEvaluation?.stage !== "shifting" || !lastEvaluation.verdicts.some(({ kind }) => kind === "worse"))
+      return
+    const worse = lastEvaluation.verdicts.find(({ kind }) => kind === "worse")
     report("I28", `rollout ${rollout.number} is good but was flagged as a regression: ${worse?.because}`)
   }
 
@@ -411,7 +413,7 @@ export class AppendRules {
     const policy = rollout.policy.regions.find(({ name }) => name === rollout.region)
     if (!rollout.schedule[step]?.analysis || !policy?.compare || rollout.from === undefined) return
     if (batch.some(({ event, by }) => event.type === "hold-ended" && by !== "immunity")) return
-    const look = rollout.lastLook
+    const look = rollout.lastEvaluation
     if (look?.decision.rule === "failing-baseline") return this.#replacesFailing(rollout, report)
     const { phase } = rollout
     if ("window" in phase && phase.window.observed < policy.compare.for)

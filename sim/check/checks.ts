@@ -1,6 +1,6 @@
-import type { Phase } from "../../src/core/rollout/rollout.ts"
 import type { RouteSpec } from "../../src/core/state/effects.ts"
 import type { Command } from "../../src/core/state/input.ts"
+import type { Phase } from "../../src/core/state/rollout.ts"
 import type { Result } from "../../src/engine/journal/ledger.ts"
 import type { Observed } from "../../src/ports/agent.ts"
 import type { Writer } from "../../src/ports/evidence.ts"

@@ -1,8 +1,8 @@
+import { earlierAttempts } from "../../src/core/analysis/measurements.ts"
 import { labelOf } from "../../src/core/conditions/condition.ts"
 import { evolve } from "../../src/core/evolve.ts"
 import { keptUntil } from "../../src/core/instances/kept-pools.ts"
 import { readyCount, wantedCount } from "../../src/core/instances/pool-sizes.ts"
-import { typesOf } from "../../src/core/instances/process-types.ts"
 import {
   observe,
   observeControlBefore,
@@ -13,10 +13,10 @@ import {
 } from "../../src/core/judge/judge.ts"
 import { builtRelease } from "../../src/core/model/configuration.ts"
 import type { Verdict } from "../../src/core/model/verdict.ts"
-import { earlierAttempts } from "../../src/core/rollout/measurements.ts"
-import { terminal } from "../../src/core/rollout/rollout.ts"
 import type { Application, Region } from "../../src/core/state/application.ts"
 import { emptyApplication } from "../../src/core/state/empty-application.ts"
+import { typesOf } from "../../src/core/state/process-types.ts"
+import { terminal } from "../../src/core/state/rollout.ts"
 import type { Cluster } from "../cluster.ts"
 import { commitId } from "../source.ts"
 import { linkHash } from "../store.ts"
@@ -180,7 +180,7 @@ function checkVerdicts(cluster: Cluster, stream: string): void {
   if (tooLate) return
   const state = check.log.state(stream) ?? emptyApplication(stream)
   for (const rollout of Object.values(state.rollouts)) {
-    const look = rollout.lastLook
+    const look = rollout.lastEvaluation
     const policy = rollout.policy.regions.find(({ name }) => name === rollout.region)
     const compared = check.log.past(stream, rollout.number)?.compared
     const bundle = compared === undefined ? undefined : (store.get(compared) as Bundle | undefined)

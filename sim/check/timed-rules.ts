@@ -1,4 +1,4 @@
-import { regionPolicy } from "../../src/core/rollout/rollout.ts"
+import { regionPolicy } from "../../src/core/state/rollout.ts"
 import type { StoredEvent } from "../../src/ports/journal.ts"
 import type { ControlPlane } from "../control-plane.ts"
 import type { World } from "../world.ts"

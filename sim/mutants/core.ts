@@ -1,7 +1,7 @@
 import { type Mutant, mutantsOf } from "./mutant.ts"
 
 export const coreMutants: readonly Mutant[] = [
-  ...mutantsOf("src/core/rollout/commands.ts", {
+  ...mutantsOf("src/core/operations/rollout-commands.ts", {
     "what is paused cannot be resumed": [
       "    if (!draft.state.paused && !draft.state.ahead)\n",
       "    if (!draft.state.ahead)\n",
@@ -32,7 +32,7 @@ export const coreMutants: readonly Mutant[] = [
       { needs: ['"gate":true'] },
     ],
   }),
-  ...mutantsOf("src/core/releases/restore-destination.ts", {
+  ...mutantsOf("src/core/operations/restore-destination.ts", {
     "a rollback keeps values that wait at a gate": [
       "keepConfig ? withServingConfiguration(draft, region, stored, selected) : stored",
       "keepConfig ? selected : stored",
@@ -74,8 +74,8 @@ export const coreMutants: readonly Mutant[] = [
       { equivalent: "the pool that a rollout came from is stable or kept for as long as it may go back" },
     ],
     "a rollback is rolled back": [
-      '  if (phase.name === "aborting" || phase.name === "rolling-back") return\n  if (rollout.bisects)',
-      "  if (rollout.bisects)",
+      '  if (phase.name === "aborting" || phase.name === "rolling-back") return\n  if (rollout.purpose === "bisect")',
+      '  if (rollout.purpose === "bisect")',
       { equivalent: "whoever calls it has looked at the phase" },
     ],
   }),
@@ -91,7 +91,7 @@ export const coreMutants: readonly Mutant[] = [
       { needs: ['"halt"'], scenario: "a person halts a step" },
     ],
   }),
-  ...mutantsOf("src/core/rollout/traffic.ts", {
+  ...mutantsOf("src/core/instances/traffic.ts", {
     "a hold at zero keeps its share": [
       'if (phase.name === "holding" && phase.hold.weight === "zero") return 0',
       "",
@@ -145,7 +145,7 @@ export const coreMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/rollout/advance.ts", {
     "a skipped mirroring is said again and again while locked": [
-      '    if (blockerOf(draft.state, rollout, draft.at)) return\n    draft.conclude(\n      { type: "mirroring-skipped"',
+      '    if (blockerOf(draft, "advance", rollout)) return\n    draft.conclude(\n      { type: "mirroring-skipped"',
       '    draft.conclude(\n      { type: "mirroring-skipped"',
       {
         needs: ['"mirror":true', '"order":"lock"'],
@@ -153,7 +153,7 @@ export const coreMutants: readonly Mutant[] = [
       },
     ],
     "a lock does not stop a raise": [
-      "if (!step || blockerOf(draft.state, rollout, draft.at)) return",
+      'if (!step || blockerOf(draft, "advance", rollout)) return',
       "if (!step) return",
     ],
     "tests are not waited for": [
@@ -204,9 +204,12 @@ export const coreMutants: readonly Mutant[] = [
       "  if (gate && !rollout.approval) {",
       "  if (gate && !rollout.approval && draft.at >= gate.expiresAt) {",
     ],
-    "a lock does not stop a start": ["|| blockerOf(draft.state, rollout, draft.at)) return", ") return"],
+    "a lock does not stop a start": [
+      'blockerOf(draft, "start", rollout)',
+      "draft.limits.killed || draft.limits.nothingNew",
+    ],
     "what was quarantined meanwhile starts all the same": [
-      "if (release && !rollout.restores && blockOf(draft.state, release)) {",
+      'if (release && rollout.purpose !== "restore" && blockOf(draft.state, release)) {',
       "if (release && false) {",
       {
         needs: ['"secondRegion":true', '"errors"'],
@@ -214,21 +217,13 @@ export const coreMutants: readonly Mutant[] = [
       },
     ],
   }),
-  ...mutantsOf("src/core/rollout/blockers.ts", {
-    "a lock stops nothing": [
-      'if (lock) return { why: "locked"',
-      'if (lock && !lock) return { why: "locked"',
-      { needs: ['"order":"lock"'] },
-    ],
-    "a pause stops nothing": [
-      "  if (app.paused)\n",
-      "  if (app.paused && !app.paused)\n",
-      { needs: ['"order":"pause"'] },
-    ],
+  ...mutantsOf("src/core/conditions/blockers.ts", {
+    "a lock stops nothing": ["return lock && {", "return lock && !lock && {", { needs: ['"order":"lock"'] }],
+    "a pause stops nothing": ["=> paused && {", "=> paused && !paused && {", { needs: ['"order":"pause"'] }],
     "a freeze stops nothing": ["if (until !== undefined)", "if (until === 0)"],
   }),
-  ...mutantsOf("src/core/rollout/analysis.ts", {
-    "the window is always full": ["fact.observed >= needed * (1 + window.extensions)", "fact.observed >= 0"],
+  ...mutantsOf("src/core/analysis/check.ts", {
+    "the window is always full": ["fact.observed >= requiredTime(", "fact.observed >= 0 * requiredTime("],
   }),
   ...mutantsOf("src/core/decision/default-table.ts", {
     "missing data passes": [
@@ -256,7 +251,7 @@ export const coreMutants: readonly Mutant[] = [
       { needs: ['"errors"', '"bursts":[]'] },
     ],
   }),
-  ...mutantsOf("src/core/releases/promotion.ts", {
+  ...mutantsOf("src/core/operations/promotion.ts", {
     "the oldest commit wins": [
       "const newest = waiting.findLast(canBeBuilt)",
       "const newest = waiting.find(canBeBuilt)",
@@ -356,14 +351,14 @@ export const coreMutants: readonly Mutant[] = [
     ],
     "one instance too many": ["wanted - good.length,", "wanted + 1 - good.length,"],
   }),
-  ...mutantsOf("src/core/releases/evolve-releases.ts", {
+  ...mutantsOf("src/core/evolve/evolve-releases.ts", {
     "a selected release keeps its old rank": [
       "order, selected: true",
       "selected: true",
       { needs: ['"order":"hotfix"'] },
     ],
   }),
-  ...mutantsOf("src/core/instances/process-types.ts", {
+  ...mutantsOf("src/core/state/process-types.ts", {
     "a release drops the scaled size": [
       "if (!serving?.scale) return",
       "if (serving !== null) return",

@@ -1,6 +1,6 @@
-import type { Rollout } from "../../src/core/rollout/rollout.ts"
 import type { Application, Region } from "../../src/core/state/application.ts"
 import type { Command } from "../../src/core/state/input.ts"
+import type { Rollout } from "../../src/core/state/rollout.ts"
 import type { Cluster } from "../cluster.ts"
 import type { Faults } from "../faults.ts"
 import type { SimInstance } from "../instance.ts"

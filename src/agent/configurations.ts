@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto"
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
 import { join } from "node:path"
-import { type ConfigurationPayload, payloadFor } from "../core/model/configuration-payload.ts"
+import { type ConfigurationPayload, payloadFor } from "../core/state/configuration-payload.ts"
 import type { InstanceSpec } from "../core/state/effects.ts"
 import { readJson, writeAtomically } from "../lib/atomic-file.ts"
 import { SerialQueue } from "../lib/serial-queue.ts"

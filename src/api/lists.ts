@@ -1,6 +1,6 @@
 import { isProblem, ofKind } from "../core/conditions/condition.ts"
-import { isGone } from "../core/lifecycle/remove.ts"
 import { shortCommit } from "../core/model/ids.ts"
+import { isGone } from "../core/operations/remove.ts"
 import type { Application } from "../core/state/application.ts"
 import { placesOf } from "../core/state/places.ts"
 import { crashLoopOf } from "../core/status/crash-loops.ts"

@@ -1,7 +1,7 @@
 import { evolve } from "../core/evolve.ts"
-import { type Rollout, terminal } from "../core/rollout/rollout.ts"
 import type { Application } from "../core/state/application.ts"
 import { emptyApplication } from "../core/state/empty-application.ts"
+import { type Rollout, terminal } from "../core/state/rollout.ts"
 import { type ComparisonLine, exportComparison, hasIntervals } from "../engine/analysis/comparison-export.ts"
 import type { ApiParts } from "./parts.ts"
 

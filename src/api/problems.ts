@@ -1,4 +1,4 @@
-import type { Refusal } from "../core/state/draft.ts"
+import type { Refusal } from "../core/evolve/draft.ts"
 
 /** The documentation of one problem code. */
 type ProblemDescription = {

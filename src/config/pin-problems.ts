@@ -1,7 +1,7 @@
 import { autonomyFor } from "../core/decision/autonomy.ts"
 import { decideAction } from "../core/decision/decide-action.ts"
+import { scheduleFor } from "../core/instances/schedule.ts"
 import type { Policy, RegionPolicy } from "../core/model/policy.ts"
-import { scheduleFor } from "../core/rollout/schedule.ts"
 import { actions, requiresAnalysis } from "./pins.ts"
 import type { File, Pins } from "./schema.ts"
 import { testNames } from "./tests.ts"

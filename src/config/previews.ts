@@ -1,6 +1,6 @@
 import { type Static, Type } from "typebox"
 import type { Policy } from "../core/model/policy.ts"
-import { usualPreviews } from "../core/releases/preview.ts"
+import { usualPreviews } from "../core/operations/preview.ts"
 import { durationOf } from "./units.ts"
 import { duration, maybe, strict } from "./values.ts"
 

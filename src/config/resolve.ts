@@ -1,3 +1,4 @@
+import { ladder } from "../core/analysis/ramp.ts"
 import { defaultTable } from "../core/decision/default-table.ts"
 import { healthyWhileRunning } from "../core/instances/instance-spec.ts"
 import type {
@@ -10,7 +11,6 @@ import type {
   RegionPolicy,
   StickyPolicy,
 } from "../core/model/policy.ts"
-import { ladder } from "../core/rollout/ramp.ts"
 import { renameKey } from "./aliases.ts"
 import { autoscaleOf } from "./autoscale.ts"
 import { awsPlatform, usesAws, withLoadBalancerDelay } from "./aws.ts"

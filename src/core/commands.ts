@@ -1,25 +1,26 @@
+import { blockerOf } from "./conditions/blockers.ts"
 import { requestDrill } from "./drills/drill.ts"
+import { type Draft, type Refusal, refuse } from "./evolve/draft.ts"
 import { protect, startAnalysis } from "./external/analyses.ts"
 import { requestRollback } from "./external/rollback.ts"
-import { scale } from "./instances/scale.ts"
 import { changeAutomation, reportIncident } from "./learning/commands.ts"
-import { endMaintenance, startMaintenance } from "./lifecycle/maintenance.ts"
-import { notYetGone, refusedAsRemoved, removeApp, removeRegion } from "./lifecycle/remove.ts"
-import { refusedAsBehind } from "./lifecycle/stale-journal.ts"
 import { most } from "./model/most.ts"
 import type { Duration } from "./model/time.ts"
 import { unreachable } from "./model/unreachable.ts"
-import { acceptAnswers, withdrawAnswers } from "./releases/accept-answers.ts"
-import { requestBisection } from "./releases/bisect.ts"
-import { configure, restoreConfiguration } from "./releases/configure.ts"
-import { deploy } from "./releases/deploy.ts"
-import { releaseImage } from "./releases/release-image.ts"
-import { rollbackApp, rollbackRollout } from "./releases/restore.ts"
-import { approve, haltRollout, reject, resume, retry, withRollout } from "./rollout/commands.ts"
+import { acceptAnswers, withdrawAnswers } from "./operations/accept-answers.ts"
+import { requestBisection } from "./operations/bisect.ts"
+import { configure, restoreConfiguration } from "./operations/configure.ts"
+import { deploy } from "./operations/deploy.ts"
+import { endMaintenance, startMaintenance } from "./operations/maintenance.ts"
+import { releaseImage } from "./operations/release-image.ts"
+import { notYetGone, refusedAsRemoved, removeApp, removeRegion } from "./operations/remove.ts"
+import { rollbackApp, rollbackRollout } from "./operations/restore.ts"
+import { approve, haltRollout, reject, resume, retry, withRollout } from "./operations/rollout-commands.ts"
+import { startRun } from "./operations/runs.ts"
+import { scale } from "./operations/scale.ts"
+import { refusedAsBehind } from "./operations/stale-journal.ts"
 import { closeOlderPools, currentCommits } from "./rollout/reachable-pools.ts"
-import { startRun } from "./runs/runs.ts"
 import { type Source, sameSource } from "./state/application.ts"
-import { type Draft, type Refusal, refuse } from "./state/draft.ts"
 import type { Command } from "./state/input.ts"
 
 /** Executes an operator's command, or returns a refusal and changes nothing. */
@@ -27,15 +28,8 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
   if ("reason" in command && command.type !== "deploy" && command.reason.trim() === "") {
     return refuse("reason-missing", `${command.type} needs a reason for the audit log: add --reason`)
   }
-  const letsItCount = draft.state.ahead && command.type === "resume" && command.rollout === undefined
-  const behind = letsItCount ? undefined : refusedAsBehind(draft.state)
-  if (behind) return behind
-  if (command.type !== "add-app" && command.type !== "protect" && !letsItCount) {
-    const removed = refusedAsRemoved(draft.state)
-    if (removed) return removed
-  }
-  const startsSomething = ["deploy", "release-image", "approve", "retry"].includes(command.type)
-  if (startsSomething && draft.limits.nothingNew) return refuse("no-room", draft.limits.nothingNew)
+  const refusal = refusalByState(draft, command)
+  if (refusal) return refusal
   switch (command.type) {
     case "add-app":
       return addApp(draft, command.source)
@@ -119,6 +113,17 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
     default:
       return unreachable(command)
   }
+}
+
+/** A stale journal accepts only the command that resumes it, and a removed application only a new registration. */
+function refusalByState(draft: Draft, command: Command): Refusal | undefined {
+  const { state } = draft
+  if (state.ahead)
+    return command.type === "resume" && command.rollout === undefined ? undefined : refusedAsBehind(state)
+  if (command.type === "add-app" || command.type === "protect") return undefined
+  const asksForRollout = ["deploy", "release-image", "approve", "retry"].includes(command.type)
+  const blocker = asksForRollout ? blockerOf(draft, "request") : undefined
+  return refusedAsRemoved(state) ?? (blocker && refuse("no-room", blocker.because))
 }
 
 /** The source may be corrected until its first commit is read. */

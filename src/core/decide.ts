@@ -1,10 +1,11 @@
 import { handleCommand } from "./commands.ts"
+import { Draft, type Refusal } from "./evolve/draft.ts"
 import { handleFact } from "./facts.ts"
 import { settle } from "./settle.ts"
 import type { Application } from "./state/application.ts"
-import { Draft, type Limits, type Refusal } from "./state/draft.ts"
 import type { Recorded } from "./state/events.ts"
 import type { Command, Fact, Input } from "./state/input.ts"
+import type { Limits } from "./state/limits.ts"
 
 /** The result of an input: events to store together, or a refusal that changes nothing. */
 export type Decided = { readonly events: readonly Recorded[] } | { readonly refused: Refusal }

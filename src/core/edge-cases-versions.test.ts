@@ -282,7 +282,7 @@ describe("versions and intents", () => {
     })
     const { world, rollout } = atProd3(dry)
     world.look([worse])
-    expect(rollout().lastLook?.decision).toMatchObject({ action: "rollback", autonomy: "dry-run" })
+    expect(rollout().lastEvaluation?.decision).toMatchObject({ action: "rollback", autonomy: "dry-run" })
     world.push("c3", papiPolicy())
     world.turns(50)
     world.look([ok])

@@ -1,18 +1,10 @@
-import { spend } from "./decision/false-alarms.ts"
-import { evolveDrill } from "./drills/evolve-drill.ts"
-import { failuresAfter } from "./drills/rehearsed.ts"
-import { evolveExternal } from "./external/evolve-external.ts"
-import { evolveHooks } from "./hooks/evolve-hooks.ts"
-import { metered } from "./instances/cost.ts"
-import { evolveGroups } from "./instances/evolve-groups.ts"
-import { crashed, scaled } from "./instances/evolve-pools.ts"
-import { added, cleared, removed } from "./lifecycle/evolve-removal.ts"
-import { carriedOn } from "./lifecycle/evolve-stale-journal.ts"
-import type { RolloutNumber } from "./model/ids.ts"
-import type { Instant } from "./model/time.ts"
-import { unreachable } from "./model/unreachable.ts"
-import { defaultAlpha } from "./model/verdict.ts"
-import { evolveBisection } from "./releases/bisection.ts"
+import { evolveBisection } from "./evolve/bisection.ts"
+import { metered } from "./evolve/cost.ts"
+import { evolveDrill } from "./evolve/evolve-drill.ts"
+import { evolveExternal } from "./evolve/evolve-external.ts"
+import { evolveGroups } from "./evolve/evolve-groups.ts"
+import { evolveHooks } from "./evolve/evolve-hooks.ts"
+import { crashed, scaled } from "./evolve/evolve-pools.ts"
 import {
   built,
   commitOf,
@@ -27,15 +19,23 @@ import {
   released,
   selected,
   withCommit,
-} from "./releases/evolve-releases.ts"
-import { evolveRollout } from "./rollout/evolve-rollout.ts"
-import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
-import { runEnded } from "./runs/evolve-runs.ts"
+} from "./evolve/evolve-releases.ts"
+import { added, cleared, removed } from "./evolve/evolve-removal.ts"
+import { evolveRollout } from "./evolve/evolve-rollout.ts"
+import { runEnded } from "./evolve/evolve-runs.ts"
+import { carriedOn } from "./evolve/evolve-stale-journal.ts"
+import { forgetOld } from "./evolve/forget.ts"
+import { failuresAfter } from "./evolve/rehearsed.ts"
+import { inInstance, inRegion, inRelease } from "./evolve/update.ts"
+import { spend } from "./model/false-alarms.ts"
+import type { RolloutNumber } from "./model/ids.ts"
+import type { Instant } from "./model/time.ts"
+import { unreachable } from "./model/unreachable.ts"
+import { defaultAlpha } from "./model/verdict.ts"
 import type { Application, Region } from "./state/application.ts"
 import type { Recorded } from "./state/events.ts"
-import { forgetOld } from "./state/forget.ts"
 import { runningIn } from "./state/places.ts"
-import { inInstance, inRegion, inRelease } from "./state/update.ts"
+import { type Rollout, regionPolicy, terminal } from "./state/rollout.ts"
 
 /** The state after an event. Total: it never refuses and decides nothing. */
 export const evolve = (app: Application, recorded: Recorded): Application =>
@@ -360,15 +360,14 @@ function queued(
     endedAt: undefined,
     phase: { name: "queued", since: at, gate: event.gate },
     hadTraffic: false,
-    ...(event.major ? { major: event.major } : {}),
-    ...(event.bisects ? { bisects: true } : {}),
-    ...(event.migrations ? { migrations: event.migrations } : {}),
-    ...(event.restores === undefined ? {} : { restores: event.restores }),
+    ...(event.restores === undefined
+      ? { purpose: event.bisects ? "bisect" : "deploy", major: event.major, migrations: event.migrations }
+      : { purpose: "restore", origin: event.restores }),
     ...(event.scale ? { scale: event.scale } : {}),
     approval: undefined,
     crashes: 0,
-    looks: 0,
-    lastLook: undefined,
+    evaluations: 0,
+    lastEvaluation: undefined,
   }
   const next = {
     ...app,
@@ -403,7 +402,7 @@ function started(app: Application, number: RolloutNumber, at: Instant): Applicat
 /** A comparison can raise a false alarm on both mirrored and live traffic. */
 function comparisonCounted(app: Application, rollout: Rollout, at: Instant): Application {
   const { compare, mirror } = regionPolicy(rollout)
-  if (!compare || rollout.from === undefined || rollout.restores) return app
+  if (!compare || rollout.from === undefined || rollout.purpose === "restore") return app
   const expected = (rollout.alpha ?? defaultAlpha) * (mirror ? 2 : 1)
   return { ...app, falseAlarms: spend(app.falseAlarms, expected, at) }
 }
@@ -440,7 +439,10 @@ function succeeded(app: Application, number: RolloutNumber): Application {
     policy: regionPolicy(rollout),
     kept: [region.stable, ...region.kept]
       .filter((pool): pool is RolloutNumber => pool !== undefined && pool !== number)
-      .slice(0, rollout.restores || rollout.strategy === "recreate" ? 0 : rollout.policy.run.keep),
+      .slice(
+        0,
+        rollout.purpose === "restore" || rollout.strategy === "recreate" ? 0 : rollout.policy.run.keep,
+      ),
   }))
 }
 

@@ -4,13 +4,13 @@ import type { CoreWorld } from "../testing/core-world.ts"
 import { randomSteps, runSteps } from "../testing/random-core-steps.ts"
 import { decide } from "./decide.ts"
 import { evolve } from "./evolve.ts"
-import { web } from "./instances/process-types.ts"
-import { isBackingOff } from "./instances/restarts.ts"
 import { pinnedArtifacts } from "./releases/artifact-retention.ts"
-import { terminal } from "./rollout/rollout.ts"
 import type { Application } from "./state/application.ts"
 import { emptyApplication } from "./state/empty-application.ts"
 import { placesOf } from "./state/places.ts"
+import { web } from "./state/process-types.ts"
+import { isBackingOff } from "./state/restarts.ts"
+import { terminal } from "./state/rollout.ts"
 
 /** Checks the invariants after every act. */
 function check(world: CoreWorld): void {
@@ -116,7 +116,7 @@ describe("after any events in any order", () => {
           if (event.type === "unlocked") locks--
           // An application that is added again begins without the locks of its past.
           if (event.type === "app-removed") locks = 0
-          const isTried = "rollout" in event && world.state.rollouts[event.rollout ?? 0]?.bisects
+          const isTried = "rollout" in event && world.state.rollouts[event.rollout ?? 0]?.purpose === "bisect"
           if (event.type === "rollout-started" && !isTried) expect(locks, "started while locked").toBe(0)
           if (event.type === "abort-started" && event.then === "rolled-back") {
             const together = world.events.filter((other) => other.at === at).map((other) => other.event.type)

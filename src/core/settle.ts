@@ -1,27 +1,27 @@
+import { blockerOf } from "./conditions/blockers.ts"
 import { rehearse } from "./drills/drill.ts"
 import { planFailures } from "./drills/planned-failures.ts"
+import type { Draft } from "./evolve/draft.ts"
 import { hooksAfter } from "./hooks/hooks.ts"
 import { hasCapacity } from "./instances/capacity.ts"
 import { endCostlyPools } from "./instances/cost-budget.ts"
 import { keepInstances } from "./instances/instances.ts"
 import { expireKeptPools } from "./instances/kept-pools.ts"
-import { followMaintenance } from "./lifecycle/maintenance.ts"
-import { finishRemoval } from "./lifecycle/remove.ts"
-import { bisect } from "./releases/bisect.ts"
+import { bisect } from "./operations/bisect.ts"
+import { endPreview } from "./operations/preview.ts"
+import { chooseCommit, queueRollouts } from "./operations/promotion.ts"
+import { finishRemoval } from "./operations/remove.ts"
+import { beginRestore } from "./operations/restore.ts"
 import { mayContract, reportContractWait } from "./releases/migrations.ts"
-import { endPreview } from "./releases/preview.ts"
-import { chooseCommit, queueRollouts } from "./releases/promotion.ts"
-import { beginRestore } from "./releases/restore.ts"
-import { blockOf } from "./releases/soundness.ts"
 import { progress, startProvisioning } from "./rollout/advance.ts"
-import { blockerOf } from "./rollout/blockers.ts"
+import { followMaintenance } from "./rollout/maintenance.ts"
 import { cancelBlockedRecreate, mayRecreate } from "./rollout/recreate.ts"
-import { type Rollout, regionPolicy } from "./rollout/rollout.ts"
 import { leaveWithdrawn } from "./rollout/supersede.ts"
 import { watchWorkers } from "./rollout/workers.ts"
 import type { Region } from "./state/application.ts"
-import type { Draft } from "./state/draft.ts"
 import { activeIn } from "./state/places.ts"
+import { type Rollout, regionPolicy } from "./state/rollout.ts"
+import { blockOf } from "./state/soundness.ts"
 
 /** More rounds than any real state needs; past this, a loop between rules is reported as an error. */
 const enoughRounds = 200
@@ -74,7 +74,7 @@ export function settle(draft: Draft): void {
 function gates(draft: Draft, rollout: Rollout, region: Region): void {
   if (rollout.phase.name !== "queued") return
   const { gate } = rollout.phase
-  if (!rollout.restores && draft.state.releases[rollout.release]?.reverted) {
+  if (rollout.purpose !== "restore" && draft.state.releases[rollout.release]?.reverted) {
     const because = "its configuration was reverted"
     return draft.conclude({ type: "rollout-cancelled", rollout: rollout.number, because }, because)
   }
@@ -88,10 +88,9 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
     }
     return
   }
-  if (draft.limits.nothingNew && !rollout.restores) return
-  if (draft.limits.killed || blockerOf(draft.state, rollout, draft.at)) return
+  if (blockerOf(draft, "start", rollout)) return
   const release = draft.state.releases[rollout.release]
-  if (release && !rollout.restores && blockOf(draft.state, release)) {
+  if (release && rollout.purpose !== "restore" && blockOf(draft.state, release)) {
     draft.conclude(
       { type: "rollout-cancelled", rollout: rollout.number, because: "its release is quarantined" },
       "its release failed in another region",

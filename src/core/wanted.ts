@@ -1,3 +1,4 @@
+import { measurements } from "./analysis/measurements.ts"
 import { drillDeadline } from "./drills/drill.ts"
 import { hookEffects } from "./hooks/hook-effects.ts"
 import { hookTimes } from "./hooks/hooks.ts"
@@ -7,26 +8,21 @@ import { groupOf } from "./instances/groups.ts"
 import { instanceSpec, runPolicyOf } from "./instances/instance-spec.ts"
 import { replacementPause } from "./instances/instances.ts"
 import { keptUntil } from "./instances/kept-pools.ts"
-import { typeOf, web } from "./instances/process-types.ts"
-import { restartAt } from "./instances/restarts.ts"
+import { poolHealth, routeHealth } from "./instances/route-health.ts"
 import { isLeft } from "./instances/servers.ts"
-import { maintenancePage } from "./lifecycle/maintenance-page.ts"
+import { isLeaving, routedInstances, targetWeights, trafficStep } from "./instances/traffic.ts"
 import { freezeChanges } from "./model/freeze.ts"
 import { originOf } from "./model/origin.ts"
 import type { RunPolicy, TestPolicy } from "./model/policy.ts"
 import { defaultRouter, featuresOf, isPlatformRouter } from "./model/routers.ts"
 import type { Instant } from "./model/time.ts"
+import { maintenancePage } from "./operations/maintenance-page.ts"
+import { previewEnd } from "./operations/preview.ts"
+import { runEffects } from "./operations/runs.ts"
 import { buildVariables, testVariables } from "./releases/job-variables.ts"
 import { contractWait } from "./releases/migrations.ts"
-import { previewEnd } from "./releases/preview.ts"
-import { underway } from "./rollout/evolve-rollout.ts"
-import { measurements } from "./rollout/measurements.ts"
 import { cookieKeyOf, reachablePools } from "./rollout/reachable-pools.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
-import { type Rollout, regionPolicy, terminal } from "./rollout/rollout.ts"
-import { isLeaving, routedInstances, targetWeights, trafficStep } from "./rollout/traffic.ts"
-import { poolHealth, routeHealth } from "./route-health.ts"
-import { runEffects } from "./runs/runs.ts"
 import type { Application, Instance, Region, Release } from "./state/application.ts"
 import type {
   Effect,
@@ -39,6 +35,9 @@ import type {
 } from "./state/effects.ts"
 import { poolName, previewName, routeName } from "./state/input.ts"
 import { activeIn, placesOf, webInstances } from "./state/places.ts"
+import { typeOf, web } from "./state/process-types.ts"
+import { restartAt } from "./state/restarts.ts"
+import { type Rollout, regionPolicy, terminal, underway } from "./state/rollout.ts"
 
 /**
  * The effects that follow from the state alone, so that a lost order is wanted again. `known`: the effects of
@@ -256,7 +255,8 @@ function handoverOf(
   const latest = activeIn(app, region) ?? serving
   const hasGap = latest.strategy === "recreate" || serving.strategy === "recreate"
   // A rollback must move the traffic at once.
-  const warmup = latest.restores || isLeaving(latest) ? 0 : (regionPolicy(latest).compare?.warmup ?? 0)
+  const warmup =
+    latest.purpose === "restore" || isLeaving(latest) ? 0 : (regionPolicy(latest).compare?.warmup ?? 0)
   return {
     drainStreams: latest.policy.run.drain,
     ...(hasGap ? { waitForPool: longestGap } : {}),

@@ -1,7 +1,7 @@
 import { runningAnalysis } from "../core/external/analyses.ts"
 import { lockedAnalysis } from "../core/external/rollback.ts"
 import type { Instant } from "../core/model/time.ts"
-import { activeRuns } from "../core/runs/runs.ts"
+import { activeRuns } from "../core/operations/runs.ts"
 import type { Application } from "../core/state/application.ts"
 
 /** Frequently needed facts of an application, cached so that its state need not be unpacked for them. */

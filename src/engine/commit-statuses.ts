@@ -1,9 +1,9 @@
 import { evolve } from "../core/evolve.ts"
 import { commitOf } from "../core/model/configuration.ts"
 import type { RolloutNumber } from "../core/model/ids.ts"
-import { type Rollout, regionPolicy, terminal } from "../core/rollout/rollout.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Recorded } from "../core/state/events.ts"
+import { type Rollout, regionPolicy, terminal } from "../core/state/rollout.ts"
 import type { CommitStatus, DeploymentStatus } from "../ports/commit-status.ts"
 import { wordFor } from "./describe-pipeline.ts"
 
@@ -47,7 +47,8 @@ function statusesOfRollouts(app: Application, events: readonly Recorded[]): read
   const after = events.reduce(evolve, app)
   return [...last].flatMap(([number, recorded]) => {
     const [before, rollout] = [app.rollouts[number], after.rollouts[number]]
-    if (!rollout || rollout.bisects || (before && wordFor(before) === wordFor(rollout))) return []
+    if (!rollout || rollout.purpose === "bisect" || (before && wordFor(before) === wordFor(rollout)))
+      return []
     const status = {
       commit: commitOf(rollout.release),
       context: `immunity/${app.app}/${rollout.region}`,

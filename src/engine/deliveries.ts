@@ -74,7 +74,7 @@ function ofRollout(
   steps: (region: string) => readonly Delivery[],
 ): readonly Delivery[] {
   const rollout = app.rollouts[number]
-  return rollout?.startedAt === undefined || rollout.bisects ? [] : steps(rollout.region)
+  return rollout?.startedAt === undefined || rollout.purpose === "bisect" ? [] : steps(rollout.region)
 }
 
 /** The artifact that a region's users have after a success or a rollback. */

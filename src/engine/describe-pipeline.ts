@@ -1,6 +1,6 @@
 import type { ReleaseId } from "../core/model/ids.ts"
-import type { Rollout } from "../core/rollout/rollout.ts"
 import type { Application } from "../core/state/application.ts"
+import type { Rollout } from "../core/state/rollout.ts"
 import { rolloutState } from "../core/status/rollout-state.ts"
 
 /**
@@ -9,7 +9,7 @@ import { rolloutState } from "../core/status/rollout-state.ts"
  */
 export function describePipeline(app: Application, release?: ReleaseId): string {
   const rollouts = Object.values(app.rollouts).filter(
-    (rollout) => !rollout.bisects && (release === undefined || rollout.release === release),
+    (rollout) => rollout.purpose !== "bisect" && (release === undefined || rollout.release === release),
   )
   return app.regions
     .map(({ name }) => {

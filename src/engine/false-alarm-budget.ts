@@ -1,4 +1,4 @@
-import { allowance, defaultFalseAlarms, spentAt } from "../core/decision/false-alarms.ts"
+import { allowance, defaultFalseAlarms, spentAt } from "../core/model/false-alarms.ts"
 import type { AppName } from "../core/model/ids.ts"
 import type { Instant } from "../core/model/time.ts"
 import { defaultAlpha } from "../core/model/verdict.ts"

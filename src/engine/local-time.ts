@@ -1,5 +1,5 @@
 import type { Instant } from "../core/model/time.ts"
-import type { LocalTime } from "../core/state/draft.ts"
+import type { LocalTime } from "../core/state/limits.ts"
 
 const days = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"]
 const clocks = new Map<string, Intl.DateTimeFormat>()

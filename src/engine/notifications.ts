@@ -3,9 +3,9 @@ import { evolve } from "../core/evolve.ts"
 import { describeExternal } from "../core/external/describe.ts"
 import { type AppName, type ReleaseId, type RolloutNumber, shortCommit } from "../core/model/ids.ts"
 import { forges, type NotifyPolicy } from "../core/model/policy.ts"
-import { headRelease, newestRelease } from "../core/releases/newest-release.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
+import { headRelease, newestRelease } from "../core/state/newest-release.ts"
 import { joinSentences } from "../core/status/finding.ts"
 import { holdName } from "../core/status/rollout-state.ts"
 import { needsAttention, statusOf } from "../core/status/status.ts"
@@ -96,7 +96,7 @@ function newestPolicy(app: Application): readonly NotifyPolicy[] {
 
 /** Bisection trials send no notifications; only the result does. */
 const isTried = (app: Application, event: Event): boolean =>
-  "rollout" in event && event.rollout !== undefined && app.rollouts[event.rollout]?.bisects === true
+  "rollout" in event && event.rollout !== undefined && app.rollouts[event.rollout]?.purpose === "bisect"
 
 function topicOf(event: Event): Topic | undefined {
   switch (event.type) {

@@ -1,8 +1,8 @@
 import type { CommitId } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
-import { newestCommit } from "../core/releases/soundness.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Input } from "../core/state/input.ts"
+import { newestCommit } from "../core/state/soundness.ts"
 import type { Dependencies } from "./dependencies.ts"
 import { policyReader } from "./read-policy-of.ts"
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest"
+import { allowedShare, ladder } from "../core/analysis/ramp.ts"
 import { binomial, chanceFrom, errors, requests, second } from "../core/judge/fixtures.ts"
 import { type JudgeState, observe, observeWarmUp, startJudge, verdicts } from "../core/judge/judge.ts"
-import { allowedShare, ladder } from "../core/rollout/ramp.ts"
 
 type Release = { readonly control: number; readonly canary: number }
 type Climb = {

@@ -1,5 +1,5 @@
 import type { AppName } from "../core/model/ids.ts"
-import { previewPolicy } from "../core/releases/preview.ts"
+import { previewPolicy } from "../core/operations/preview.ts"
 import type { Source } from "../core/state/application.ts"
 import type { Dependencies, ReadPolicy } from "./dependencies.ts"
 

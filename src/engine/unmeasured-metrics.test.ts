@@ -62,7 +62,7 @@ it("advances when the baseline has no data because it has no traffic", () => {
   const quiet = verdict("unsure", true, { canary: { value: 0, samples: 30 } })
   const { rollout } = afterWindow([quiet, ...judged({ canary: events(1) })])
   expect(rollout().phase).toMatchObject({ name: "shifting", step: 1 })
-  expect(rollout().lastLook?.decision.because).toContain("inconclusive: error_rate, failures")
+  expect(rollout().lastEvaluation?.decision.because).toContain("inconclusive: error_rate, failures")
 })
 
 it("advances when the previous release does not have the metric", () => {
@@ -84,8 +84,8 @@ it("lists the metrics that the bake could not evaluate", () => {
   world.settle()
   world.look([verdict("ok", true, { metric: "crashes" }), verdict("unsure", true), verdict("nodata", false)])
   expect(rollout().phase.name).toBe("succeeded")
-  expect(rollout().lastLook?.verdicts.map(({ metric }) => metric)).toEqual(["crashes", "error_rate"])
-  expect(rollout().lastLook?.decision.because).toBe(
+  expect(rollout().lastEvaluation?.verdicts.map(({ metric }) => metric)).toEqual(["crashes", "error_rate"])
+  expect(rollout().lastEvaluation?.decision.because).toBe(
     "no regression found; inconclusive: error_rate; no data: latency_p50; not evaluated: failures",
   )
 })

@@ -1,6 +1,6 @@
 import type { AppName, RolloutNumber } from "../core/model/ids.ts"
 import type { Measurement } from "../core/model/measurement.ts"
-import type { Stage } from "../core/rollout/rollout.ts"
+import type { Stage } from "../core/state/rollout.ts"
 
 /**
  * The measurements of one closed interval of a rollout. Stored as rows with a retention time, not as events.

@@ -1,7 +1,7 @@
-import type { AnalysisSpec } from "../core/external/model.ts"
 import type { Observation } from "../core/model/measurement.ts"
 import type { EndpointCounts, Sides } from "../core/model/signals.ts"
 import type { Instant } from "../core/model/time.ts"
+import type { AnalysisSpec } from "../core/state/external.ts"
 
 export type Requests = {
   readonly total: number

@@ -1,6 +1,6 @@
 import { builtRelease } from "../core/model/configuration.ts"
 import type { ReleaseId } from "../core/model/ids.ts"
-import { releaseBehind } from "../core/releases/release-behind.ts"
+import { releaseBehind } from "../core/operations/release-behind.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Event } from "../core/state/events.ts"
 import type { Engine } from "../engine/engine.ts"

@@ -1,4 +1,4 @@
-import type { AnalysisSettings } from "../core/external/model.ts"
+import type { AnalysisSettings } from "../core/state/external.ts"
 
 export const analysisSettings: AnalysisSettings = {
   url: "http://prometheus.example.com",

@@ -1,5 +1,5 @@
 import type { Policy, RegionPolicy } from "../core/model/policy.ts"
-import type { Rollout } from "../core/rollout/rollout.ts"
+import type { Rollout } from "../core/state/rollout.ts"
 import { CoreWorld, comparedWith, papiPolicy, regionOf, verdict } from "./core-world.ts"
 
 const ok = verdict("ok", true)

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto"
 import { afterEach, beforeEach, describe, expect, it } from "vitest"
-import { maintenancePage } from "../core/lifecycle/maintenance-page.ts"
+import { maintenancePage } from "../core/operations/maintenance-page.ts"
 import type { RouteSpec } from "../core/state/effects.ts"
 import { allInstances } from "../ports/counters.ts"
 import type { Router } from "../ports/router.ts"

@@ -35,7 +35,7 @@ export async function apiAlone(
     apps: () => apps,
     state: (app: string) => (known.has(app) ? world.state : undefined),
     version: () => 1,
-    problems: () => new Map(),
+    conditions: () => [],
     follows: () => false,
     checkRepository: async () => ({ kind: "not-yet", because: "" }),
     defaultBranch: async () => "main",

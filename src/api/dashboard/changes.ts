@@ -1,8 +1,8 @@
 import { changesBetween, commitOf, noConfiguration } from "../../core/model/configuration.ts"
 import { type CommitId, shortCommit } from "../../core/model/ids.ts"
 import { commitsSince } from "../../core/releases/data-barrier.ts"
-import type { Rollout } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
+import type { Rollout } from "../../core/state/rollout.ts"
 import type { Changes } from "../contract/dashboard.ts"
 import type { ApiParts } from "../parts.ts"
 

@@ -1,5 +1,5 @@
 import type { Measurement } from "../../core/model/measurement.ts"
-import type { Rollout } from "../../core/rollout/rollout.ts"
+import type { Rollout } from "../../core/state/rollout.ts"
 import { percent } from "../../core/status/text.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { Chart } from "../contract/dashboard.ts"
@@ -13,9 +13,11 @@ export type Periods = Pick<Chart, "times" | "markers"> & {
 
 const maxPoints = 48
 
-export function periodsOf({ schedule, lastLook }: Rollout, all: readonly Interval[]): Periods {
+export function periodsOf({ schedule, lastEvaluation }: Rollout, all: readonly Interval[]): Periods {
   // Mirrored and live requests are not comparable.
-  const intervals = all.filter(({ stage }) => (stage === "mirroring") === (lastLook?.stage === "mirroring"))
+  const intervals = all.filter(
+    ({ stage }) => (stage === "mirroring") === (lastEvaluation?.stage === "mirroring"),
+  )
   const size = Math.max(1, Math.ceil(intervals.length / maxPoints))
   const groups = [...Map.groupBy(intervals, (_, i) => Math.floor(i / size)).values()]
   const labels = intervals.map(({ stage, step, from }) => ({

@@ -7,7 +7,7 @@ import {
 import { toleratedBy } from "../../core/judge/signals/signals.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
 import type { DifferingPath } from "../../core/model/verdict.ts"
-import type { Rollout } from "../../core/rollout/rollout.ts"
+import type { Rollout } from "../../core/state/rollout.ts"
 import type { SignalRow, SignalTable } from "../contract/dashboard.ts"
 import { comparisonChart, type Periods, type Side, sumOf } from "./comparison-charts.ts"
 
@@ -19,8 +19,8 @@ const minRequests = 10
 const minFailures = 3
 
 /** Endpoints with findings or errors, then the busiest ones. */
-export function endpointTable({ lastLook, policy }: Rollout, periods: Periods): SignalTable {
-  const verdict = lastLook?.verdicts.find(({ metric }) => metric === "endpoints")
+export function endpointTable({ lastEvaluation, policy }: Rollout, periods: Periods): SignalTable {
+  const verdict = lastEvaluation?.verdicts.find(({ metric }) => metric === "endpoints")
   const findings = Map.groupBy(verdict?.paths ?? [], ({ endpoint }) => endpoint)
   const all = periods.measurements.flat()
   const names = [...new Set([...findings.keys(), ...byImportance(all)])]

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from "node:util"
 import { shortCommit } from "../../core/model/ids.ts"
-import { testOf } from "../../core/rollout/test-jobs.ts"
+import { testOf } from "../../core/model/test-jobs.ts"
 import type { Recorded } from "../../core/state/events.ts"
 import { placesOf, productionRegions } from "../../core/state/places.ts"
 import type { LogSource, LogsView } from "../contract/dashboard.ts"

@@ -1,10 +1,9 @@
 import { type Condition, ofKind } from "../../core/conditions/condition.ts"
+import { lastWeight } from "../../core/instances/schedule.ts"
 import { shortCommit } from "../../core/model/ids.ts"
-import { underway } from "../../core/rollout/evolve-rollout.ts"
-import { type Rollout, regionPolicy, requiredTime } from "../../core/rollout/rollout.ts"
-import { lastWeight } from "../../core/rollout/schedule.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import type { Event, Recorded } from "../../core/state/events.ts"
+import { type Rollout, regionPolicy, requiredTime, underway } from "../../core/state/rollout.ts"
 import { percent } from "../../core/status/text.ts"
 import type { PoolView, Progress, TrackerStep } from "../contract/dashboard.ts"
 

@@ -1,7 +1,7 @@
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
-import type { Rollout } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
+import type { Rollout } from "../../core/state/rollout.ts"
 import type { ReleaseRow } from "../contract/dashboard.ts"
 import { rollbackPlan } from "../views/rollback-plan.ts"
 import { summaryOf } from "../views/rollout-view.ts"

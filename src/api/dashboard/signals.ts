@@ -1,7 +1,7 @@
 import type { Measurement } from "../../core/model/measurement.ts"
 import type { ResourceSample } from "../../core/model/signals.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
-import { type Rollout, regionPolicy } from "../../core/rollout/rollout.ts"
+import { type Rollout, regionPolicy } from "../../core/state/rollout.ts"
 import { rolloutState } from "../../core/status/rollout-state.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { Chart, SignalRow, SignalTable } from "../contract/dashboard.ts"
@@ -18,7 +18,7 @@ const signalRanks: Readonly<Record<Tone, number>> = { bad: 1, wait: 3, busy: 4, 
 export function signalTable(rollout: Rollout, intervals: readonly Interval[]): SignalTable {
   const periods = periodsOf(rollout, intervals)
   const endpoints = endpointTable(rollout, periods)
-  const signals = (rollout.lastLook?.verdicts ?? [])
+  const signals = (rollout.lastEvaluation?.verdicts ?? [])
     .filter(({ metric }) => metric !== "endpoints" || endpoints.rows.length === 0)
     .map(
       (verdict): SignalRow => ({

@@ -1,6 +1,6 @@
 import { Readable } from "node:stream"
-import type { Rollout, Stage } from "../../core/rollout/rollout.ts"
 import type { Recorded } from "../../core/state/events.ts"
+import type { Rollout, Stage } from "../../core/state/rollout.ts"
 import {
   type ComparisonLine,
   exportComparison,

@@ -1,6 +1,6 @@
 import { most } from "../../core/model/most.ts"
-import { newestRelease } from "../../core/releases/newest-release.ts"
 import type { Application } from "../../core/state/application.ts"
+import { newestRelease } from "../../core/state/newest-release.ts"
 import { policyReader } from "../../engine/read-policy-of.ts"
 import type { GitHost, GitHostEvent } from "../../ports/git-host.ts"
 import type { Api } from "../api.ts"

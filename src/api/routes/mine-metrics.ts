@@ -1,7 +1,7 @@
 import { metricLine } from "../../core/learning/metric-line.ts"
 import { type Candidate, mine } from "../../core/learning/mining.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
-import { newestRelease } from "../../core/releases/newest-release.ts"
+import { newestRelease } from "../../core/state/newest-release.ts"
 import { episodesOf } from "../../engine/learning/episodes.ts"
 import type { Api } from "../api.ts"
 import { commands } from "../contract/commands.ts"

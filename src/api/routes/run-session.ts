@@ -1,5 +1,5 @@
 import { ofKind } from "../../core/conditions/condition.ts"
-import { runJobId } from "../../core/runs/runs.ts"
+import { runJobId } from "../../core/operations/runs.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { actorOf } from "../access.ts"
 import type { Api } from "../api.ts"

@@ -1,8 +1,7 @@
 import { isAccepted } from "../../core/answers/accepted.ts"
-import { withAccepted } from "../../core/releases/accept-answers.ts"
-import { signalsOf } from "../../core/releases/intended-changes.ts"
-import { type Rollout, regionPolicy } from "../../core/rollout/rollout.ts"
+import { signalsOf, withAccepted } from "../../core/releases/intended-changes.ts"
 import type { Application } from "../../core/state/application.ts"
+import { type Rollout, regionPolicy } from "../../core/state/rollout.ts"
 import type { AnswersView } from "../contract/views.ts"
 
 /**
@@ -15,7 +14,7 @@ export function answersOf(app: Application, rollout: Rollout): AnswersView | und
   )
   const accept =
     metric?.source.type === "answers" ? metric.source.accept : (signalsOf(app, rollout)?.accept ?? [])
-  const verdicts = rollout.lastLook?.verdicts ?? []
+  const verdicts = rollout.lastEvaluation?.verdicts ?? []
   const paths = verdicts.flatMap((verdict) => verdict.paths ?? [])
   if (!metric && !paths.length && !(regionPolicy(rollout).compare && accept.length)) return undefined
   return {

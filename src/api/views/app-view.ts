@@ -1,15 +1,15 @@
 import { type Condition, isProblem, labelOf } from "../../core/conditions/condition.ts"
 import { nextDrillAt } from "../../core/drills/drill.ts"
-import { whyBehind } from "../../core/lifecycle/stale-journal.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import type { Instant } from "../../core/model/time.ts"
-import { newestRelease } from "../../core/releases/newest-release.ts"
-import { blockOf, releaseOf } from "../../core/releases/soundness.ts"
-import { terminal } from "../../core/rollout/rollout.ts"
+import { whyBehind } from "../../core/operations/stale-journal.ts"
 import { treatmentOf } from "../../core/rollout/treatment.ts"
 import type { Application, Commit, Region } from "../../core/state/application.ts"
+import { newestRelease } from "../../core/state/newest-release.ts"
 import { webInstances } from "../../core/state/places.ts"
+import { terminal } from "../../core/state/rollout.ts"
+import { blockOf, releaseOf } from "../../core/state/soundness.ts"
 import { crashLoopOf, webSize } from "../../core/status/crash-loops.ts"
 import { lastDrill } from "../../core/status/idle.ts"
 import { regionRoute } from "../../core/wanted.ts"
@@ -90,7 +90,8 @@ function regionView(
   const newest = newestRelease(app)
   const drilled = lastDrill(app, region)
   const running = region.active === undefined ? undefined : app.rollouts[region.active]
-  const returning = running?.phase.name === "aborting" ? stable : running?.restores ? running : undefined
+  const returning =
+    running?.phase.name === "aborting" ? stable : running?.purpose === "restore" ? running : undefined
   const restoring = (region.restore ?? returning)?.release
   const last = Object.values(app.rollouts)
     .filter((rollout) => rollout.region === region.name && terminal(rollout.phase))

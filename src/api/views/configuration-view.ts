@@ -1,6 +1,6 @@
 import type { ConfigValue } from "../../core/model/configuration.ts"
-import { newestRelease } from "../../core/releases/newest-release.ts"
 import type { Application } from "../../core/state/application.ts"
+import { newestRelease } from "../../core/state/newest-release.ts"
 import type { ConfigurationView } from "../contract/configuration.ts"
 
 /** An application's configuration; of a secret, only its key is shown. */

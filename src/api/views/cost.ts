@@ -1,8 +1,8 @@
-import { costOf, spentBy } from "../../core/instances/cost.ts"
+import { costOf, spentBy } from "../../core/evolve/cost.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { RunPolicy } from "../../core/model/policy.ts"
-import { type Rollout, regionPolicy, terminal } from "../../core/rollout/rollout.ts"
 import type { Application, Region } from "../../core/state/application.ts"
+import { type Rollout, regionPolicy, terminal } from "../../core/state/rollout.ts"
 import { formatDuration } from "../../core/status/text.ts"
 import type { CostView } from "../contract/views.ts"
 

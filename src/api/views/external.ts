@@ -1,10 +1,10 @@
 import { deploymentBlocker } from "../../core/external/analyses.ts"
 import { rollbackLabel } from "../../core/external/describe.ts"
-import type { External, ExternalAnalysis } from "../../core/external/model.ts"
 import { canRollBack, lockedAnalysis } from "../../core/external/rollback.ts"
 import { intervalCount } from "../../core/external/settings.ts"
 import type { Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
+import type { External, ExternalAnalysis } from "../../core/state/external.ts"
 import { analysisState, describeAnalysis } from "../../core/status/idle.ts"
 import type { ExternalAnalysisView, ExternalView } from "../contract/views.ts"
 

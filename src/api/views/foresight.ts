@@ -5,7 +5,7 @@ import { preflight } from "../../core/judge/preflight.ts"
 import type { Observation } from "../../core/model/measurement.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
 import { defaultAlpha } from "../../core/model/verdict.ts"
-import { type Rollout, terminal } from "../../core/rollout/rollout.ts"
+import { type Rollout, terminal } from "../../core/state/rollout.ts"
 import type { Interval } from "../../ports/evidence.ts"
 
 /** Shorter measurements say too little about the traffic, in ms. */

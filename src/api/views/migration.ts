@@ -1,7 +1,7 @@
 import { shortCommit } from "../../core/model/ids.ts"
 import { contractWait, rollbackBarrier } from "../../core/releases/migrations.ts"
-import { type Rollout, terminal } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
+import { type Rollout, terminal } from "../../core/state/rollout.ts"
 import { formatDuration } from "../../core/status/text.ts"
 import type { MigrationView, RolloutSummary } from "../contract/views.ts"
 

@@ -1,9 +1,9 @@
 import { type Condition, ofKind } from "../../core/conditions/condition.ts"
 import { shortCommit } from "../../core/model/ids.ts"
-import { blockOf } from "../../core/releases/soundness.ts"
-import { type Rollout, terminal } from "../../core/rollout/rollout.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import { activeIn, webInstances } from "../../core/state/places.ts"
+import { type Rollout, terminal } from "../../core/state/rollout.ts"
+import { blockOf } from "../../core/state/soundness.ts"
 import { webSize } from "../../core/status/crash-loops.ts"
 import { rolloutState } from "../../core/status/rollout-state.ts"
 import type { StageView } from "../contract/views.ts"
@@ -12,7 +12,8 @@ import { summaryOf } from "./rollout-view.ts"
 /** The regions in order: what serves in each, what is on its way there, and what that waits for. */
 export function pipelineView(app: Application, conditions: readonly Condition[] = []): readonly StageView[] {
   const newest = new Map<string, Rollout>()
-  for (const rollout of Object.values(app.rollouts)) if (!rollout.bisects) newest.set(rollout.region, rollout)
+  for (const rollout of Object.values(app.rollouts))
+    if (rollout.purpose !== "bisect") newest.set(rollout.region, rollout)
   return app.regions.map((region) => stageView(app, region, newest.get(region.name), conditions))
 }
 

@@ -1,8 +1,8 @@
 import { readyCount } from "../../core/instances/pool-sizes.ts"
-import { declaredSize, sizeOf, typesOf, web } from "../../core/instances/process-types.ts"
-import { latestServing } from "../../core/rollout/traffic.ts"
+import { latestServing } from "../../core/instances/traffic.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import { activeIn, stableIn } from "../../core/state/places.ts"
+import { declaredSize, sizeOf, typesOf, web } from "../../core/state/process-types.ts"
 import type { RegionView } from "../contract/views.ts"
 
 export function processViews(app: Application, region: Region): RegionView["processes"] {

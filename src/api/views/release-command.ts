@@ -1,7 +1,7 @@
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
-import type { Rollout } from "../../core/rollout/rollout.ts"
 import type { Application } from "../../core/state/application.ts"
+import type { Rollout } from "../../core/state/rollout.ts"
 import { stopCommand } from "../../core/status/release-command.ts"
 
 /** The effect of a halt or a rollback on this rollout's release command, shown for confirmation. */

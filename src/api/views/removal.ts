@@ -1,6 +1,6 @@
 import { type Condition, ofKind } from "../../core/conditions/condition.ts"
-import { whyNotRemoved } from "../../core/lifecycle/remove.ts"
 import { shortCommit } from "../../core/model/ids.ts"
+import { whyNotRemoved } from "../../core/operations/remove.ts"
 import type { Application } from "../../core/state/application.ts"
 import { placesOf } from "../../core/state/places.ts"
 import type { AppView } from "../contract/views.ts"

@@ -1,5 +1,5 @@
-import { whyBehind } from "../../core/lifecycle/stale-journal.ts"
 import { shortCommit } from "../../core/model/ids.ts"
+import { whyBehind } from "../../core/operations/stale-journal.ts"
 import type { Application } from "../../core/state/application.ts"
 
 /** Why an operator or the system paused the application; undefined if it is not paused. */

@@ -1,24 +1,24 @@
+import { boundInWords } from "../../core/analysis/ramp.ts"
 import { type Condition, ofKind } from "../../core/conditions/condition.ts"
-import { acceptable, decisionsAbout, needsOperator } from "../../core/lifecycle/operator-actions.ts"
-import { recoveryAdvice, whyBehind } from "../../core/lifecycle/stale-journal.ts"
+import { suspectsOf } from "../../core/evolve/bisection.ts"
 import { canonicalJson } from "../../core/model/canonical-json.ts"
 import { changesBetween, noConfiguration } from "../../core/model/configuration.ts"
 import { shortCommit } from "../../core/model/ids.ts"
+import { testOf } from "../../core/model/test-jobs.ts"
 import type { Instant } from "../../core/model/time.ts"
-import { whyNotBisect } from "../../core/releases/bisect.ts"
-import { suspectsOf } from "../../core/releases/bisection.ts"
-import { underway } from "../../core/rollout/evolve-rollout.ts"
-import { boundInWords } from "../../core/rollout/ramp.ts"
+import { whyNotBisect } from "../../core/operations/bisect.ts"
+import { recoveryAdvice, whyBehind } from "../../core/operations/stale-journal.ts"
+import type { Application } from "../../core/state/application.ts"
 import {
   type Rollout,
   requiredTime,
   terminal,
   type Underway,
+  underway,
   type Window,
-} from "../../core/rollout/rollout.ts"
-import { testOf } from "../../core/rollout/test-jobs.ts"
-import type { Application } from "../../core/state/application.ts"
+} from "../../core/state/rollout.ts"
 import { lastDrill } from "../../core/status/idle.ts"
+import { acceptable, decisionsAbout, needsOperator } from "../../core/status/operator-actions.ts"
 import { describeRollout, rolloutState, runsReleaseCommand } from "../../core/status/rollout-state.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
@@ -102,17 +102,17 @@ export function rolloutView(
     tests: testsOf(current, mine),
     releaseCommand: rollout.releaseCommand,
     hooks: hooksOf(app, rollout.number),
-    look: rollout.lastLook && {
-      ...rollout.lastLook,
-      verdicts: rollout.lastLook.verdicts.map((v) => ({ ...v })),
-      decision: { ...rollout.lastLook.decision },
+    look: rollout.lastEvaluation && {
+      ...rollout.lastEvaluation,
+      verdicts: rollout.lastEvaluation.verdicts.map((v) => ({ ...v })),
+      decision: { ...rollout.lastEvaluation.decision },
     },
     ...boundOf(rollout),
     foresight: foresightOf(rollout, intervals, before).map(({ because }) => because),
     rehearsals: rehearsalsOf(app, rollout),
     cost: costView(app, rollout, at),
     answers: answersOf(app, rollout),
-    series: seriesOf(rollout.policy.metrics, intervals, rollout.lastLook?.verdicts),
+    series: seriesOf(rollout.policy.metrics, intervals, rollout.lastEvaluation?.verdicts),
     actions,
     suggested: suggestedActions(app, rollout, actions, at),
     consequences: Object.fromEntries(
@@ -132,11 +132,11 @@ function windowView(window: Window, conditions: readonly Condition[]): Window {
 
 /** The status and the analysis count different requests, so their error rates can differ. */
 function figuresNote(
-  { region, lastLook, endedAt }: Rollout,
+  { region, lastEvaluation, endedAt }: Rollout,
   conditions: readonly Condition[],
 ): string | undefined {
   const errors = ofKind(conditions, "requests-failing").find((condition) => condition.region === region)
-  if (!errors || !lastLook) return undefined
+  if (!errors || !lastEvaluation) return undefined
   const period = endedAt === undefined ? "since its comparison began" : "until its rollout ended"
   return `In all of ${region}, ${errors.message}. The analysis counts each release separately, ${period}, so its figures can differ.`
 }
@@ -203,7 +203,9 @@ function boundOf({ policy, region, schedule }: Rollout): { readonly bound?: stri
 }
 
 const gateEvidence = (rollout: Rollout): string =>
-  rollout.phase.name === "queued" ? (rollout.phase.gate?.evidence ?? "") : (rollout.lastLook?.evidence ?? "")
+  rollout.phase.name === "queued"
+    ? (rollout.phase.gate?.evidence ?? "")
+    : (rollout.lastEvaluation?.evidence ?? "")
 
 function stateOfStep(rollout: Rollout, events: readonly StoredEvent[], step: number): string {
   const current = underway(rollout.phase)

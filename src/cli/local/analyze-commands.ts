@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander"
-import { presetNames } from "../../core/external/model.ts"
+import { presetNames } from "../../core/state/external.ts"
 import type { AnalyzeOptions, ProtectOptions } from "../../tools/analyze/options.ts"
 import { group } from "../groups.ts"
 import { base } from "../remote/target.ts"

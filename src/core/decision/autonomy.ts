@@ -1,11 +1,11 @@
+import type { Draft } from "../evolve/draft.ts"
 import type { RegionName } from "../model/ids.ts"
 import type { Action, Autonomy, EarnedAction, Policy } from "../model/policy.ts"
-import type { Rollout } from "../rollout/rollout.ts"
-import type { Draft } from "../state/draft.ts"
+import type { Rollout } from "../state/rollout.ts"
 
 /** The autonomy of an action in a rollout. A bisection trial has no traffic, so it needs no approval. */
-export const autonomyOf = (draft: Draft, { policy, region, bisects }: Rollout, action: Action): Autonomy =>
-  bisects ? "auto" : autonomyFor(policy, region, action, draft.state.earned)
+export const autonomyOf = (draft: Draft, { policy, region, purpose }: Rollout, action: Action): Autonomy =>
+  purpose === "bisect" ? "auto" : autonomyFor(policy, region, action, draft.state.earned)
 
 /** Whether an action needs approval. Holding, extending and earned actions do not. */
 export function autonomyFor(

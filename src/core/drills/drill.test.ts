@@ -142,7 +142,7 @@ describe("a drill", () => {
     expect(order(world, "prod4")?.message).toBe("drill 1 is in progress in prod3; wait for it to finish")
     world.settle()
     world.give({ type: "lock", region: undefined, reason: "look" })
-    expect(order(world)?.message).toBe("cannot start a drill now: the application is locked")
+    expect(order(world)?.message).toBe("cannot start a drill now: locked by Mira: look")
   })
 
   it("runs automatically once per interval in each production region, one at a time", () => {

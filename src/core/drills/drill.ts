@@ -1,15 +1,15 @@
+import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
+import { lastDrillNumber } from "../evolve/evolve-drill.ts"
+import { cancelDrill, endDrill } from "../instances/cancel-drill.ts"
 import { refusedIn } from "../instances/capacity.ts"
 import { placeFor } from "../instances/servers.ts"
-import { isWithin, unrest } from "../lifecycle/idle.ts"
 import type { RegionName } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
-import { regionPolicy, type TestRun } from "../rollout/rollout.ts"
 import type { Application, Drill, Region } from "../state/application.ts"
-import { type Draft, type Refusal, refuse } from "../state/draft.ts"
 import type { JobOutcome } from "../state/input.ts"
 import { drillPlace } from "../state/places.ts"
-import { cancelDrill, endDrill } from "./cancel-drill.ts"
-import { lastDrillNumber } from "./evolve-drill.ts"
+import { regionPolicy, type TestRun } from "../state/rollout.ts"
+import { isWithin, whyNotIdle } from "./idle.ts"
 
 /** Crashes after which a rebuild counts as failed. */
 const mostCrashes = 3
@@ -22,7 +22,7 @@ export function rehearse(draft: Draft): void {
   const { drill } = draft.state
   if (!drill) return startIfDue(draft)
   if (drill.result) return clear(draft, drill)
-  const disturbed = unrest(draft)
+  const disturbed = whyNotIdle(draft)
   if (disturbed) return cancelDrill(draft, disturbed)
   const refused = refusedIn(draft, drill.place, drill.pool)
   if (refused) return cancelDrill(draft, `not enough capacity: ${refused}`)
@@ -59,7 +59,7 @@ export function requestDrill(
       "wrong-phase",
       `drill ${state.drill.number} is in progress in ${state.drill.region}; wait for it to finish`,
     )
-  const disturbed = unrest(draft)
+  const disturbed = whyNotIdle(draft)
   if (disturbed) return refuse("wrong-phase", `cannot start a drill now: ${disturbed}`)
   start(draft, region, reason)
   return undefined
@@ -100,7 +100,7 @@ function startIfDue(draft: Draft): void {
   const [first] = due.sort((a, b) => a.next - b.next)
   const rollout = first?.region.stable === undefined ? undefined : draft.rollout(first.region.stable)
   if (!first || !isWithin(rollout?.policy.drill?.between, at, limits.local)) return
-  if (unrest(draft) === undefined) start(draft, first.region, undefined)
+  if (whyNotIdle(draft) === undefined) start(draft, first.region, undefined)
 }
 
 function start(draft: Draft, { name, stable }: Region, reason: string | undefined): void {

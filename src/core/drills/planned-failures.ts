@@ -1,12 +1,12 @@
-import { isWithin, strengthOf, unrest } from "../lifecycle/idle.ts"
+import type { Draft } from "../evolve/draft.ts"
 import { fractionOf } from "../model/chance.ts"
 import type { PlannedFailure } from "../model/planned-failure.ts"
 import type { FailurePolicy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
-import { regionPolicy } from "../rollout/rollout.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 import { webInstances } from "../state/places.ts"
+import { regionPolicy } from "../state/rollout.ts"
+import { isWithin, strengthOf, whyNotIdle } from "./idle.ts"
 
 /**
  * Ends instances on purpose, one at a time and only while the application is idle, to test its resilience.
@@ -21,7 +21,7 @@ export function planFailures(draft: Draft): void {
   if (state.drill || state.regions.some((region) => open(region))) return
   const due = state.regions.flatMap((region) => dueIn(draft, region) ?? [])
   const [first] = due
-  if (!first || unrest(draft) !== undefined) return
+  if (!first || whyNotIdle(draft) !== undefined) return
   strike(draft, first)
 }
 

@@ -1,19 +1,21 @@
+import { type Blocker, blockerOf } from "../conditions/blockers.ts"
 import { autonomyFor } from "../decision/autonomy.ts"
-import { notYetGone } from "../lifecycle/remove.ts"
+import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import type { Instant } from "../model/time.ts"
-import { type Blocker, blocker } from "../rollout/blockers.ts"
+import { notYetGone } from "../operations/remove.ts"
 import type { Application } from "../state/application.ts"
-import { type Draft, type Refusal, refuse } from "../state/draft.ts"
+import type { External, ExternalAnalysis, ExternalFact, Protection, Selectors } from "../state/external.ts"
 import { type Conclusion, conclude } from "./conclude.ts"
-import type { External, ExternalAnalysis, ExternalFact, Protection, Selectors } from "./model.ts"
 import { requestRollback } from "./rollback.ts"
 import { intervalCount, selectorsProblem, settingsProblem } from "./settings.ts"
 
 export const runningAnalysis = ({ external }: Application): ExternalAnalysis | undefined =>
   external?.analyses.find(({ outcome }) => outcome === undefined)
 
-export const deploymentBlocker = (app: Application, at: Instant): Blocker | undefined =>
-  blocker(app, "", [], at)
+export const deploymentBlocker = (
+  app: Application,
+  at: Instant,
+): Blocker<"locked" | "paused" | "frozen"> | undefined => blockerOf({ state: app, at }, "advance")
 
 /** Registers an application that another system deploys, or replaces its settings. */
 export function protect(draft: Draft, protection: Protection): Refusal | undefined {

@@ -1,8 +1,8 @@
+import { doubtful, leansTowardsWorse } from "../analysis/undecided.ts"
 import { type Chosen, decideAction, situation } from "../decision/decide-action.ts"
 import { defaultTable } from "../decision/default-table.ts"
 import type { Verdict, VerdictKind } from "../model/verdict.ts"
-import { doubtful, leansTowardsWorse } from "../rollout/undecided.ts"
-import type { AnalysisSettings, Outcome, Progress } from "./model.ts"
+import type { AnalysisSettings, Outcome, Progress } from "../state/external.ts"
 import { intervalCount } from "./settings.ts"
 
 export type Conclusion = Chosen & { readonly outcome: Outcome }

@@ -1,5 +1,5 @@
 import { unreachable } from "../model/unreachable.ts"
-import type { ExternalEvent, ExternalRollback, Outcome } from "./model.ts"
+import type { ExternalEvent, ExternalRollback, Outcome } from "../state/external.ts"
 
 export const outcomeLabels: Readonly<Record<Outcome, string>> = {
   pass: "Passed",

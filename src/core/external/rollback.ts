@@ -1,9 +1,9 @@
+import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
-import { type Draft, type Refusal, refuse } from "../state/draft.ts"
 import type { Effect } from "../state/effects.ts"
+import type { ExternalAnalysis } from "../state/external.ts"
 import type { JobOutcome } from "../state/input.ts"
-import type { ExternalAnalysis } from "./model.ts"
 
 const maxAttempts = 10
 /** Multiplied by the number of failed attempts. */

@@ -1,4 +1,4 @@
-import type { AnalysisSettings, Selectors } from "./model.ts"
+import type { AnalysisSettings, Selectors } from "../state/external.ts"
 
 export const intervalCount = ({ windowMs, intervalMs }: AnalysisSettings): number =>
   Math.floor(windowMs / intervalMs)

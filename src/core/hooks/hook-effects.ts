@@ -1,9 +1,9 @@
 import { builtRelease } from "../model/configuration.ts"
 import { testVariables } from "../releases/job-variables.ts"
-import { regionPolicy } from "../rollout/rollout.ts"
 import type { Application } from "../state/application.ts"
 import type { Effect } from "../state/effects.ts"
 import { previewName, routeName } from "../state/input.ts"
+import { regionPolicy } from "../state/rollout.ts"
 import { type KnownHook, knownHooks } from "./hooks.ts"
 
 /** The requests and commands of pending hooks. */

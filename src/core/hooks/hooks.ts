@@ -1,13 +1,13 @@
+import { isOverridden } from "../conditions/blockers.ts"
+import type { Draft } from "../evolve/draft.ts"
+import { sameQuestion } from "../evolve/evolve-hooks.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { CommitId, JobId } from "../model/ids.ts"
 import type { HookPolicy, HookStage, Policy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
-import { isOverridden } from "../rollout/blockers.ts"
-import type { Rollout } from "../rollout/rollout.ts"
 import type { Application, HookRun } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 import type { JobOutcome } from "../state/input.ts"
-import { sameQuestion } from "./evolve-hooks.ts"
+import type { Rollout } from "../state/rollout.ts"
 
 /** The delay before a blocking hook is retried. */
 const askedAgain: Duration = 30_000
@@ -23,7 +23,7 @@ const hooksOf = ({ rollout, policy }: Subject, stage: HookStage): readonly HookP
     (hook) =>
       hook.stage === stage &&
       (!hook.regions || rollout === undefined || hook.regions.includes(rollout.region)) &&
-      !rollout?.bisects,
+      rollout?.purpose !== "bisect",
   )
 
 export const ofRollout = (rollout: Rollout): Subject => ({
@@ -34,7 +34,8 @@ export const ofRollout = (rollout: Rollout): Subject => ({
 
 /** Calls the hooks that are due, and returns whether all allow the build or the first traffic. */
 export function hooksPass(draft: Draft, subject: Subject, stage: "before-build" | "before-traffic"): boolean {
-  if (subject.rollout?.restores || isOverridden(draft.state, subject.rollout?.region, draft.at)) return true
+  if (subject.rollout?.purpose === "restore" || isOverridden(draft.state, subject.rollout?.region, draft.at))
+    return true
   const hooks = hooksOf(subject, stage)
   for (const hook of hooks) callWhenDue(draft, subject, hook)
   return hooks.every((hook) => runOf(draft.state, subject, hook)?.answer?.passed === true)
@@ -51,10 +52,10 @@ export function hooksAfter(draft: Draft): void {
   }
 }
 
-function stageAfter({ phase, restores }: Rollout): HookStage | undefined {
+function stageAfter({ phase, purpose }: Rollout): HookStage | undefined {
   switch (phase.name) {
     case "succeeded":
-      return restores ? "after-rollback" : "after-success"
+      return purpose === "restore" ? "after-rollback" : "after-success"
     case "rolled-back":
     case "rollback-failed":
     case "failed":

@@ -1,11 +1,11 @@
-import { cancelDrill } from "../drills/cancel-drill.ts"
+import type { Draft } from "../evolve/draft.ts"
 import { isLeft, placeFor, waitsForItsServer } from "../instances/servers.ts"
 import type { ObservedCapacity } from "../model/capacity.ts"
 import type { ServerName } from "../model/ids.ts"
-import { type Hold, type Rollout, regionPolicy } from "../rollout/rollout.ts"
 import type { Application, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 import { runningIn, webInstances } from "../state/places.ts"
+import { type Hold, type Rollout, regionPolicy } from "../state/rollout.ts"
+import { cancelDrill } from "./cancel-drill.ts"
 
 /** A shortage of one resource, with a sentence about it. */
 export type Shortage = { readonly of: "instances" | "memory" | "cpus"; readonly because: string }

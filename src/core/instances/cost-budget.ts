@@ -1,8 +1,8 @@
+import { costOf } from "../evolve/cost.ts"
+import type { Draft } from "../evolve/draft.ts"
 import type { ReleaseId } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Application, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
-import { costOf } from "./cost.ts"
 
 /** Why the surge budget requires approval for the next region, if it does. */
 export function tooCostly(app: Application, release: ReleaseId, at: Instant): string | undefined {

@@ -1,11 +1,11 @@
-import { regionPolicy } from "../rollout/rollout.ts"
 import type { Application, Group, Region } from "../state/application.ts"
 import type { Effect } from "../state/effects.ts"
 import { poolName, routeName } from "../state/input.ts"
 import { groupsIn } from "../state/places.ts"
+import { typeOf } from "../state/process-types.ts"
+import { regionPolicy } from "../state/rollout.ts"
 import { membersOf } from "./groups.ts"
 import { instanceSpec, runPolicyOf } from "./instance-spec.ts"
-import { typeOf } from "./process-types.ts"
 
 export const groupEffects = (app: Application): readonly Effect[] =>
   app.regions.flatMap((region) => groupsIn(region).flatMap((group) => effectsOf(app, region, group)))

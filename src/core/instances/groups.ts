@@ -1,12 +1,12 @@
+import type { Draft } from "../evolve/draft.ts"
 import type { GroupId } from "../model/ids.ts"
 import { most } from "../model/most.ts"
-import { type Rollout, regionPolicy } from "../rollout/rollout.ts"
-import { isLeaving } from "../rollout/traffic.ts"
 import type { Application, Group, Instance, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 import { activeIn, groupsIn } from "../state/places.ts"
+import { declaredSize, ofType, sizeOf, typeOf, web } from "../state/process-types.ts"
+import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { instancesOf, leastUsefulFirst } from "./pool-sizes.ts"
-import { declaredSize, ofType, sizeOf, typeOf, web } from "./process-types.ts"
+import { isLeaving } from "./traffic.ts"
 
 export const groupOf = (region: Region, pool: number, type: string): Group | undefined =>
   groupsIn(region).find((group) => group.pool === pool && typeOf(group) === type)

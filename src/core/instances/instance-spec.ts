@@ -4,7 +4,7 @@ import { nodeVariable } from "../model/node-variable.ts"
 import type { HealthPolicy, Policy, RunPolicy } from "../model/policy.ts"
 import type { Release } from "../state/application.ts"
 import type { InstanceSpec } from "../state/effects.ts"
-import { processOf } from "./process-types.ts"
+import { processOf } from "../state/process-types.ts"
 
 /** A process without HTTP counts as healthy after a few seconds of running. */
 export const healthyWhileRunning: HealthPolicy = {

@@ -1,12 +1,12 @@
+import type { Draft } from "../evolve/draft.ts"
 import type { Duration } from "../model/time.ts"
-import { type Rollout, regionPolicy } from "../rollout/rollout.ts"
 import type { Group, Instance, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 import { groupsIn, poolsIn, runningIn } from "../state/places.ts"
+import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
+import { isBackingOff } from "../state/restarts.ts"
+import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { groupOf, membersOf, restoreCapacity, sizeGroup, usesGroup } from "./groups.ts"
 import { instancesOf, leastUsefulFirst, stepOf, wantedCount } from "./pool-sizes.ts"
-import { isSingleton, typeOf, typesOf, web } from "./process-types.ts"
-import { isBackingOff } from "./restarts.ts"
 import { isLeft, isLost, placeFor } from "./servers.ts"
 
 /** One replacement per pool and second, so that a crash loop does not start many processes. */

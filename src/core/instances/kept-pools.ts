@@ -1,6 +1,6 @@
+import type { Draft } from "../evolve/draft.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 import { stableIn } from "../state/places.ts"
 
 /** When `run.keepFor` ends for the region's previous pools, which also hold back contract steps; undefined: never. */

@@ -1,5 +1,5 @@
+import type { Draft } from "../evolve/draft.ts"
 import type { Instance, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 import type { Exit } from "../state/events.ts"
 import type { InstanceFacts, ServerFacts } from "../state/input.ts"
 import { groupsIn } from "../state/places.ts"

@@ -1,11 +1,10 @@
-import { underway } from "../rollout/evolve-rollout.ts"
-import { awaitsReleaseCommand } from "../rollout/release-command.ts"
-import type { Rollout } from "../rollout/rollout.ts"
-import { instancesFor } from "../rollout/schedule.ts"
-import { isLeaving, latestServing, trafficStep } from "../rollout/traffic.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
-import { activeIn } from "../state/places.ts"
-import { isSingleton, sizeOf, typeOf, web } from "./process-types.ts"
+import { activeIn, awaitsReleaseCommand } from "../state/places.ts"
+import { isSingleton, sizeOf, typeOf, web } from "../state/process-types.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { underway } from "../state/rollout.ts"
+import { instancesFor } from "./schedule.ts"
+import { isLeaving, latestServing, trafficStep } from "./traffic.ts"
 
 export const instancesOf = ({ instances }: Region, { number }: Rollout, type: string): readonly Instance[] =>
   Object.values(instances).filter((instance) => instance.pool === number && typeOf(instance) === type)

@@ -1,9 +1,9 @@
+import type { Draft } from "../evolve/draft.ts"
 import type { ServerName } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import type { Application, Instance, Left, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 import type { ServerStatus } from "../state/input.ts"
-import { typeOf, web } from "./process-types.ts"
+import { typeOf, web } from "../state/process-types.ts"
 
 /** A server that is silent for this long counts as lost, and its instances are started elsewhere. */
 export const lostAfter: Duration = 10_000

@@ -1,5 +1,5 @@
-import { newestRelease } from "../releases/newest-release.ts"
 import type { Application } from "../state/application.ts"
+import { newestRelease } from "../state/newest-release.ts"
 import type { ActionRecord } from "./automation.ts"
 import { differencesFromProduction } from "./differences.ts"
 import type { History } from "./trial.ts"

@@ -1,6 +1,6 @@
 import type { EarnedAction } from "../model/policy.ts"
-import { newestRelease } from "../releases/newest-release.ts"
 import type { Application } from "../state/application.ts"
+import { newestRelease } from "../state/newest-release.ts"
 import { type Cases, evidenceAbove, evidenceBelow } from "./agreement.ts"
 import type { History, Trial } from "./trial.ts"
 

@@ -1,6 +1,6 @@
+import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import type { EarnedAction } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
-import { type Draft, type Refusal, refuse } from "../state/draft.ts"
 
 /** Records that a release harmed users; its rollout may be long past. */
 export function reportIncident(

@@ -1,11 +1,11 @@
 import { commitOf } from "../model/configuration.ts"
 import type { Finding } from "../model/finding.ts"
 import type { CommitId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
+import { isRepeated, testOf } from "../model/test-jobs.ts"
 import type { Instant } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
-import type { Decision, Evaluation } from "../rollout/rollout.ts"
-import { isRepeated, testOf } from "../rollout/test-jobs.ts"
 import type { Event, Recorded } from "../state/events.ts"
+import type { Decision, Evaluation } from "../state/rollout.ts"
 
 /** Whether a release was bad, and how that became known. */
 export type Truth = {

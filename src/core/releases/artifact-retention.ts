@@ -1,10 +1,10 @@
+import { suspectsOf } from "../evolve/bisection.ts"
 import type { Digest } from "../model/ids.ts"
-import { newestRelease } from "../releases/newest-release.ts"
-import { reconfigurable, releaseOf } from "../releases/soundness.ts"
-import { terminal } from "../rollout/rollout.ts"
 import type { Application, Release } from "../state/application.ts"
+import { newestRelease } from "../state/newest-release.ts"
 import { placesOf, poolsIn, releasesIn } from "../state/places.ts"
-import { suspectsOf } from "./bisection.ts"
+import { terminal } from "../state/rollout.ts"
+import { reconfigurable, releaseOf } from "../state/soundness.ts"
 
 /** Rollouts per region whose artifacts are kept for a retry: the last ones, and the last that succeeded. */
 const lastOnes = 5

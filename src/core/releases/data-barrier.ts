@@ -1,11 +1,11 @@
+import { isOverridden } from "../conditions/blockers.ts"
+import { type Refusal, refuse } from "../evolve/draft.ts"
 import { commitOf } from "../model/configuration.ts"
 import { type ReleaseId, shortCommit } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
-import { isOverridden } from "../rollout/blockers.ts"
-import type { Rollout } from "../rollout/rollout.ts"
 import type { Application, Commit, Region } from "../state/application.ts"
-import { type Refusal, refuse } from "../state/draft.ts"
 import { stableIn } from "../state/places.ts"
+import type { Rollout } from "../state/rollout.ts"
 
 /**
  * Refuses an older release if a later one has changed the data of these regions for good, unless an override is

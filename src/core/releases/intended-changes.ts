@@ -1,9 +1,11 @@
 import { acceptEntry, isAccepted } from "../answers/accepted.ts"
+import type { ReleaseId } from "../model/ids.ts"
+import type { MetricPolicy } from "../model/policy.ts"
 import { shellQuoted } from "../model/shell.ts"
 import type { SignalsPolicy } from "../model/signals.ts"
 import type { DifferingPath, Verdict } from "../model/verdict.ts"
-import type { Rollout } from "../rollout/rollout.ts"
 import type { Application } from "../state/application.ts"
+import type { Rollout } from "../state/rollout.ts"
 
 /** The default signals of a rollout, with the changes that operators accepted after the build. */
 export function signalsOf(
@@ -18,13 +20,13 @@ const isSignal = ({ policy }: Rollout, { metric }: Verdict): boolean =>
 
 /** Findings of default signals that are not accepted; undefined unless they alone halted the rollout. */
 export function haltingChanges(app: Application, rollout: Rollout): readonly DifferingPath[] | undefined {
-  const { phase, lastLook } = rollout
-  if (phase.name !== "holding" || !lastLook) return undefined
+  const { phase, lastEvaluation } = rollout
+  if (phase.name !== "holding" || !lastEvaluation) return undefined
   if (phase.hold.why !== "halted" && phase.hold.proposal !== "halt") return undefined
-  const worse = lastLook.verdicts.filter(({ kind }) => kind === "worse")
+  const worse = lastEvaluation.verdicts.filter(({ kind }) => kind === "worse")
   if (worse.length === 0 || !worse.every((verdict) => isSignal(rollout, verdict))) return undefined
   const accepted = signalsOf(app, rollout)?.accept ?? []
-  return lastLook.verdicts
+  return lastEvaluation.verdicts
     .flatMap((verdict) => (isSignal(rollout, verdict) ? (verdict.paths ?? []) : []))
     .filter(({ endpoint, path }) => !isAccepted(accepted, endpoint, path))
 }
@@ -41,4 +43,19 @@ export function acceptCommand(app: Application, rollout: Rollout): string | unde
     .filter(({ structural }) => !structural)
     .map((change) => shellQuoted(acceptEntry(change)))
   return `immunity responses accept ${app.app}#${rollout.number} ${quoted.join(" ")} --reason WHY`
+}
+
+/** A release's metrics, including the paths accepted after the build. */
+export function withAccepted(
+  app: Application,
+  release: ReleaseId,
+  metrics: readonly MetricPolicy[],
+): readonly MetricPolicy[] {
+  const accepted = app.releases[release]?.accepted
+  if (!accepted) return metrics
+  return metrics.map((metric) =>
+    metric.source.type === "answers"
+      ? { ...metric, source: { ...metric.source, accept: [...metric.source.accept, ...accepted] } }
+      : metric,
+  )
 }

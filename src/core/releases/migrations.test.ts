@@ -140,7 +140,7 @@ describe("a contract step", () => {
     }
     expect(newest(world, "prod3")).toMatchObject({
       phase: { name: "queued" },
-      contractTold: expect.stringContaining("is live in prod4"),
+      reportedContractWait: expect.stringContaining("is live in prod4"),
     })
   })
 

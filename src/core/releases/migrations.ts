@@ -1,12 +1,12 @@
+import type { Draft } from "../evolve/draft.ts"
 import { commitOf } from "../model/configuration.ts"
 import { matchesAny } from "../model/glob.ts"
 import { type RegionName, type ReleaseId, type RolloutNumber, shortCommit } from "../model/ids.ts"
 import type { Migrations } from "../model/migrations.ts"
 import type { MigrationPolicy, Policy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
-import type { Rollout } from "../rollout/rollout.ts"
 import type { Application, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
+import type { Rollout } from "../state/rollout.ts"
 import { commitsSince } from "./data-barrier.ts"
 
 /** The effect of a commit's files on shared data; undefined: none. */
@@ -126,7 +126,7 @@ function givenUpAt(
 /** Reports, once for each reason, that a queued rollout waits for its contract step. */
 export function reportContractWait(draft: Draft, rollout: Rollout): ContractWait | undefined {
   const wait = contractWait(draft.state, rollout)
-  if (wait && wait.because !== rollout.contractTold) {
+  if (wait && wait.because !== rollout.reportedContractWait) {
     const { because, until, then } = wait
     draft.conclude({ type: "contract-held", rollout: rollout.number, because, until, then }, because)
   }

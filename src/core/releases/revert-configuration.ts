@@ -1,10 +1,10 @@
+import type { Draft } from "../evolve/draft.ts"
 import { type ConfigChange, changedKeys, changesBetween, sameValues } from "../model/configuration.ts"
 import { shortCommit } from "../model/ids.ts"
-import type { Rollout } from "../rollout/rollout.ts"
 import type { Application } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { configurationBase, isSound } from "../state/soundness.ts"
 import { withCurrentConfiguration } from "./selection.ts"
-import { configurationBase, isSound } from "./soundness.ts"
 
 /** The changes that would undo the settings which a rollout introduced in its region. */
 export function undoingSettings(

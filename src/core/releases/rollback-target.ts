@@ -1,14 +1,15 @@
+import { type Refusal, refuse } from "../evolve/draft.ts"
 import { commitOf } from "../model/configuration.ts"
 import { type ReleaseId, type RolloutNumber, shortCommit } from "../model/ids.ts"
-import type { Rollout } from "../rollout/rollout.ts"
 import type { Application, Region } from "../state/application.ts"
-import { type Refusal, refuse } from "../state/draft.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { receivedTraffic } from "../state/soundness.ts"
 import { pinnedArtifacts } from "./artifact-retention.ts"
-import { receivedTraffic } from "./soundness.ts"
 
 /** A rollout's place in the history. A rollback takes that of its target, so that the next one goes further back. */
-export const originOf = ({ restores, number }: Rollout): RolloutNumber => restores ?? number
+export const originOf = (rollout: Rollout): RolloutNumber =>
+  rollout.purpose === "restore" ? rollout.origin : rollout.number
 
 /** The successful production rollouts whose release can be started again, newest first. */
 export function retainedRollouts(

@@ -1,3 +1,4 @@
+import type { Draft } from "../evolve/draft.ts"
 import {
   type Configuration,
   changesBetween,
@@ -6,7 +7,6 @@ import {
   sameValues,
 } from "../model/configuration.ts"
 import type { Release } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 
 /** Makes a release the one that regions converge on, and that configuration changes apply to. */
 export function select(draft: Draft, { id }: Release, reason: string): void {

@@ -1,25 +1,20 @@
+import { blockerOf } from "../conditions/blockers.ts"
+import type { Draft } from "../evolve/draft.ts"
 import { hooksPass, ofRollout } from "../hooks/hooks.ts"
 import { holdForCapacity, refusedIn } from "../instances/capacity.ts"
+import { instancesFor, lastWeight } from "../instances/schedule.ts"
 import { isLeft, isLost, waitsForItsServer } from "../instances/servers.ts"
+import { targetWeights } from "../instances/traffic.ts"
+import { testJob } from "../model/test-jobs.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
-import { runningIn, webInstances } from "../state/places.ts"
-import { blockerOf } from "./blockers.ts"
+import { awaitsReleaseCommand, runningIn, webInstances } from "../state/places.ts"
+import { type Rollout, regionPolicy, type TestRun, type Underway } from "../state/rollout.ts"
 import { endTrial } from "./end-trial.ts"
 import { expedite } from "./failing-baseline.ts"
 import { awaitsRollbackBudget, holdRollout } from "./hold.ts"
-import {
-  awaitsReleaseCommand,
-  isBehindTheData,
-  skipReleaseCommand,
-  startReleaseCommand,
-} from "./release-command.ts"
+import { isBehindTheData, skipReleaseCommand, startReleaseCommand } from "./release-command.ts"
 import { rollBack, rollBackAtLast } from "./rollback.ts"
-import { type Rollout, regionPolicy, type TestRun, type Underway } from "./rollout.ts"
-import { instancesFor, lastWeight } from "./schedule.ts"
-import { testJob } from "./test-jobs.ts"
-import { targetWeights } from "./traffic.ts"
 import { workersAreReady } from "./workers.ts"
 
 /** Crashes before the first healthy instance after which an attempt fails. */
@@ -130,7 +125,7 @@ function provision(
   const needed = instancesFor(step, regionPolicy(rollout).size)
   const ready = knownReady(draft, rollout, region)
   if (ready.length >= needed) {
-    const fresh = !rollout.restores && ready.some((instance) => instance.step === phase.step)
+    const fresh = rollout.purpose !== "restore" && ready.some((instance) => instance.step === phase.step)
     return fresh ? startVerifying(draft, rollout, phase.step) : startStep(draft, rollout, phase.step)
   }
   const noRoom = holdForCapacity(draft, region, rollout.number)
@@ -196,7 +191,7 @@ function verify(draft: Draft, rollout: Rollout, phase: Extract<Underway, { name:
   if (phase.step > 0 || !mirror) return startStep(draft, rollout, phase.step)
   if (draft.region(mirror.from)?.stable === undefined) {
     // Reported once, when the next step may begin.
-    if (blockerOf(draft.state, rollout, draft.at)) return
+    if (blockerOf(draft, "advance", rollout)) return
     draft.conclude(
       { type: "mirroring-skipped", rollout: rollout.number, because: `${mirror.from} has no release yet` },
       "there is no traffic to mirror",
@@ -211,13 +206,13 @@ function verify(draft: Draft, rollout: Rollout, phase: Extract<Underway, { name:
 
 /** Raises the weight unless something blocks the rollout; then it waits at its present weight. */
 function startStep(draft: Draft, rollout: Rollout, index: number): void {
-  if (rollout.bisects) {
+  if (rollout.purpose === "bisect") {
     const isGood = rollout.phase.name === "mirroring"
     const because = isGood ? "the regression is not in this commit" : "there was no traffic to test it with"
     return endTrial(draft, rollout, isGood ? "good" : "skipped", because)
   }
   const step = rollout.schedule[index]
-  if (!step || blockerOf(draft.state, rollout, draft.at)) return
+  if (!step || blockerOf(draft, "advance", rollout)) return
   if (!rollout.hadTraffic && !hooksPass(draft, ofRollout(rollout), "before-traffic")) return
   draft.conclude(
     { type: "step-started", rollout: rollout.number, step: index, weight: step.weight },
@@ -246,7 +241,7 @@ function shift(
     }
     return
   }
-  if (rollout.restores) return succeed(draft, rollout, "the restored release has all traffic")
+  if (rollout.purpose === "restore") return succeed(draft, rollout, "the restored release has all traffic")
   if (phase.step === rollout.schedule.length - 1) {
     draft.conclude(
       { type: "bake-started", rollout: rollout.number },
@@ -257,7 +252,7 @@ function shift(
   const policy = regionPolicy(rollout)
   const judged = step.analysis && policy.compare !== undefined && rollout.from !== undefined
   if (judged || draft.at < phase.reachedAt + policy.pause) return
-  if (!blockerOf(draft.state, rollout, draft.at)) advanceStep(draft, rollout)
+  if (!blockerOf(draft, "advance", rollout)) advanceStep(draft, rollout)
 }
 
 /** Ends a hold at its time limit. A rollout without data then loses its traffic. */

@@ -1,6 +1,6 @@
+import type { Draft } from "../evolve/draft.ts"
 import { commitOf } from "../model/configuration.ts"
-import type { Draft } from "../state/draft.ts"
-import type { Rollout } from "./rollout.ts"
+import type { Rollout } from "../state/rollout.ts"
 
 /** Ends the trial of a commit with what it showed. No user met it, so nothing is locked. */
 export function endTrial(

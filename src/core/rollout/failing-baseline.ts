@@ -1,11 +1,10 @@
 import { autonomyOf } from "../decision/autonomy.ts"
+import type { Draft } from "../evolve/draft.ts"
+import { allTraffic, lastWeight } from "../instances/schedule.ts"
 import type { Duration } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
-import type { Draft } from "../state/draft.ts"
 import { webInstances } from "../state/places.ts"
-import { underway } from "./evolve-rollout.ts"
-import { type Decision, type Rollout, regionPolicy } from "./rollout.ts"
-import { allTraffic, lastWeight } from "./schedule.ts"
+import { type Decision, type Rollout, regionPolicy, underway } from "../state/rollout.ts"
 
 const failingRate = 0.2
 /** At the baseline's rate, each side would have had this many failures, so the difference is not chance. */
@@ -58,10 +57,10 @@ export function escapeFailingBaseline(
   }
 }
 
-function sharesWithBaseline({ phase, schedule, bisects }: Rollout): boolean {
+function sharesWithBaseline({ phase, schedule, purpose }: Rollout): boolean {
   const now = underway(phase)
   if (now?.name === "shifting") return now.reachedAt !== undefined && now.step < schedule.length - 1
-  return now?.name === "baking" ? lastWeight(schedule) < 1 : now?.name === "mirroring" && !bisects
+  return now?.name === "baking" ? lastWeight(schedule) < 1 : now?.name === "mirroring" && purpose !== "bisect"
 }
 
 function baselineIsDown(draft: Draft, { region: name, from, hadTraffic }: Rollout): boolean {
@@ -75,7 +74,7 @@ function baselineIsDown(draft: Draft, { region: name, from, hadTraffic }: Rollou
 
 /** If a failing baseline ends this step, replaces the later ones with a single step to all traffic. */
 export function expedite(draft: Draft, rollout: Rollout, step: number): Rollout {
-  const { decision, stage } = rollout.lastLook ?? {}
+  const { decision, stage } = rollout.lastEvaluation ?? {}
   if (decision?.rule !== "failing-baseline" || stage !== "shifting") return rollout
   const schedule = [...rollout.schedule.slice(0, step + 1), allTraffic]
   draft.conclude({ type: "rollout-expedited", rollout: rollout.number, schedule }, decision.because)

@@ -1,7 +1,7 @@
-import type { Draft } from "../state/draft.ts"
-import { blockerOf } from "./blockers.ts"
+import { blockerOf } from "../conditions/blockers.ts"
+import type { Draft } from "../evolve/draft.ts"
+import type { Decision, Hold, Rollout } from "../state/rollout.ts"
 import { lock } from "./lock.ts"
-import type { Decision, Hold, Rollout } from "./rollout.ts"
 
 /** Only an operator may roll back an irreversible release that has received traffic. */
 export const cannotRollBack = (draft: Draft, rollout: Rollout): boolean =>
@@ -75,7 +75,7 @@ export function endPassingHold(draft: Draft, rollout: Rollout): void {
   const { why, weight } = rollout.phase.hold
   if (why === "halted" || why === "proposal" || why === "unsure" || why === "no-room") return
   if (weight === "zero") return
-  if ((why === "locked" || why === "paused" || why === "frozen") && blockerOf(draft.state, rollout, draft.at))
+  if ((why === "locked" || why === "paused" || why === "frozen") && blockerOf(draft, "advance", rollout))
     return
   draft.conclude(
     { type: "hold-ended", rollout: rollout.number, because: "the analysis can continue" },

@@ -1,6 +1,6 @@
+import type { Draft } from "../evolve/draft.ts"
 import { shortCommit } from "../model/ids.ts"
-import type { Draft } from "../state/draft.ts"
-import type { Rollout } from "./rollout.ts"
+import type { Rollout } from "../state/rollout.ts"
 
 /** Adds a lock for a rollout, at most once. */
 export function lock(

@@ -1,11 +1,11 @@
+import type { Draft } from "../evolve/draft.ts"
+import { isLeaving, targetWeights } from "../instances/traffic.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { CommitId, RolloutNumber } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
-import { receivedTraffic } from "../releases/soundness.ts"
 import type { Application, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
-import { type Rollout, regionPolicy } from "./rollout.ts"
-import { isLeaving, targetWeights } from "./traffic.ts"
+import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import { receivedTraffic } from "../state/soundness.ts"
 
 /** The pools that open tabs and asset fallbacks may reach, newest first. */
 export type ReachablePools = {

@@ -1,8 +1,8 @@
+import { blockerOf, isOverridden } from "../conditions/blockers.ts"
+import type { Draft } from "../evolve/draft.ts"
 import { hooksPass, ofRollout } from "../hooks/hooks.ts"
 import { isRecreating } from "../instances/pool-sizes.ts"
-import type { Draft } from "../state/draft.ts"
-import { blockerOf, isOverridden } from "./blockers.ts"
-import type { Rollout } from "./rollout.ts"
+import type { Rollout } from "../state/rollout.ts"
 import { supersede } from "./supersede.ts"
 
 /** Calls the webhooks that may delay traffic while the previous release is still serving. */
@@ -18,7 +18,7 @@ export function cancelBlockedRecreate(draft: Draft, rollout: Rollout): void {
   if (hadTraffic || from === undefined || !isRecreating(state, rollout)) return
   const hooks = isOverridden(state, rollout.region, at) ? [] : state.hooks
   const hook = hooks?.find((run) => run.rollout === number && run.answer?.passed === false)
-  const blocker = blockerOf(state, rollout, at)
+  const blocker = blockerOf(draft, "advance", rollout)
   const obstacle =
     (phase.name === "holding" ? phase.hold : blocker)?.because ??
     (hook && `hook ${hook.hook} failed: ${hook.answer?.because}`)

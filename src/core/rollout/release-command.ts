@@ -1,27 +1,17 @@
+import { blockerOf, isOverridden } from "../conditions/blockers.ts"
+import type { Draft } from "../evolve/draft.ts"
 import { instanceSpec } from "../instances/instance-spec.ts"
 import { isLeft, isLost } from "../instances/servers.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { JobId, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 import type { Effect } from "../state/effects.ts"
 import type { JobOutcome, ServerFacts } from "../state/input.ts"
-import { blockerOf, isOverridden } from "./blockers.ts"
-import { isOpen, type Rollout, regionPolicy } from "./rollout.ts"
+import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 
 /** Longer than any request to an agent can be in transit. */
 const inTransit: Duration = 60_000
-
-/** Whether the rollout may not start instances yet. */
-export const awaitsReleaseCommand = (
-  app: Application,
-  { policy, restores, bisects, release, region }: Rollout,
-): boolean =>
-  policy.releaseCommand !== undefined &&
-  !restores &&
-  !bisects &&
-  !app.releases[release]?.migratedIn?.includes(region)
 
 /** Regions may share a database, so an application runs one release command at a time. */
 export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
@@ -32,7 +22,7 @@ export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
   )
   if (isOvertaken && isBehindTheData(state, rollout))
     return skipReleaseCommand(draft, rollout, "a newer commit has migrated the data since")
-  if (state.releaseJob || draft.limits.killed || blockerOf(state, rollout, draft.at)) return
+  if (state.releaseJob || blockerOf(draft, "prepare", rollout)) return
   const server = regionPolicy(rollout).servers.find((name) => !isLeft(state, name))
   if (server === undefined) return
   // Job and server are stored first and never change, so a repeated request finds the job that is running.

@@ -1,17 +1,17 @@
 import { autonomyOf } from "../decision/autonomy.ts"
+import type { Draft } from "../evolve/draft.ts"
 import type { RolloutNumber } from "../model/ids.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
 import { rollbackBarrier } from "../releases/migrations.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { originOf, previousIn } from "../releases/rollback-target.ts"
-import { receivedTraffic } from "../releases/soundness.ts"
 import type { Application, Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
 import { stableIn } from "../state/places.ts"
+import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import { receivedTraffic } from "../state/soundness.ts"
 import { endTrial } from "./end-trial.ts"
 import { cannotRollBack, halt, holdRollout, propose } from "./hold.ts"
 import { lock } from "./lock.ts"
-import { type Rollout, regionPolicy } from "./rollout.ts"
 
 export type Retreat = {
   readonly because: string
@@ -28,7 +28,8 @@ export type Retreat = {
 export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
   const { phase } = rollout
   if (phase.name === "aborting" || phase.name === "rolling-back") return
-  if (rollout.bisects) return endTrial(draft, rollout, why.judged ? "bad" : "skipped", why.because)
+  if (rollout.purpose === "bisect")
+    return endTrial(draft, rollout, why.judged ? "bad" : "skipped", why.because)
   const to = fallbackPool(draft.state, rollout)
   const met = rollout.hadTraffic || why.judged
   if (rollout.hadTraffic && to === undefined && (why.automatic || !mayLeave(draft, rollout))) {
@@ -159,10 +160,10 @@ function awaitBudget(draft: Draft, rollout: Rollout, because: string): void {
 
 /** Executes a proposed rollback as soon as the budget allows it again. */
 export function rollBackAtLast(draft: Draft, rollout: Rollout): void {
-  const { phase, lastLook } = rollout
+  const { phase, lastEvaluation } = rollout
   if (phase.name !== "holding" || draft.limits.noAutomaticRollback) return
-  const because = lastLook?.decision.because ?? phase.hold.because
-  rollBack(draft, rollout, { because, automatic: true, judged: true, evidence: lastLook?.evidence })
+  const because = lastEvaluation?.decision.because ?? phase.hold.because
+  rollBack(draft, rollout, { because, automatic: true, judged: true, evidence: lastEvaluation?.evidence })
 }
 
 /**

@@ -1,10 +1,10 @@
+import { blockerOf } from "../conditions/blockers.ts"
+import type { Draft } from "../evolve/draft.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
-import type { Draft } from "../state/draft.ts"
-import { blocker } from "./blockers.ts"
+import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { endTrial } from "./end-trial.ts"
 import { cannotRollBack } from "./hold.ts"
 import { fallbackPool } from "./rollback.ts"
-import { isOpen, type Rollout, regionPolicy } from "./rollout.ts"
 
 /** Ends a rollout without a lock or a quarantine; its traffic returns to the previous release. */
 export function supersede(draft: Draft, rollout: Rollout, because: string, repeatable = false): void {
@@ -32,7 +32,8 @@ export function supersede(draft: Draft, rollout: Rollout, because: string, repea
 export function leaveWithdrawn(draft: Draft): void {
   for (const { active } of draft.state.regions) {
     const rollout = active === undefined ? undefined : draft.rollout(active)
-    if (!rollout || rollout.restores || !draft.state.releases[rollout.release]?.withdrawn) continue
+    if (!rollout || rollout.purpose === "restore" || !draft.state.releases[rollout.release]?.withdrawn)
+      continue
     const { phase } = rollout
     if (["aborting", "rolling-back", "baking"].includes(phase.name)) continue
     if (phase.name === "holding" && (phase.hold.why === "halted" || phase.during.name === "baking")) continue
@@ -52,9 +53,10 @@ export function leaveWithdrawn(draft: Draft): void {
 export function yieldToNewer(draft: Draft, rollout: Rollout): void {
   const { number, region } = rollout
   if (!isOpen(rollout)) return
-  if (rollout.bisects) return endTrial(draft, rollout, "skipped", "superseded by a newer release")
+  if (rollout.purpose === "bisect")
+    return endTrial(draft, rollout, "skipped", "superseded by a newer release")
   if (cannotRollBack(draft, rollout) || !(isHalted(rollout) || neverArrived(draft, rollout))) return
-  if (draft.limits.killed || blocker(draft.state, region, rollout.policy.freeze, draft.at)) return
+  if (blockerOf(draft, "prepare", { region, policy: rollout.policy })) return
   const because = "superseded by a newer release"
   if (isHalted(rollout)) revertConfiguration(draft, rollout)
   const serves = (draft.region(region)?.weights[number] ?? 0) > 0

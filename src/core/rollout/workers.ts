@@ -1,15 +1,15 @@
+import type { Draft } from "../evolve/draft.ts"
 import { readyCount } from "../instances/pool-sizes.ts"
-import { sizeOf } from "../instances/process-types.ts"
-import { crashingWorker } from "../instances/restarts.ts"
+import { latestServing } from "../instances/traffic.ts"
 import type { Region } from "../state/application.ts"
-import type { Draft } from "../state/draft.ts"
+import { sizeOf } from "../state/process-types.ts"
+import { crashingWorker } from "../state/restarts.ts"
+import type { Rollout } from "../state/rollout.ts"
 import { rollBack } from "./rollback.ts"
-import type { Rollout } from "./rollout.ts"
-import { latestServing } from "./traffic.ts"
 
 /** A first release and a rollback have nothing better to return to, so their workers are only restarted. */
-const judgesWorkers = ({ from, restores, workersWaived }: Rollout): boolean =>
-  from !== undefined && !restores && !workersWaived
+const judgesWorkers = ({ from, purpose, workersWaived }: Rollout): boolean =>
+  from !== undefined && purpose !== "restore" && !workersWaived
 
 /** Rolls back the whole release when one of its background processes keeps crashing. */
 export function watchWorkers(draft: Draft, rollout: Rollout, region: Region): void {

@@ -1,6 +1,5 @@
-import type { Spent } from "../decision/false-alarms.ts"
-import type { External } from "../external/model.ts"
 import type { Configuration } from "../model/configuration.ts"
+import type { Spent } from "../model/false-alarms.ts"
 import type {
   AppName,
   CommitId,
@@ -18,7 +17,8 @@ import type { PlannedFailure } from "../model/planned-failure.ts"
 import type { EarnedAction, HookStage, Policy, RegionPolicy } from "../model/policy.ts"
 import type { RunResult, SessionSpec } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
-import type { Rollout, TestRun } from "../rollout/rollout.ts"
+import type { External } from "./external.ts"
+import type { Rollout, TestRun } from "./rollout.ts"
 
 /** The decided state of one application, folded from its journal stream. */
 export type Application = {

@@ -25,7 +25,7 @@ import type { RouteOptions } from "../model/route-options.ts"
 import type { SessionSpec } from "../model/session.ts"
 import type { SignalsPolicy } from "../model/signals.ts"
 import type { Duration, Instant } from "../model/time.ts"
-import type { Stage } from "../rollout/rollout.ts"
+import type { Stage } from "./rollout.ts"
 
 /** The wanted effects of a state, and when to compute them again. */
 export type Wanted = { readonly effects: readonly Effect[]; readonly wakeAt: Instant | undefined }

@@ -1,4 +1,3 @@
-import type { ExternalEvent } from "../external/model.ts"
 import type { ConfigChange } from "../model/configuration.ts"
 import type { Finding } from "../model/finding.ts"
 import type {
@@ -17,8 +16,9 @@ import type { EarnedAction, HookStage, Policy, Strategy } from "../model/policy.
 import type { Bound } from "../model/proof.ts"
 import type { RunResult } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
-import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "../rollout/rollout.ts"
 import type { DrillResult, Lock, Restore, RunSpec, Source } from "../state/application.ts"
+import type { ExternalEvent } from "./external.ts"
+import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "./rollout.ts"
 
 /** A difference between an instance and its release, in files or environment. */
 export type Difference = {

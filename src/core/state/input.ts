@@ -1,4 +1,3 @@
-import type { ExternalCommand, ExternalFact } from "../external/model.ts"
 import type { CertificateTrouble } from "../model/certificate-trouble.ts"
 import type { ConfigChange } from "../model/configuration.ts"
 import type { Finding } from "../model/finding.ts"
@@ -17,9 +16,10 @@ import type { Bound, Proof } from "../model/proof.ts"
 import type { SessionSpec } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
-import type { Stage } from "../rollout/rollout.ts"
 import type { Source } from "../state/application.ts"
 import type { Difference, Exit } from "../state/events.ts"
+import type { ExternalCommand, ExternalFact } from "./external.ts"
+import type { Stage } from "./rollout.ts"
 
 /** The author of an input: a user's name, or `immunity` for the system. */
 export type Actor = string

@@ -1,7 +1,7 @@
 import type { RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { RegionPolicy } from "../model/policy.ts"
-import type { Rollout } from "../rollout/rollout.ts"
 import type { Application, Group, Instance, Region } from "../state/application.ts"
+import type { Rollout } from "./rollout.ts"
 
 /** Everything that has instances: the regions, and the place of a drill. */
 export const placesOf = ({ regions, drill }: Application): readonly Region[] =>
@@ -63,3 +63,12 @@ export function poolOf({ regions }: Application, id: string): Rollout["number"] 
   }
   return undefined
 }
+
+/** Whether the rollout may not start instances yet. */
+export const awaitsReleaseCommand = (
+  app: Application,
+  { policy, purpose, release, region }: Rollout,
+): boolean =>
+  policy.releaseCommand !== undefined &&
+  purpose === "deploy" &&
+  !app.releases[release]?.migratedIn?.includes(region)

@@ -1,14 +1,14 @@
 import { type Condition, ofKind } from "../conditions/condition.ts"
-import { needsOperator } from "../lifecycle/operator-actions.ts"
+import { lastWeight } from "../instances/schedule.ts"
 import { shortCommit } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
 import { contractWait } from "../releases/migrations.ts"
-import { awaitsReleaseCommand } from "../rollout/release-command.ts"
-import { type Hold, type Rollout, requiredTime, type Window } from "../rollout/rollout.ts"
-import { lastWeight } from "../rollout/schedule.ts"
 import type { Application } from "../state/application.ts"
+import { awaitsReleaseCommand } from "../state/places.ts"
+import { type Hold, type Rollout, requiredTime, type Window } from "../state/rollout.ts"
 import type { StateName } from "./finding.ts"
+import { needsOperator } from "./operator-actions.ts"
 import { formatDuration, percent } from "./text.ts"
 
 /** The one name of a rollout's state, wherever it is shown. */
@@ -52,8 +52,8 @@ export function rolloutState(rollout: Rollout): StateName {
   }
 }
 
-const progressName = ({ restores, bisects }: Rollout, usual: string): string =>
-  restores ? "Rolling back" : bisects ? "Bisecting" : usual
+const progressName = ({ purpose }: Rollout, usual: string): string =>
+  purpose === "restore" ? "Rolling back" : purpose === "bisect" ? "Bisecting" : usual
 
 /** The name of a hold by itself; "Paused" means only that an operator paused the application. */
 export function holdName({ why, proposal }: Hold): string {

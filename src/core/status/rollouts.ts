@@ -1,20 +1,13 @@
+import { blockerOf } from "../conditions/blockers.ts"
 import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
-import {
-  acceptable,
-  activeRollouts,
-  decisionsAbout,
-  hasTimedOut,
-  needsOperator,
-} from "../lifecycle/operator-actions.ts"
 import { shortCommit } from "../model/ids.ts"
 import { acceptCommand } from "../releases/intended-changes.ts"
-import { blockerOf } from "../rollout/blockers.ts"
-import { underway } from "../rollout/evolve-rollout.ts"
-import { awaitsReleaseCommand } from "../rollout/release-command.ts"
-import { type Rollout, terminal, type Underway } from "../rollout/rollout.ts"
 import type { Application } from "../state/application.ts"
+import { awaitsReleaseCommand } from "../state/places.ts"
+import { type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
 import { blockingHook } from "./commits.ts"
 import { clause, type Finding, type Situation, type StateName } from "./finding.ts"
+import { acceptable, activeRollouts, decisionsAbout, hasTimedOut, needsOperator } from "./operator-actions.ts"
 import { describeRollout, rolloutState, runsReleaseCommand } from "./rollout-state.ts"
 import { commandLine, formatDuration, formatMinute } from "./text.ts"
 
@@ -25,7 +18,7 @@ type RolloutFinding = StateName & Finding
 export function restoring(situation: Situation): readonly RolloutFinding[] {
   const { app } = situation
   return activeRollouts(app)
-    .filter((rollout) => rollout.restores && !needsOperator(rollout))
+    .filter((rollout) => rollout.purpose === "restore" && !needsOperator(rollout))
     .map((rollout) => {
       const progress = describe(situation, rollout)
       const delay = routingFailure(situation, rollout) ?? obstacleOf(situation, rollout)
@@ -99,7 +92,7 @@ function freezeOf({ app, at }: Situation, rollout: Rollout): Finding | undefined
     phase.name === "queued" ||
     phase.name === "verifying" ||
     (phase.name === "holding" && phase.hold.why === "frozen")
-  const blocker = isBetweenSteps ? blockerOf(app, rollout, at) : undefined
+  const blocker = isBetweenSteps ? blockerOf({ state: app, at }, "advance", rollout) : undefined
   if (blocker?.why !== "frozen" || blocker.until === undefined) return undefined
   return {
     sentence: `${shortCommit(rollout.release)} is waiting in ${rollout.region} until ${formatMinute(blocker.until)}: ${blocker.because}.`,

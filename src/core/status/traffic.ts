@@ -1,16 +1,15 @@
 import { isProblem, ofKind } from "../conditions/condition.ts"
 import { isRecreating } from "../instances/pool-sizes.ts"
-import { acceptable } from "../lifecycle/operator-actions.ts"
 import { shortCommit } from "../model/ids.ts"
-import { underway } from "../rollout/evolve-rollout.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
 import { awaitsRollbackBudget } from "../rollout/hold.ts"
-import { isOpen, terminal } from "../rollout/rollout.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
 import { activeIn, productionRegions, stableIn, webInstances } from "../state/places.ts"
+import { isOpen, terminal, underway } from "../state/rollout.ts"
 import { crashLoopOf, webSize } from "./crash-loops.ts"
 import { clause, type Finding, type Situation } from "./finding.ts"
+import { acceptable } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
 import { commandLine } from "./text.ts"
 
@@ -141,7 +140,7 @@ function failingSide(app: Application, region: Region): Finding | undefined {
       action: `To complete its rollback now, run: immunity rollback ${target} --reason WHY`,
       rollout: active.number,
     }
-  const { canary, control: baseline } = errorVerdict(active, active.lastLook?.verdicts ?? []) ?? {}
+  const { canary, control: baseline } = errorVerdict(active, active.lastEvaluation?.verdicts ?? []) ?? {}
   const isBaselineFailing =
     active.expedited ||
     !region.weights[active.number] ||

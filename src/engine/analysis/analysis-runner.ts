@@ -1,7 +1,7 @@
 import { ofKind, type Subject } from "../../core/conditions/condition.ts"
 import { runningAnalysis } from "../../core/external/analyses.ts"
-import type { ExternalAnalysis } from "../../core/external/model.ts"
 import type { MeasureSpec } from "../../core/state/effects.ts"
+import type { ExternalAnalysis } from "../../core/state/external.ts"
 import { type Fact, poolName } from "../../core/state/input.ts"
 import type { Writer } from "../../ports/evidence.ts"
 import type { RequestMetrics } from "../../ports/request-metrics.ts"

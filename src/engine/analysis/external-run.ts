@@ -1,4 +1,4 @@
-import type { ExternalAnalysis } from "../../core/external/model.ts"
+import type { ExternalAnalysis } from "../../core/state/external.ts"
 import type { Fact } from "../../core/state/input.ts"
 import type { Writer } from "../../ports/evidence.ts"
 import type { RequestMetrics } from "../../ports/request-metrics.ts"

@@ -1,6 +1,6 @@
 import { hash } from "node:crypto"
+import { type Refusal, refuse } from "../../core/evolve/draft.ts"
 import { canonicalJson } from "../../core/model/canonical-json.ts"
-import { type Refusal, refuse } from "../../core/state/draft.ts"
 import type { Command, Fact } from "../../core/state/input.ts"
 
 /** The stored result of a command. `of` is absent where an earlier version stored it. */

@@ -1,5 +1,5 @@
 import { actionRecords } from "../../core/learning/automation.ts"
-import { newestRelease } from "../../core/releases/newest-release.ts"
+import { newestRelease } from "../../core/state/newest-release.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Clock } from "../../ports/clock.ts"
 import type { Dependencies } from "../dependencies.ts"

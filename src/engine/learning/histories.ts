@@ -1,7 +1,7 @@
 import { emptyHistory, type History, learn } from "../../core/learning/trial.ts"
 import type { AppName } from "../../core/model/ids.ts"
-import { newestRelease } from "../../core/releases/newest-release.ts"
 import type { Application } from "../../core/state/application.ts"
+import { newestRelease } from "../../core/state/newest-release.ts"
 import type { Journal } from "../../ports/journal.ts"
 import type { Engine } from "../engine.ts"
 

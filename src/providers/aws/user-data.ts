@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto"
-import { payloadFor } from "../../core/model/configuration-payload.ts"
 import { shellQuoted } from "../../core/model/shell.ts"
+import { payloadFor } from "../../core/state/configuration-payload.ts"
 import type { AwsSettings } from "../../ports/aws-settings.ts"
 import type { GroupRequest } from "../../ports/compute.ts"
 

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto"
 import { chmod, mkdir, readFile, rm } from "node:fs/promises"
 import { join } from "node:path"
-import type { ConfigurationPayload } from "../../core/model/configuration-payload.ts"
 import type { Digest } from "../../core/model/ids.ts"
+import type { ConfigurationPayload } from "../../core/state/configuration-payload.ts"
 import { writeAtomically } from "../../lib/atomic-file.ts"
 
 /** The name of the only file in a container's folder. */

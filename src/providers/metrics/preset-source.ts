@@ -1,6 +1,6 @@
-import type { AnalysisSpec } from "../../core/external/model.ts"
 import { matchersOf } from "../../core/external/settings.ts"
 import type { Instant } from "../../core/model/time.ts"
+import type { AnalysisSpec } from "../../core/state/external.ts"
 import { NoData } from "../../ports/metrics.ts"
 import type { RequestMetrics } from "../../ports/request-metrics.ts"
 import { credentialHeaders } from "./credentials.ts"

@@ -1,4 +1,4 @@
-import type { AnalysisSettings } from "../../core/external/model.ts"
+import type { AnalysisSettings } from "../../core/state/external.ts"
 
 /** A histogram of request durations, and the names of its labels. */
 export type Preset = {

@@ -1,6 +1,6 @@
 import { outcomeLabels } from "../../core/external/describe.ts"
-import type { Outcome } from "../../core/external/model.ts"
 import { type Verdict, verdictLabels } from "../../core/model/verdict.ts"
+import type { Outcome } from "../../core/state/external.ts"
 import { exit } from "../../lib/exit.ts"
 import { line, print } from "../../lib/terminal.ts"
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { conclude } from "../../core/external/conclude.ts"
-import type { AnalysisSpec } from "../../core/external/model.ts"
 import { intervalCount } from "../../core/external/settings.ts"
+import type { AnalysisSpec } from "../../core/state/external.ts"
 import { SelectorAnalysis } from "../../engine/analysis/selector-analysis.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { NoData } from "../../ports/metrics.ts"

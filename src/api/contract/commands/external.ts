@@ -1,5 +1,5 @@
 import { Type } from "typebox"
-import { presetNames } from "../../../core/external/model.ts"
+import { presetNames } from "../../../core/state/external.ts"
 import { define } from "../definition.ts"
 import { Done, Name, Reason, strict } from "../fields.ts"
 

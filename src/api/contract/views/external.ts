@@ -1,5 +1,5 @@
 import { type Static, Type } from "typebox"
-import { outcomes } from "../../../core/external/model.ts"
+import { outcomes } from "../../../core/state/external.ts"
 import { VerdictView } from "./analysis.ts"
 import { maybe, Tone } from "./common.ts"
 

@@ -1,5 +1,5 @@
-import { type ConfigurationPayload, payloadFor } from "../../../core/model/configuration-payload.ts"
 import type { Digest } from "../../../core/model/ids.ts"
+import { type ConfigurationPayload, payloadFor } from "../../../core/state/configuration-payload.ts"
 import type { Difference, Exit } from "../../../core/state/events.ts"
 import type { Clock } from "../../../ports/clock.ts"
 import type { Compute, ComputeSpec, RunningInstance, TaskStreams } from "../../../ports/compute.ts"

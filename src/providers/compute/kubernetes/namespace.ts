@@ -1,6 +1,6 @@
 import { posix } from "node:path"
-import { payloadFor } from "../../../core/model/configuration-payload.ts"
 import type { Digest } from "../../../core/model/ids.ts"
+import { payloadFor } from "../../../core/state/configuration-payload.ts"
 import { objectName } from "../../../lib/kubernetes-names.ts"
 import { agentLabel, ClusterRefused, type ClusterRequest } from "../../../ports/cluster-api.ts"
 import { type ComputeSpec, InsufficientCapacity } from "../../../ports/compute.ts"

@@ -1,0 +1,89 @@
+import { autonomyOf } from "../decision/autonomy.ts"
+import type { Draft } from "../evolve/draft.ts"
+import { unreachable } from "../model/unreachable.ts"
+import type { Verdict } from "../model/verdict.ts"
+import { lacksTraffic } from "../rollout/maintenance.ts"
+import type { Fact } from "../state/input.ts"
+import {
+  type Rollout,
+  requiredTime,
+  type Stage,
+  type Underway,
+  underway,
+  type Window,
+} from "../state/rollout.ts"
+import { type Budget, budgetFor } from "./ramp.ts"
+import { markUnmeasured } from "./unmeasured.ts"
+
+export type AnalysisFact = Extract<Fact, { type: "looked" }>
+
+/** The judge's latest result, related to the progress of its rollout. */
+export type Check = {
+  readonly fact: AnalysisFact
+  readonly rollout: Rollout
+  readonly phase: Underway
+  /** Undefined between two steps, where only a regression counts. */
+  readonly window: Window | undefined
+  /** False during a bake whose routes are unknown: the release may have no traffic, so nothing may end it. */
+  readonly hasKnownTraffic: boolean
+  /** The window has passed, and no verdict asks for more time. */
+  readonly isOver: boolean
+  /** All verdicts. At the end of the window, a metric that only one side has reported counts as having no data. */
+  readonly verdicts: readonly Verdict[]
+  /** The verdicts that the decision depends on. */
+  readonly decisive: readonly Verdict[]
+  /** Whether a ramp has enough evidence for its next step; undefined without a ramp. */
+  readonly rampBudget: Budget | undefined
+}
+
+/** Undefined if the result is about a stage that has ended, or about a time without traffic. */
+export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
+  const rollout = draft.rollout(fact.rollout)
+  const phase = rollout && underway(rollout.phase)
+  if (!rollout || !phase || stageOf(phase) !== fact.stage || lacksTraffic(draft.state, rollout))
+    return undefined
+  const window = "window" in phase ? phase.window : undefined
+  const isBake = fact.stage === "baking"
+  const hasKnownTraffic = !isBake || !fact.routesUnknown
+  const isPending =
+    fact.verdicts.some(({ pending }) => pending) && autonomyOf(draft, rollout, "advance") !== "dry-run"
+  const hasElapsed =
+    window !== undefined && fact.observed >= requiredTime(window, draft.limits.slower !== undefined)
+  const isOver = hasKnownTraffic && hasElapsed && !isPending
+  const withUnmeasured = markUnmeasured(draft.state, rollout, phase, fact.verdicts)
+  // One side may report later than the other, so it has until the end of the window.
+  const verdicts = isOver ? withUnmeasured : fact.verdicts
+  return {
+    fact,
+    rollout,
+    phase,
+    window,
+    hasKnownTraffic,
+    isOver,
+    verdicts,
+    decisive:
+      isBake && !fact.sourceBroken ? verdicts.filter((verdict) => decidesBake(verdict, isOver)) : verdicts,
+    rampBudget: fact.sourceBroken || isPending ? undefined : budgetFor(rollout, phase, withUnmeasured),
+  }
+}
+
+export function stageOf(phase: Underway): Stage | undefined {
+  switch (phase.name) {
+    case "mirroring":
+    case "shifting":
+    case "baking":
+      return phase.name
+    case "provisioning":
+    case "verifying":
+      return phase.step > 0 ? "shifting" : undefined
+    default:
+      return unreachable(phase)
+  }
+}
+
+/** A bake waits only for a suspected endpoint, and for a critical metric that was never measured. */
+const decidesBake = ({ kind, critical, canary, paths }: Verdict, isOver: boolean): boolean =>
+  kind === "ok" ||
+  kind === "worse" ||
+  (kind === "unsure" && paths !== undefined) ||
+  (isOver && kind === "nodata" && critical && canary === undefined)

@@ -1,0 +1,100 @@
+import { autonomyOf } from "../decision/autonomy.ts"
+import { decideAction, situation } from "../decision/decide-action.ts"
+import type { Draft } from "../evolve/draft.ts"
+import { escapeFailingBaseline } from "../rollout/failing-baseline.ts"
+import { cannotRollBack } from "../rollout/hold.ts"
+import type { Decision } from "../state/rollout.ts"
+import type { Check } from "./check.ts"
+import { undecided } from "./undecided.ts"
+
+/** `isDue`: an advance or an extension takes effect now. Other actions always do. */
+export type Outcome = { readonly decision: Decision; readonly isDue: boolean }
+
+/** The product's main decision. Undefined if the check must be ignored. */
+export function chooseAction(draft: Draft, check: Check): Outcome | undefined {
+  const usual = limitByRamp(draft, check, consultTable(draft, check))
+  const early = leaveFailingBaseline(draft, check, usual)
+  if (early) return { decision: early, isDue: true }
+  if (onlyLacksReplacedBaseline(check, usual)) return undefined
+  if (check.isOver) return { decision: settleUndecided(draft, check, usual), isDue: true }
+  return { decision: usual, isDue: check.rampBudget?.enough === true && usual.action === "advance" }
+}
+
+/** The policy's decision table turns the verdicts into an action, and autonomy says who may take it. */
+function consultTable(draft: Draft, check: Check): Decision {
+  const { rollout, decisive, fact } = check
+  if (decisive.length === 0 && !fact.sourceBroken)
+    return decisionOf(draft, check, "advance", "none", "no metrics apply here, and no instance is failing")
+  const { action, rule, because } = decideAction(
+    rollout.policy.decisions,
+    situation(decisive, {
+      sourceBroken: fact.sourceBroken,
+      probesFailing: hasFailingInstances(draft, check),
+      reversible: !cannotRollBack(draft, rollout),
+    }),
+  )
+  const regressions = decisive.filter(({ kind }) => kind === "worse")
+  const worst = regressions.find(({ critical }) => critical) ?? regressions[0]
+  if (worst) return decisionOf(draft, check, action, rule, `${worst.metric}: ${worst.because}`)
+  const missing = action === "hold" && decisive.find(({ kind }) => kind === "nodata")
+  const reason = missing ? `metric ${missing.metric} has no data (${missing.because})` : because
+  return decisionOf(draft, check, action, rule, reason)
+}
+
+/** The budget of a ramp decides between advancing and extending; other actions stay as the table says. */
+function limitByRamp(draft: Draft, check: Check, decision: Decision): Decision {
+  const { rampBudget } = check
+  if (!rampBudget || (decision.action !== "advance" && decision.action !== "extend")) return decision
+  return decisionOf(draft, check, rampBudget.enough ? "advance" : "extend", "ramp", rampBudget.because)
+}
+
+/** A clearly better canary does not wait for its window while users suffer on the baseline. */
+function leaveFailingBaseline(draft: Draft, check: Check, decision: Decision): Decision | undefined {
+  const { rollout, fact, hasKnownTraffic } = check
+  if (!hasKnownTraffic || fact.sourceBroken) return undefined
+  return escapeFailingBaseline(draft, rollout, fact.verdicts, decision)
+}
+
+/** A baseline that is down provides no data, which must not hold the step that replaces it. */
+const onlyLacksReplacedBaseline = ({ rollout, window }: Check, { action }: Decision): boolean =>
+  rollout.expedited === true && action === "hold" && window === undefined
+
+/** A window without a verdict advances when little harm is possible. A ramp has its own budget. */
+function settleUndecided(draft: Draft, check: Check, decision: Decision): Decision {
+  if (decision.action !== "extend" || decision.rule === "ramp") return decision
+  const result = undecided(check.rollout, check.phase, check.decisive)
+  if (!result) return decision
+  return decisionOf(draft, check, result.goesOn ? "advance" : "extend", "undecided", result.because)
+}
+
+const decisionOf = (
+  draft: Draft,
+  { rollout }: Check,
+  action: Decision["action"],
+  rule: string,
+  because: string,
+): Decision => ({ action, rule, because, autonomy: autonomyOf(draft, rollout, action) })
+
+/**
+ * Evidence without monitoring: repeated crashes, or most instances failing probes or connections. If the old
+ * pool fails equally, a machine may be lost, so the release is not flagged.
+ */
+function hasFailingInstances(draft: Draft, { rollout, fact: { refusing = [] } }: Check): boolean {
+  const instances = Object.values(draft.region(rollout.region)?.instances ?? {}).filter(
+    ({ retired, process }) => !retired && process === undefined,
+  )
+  // A platform checks its members from their own machine, so only it can tell a lost machine from a bad release.
+  const unready = instances.filter(
+    ({ state, id, group }) => state === "unready" || (!group && refusing.includes(id)),
+  )
+  // Probes notice a lost machine at one instance after the other, within a round.
+  const { every, timeout } = rollout.policy.run.health
+  const lastRound = draft.at - every - timeout
+  const failingCanaries = unready.filter(
+    ({ pool, id, unreadyAt = 0 }) =>
+      pool === rollout.number && (unreadyAt < lastRound || refusing.includes(id)),
+  ).length
+  const failingBaselines = unready.filter(({ pool }) => pool === rollout.from).length
+  const canaries = instances.filter(({ pool }) => pool === rollout.number).length
+  return rollout.crashes >= 2 || (failingCanaries * 2 > canaries && failingCanaries > failingBaselines)
+}

@@ -1,0 +1,134 @@
+import { holdsBack, isLeaving, routedInstances } from "../instances/traffic.ts"
+import type { InstanceId } from "../model/ids.ts"
+import { signalsOf, withAccepted } from "../releases/intended-changes.ts"
+import { lacksTraffic } from "../rollout/maintenance.ts"
+import { workersAreReady } from "../rollout/workers.ts"
+import type { Application, Region } from "../state/application.ts"
+import type { Effect, JudgedBy, MeasureSpec } from "../state/effects.ts"
+import { poolName, routeName } from "../state/input.ts"
+import { webInstances } from "../state/places.ts"
+import { type Rollout, regionPolicy, type Stage, underway } from "../state/rollout.ts"
+import { baselineRegion } from "./baseline.ts"
+import { stageOf } from "./check.ts"
+import { addedMetrics } from "./unmeasured.ts"
+
+/** The measurement that a rollout needs now; none while it receives no requests. */
+export function measurements(app: Application, rollout: Rollout): readonly Effect[] {
+  const now = underway(rollout.phase)
+  const stage = now && stageOf(now)
+  const policy = regionPolicy(rollout)
+  const region = app.regions.find((known) => known.name === rollout.region)
+  if (
+    !now ||
+    !stage ||
+    !region ||
+    isLeaving(rollout) ||
+    rollout.purpose === "restore" ||
+    lacksTraffic(app, rollout)
+  )
+    return []
+  if (now.name === "baking" && now.window.needed === 0 && !workersAreReady(rollout, region)) return []
+  const afresh = now.since === rollout.comparedSince
+  if (now.name === "shifting" && now.reachedAt === undefined && (now.step === 0 || afresh)) return []
+  const since = now.name === "shifting" ? (now.reachedAt ?? now.since) : now.since
+  const compared = stage !== "baking" && rollout.from !== undefined && policy.compare !== undefined
+  if (stage === "shifting" && !compared) return []
+  const measure: MeasureSpec = {
+    rollout: rollout.number,
+    earlier: earlierAttempts(app, rollout),
+    region: rollout.region,
+    stage,
+    step: now.name === "mirroring" ? 0 : now.name === "baking" ? rollout.schedule.length : now.step,
+    ...cohorts(app, region, rollout, stage),
+    ...judgedBy(app, rollout, stage),
+    ...(rollout.comparedSince === undefined ? {} : { since: rollout.comparedSince }),
+    window: "window" in now ? now.window.needed : policy.compare?.for,
+    judgeFrom: since + (policy.compare?.warmup ?? 0),
+  }
+  return [{ kind: "measure", measure }]
+}
+
+/** The settings by which a comparison is judged, also after it has ended. */
+export const judgedBy = (app: Application, rollout: Rollout, stage: Stage): JudgedBy => ({
+  // Responses can be compared only on mirrored requests.
+  metrics: withAccepted(app, rollout.release, rollout.policy.metrics).filter(
+    ({ kind }) => kind !== "answers" || stage === "mirroring",
+  ),
+  ...addedBy(app, rollout),
+  // A mirror has other data and settings than production, so its logs and resources differ anyway.
+  ...(rollout.policy.signals && regionPolicy(rollout).compare && stage !== "mirroring"
+    ? { signals: signalsOf(app, rollout) }
+    : {}),
+  judge: rollout.policy.judge,
+  minSamples: regionPolicy(rollout).compare?.minSamples ?? 0,
+  harm: stage === "shifting" ? true : undefined,
+  ...(rollout.alpha === undefined ? {} : { alpha: rollout.alpha }),
+  ...(regionPolicy(rollout).compare?.warmup ? { allowsColdStart: true } : {}),
+})
+
+/** Metrics that the previous release did not have. */
+function addedBy(app: Application, rollout: Rollout): Pick<MeasureSpec, "added"> {
+  const added = addedMetrics(app, rollout)
+  return added.length > 0 ? { added } : {}
+}
+
+/** Earlier attempts of the same comparison. Their evidence still counts, so a retry is no new chance. */
+export function earlierAttempts(app: Application, rollout: Rollout): readonly number[] {
+  const controlOf = ({ from }: Rollout) => (from === undefined ? undefined : app.rollouts[from]?.release)
+  return Object.values(app.rollouts)
+    .filter(
+      (other) =>
+        other.number < rollout.number &&
+        other.release === rollout.release &&
+        other.region === rollout.region &&
+        controlOf(other) === controlOf(rollout),
+    )
+    .map(({ number }) => number)
+    .sort((a, b) => a - b)
+}
+
+function cohorts(
+  app: Application,
+  region: Region,
+  rollout: Rollout,
+  stage: MeasureSpec["stage"],
+): Pick<MeasureSpec, "canary" | "control"> {
+  const ids = (where: Region, pool: number) =>
+    webInstances(where).flatMap((instance) =>
+      instance.pool === pool && !instance.retired ? [instance.id] : [],
+    )
+  const own = routeName(app.app, region.name)
+  const pool = rollout.number
+  if (stage === "mirroring") {
+    const from = regionPolicy(rollout).mirror?.from ?? region.name
+    const source = app.regions.find((known) => known.name === from)
+    const route = routeName(app.app, from)
+    const stable = source?.stable
+    return {
+      canary: { route, pool: poolName(pool), mirrored: true, instances: ids(region, pool) },
+      control:
+        source && stable !== undefined
+          ? { route, pool: poolName(stable), mirrored: true, instances: ids(source, stable) }
+          : undefined,
+    }
+  }
+  const canary = { route: own, pool: poolName(pool), mirrored: false, instances: ids(region, pool) }
+  const other = stage === "shifting" ? baselineRegion(app, rollout) : undefined
+  if (other?.stable !== undefined) {
+    const route = routeName(app.app, other.name)
+    const instances = ids(other, other.stable)
+    return { canary, control: { route, pool: poolName(other.stable), mirrored: false, instances } }
+  }
+  const { from } = rollout
+  const instances =
+    from === undefined ? [] : stage === "baking" ? heldBack(app, region, rollout) : ids(region, from)
+  if (from === undefined || (stage === "baking" && instances.length === 0))
+    return { canary, control: undefined }
+  return { canary, control: { route: own, pool: poolName(from), mirrored: false, instances } }
+}
+
+/** The baseline instance that is held back during the bake. */
+const heldBack = (app: Application, region: Region, rollout: Rollout): readonly InstanceId[] =>
+  rollout.from === region.stable && rollout.from !== undefined && holdsBack(rollout)
+    ? routedInstances(app, region, rollout.from, 1).map(({ id }) => id)
+    : []

@@ -1,0 +1,56 @@
+import { blockerOf } from "../conditions/blockers.ts"
+import type { Draft } from "../evolve/draft.ts"
+import { type Decision, type Evaluation, requiredTime } from "../state/rollout.ts"
+import type { Check } from "./check.ts"
+import type { Outcome } from "./choose-action.ts"
+import { describeGaps } from "./unmeasured.ts"
+
+/** Adds the check to the journal if it is worth keeping; checks happen twice a second. */
+export function recordEvaluation(draft: Draft, check: Check, outcome: Outcome): void {
+  const { rollout, fact, verdicts, decisive } = check
+  const evaluation: Evaluation = {
+    number: rollout.evaluations + 1,
+    at: draft.at,
+    stage: fact.stage,
+    verdicts: verdicts.filter((verdict) => verdict.kind === "unsure" || decisive.includes(verdict)),
+    decision: withGaps(check, outcome.decision),
+    evidence: fact.evidence,
+  }
+  const isWorthKeeping =
+    differs(evaluation, rollout.lastEvaluation) || hasProgressed(check) || endsWindow(draft, check, outcome)
+  if (!isWorthKeeping) return
+  draft.conclude(
+    { type: "looked", rollout: rollout.number, observed: fact.observed, look: evaluation },
+    evaluation.decision.because,
+  )
+}
+
+const differs = ({ stage, decision, verdicts }: Evaluation, last: Evaluation | undefined): boolean =>
+  !last ||
+  last.stage !== stage ||
+  last.decision.rule !== decision.rule ||
+  last.verdicts.length !== verdicts.length ||
+  last.verdicts.some(({ kind }, index) => kind !== verdicts[index]?.kind)
+
+/** Ten evaluations per window, and ever fewer after it, because an approval may take days. */
+const hasProgressed = ({ window, fact }: Check): boolean =>
+  window !== undefined &&
+  fact.observed - window.observed >= Math.max(window.needed / 10, window.observed / 10, 1_000)
+
+/** The first evaluation at the end of a window, or the one on which the rollout advances. */
+function endsWindow(draft: Draft, { rollout, window, fact }: Check, { decision, isDue }: Outcome): boolean {
+  if (!isDue || fact.observed <= (window?.observed ?? 0)) return false
+  const wasOver = window !== undefined && window.observed >= requiredTime(window, false)
+  return !wasOver || (decision.action === "advance" && !blockerOf(draft, "advance", rollout))
+}
+
+/** Adds the metrics without a result to the reason for an advance, so that it claims only what was checked. */
+function withGaps({ rollout: { policy }, fact: { stage }, verdicts }: Check, decision: Decision): Decision {
+  if (decision.action !== "advance") return decision
+  const isCleanBake = stage === "baking" && verdicts.every(({ kind }) => kind !== "worse")
+  const critical = policy.metrics.filter(({ critical, kind }) => critical && kind !== "answers")
+  const signals = stage === "shifting" ? (policy.signals?.enabled ?? []) : []
+  const gaps = describeGaps(verdicts, isCleanBake ? critical.map(({ name }) => name) : signals)
+  if (gaps === "") return decision
+  return { ...decision, because: `${isCleanBake ? "no regression found" : decision.because}; ${gaps}` }
+}

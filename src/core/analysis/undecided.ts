@@ -1,0 +1,83 @@
+import type { ComparePolicy } from "../model/policy.ts"
+import { leaning, type Verdict } from "../model/verdict.ts"
+import { type Rollout, regionPolicy, type Underway } from "../state/rollout.ts"
+
+/** The decision after a window without a verdict. */
+export type Undecided = { readonly goesOn: boolean; readonly because: string }
+
+/** Evidence (log) that justifies another extension of the window. */
+export const doubtful = Math.log(2)
+
+export const leansTowardsWorse = (verdicts: readonly Verdict[]): boolean =>
+  verdicts.some(({ kind, logEvidence }) => kind !== "nodata" && logEvidence >= leaning)
+
+/**
+ * Advances if nothing suggests a regression and the worst case fits the budget, because small services never
+ * collect full evidence. Undefined if the policy requires approval.
+ */
+export function undecided(
+  rollout: Rollout,
+  now: Underway,
+  verdicts: readonly Verdict[],
+): Undecided | undefined {
+  const { compare, ramp, sticky } = regionPolicy(rollout)
+  if (!compare || compare.undecided === "ask") return undefined
+  const suspect = verdicts.find((verdict) => leansTowardsWorse([verdict]))
+  if (suspect)
+    return { goesOn: false, because: `inconclusive: ${suspect.metric} is probably worse: ${suspect.because}` }
+  const canWait = "window" in now && now.window.extensions < compare.extensions
+  const doubt =
+    canWait && verdicts.find(({ kind, logEvidence }) => kind !== "nodata" && logEvidence >= doubtful)
+  if (doubt) return { goesOn: false, because: `${doubt.metric} may be worse: ${doubt.because}` }
+  const answers = canWait && now.name === "mirroring" && verdicts.find((one) => isUncompared(rollout, one))
+  if (answers) return { goesOn: false, because: `responses are still being compared: ${answers.because}` }
+  const next = now.name === "shifting" ? (rollout.schedule[now.step + 1]?.weight ?? 1) : 0
+  const worst = mostHarmful(verdicts)
+  if (!worst)
+    return { goesOn: true, because: "no sign of a regression, and no error-rate metric applies here" }
+  const { perMinute } = worst.harm
+  // One address or header value can stand for all users, as behind a load balancer.
+  const exposed = sticky.by === "address" || sticky.by === "header" ? 1 : exposure(worst)
+  const could = perMinute * exposed * worst.harm.upTo * next
+  const within = could <= (ramp?.harm ?? budgetOf(compare, perMinute))
+  return { goesOn: within, because: `${within ? "" : "inconclusive: "}${known(worst, could)}` }
+}
+
+/** Response comparison does not affect live traffic, so its verdict is worth an extension. */
+const isUncompared = ({ policy }: Rollout, { metric, kind }: Verdict): boolean =>
+  kind !== "ok" && policy.metrics.some((known) => known.name === metric && known.kind === "answers")
+
+/**
+ * A few sticky clients may all be on one side, where no amount of waiting compares them. The budget then counts
+ * clients instead of their requests, unless the canary's own requests fail.
+ */
+const exposure = ({ assignedPerRequest = 1, canary, control }: Verdict): number =>
+  (canary?.value ?? 0) <= (control?.value ?? 0) + 0.05 ? assignedPerRequest : 1
+
+type Bounded = Verdict & { readonly harm: NonNullable<Verdict["harm"]> }
+
+const mostHarmful = (verdicts: readonly Verdict[]): Bounded | undefined =>
+  verdicts
+    .filter((verdict): verdict is Bounded => verdict.harm !== undefined)
+    .toSorted((a, b) => b.harm.perMinute * b.harm.upTo - a.harm.perMinute * a.harm.upTo)[0]
+
+/**
+ * Extra failures per minute that may be risked: 5, or 25 per window, or 1% of the requests, whichever is
+ * most.
+ */
+function budgetOf({ undecided: own, for: window }: ComparePolicy, requestsPerMinute: number): number {
+  if (own !== undefined && own !== "ask") return own.harm
+  const [few, inWindow, ofMuch] = [5, 25, 0.01]
+  return Math.max(few, inWindow / (window / 60_000), requestsPerMinute * ofMuch)
+}
+
+/** For instance `14 requests, none failed; at most 2 a minute could`. */
+function known({ canary }: Verdict, could: number): string {
+  const requests = canary?.samples ?? 0
+  if (requests === 0) return "it received no requests; its tests and health checks passed"
+  const failed = Math.round((canary?.value ?? 0) * requests)
+  const most = Math.ceil(could)
+  return failed === 0
+    ? `${requests} requests, none failed; continuing risks at most ${most} failures per minute`
+    : `${requests} requests, ${failed} failed; continuing risks at most ${most} extra failures per minute`
+}

@@ -1,0 +1,61 @@
+import type { Instant } from "../model/time.ts"
+import type { Application } from "../state/application.ts"
+import type { Event } from "../state/events.ts"
+import { poolsIn } from "../state/places.ts"
+import { ofType, typeOf, web } from "../state/process-types.ts"
+import { stableAfter } from "../state/restarts.ts"
+import { regionPolicy } from "../state/rollout.ts"
+import { inInstance, inPool } from "./update.ts"
+
+export function crashed(
+  app: Application,
+  event: Extract<Event, { type: "instance-crashed" }>,
+  at: Instant,
+): Application {
+  const { because, code } = event.exit
+  const ended = inInstance(app, event, (instance) =>
+    event.restarts === undefined
+      ? {
+          ...instance,
+          state: "ended",
+          retired: instance.retired ?? { at, because: `${event.lost ? "lost" : "crashed"}: ${because}` },
+        }
+      : { ...instance, restarts: event.restarts },
+  )
+  const region = app.regions.find(({ name }) => name === event.region)
+  const instance = region?.instances[event.instance]
+  if (!region || !instance || event.lost) return ended
+  const type = typeOf(instance)
+  // Many workers exit on purpose after a number of jobs, and expect to be restarted.
+  if (type !== web && code === 0 && instance.state === "ready") return ended
+  return inPool(ended, instance.pool, (rollout) => {
+    const before = ofType(rollout.restarts, type)
+    // Dependencies are often down during maintenance.
+    const counts = !(region.maintenance && rollout.hadTraffic)
+    const total = (before?.total ?? 0) + Number(counts)
+    const hadRun = instance.state !== "starting" && at - instance.requestedAt >= stableAfter
+    const consecutive = hadRun ? 1 : (before?.consecutive ?? 0) + 1
+    return {
+      ...rollout,
+      ...(type === web && counts ? { crashes: rollout.crashes + 1, crashed: because } : {}),
+      restarts: { ...rollout.restarts, [type]: { total, consecutive, at, instance: instance.id, because } },
+    }
+  })
+}
+
+/** Every pool of the region gets the size, so that neither a promotion nor a rollback undoes it. */
+export function scaled(
+  app: Application,
+  { region: name, process, size, declared, min }: Extract<Event, { type: "scaled" }>,
+): Application {
+  const region = app.regions.find((known) => known.name === name)
+  return [...new Set(region ? poolsIn(region) : [])].reduce(
+    (state, pool) =>
+      inPool(state, pool, (rollout) => ({
+        ...rollout,
+        ...(pool === region?.active ? { stepSize: rollout.stepSize ?? regionPolicy(rollout).size } : {}),
+        scale: { ...rollout.scale, [process]: { size, declared, ...(min === undefined ? {} : { min }) } },
+      })),
+    app,
+  )
+}

@@ -1,0 +1,195 @@
+import type { Instant } from "../model/time.ts"
+import type { Recorded } from "../state/events.ts"
+import { crashingWorker } from "../state/restarts.ts"
+import {
+  type Evaluation,
+  type Phase,
+  type Rollout,
+  regionPolicy,
+  type Underway,
+  underway,
+  type Window,
+} from "../state/rollout.ts"
+
+/** The rollout after an event about it. Total: an event that does not fit changes nothing. */
+export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
+  const { event, at, by } = recorded
+  const phase = (next: Phase): Rollout => ({ ...rollout, phase: next })
+  const ended = (next: Phase): Rollout => ({ ...rollout, phase: next, endedAt: at })
+  switch (event.type) {
+    case "gate-approved":
+      return { ...rollout, approval: { by, reason: event.reason, at } }
+    case "gate-rejected":
+      return ended({ name: "cancelled", at, by, because: event.reason })
+    case "gate-expired":
+      return ended({ name: "cancelled", at, by, because: "the approval request expired" })
+    case "rollout-superseded":
+      return ended({ name: "superseded", at, by: event.supersededBy })
+    case "contract-held":
+      return { ...rollout, reportedContractWait: event.because }
+    case "room-lacking":
+      return rollout.phase.name === "queued"
+        ? phase({ ...rollout.phase, lacks: { of: event.of, because: event.because, since: at } })
+        : rollout
+    case "rollout-started":
+      return { ...rollout, startedAt: at, ...(event.alpha === undefined ? {} : { alpha: event.alpha }) }
+    case "provisioning-started":
+      return phase({ name: "provisioning", step: event.step, since: at, deadline: event.deadline })
+    case "verifying-started":
+      return phase({ name: "verifying", step: event.step, since: at, tests: event.tests })
+    case "test-passed":
+      return during(rollout, (now) => tested(now, event.job, true))
+    case "test-repeated":
+      return during(rollout, (now) => repeated(now, event.job, event.again, event.because))
+    case "test-failed":
+      return during(rollout, (now) => tested(now, event.job, false, event.because))
+    case "mirroring-started":
+      return phase({
+        name: "mirroring",
+        since: at,
+        window: windowOf(regionPolicy(rollout).compare?.for ?? 0),
+      })
+    case "step-started":
+      return {
+        ...phase({
+          name: "shifting",
+          step: event.step,
+          since: at,
+          reachedAt: undefined,
+          window: windowOf(regionPolicy(rollout).compare?.for ?? 0),
+        }),
+        hadTraffic: true,
+        ...(rollout.stepSize === undefined ? {} : { stepSize: undefined }),
+      }
+    case "step-reached":
+      return during(rollout, (now) => (now.name === "shifting" ? { ...now, reachedAt: at } : now))
+    case "looked":
+      return during(evaluated(rollout, event.look), (now) =>
+        "window" in now ? { ...now, window: { ...now.window, observed: event.observed } } : now,
+      )
+    case "window-extended":
+      return during(rollout, (now) =>
+        "window" in now ? { ...now, window: { ...now.window, extensions: event.extensions } } : now,
+      )
+    case "held": {
+      const now = underway(rollout.phase)
+      return now ? phase({ name: "holding", since: at, during: now, hold: event.hold }) : rollout
+    }
+    case "hold-ended":
+      return resumed(rollout, recorded, event.afresh)
+    case "bake-started": {
+      const { bake } = regionPolicy(rollout)
+      const window = windowOf(rollout.expedited ? Math.min(bake, expeditedBake) : bake)
+      return phase({ name: "baking", since: at, window })
+    }
+    case "abort-started":
+      return {
+        ...phase({ name: "aborting", since: at, because: event.because, to: event.to, then: event.then }),
+        ...(event.repeatable ? { repeatable: true } : {}),
+        endedAt: undefined,
+      }
+    case "weight-returned":
+      return rollout.phase.name === "aborting" ? phase({ ...rollout.phase, name: "rolling-back" }) : rollout
+    case "rolled-back":
+      return ended({ name: "rolled-back", at, because: reason(rollout) })
+    case "rollout-failed":
+      return ended({ name: "failed", at, because: reason(rollout) })
+    case "rollout-not-proven":
+      return ended({ name: "not-proven", at, because: reason(rollout) })
+    case "rollout-cancelled":
+      return ended({ name: "cancelled", at, by, because: event.because })
+    case "rollback-failed":
+      return ended({ name: "rollback-failed", at, because: event.because })
+    case "rollout-succeeded":
+      return event.stopgap && rollout.purpose === "deploy"
+        ? { ...rollout, phase: { name: "succeeded", at }, endedAt: at, stopgap: true }
+        : ended({ name: "succeeded", at })
+    default:
+      return rollout.purpose === "deploy" ? evolveDeployment(rollout, recorded) : rollout
+  }
+}
+
+/** Events that only the rollout of a new release has. */
+function evolveDeployment(
+  rollout: Extract<Rollout, { purpose: "deploy" }>,
+  { event, at, by }: Recorded,
+): Rollout {
+  switch (event.type) {
+    case "release-command-started":
+      return { ...rollout, releaseCommand: { job: event.job, passed: undefined } }
+    case "release-command-interrupted":
+      return { ...rollout, releaseCommand: { job: event.job, passed: undefined, stoppedBy: by } }
+    case "release-command-ended": {
+      const releaseCommand = {
+        ...rollout.releaseCommand,
+        job: event.job,
+        passed: event.failure === undefined,
+        because: event.failure,
+      }
+      // The time that the command took does not count towards the deadline of the instances.
+      const deadline = at + regionPolicy(rollout).deadline
+      return during({ ...rollout, releaseCommand }, (now) =>
+        now.name === "provisioning" ? { ...now, since: at, deadline } : now,
+      )
+    }
+    case "rollout-expedited":
+      return { ...rollout, schedule: event.schedule, expedited: true }
+    default:
+      return rollout
+  }
+}
+
+/** There is no healthy release to roll back to, and later regions are waiting for the same fix. */
+const expeditedBake = 30_000
+
+function resumed(rollout: Rollout, { at, by }: Recorded, isAfresh: true | undefined): Rollout {
+  if (rollout.phase.name !== "holding") return rollout
+  const { during: phase } = rollout.phase
+  return {
+    ...rollout,
+    ...(isAfresh ? { phase: afresh(phase, at), comparedSince: at } : { phase }),
+    ...(by !== "immunity" && crashingWorker(rollout) ? { workersWaived: true } : {}),
+  }
+}
+
+/** The same step from its start, with a new window. */
+function afresh(now: Underway, at: Instant): Underway {
+  if (!("window" in now)) return now
+  const again = { ...now, since: at, window: windowOf(now.window.needed) }
+  return again.name === "shifting" ? { ...again, reachedAt: undefined } : again
+}
+
+const windowOf = (needed: number): Window => ({ needed, observed: 0, extensions: 0 })
+
+function during(rollout: Rollout, change: (now: Underway) => Underway): Rollout {
+  const { phase } = rollout
+  if (phase.name === "holding") return { ...rollout, phase: { ...phase, during: change(phase.during) } }
+  const now = underway(phase)
+  return now ? { ...rollout, phase: change(now) } : rollout
+}
+
+/** A hold that waits for data or for the baseline takes its reason from the latest evaluation. */
+function evaluated(rollout: Rollout, look: Evaluation): Rollout {
+  const next = { ...rollout, evaluations: look.number, lastEvaluation: look }
+  const { phase } = rollout
+  if (phase.name !== "holding" || look.decision.action !== "hold") return next
+  const { hold } = phase
+  if (hold.weight === "zero" || (hold.why !== "blind" && hold.why !== "sick-world")) return next
+  return { ...next, phase: { ...phase, hold: { ...hold, because: look.decision.because } } }
+}
+
+function tested(now: Underway, job: string, passed: boolean, because?: string): Underway {
+  if (now.name !== "verifying") return now
+  const ended = { passed, ...(because === undefined ? {} : { because }) }
+  return { ...now, tests: now.tests.map((test) => (test.job === job ? { ...test, ...ended } : test)) }
+}
+
+function repeated(now: Underway, job: string, again: string, before: string): Underway {
+  if (now.name !== "verifying") return now
+  return {
+    ...now,
+    tests: now.tests.map((test) => (test.job === job ? { ...test, job: again, before } : test)),
+  }
+}
+
+const reason = (rollout: Rollout): string => ("because" in rollout.phase ? rollout.phase.because : "")

@@ -1,0 +1,157 @@
+import type { RolloutNumber } from "../model/ids.ts"
+import type { Application, Instance, Region } from "../state/application.ts"
+import { activeIn, stableIn, webInstances } from "../state/places.ts"
+import { type Rollout, regionPolicy, underway } from "../state/rollout.ts"
+import { lastWeight } from "./schedule.ts"
+
+/** Instances of a pool that may get traffic now: healthy, not retired, and with their step reached. */
+const servingInstances = (app: Application, region: Region, pool: RolloutNumber) =>
+  inRoute(app, region, pool, "ready")
+
+/** Unhealthy instances of a pool that still run. A failed probe may only mean a slow response. */
+const lastResort = (app: Application, region: Region, pool: RolloutNumber): readonly Instance[] =>
+  inRoute(app, region, pool, "unready")
+
+/** The routed instances of a pool at this weight; unhealthy ones only if it has traffic and no others. */
+export function routedInstances(
+  app: Application,
+  region: Region,
+  pool: RolloutNumber,
+  weight: number,
+): readonly Instance[] {
+  const healthy = servingInstances(app, region, pool)
+  const rollout = region.active === undefined ? undefined : app.rollouts[region.active]
+  if (healthy.length === 0 && weight > 0) return lastResort(app, region, pool)
+  const isHeldBack = pool === region.stable && rollout && !isLeaving(rollout) && holdsBack(rollout)
+  return isHeldBack && weight < 100 ? healthy.slice(0, 1) : healthy
+}
+
+function inRoute(
+  app: Application,
+  region: Region,
+  pool: RolloutNumber,
+  state: Instance["state"],
+): readonly Instance[] {
+  const rollout = app.rollouts[pool]
+  const step = rollout ? trafficStep(rollout) : -1
+  return webInstances(region).filter(
+    (instance) =>
+      instance.pool === pool &&
+      instance.state === state &&
+      instance.address !== undefined &&
+      !instance.retired &&
+      instance.step <= step,
+  )
+}
+
+/** The step whose instances are in the route; a finished pool serves with all instances. */
+export function trafficStep(rollout: Rollout): number {
+  const now = underway(rollout.phase)
+  if (!now) return rollout.phase.name === "queued" ? -1 : Number.POSITIVE_INFINITY
+  switch (now.name) {
+    case "provisioning":
+    case "verifying":
+      return now.step - 1
+    case "mirroring":
+      return -1
+    default:
+      return now.name === "shifting" ? now.step : Number.POSITIVE_INFINITY
+  }
+}
+
+/** The desired weight in the rollout's phase, from 0 to 1, regardless of instance health. */
+function desiredWeight(rollout: Rollout): number {
+  const { phase } = rollout
+  if (phase.name === "holding" && phase.hold.weight === "zero") return 0
+  const now = underway(phase)
+  if (!now) return 0
+  switch (now.name) {
+    case "provisioning":
+    case "verifying":
+      return now.step > 0 ? (rollout.schedule[now.step - 1]?.weight ?? 0) : 0
+    case "mirroring":
+      return 0
+    case "shifting":
+      return rollout.schedule[now.step]?.weight ?? 0
+    default:
+      return lastWeight(rollout.schedule)
+  }
+}
+
+/** Whether one baseline instance keeps receiving traffic alongside the full new pool. */
+export function holdsBack({ phase, schedule }: Rollout): boolean {
+  const now = underway(phase)
+  const isLast = now?.name === "baking" || (now?.name === "shifting" && now.step === schedule.length - 1)
+  return isLast && lastWeight(schedule) < 1
+}
+
+/**
+ * The wanted weights in percent by pool; they sum to 100, or there are none. A weight never exceeds its pool's
+ * healthy share. Without any healthy instance, the old pool gets the traffic while it runs, or else the new one.
+ */
+export function targetWeights(app: Application, region: Region): Readonly<Record<RolloutNumber, number>> {
+  const weights = healthyWeights(app, region)
+  if (Object.keys(weights).length > 0) return weights
+  const active = activeIn(app, region)
+  const pools = [region.stable, active && desiredWeight(active) > 0 ? active.number : undefined]
+  const alive = pools.find((pool) => pool !== undefined && lastResort(app, region, pool).length > 0)
+  return alive === undefined ? {} : { [alive]: 100 }
+}
+
+/** Scaling up during a step must not move traffic while the additional instances are starting. */
+const provisionedSize = (rollout: Rollout): number =>
+  Math.min(regionPolicy(rollout).size, rollout.stepSize ?? Number.POSITIVE_INFINITY)
+
+function healthyWeights(app: Application, region: Region): Readonly<Record<RolloutNumber, number>> {
+  const { stable, active } = region
+  const rollout = active === undefined ? undefined : app.rollouts[active]
+  const old = stable === undefined ? 0 : servingInstances(app, region, stable).length
+  const fresh = active === undefined ? 0 : servingInstances(app, region, active).length
+  if (stable === undefined)
+    return active !== undefined && rollout && desiredWeight(rollout) > 0 && fresh > 0 ? { [active]: 100 } : {}
+  if (active === undefined || !rollout) return old > 0 ? { [stable]: 100 } : {}
+  if (isLeaving(rollout)) return leavingWeights(app, region, rollout, stable, active, old, fresh)
+  const size = provisionedSize(rollout)
+  let share = Math.min(desiredWeight(rollout), fresh / size)
+  // Pools often miss their probes together, so recovering first earns a canary no more traffic.
+  const isProven = desiredWeight(rollout) >= lastWeight(rollout.schedule)
+  const mayTakeOver = isProven || lastResort(app, region, stable).length === 0
+  if (old === 0 && mayTakeOver && desiredWeight(rollout) > 0) share = 1
+  if (fresh === 0) share = 0
+  if (share === 0 && old === 0) return {}
+  const percent = Math.round(share * 10_000) / 100
+  return { [stable]: 100 - percent, [active]: percent }
+}
+
+/**
+ * All traffic returns once half of the old pool is healthy. Until then, the new pool keeps some to avoid a
+ * full outage.
+ */
+function leavingWeights(
+  app: Application,
+  region: Region,
+  rollout: Rollout,
+  stable: RolloutNumber,
+  active: RolloutNumber,
+  old: number,
+  fresh: number,
+): Readonly<Record<RolloutNumber, number>> {
+  const size = provisionedSize(rollout)
+  const had = region.weights[active] ?? 0
+  if (old * 2 >= size || fresh === 0 || had === 0) return old > 0 ? { [stable]: 100, [active]: 0 } : {}
+  const takers = old + lastResort(app, region, stable).length
+  const percent = takers === 0 ? 100 : Math.min(had, Math.round((1 - old / size) * 100))
+  return { [stable]: 100 - percent, [active]: percent }
+}
+
+/** The rollout in progress while it has traffic, or else the stable one. */
+export function latestServing(app: Application, region: Region): Rollout | undefined {
+  const active = activeIn(app, region)
+  return active?.hadTraffic && !isLeaving(active) ? active : stableIn(app, region)
+}
+
+/** Whether its traffic returns to the old pool: after a failure, a halt, or a hold at weight 0. */
+export const isLeaving = ({ phase }: Rollout): boolean =>
+  phase.name === "aborting" ||
+  phase.name === "rolling-back" ||
+  (phase.name === "holding" && phase.hold.weight === "zero")

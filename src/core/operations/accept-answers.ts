@@ -1,0 +1,79 @@
+import { pathProblem } from "../answers/accepted.ts"
+import type { Draft, Refusal } from "../evolve/draft.ts"
+import { haltingChanges } from "../releases/intended-changes.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { resume } from "./rollout-commands.ts"
+
+/** The limit of manually accepted paths per release; more belong in immunity.yaml. */
+const mostAccepted = 100
+
+/** Records a release's intended response changes, for every region. */
+export function acceptAnswers(
+  draft: Draft,
+  rollout: Rollout,
+  paths: readonly string[],
+  reason: string,
+): Refusal | undefined {
+  const release = draft.state.releases[rollout.release]
+  if (!release)
+    return { code: "unknown", message: `the release of rollout ${rollout.number} is no longer retained` }
+  if (!rollout.policy.signals && !release.policy.metrics.some(({ kind }) => kind === "answers"))
+    return {
+      code: "wrong-phase",
+      message: "response comparison is not enabled for this release; add `responses:` to immunity.yaml",
+    }
+  const wrong = paths.map(pathProblem).find((problem) => problem !== undefined)
+  if (wrong) return { code: "not-allowed", message: wrong }
+  const known = new Set(release.accepted)
+  const fresh = [...new Set(paths)].filter((path) => !known.has(path))
+  if (fresh.length === 0)
+    return { code: "wrong-phase", message: `already accepted: ${paths.join(", ") || "no path was given"}` }
+  if (known.size + fresh.length > mostAccepted)
+    return {
+      code: "not-allowed",
+      message: `at most ${mostAccepted} paths can be accepted individually; set responses.accept in immunity.yaml instead`,
+    }
+  draft.add(
+    { type: "answers-accepted", rollout: rollout.number, release: release.id, paths: fresh, reason },
+    reason,
+  )
+  resumeIfAccepted(draft, rollout, reason)
+  return undefined
+}
+
+/** Releases the rollout's own lock and resumes it once every change that halted it is accepted. */
+function resumeIfAccepted(draft: Draft, rollout: Rollout, reason: string): void {
+  const open = haltingChanges(draft.state, rollout)
+  if (!open || open.some(({ state }) => state === "proven")) return
+  const lock = draft.state.locks.find((held) => held.rollout === rollout.number)
+  if (lock && !rollout.policy.lock.preventiveAction)
+    draft.add({ type: "unlocked", lock: lock.id, reason, preventive: undefined, finding: "other" }, reason)
+  // Under another lock, a pause or a freeze, the rollout stays halted and status names the next command.
+  resume(draft, rollout.number, reason)
+}
+
+/** Withdraws accepted paths of a release. Earlier measurements are judged again without them. */
+export function withdrawAnswers(
+  draft: Draft,
+  rollout: Rollout,
+  paths: readonly string[],
+  reason: string,
+): Refusal | undefined {
+  const release = draft.state.releases[rollout.release]
+  if (!release)
+    return { code: "unknown", message: `the release of rollout ${rollout.number} is no longer retained` }
+  const known = release.accepted ?? []
+  const strange = paths.find((path) => !known.includes(path))
+  if (strange !== undefined)
+    return {
+      code: "wrong-phase",
+      message: `${strange} was not accepted by an operator, so it cannot be withdrawn; accepted by operators: ${known.join(", ") || "nothing"}`,
+    }
+  if (paths.length === 0) return { code: "wrong-phase", message: "specify at least one path" }
+  const rest = [...new Set(paths)]
+  draft.add(
+    { type: "answers-withdrawn", rollout: rollout.number, release: release.id, paths: rest, reason },
+    reason,
+  )
+  return undefined
+}

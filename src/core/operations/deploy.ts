@@ -1,0 +1,151 @@
+import { blockerOf } from "../conditions/blockers.ts"
+import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
+import { builtRelease } from "../model/configuration.ts"
+import { type ReleaseId, shortCommit } from "../model/ids.ts"
+import { artifactGone } from "../releases/artifact-retention.ts"
+import { dataBarrier } from "../releases/data-barrier.ts"
+import { pendingRollback } from "../releases/rollback-target.ts"
+import { select, withCurrentConfiguration } from "../releases/selection.ts"
+import { cannotRollBack } from "../rollout/hold.ts"
+import { closeOlderPools } from "../rollout/reachable-pools.ts"
+import { fallbackPool } from "../rollout/rollback.ts"
+import { supersede } from "../rollout/supersede.ts"
+import type { Release } from "../state/application.ts"
+import { stableIn } from "../state/places.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { blockOf, newestCommit, releaseOf } from "../state/soundness.ts"
+import { queue } from "./promotion.ts"
+import { rollback } from "./rollout-commands.ts"
+
+export function deploy(
+  draft: Draft,
+  wanted: string | undefined,
+  reason: string,
+  hotfix: boolean,
+): Refusal | undefined {
+  const { state } = draft
+  const commit =
+    wanted === undefined ? newestCommit(state) : state.commits.find((known) => known.id.startsWith(wanted))
+  if (!commit)
+    return refuse(
+      "unknown",
+      wanted === undefined
+        ? `no commit has been read from ${state.source.branch} yet; push one, or check for repository errors: immunity status ${state.app}`
+        : `${wanted} was not found on ${state.source.branch}; push it first`,
+    )
+  if (commit.withdrawn)
+    return refuse(
+      "not-allowed",
+      `a force push removed ${shortCommit(commit.id)} from ${state.source.branch}; push it again first`,
+    )
+  const release = releaseOf(state, commit.id)
+  const blockedRelease = release ? blockOf(state, release) : state.quarantine[builtRelease(commit.id)]
+  if (blockedRelease) {
+    const name = shortCommit(release?.id ?? commit.id)
+    return refuse(
+      "quarantined",
+      `${name} is quarantined: ${blockedRelease.because}. To deploy it anyway, use immunity retry`,
+    )
+  }
+  if (commit.state.name === "refused")
+    return refuse("wrong-phase", `the commit's immunity.yaml is invalid: ${commit.state.problems[0] ?? ""}`)
+  const gone = commit.state.name === "built" && release && artifactGone(state, release)
+  if (gone) return refuse("not-allowed", gone)
+  if (hotfix && reason.trim() === "")
+    return refuse("reason-missing", "a hotfix needs a reason for the audit log: add --reason")
+  // A hotfix may close a security hole, which an old tab must not get around.
+  if (hotfix) closeOlderPools(draft, [commit.id], reason)
+  if (commit.state.name === "built")
+    return release
+      ? deployBuilt(draft, release, reason, hotfix)
+      : refuse("unknown", "that commit has no build artifact")
+  const refused = hotfix ? cancelForHotfix(draft, builtRelease(commit.id), reason) : undefined
+  if (refused) return refused
+  if (commit.state.name === "building")
+    return hotfix ? undefined : refuse("wrong-phase", "the commit is already being built")
+  if (commit.state.policy.build.by === "ci")
+    return refuse(
+      "wrong-phase",
+      `${shortCommit(commit.id)} is built by CI; supply its image with immunity release`,
+    )
+  const barrier = dataBarrier(state, builtRelease(commit.id), state.regions, draft.at)
+  if (!barrier) draft.add({ type: "commit-chosen", commit: commit.id }, "selected by an operator")
+  return barrier
+}
+
+/** Promotes an existing artifact through every region, with the current configuration. */
+function deployBuilt(draft: Draft, built: Release, reason: string, hotfix: boolean): Refusal | undefined {
+  const pending = pendingRollback(draft.state)
+  if (pending) return pending
+  if (!hotfix && serves(draft, built.id)) return stayWith(draft, built, reason)
+  const release = withCurrentConfiguration(draft, built, reason)
+  const refused = hotfix ? cancelForHotfix(draft, release.id, reason) : undefined
+  if (refused) return refused
+  const { state } = draft
+  const [first] = state.regions
+  if (!first) return refuse("unknown", `${state.app} has no region`)
+  const blocked = blockerOf(draft, "advance", { region: first.name, policy: release.policy })
+  if (blocked) return refuse(blocked.why, blocked.because)
+  if (!hotfix && first.active !== undefined)
+    return refuse(
+      "wrong-phase",
+      `${first.name} is busy with rollout ${first.active}; wait for it to finish, or halt it`,
+    )
+  const barrier = dataBarrier(state, release.id, state.regions, draft.at)
+  if (barrier) return barrier
+  select(draft, release, reason)
+  // Promotion skips regions that serve it. If all of them do, the command asks for fresh instances.
+  const servesAll = state.regions.every((region) => stableIn(state, region)?.release === release.id)
+  if (servesAll && first.active === undefined) queue(draft, first, release, 0)
+  return undefined
+}
+
+/** Active rollouts of other releases that are not rolling back. */
+const othersUnderWay = (draft: Draft, release: ReleaseId): readonly Rollout[] =>
+  draft.state.regions.flatMap((region) => {
+    const rollout = region.active === undefined ? undefined : draft.rollout(region.active)
+    const leaving = rollout?.phase.name === "aborting" || rollout?.phase.name === "rolling-back"
+    return rollout && !leaving && rollout.release !== release ? [rollout] : []
+  })
+
+/** Whether a region serves this release while another one is being rolled out there. */
+const serves = (draft: Draft, release: ReleaseId): boolean =>
+  othersUnderWay(draft, release).some((rollout) => servedIn(draft, rollout) === release)
+
+const servedIn = (draft: Draft, { region }: Rollout): ReleaseId | undefined => {
+  const stable = draft.region(region)?.stable
+  return stable === undefined ? undefined : draft.rollout(stable)?.release
+}
+
+/**
+ * A deploy of the release that serves means to keep it, so rollouts that would replace it are rolled back.
+ */
+function stayWith(draft: Draft, built: Release, reason: string): Refusal | undefined {
+  const release = built.id
+  for (const rollout of othersUnderWay(draft, release)) {
+    if (servedIn(draft, rollout) !== release) continue
+    const refused = rollback(draft, rollout, `the live release ${release.slice(0, 7)} was selected again`)
+    if (refused) return refused
+  }
+  select(draft, withCurrentConfiguration(draft, built, reason), reason)
+  return undefined
+}
+
+/** Cancels rollouts in progress without a lock, so that the hotfix is compared with the stable release. */
+function cancelForHotfix(draft: Draft, release: ReleaseId, reason: string): Refusal | undefined {
+  const because = `superseded by the hotfix ${release.slice(0, 7)}: ${reason}`
+  const leaving = othersUnderWay(draft, release)
+  const stuck = leaving.find(
+    (rollout) => rollout.hadTraffic && fallbackPool(draft.state, rollout) === undefined,
+  )
+  if (stuck)
+    return refuse(
+      "not-allowed",
+      `rollout ${stuck.number} cannot be cancelled for a hotfix: it is receiving traffic and has no previous release`,
+    )
+  const done = leaving.find((rollout) => cannotRollBack(draft, rollout))
+  if (done)
+    return refuse("not-allowed", `rollout ${done.number} made an irreversible change; wait for it to finish`)
+  for (const rollout of leaving) supersede(draft, rollout, because)
+  return undefined
+}

@@ -1,0 +1,198 @@
+import { blockerOf } from "../conditions/blockers.ts"
+import type { Draft } from "../evolve/draft.ts"
+import { hooksPass } from "../hooks/hooks.ts"
+import { tooCostly } from "../instances/cost-budget.ts"
+import { scheduleFor } from "../instances/schedule.ts"
+import type { AppName, CommitId, JobId, RolloutNumber } from "../model/ids.ts"
+import { artifactGone } from "../releases/artifact-retention.ts"
+import { gateIn, needsApproval } from "../releases/gate.ts"
+import { majorReasons } from "../releases/major.ts"
+import { migrationsBetween } from "../releases/migrations.ts"
+import { yieldToNewer } from "../rollout/supersede.ts"
+import type { Application, Commit, Region, Release } from "../state/application.ts"
+import { headRelease, newestRelease } from "../state/newest-release.ts"
+import { stableIn } from "../state/places.ts"
+import { inheritedScale } from "../state/process-types.ts"
+import { terminal } from "../state/rollout.ts"
+import { isSound } from "../state/soundness.ts"
+
+/** Builds the newest waiting commit and supersedes the others; one build at a time, one per commit. */
+export function chooseCommit(draft: Draft): void {
+  const waiting = draft.state.commits.filter(({ state, withdrawn }) => state.name === "waiting" && !withdrawn)
+  const newest = waiting.findLast(canBeBuilt)
+  if (!newest || blockerOf(draft, "build")) return
+  for (const commit of waiting.slice(0, waiting.indexOf(newest))) {
+    draft.conclude(
+      { type: "commit-superseded", commit: commit.id, supersededBy: newest.id },
+      "a newer commit was waiting",
+    )
+  }
+  if (draft.state.commits.some((commit) => commit.state.name === "building")) return
+  if (
+    newest.state.name === "waiting" &&
+    !hooksPass(draft, { commit: newest.id, policy: newest.state.policy }, "before-build")
+  )
+    return
+  startBuild(draft, newest.id, "the newest waiting commit")
+}
+
+/** A commit that CI builds waits until its image is named. */
+const canBeBuilt = ({ state }: Commit): boolean =>
+  state.name === "waiting" && (state.policy.build.by !== "ci" || state.image !== undefined)
+
+export function startBuild(draft: Draft, commit: CommitId, because: string, bisects?: "bisects"): void {
+  const attempt = (draft.state.buildAttempts[commit] ?? 0) + 1
+  const job = `${buildsOf(draft.state.app, commit)}${attempt}`
+  const event = { type: "build-started", commit, job, attempt } as const
+  draft.conclude(bisects ? { ...event, bisects: true } : event, because)
+}
+
+/** The beginning of the names of a commit's builds; their number follows. */
+export const buildsOf = (app: AppName, commit: CommitId): JobId => `${app}-build-${commit.slice(0, 12)}-`
+
+/** Queues rollouts: a success in one region makes a candidate for the next, where the newest one wins. */
+export function queueRollouts(draft: Draft): void {
+  for (let i = 0; i < draft.state.regions.length; i++) {
+    const region = draft.state.regions[i]
+    if (!region || region.restore) continue
+    const release = candidate(draft.state, i)
+    if (!release) continue
+    const active = region.active === undefined ? undefined : draft.rollout(region.active)
+    if (active) {
+      if (active.release === release.id || (active.purpose === "restore" && active.phase.name === "queued"))
+        continue
+      if ((draft.state.releases[active.release]?.order ?? 0) >= release.order) continue
+      if (active.phase.name !== "queued") {
+        yieldToNewer(draft, active)
+        continue
+      }
+      draft.conclude(
+        { type: "rollout-superseded", rollout: active.number, supersededBy: release.id },
+        "a newer release reached this region",
+      )
+    }
+    queue(draft, region, release, i)
+  }
+}
+
+/** Queues a rollout of a release into a region, with a gate if the policy has one. */
+export function queue(
+  draft: Draft,
+  region: Region,
+  release: Release,
+  index: number,
+  purpose: "deploy" | "bisect" = "deploy",
+): void {
+  const bisects = purpose === "bisect"
+  const policy = release.policy.regions.find((wanted) => wanted.name === region.name)
+  if (!policy) return
+  const below = index > 0 ? draft.state.regions[index - 1]?.stable : undefined
+  const evidence =
+    (below === undefined ? undefined : draft.rollout(below)?.lastEvaluation?.evidence) ?? "tests"
+  const costly = tooCostly(draft.state, release.id, draft.at)
+  // An older commit that has been put ahead of the newest must not escape the approvals added since.
+  const head = headRelease(draft.state)
+  const policies = head && head.order < release.order ? [head.policy, release.policy] : [release.policy]
+  const gate = gateIn(policies, region.name)
+  // A bisection trial gets no live traffic, but it runs with the region's secrets and data.
+  const hasGate = bisects
+    ? gate !== undefined
+    : costly !== undefined || needsApproval(draft.state, policies, region.name)
+  const serving = stableIn(draft.state, region)
+  const running = serving?.release
+  const previous =
+    serving ?? Object.values(draft.state.rollouts).findLast((known) => known.region === region.name)
+  const scale = inheritedScale(previous, release.policy)
+  const size = scale?.web?.size ?? policy.size
+  const migrations = migrationsBetween(draft.state, running, release.id)
+  const major = majorReasons(draft.state, running, release.id)
+  draft.conclude(
+    {
+      type: "rollout-queued",
+      rollout: draft.state.nextRollout,
+      region: region.name,
+      release: release.id,
+      attempt: nextAttempt(draft.state, region, release),
+      strategy: policy.strategy,
+      schedule: scheduleFor({ ...policy, size }, region.stable !== undefined, major.length > 0),
+      gate: hasGate
+        ? {
+            openedAt: draft.at,
+            expiresAt: draft.at + (gate?.expires ?? 24 * 3_600_000),
+            evidence,
+            notAuthor: gate?.notAuthor ?? false,
+            ...(costly === undefined ? {} : { because: costly }),
+          }
+        : undefined,
+      ...(scale ? { scale } : {}),
+      ...(major.length > 0 ? { major } : {}),
+      ...(migrations ? { migrations } : {}),
+      ...(bisects ? { bisects: true } : {}),
+    },
+    bisects
+      ? "selected for bisection"
+      : (costly ??
+          (index === 0 ? "a new release was built" : `succeeded in ${draft.state.regions[index - 1]?.name}`)),
+  )
+}
+
+/** Counted from the highest attempt, because older rollouts may be forgotten. */
+export function nextAttempt({ rollouts }: Application, { name }: Region, { id }: Release): number {
+  const earlier = Object.values(rollouts).filter(({ release, region }) => release === id && region === name)
+  return Math.max(0, ...earlier.map(({ attempt }) => attempt)) + 1
+}
+
+function candidate(app: Application, index: number): Release | undefined {
+  const region = app.regions[index]
+  return region && (nextFor(app, region, index) ?? lastGood(app, region))
+}
+
+function nextFor(app: Application, region: Region, index: number): Release | undefined {
+  const below = app.regions[index - 1]
+  if (below?.stable !== undefined && app.rollouts[below.stable]?.stopgap) return undefined
+  const release = below ? stableRelease(app, below) : newestRelease(app, ({ withdrawn }) => !withdrawn)
+  if (!release || !isSound(app, release)) return undefined
+  if (!release.policy.regions.some((wanted) => wanted.name === region.name)) return undefined
+  // An operator has chosen another release since this one was promoted.
+  if (newestRelease(app, ({ selected, order }) => selected === true && order > release.order))
+    return undefined
+  const serving = stableRelease(app, region)
+  if (serving && serving.order >= release.order) return undefined
+  return triedAfter(app, region, release, 0) ? undefined : release
+}
+
+/** Outside production, a quarantined or withdrawn release is replaced by the last good one. */
+function lastGood(app: Application, { stable, ...region }: Region): Release | undefined {
+  const serving = stableRelease(app, { stable })
+  if (stable === undefined || !serving || region.policy.production || isSound(app, serving)) return undefined
+  const wasGood = new Set(
+    Object.values(app.rollouts).flatMap(({ region: name, release, phase }) =>
+      name === region.name && phase.name === "succeeded" ? [release] : [],
+    ),
+  )
+  const release = newestRelease(app, (known) => wasGood.has(known.id) && isSound(app, known))
+  if (!release || artifactGone(app, release) || triedAfter(app, region, release, stable)) return undefined
+  return release
+}
+
+/** Whether a release was tried here since rollout `after`; another attempt needs a manual retry. */
+const triedAfter = (
+  app: Application,
+  region: Pick<Region, "name">,
+  release: Release,
+  after: RolloutNumber,
+): boolean =>
+  Object.values(app.rollouts).some(
+    (rollout) =>
+      rollout.number > after &&
+      !rollout.repeatable &&
+      rollout.region === region.name &&
+      rollout.release === release.id &&
+      (terminal(rollout.phase) ? rollout.phase.name !== "superseded" : true),
+  )
+
+function stableRelease(app: Application, region: Pick<Region, "stable"> | undefined): Release | undefined {
+  if (region?.stable === undefined) return undefined
+  const rollout = app.rollouts[region.stable]
+  return rollout && app.releases[rollout.release]
+}

@@ -1,0 +1,85 @@
+import type { Draft } from "../evolve/draft.ts"
+import { latestServing } from "../instances/traffic.ts"
+import { commitOf, sameValues } from "../model/configuration.ts"
+import type { RolloutNumber } from "../model/ids.ts"
+import type { Instant } from "../model/time.ts"
+import { dataBarrier } from "../releases/data-barrier.ts"
+import { needsApproval } from "../releases/gate.ts"
+import { originOf, retainedRollouts } from "../releases/rollback-target.ts"
+import { adoptConfiguration, withCurrentConfiguration } from "../releases/selection.ts"
+import type { Application, Region, Release } from "../state/application.ts"
+import { headRelease } from "../state/newest-release.ts"
+import { productionRegions, stableIn } from "../state/places.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { isSound } from "../state/soundness.ts"
+
+/** The release that a rollback restores in one region. `origin`: its place in that region's history. */
+type Destination = {
+  readonly region: Region
+  readonly release: Release
+  readonly origin: RolloutNumber
+}
+
+/**
+ * Where a rollback to `target` takes a region; undefined if it stays as it is. A rollback has no gate, so a gated
+ * region only gets a commit and values that it has served.
+ */
+export function destinationIn(
+  draft: Draft,
+  region: Region,
+  target: Rollout,
+  selected: Release,
+  keepConfig: boolean,
+): Destination | undefined {
+  const rollout = rolloutToRestore(draft.state, region, target, keepConfig, draft.at)
+  const stored = rollout && draft.state.releases[rollout.release]
+  if (!stored) return undefined
+  const release = keepConfig ? withServingConfiguration(draft, region, stored, selected) : stored
+  return { region, release, origin: originOf(rollout) }
+}
+
+function rolloutToRestore(
+  app: Application,
+  region: Region,
+  target: Rollout,
+  keepConfig: boolean,
+  at: Instant,
+): Rollout | undefined {
+  const serving = stableIn(app, region)
+  if (!serving || !target.policy.regions.some(({ name }) => name === region.name)) return undefined
+  const rollouts = Object.values(app.rollouts)
+  const successes = rollouts.filter((one) => one.region === region.name && one.phase.name === "succeeded")
+  const served =
+    successes.findLast(({ release }) => release === target.release) ??
+    successes.findLast(({ release }) => keepConfig && commitOf(release) === commitOf(target.release))
+  if (served) return served
+  const firstRollout = ({ release }: Rollout): number => rollouts.findIndex((one) => one.release === release)
+  // A region that has not reached the target yet gets it through its own gate and canary instead.
+  if (firstRollout(serving) <= firstRollout(target)) return undefined
+  const policies = [headRelease(app), serving, target].flatMap((one) => one?.policy ?? [])
+  if (!needsApproval(app, policies, region.name)) return target
+  return retainedRollouts(app, [region]).find(
+    (older) =>
+      firstRollout(older) < firstRollout(target) &&
+      !dataBarrier(app, older.release, productionRegions(app), at, "unjudged"),
+  )
+}
+
+/** The release of the same artifact with the values that serve the region; created if necessary. */
+function withServingConfiguration(draft: Draft, region: Region, stored: Release, selected: Release): Release {
+  const { state } = draft
+  const serving = state.releases[latestServing(state, region)?.release ?? ""]
+  if (!serving) return stored
+  const sound = Object.values(state.releases).filter((release) => isSound(state, release))
+  const existing = [selected, serving, stored, ...sound].find(
+    ({ id, configuration }) =>
+      commitOf(id) === commitOf(stored.id) && sameValues(configuration, serving.configuration),
+  )
+  if (existing) return existing
+  // A release can only be created with the current configuration.
+  const because = `the rollback keeps the values that serve ${region.name}`
+  adoptConfiguration(draft, serving.configuration, because)
+  const release = withCurrentConfiguration(draft, stored, because)
+  adoptConfiguration(draft, state.configuration, `these changes have not reached ${region.name} yet`)
+  return release
+}

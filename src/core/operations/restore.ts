@@ -1,0 +1,182 @@
+import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
+import { allTraffic } from "../instances/schedule.ts"
+import { shortCommit } from "../model/ids.ts"
+import { dataBarrier } from "../releases/data-barrier.ts"
+import { availableTargets, namedTarget, pendingRollback, previousIn } from "../releases/rollback-target.ts"
+import { adoptConfiguration, select, withCurrentConfiguration } from "../releases/selection.ts"
+import { lock } from "../rollout/lock.ts"
+import { interruptReleaseCommand } from "../rollout/release-command.ts"
+import { fallbackPool } from "../rollout/rollback.ts"
+import { supersede } from "../rollout/supersede.ts"
+import type { Application, Region, Release } from "../state/application.ts"
+import type { Command } from "../state/input.ts"
+import { activeIn, productionRegions, stableIn } from "../state/places.ts"
+import { scaleForRollback } from "../state/process-types.ts"
+import { isOpen, type Rollout, underway } from "../state/rollout.ts"
+import { nextAttempt } from "./promotion.ts"
+import { destinationIn } from "./restore-destination.ts"
+import { rollback } from "./rollout-commands.ts"
+
+type Request = Omit<Extract<Command, { type: "rollback-app" }>, "type">
+
+/** Returns production to the named release. Without a name, it undoes the latest change there. */
+export function rollbackApp(draft: Draft, request: Request): Refusal | undefined {
+  const refused = rollbackProduction(draft, request)
+  const migrating = draft.rollout(draft.state.releaseJob?.rollout ?? 0)
+  if (!refused && migrating && productionRegions(draft.state).some(({ name }) => name === migrating.region))
+    interruptReleaseCommand(draft, migrating.number, request.reason)
+  return refused
+}
+
+function rollbackProduction(draft: Draft, request: Request): Refusal | undefined {
+  const { state } = draft
+  const regions = productionRegions(state)
+  if (request.to !== undefined) {
+    const target = namedTarget(state, request.to)
+    return "code" in target ? target : restore(draft, target, regions, request)
+  }
+  const active = regions.flatMap((region) => activeIn(state, region) ?? [])
+  // Two operators who react to the same alert must not go back by two releases.
+  const returning = active.find((rollout) => rollout.purpose === "restore" || !isOpen(rollout))
+  if (returning)
+    return refuse(
+      "wrong-phase",
+      `${returning.region} is already being rolled back (rollout ${returning.number}). To go further back, use --to. ${availableTargets(state)}`,
+    )
+  const [started, other] = active.filter(({ phase }) => underway(phase))
+  if (started && other)
+    return refuse(
+      "wrong-phase",
+      `rollouts ${started.number} and ${other.number} are both in progress; name one, such as ${state.app}#${started.number}, or use --to`,
+    )
+  if (started && request.keepConfig)
+    return refuse(
+      "bad-request",
+      `--keep-config needs --to while rollout ${started.number} is in progress. ${availableTargets(state)}`,
+    )
+  if (started) return rollback(draft, started, request.reason)
+  return pendingRollback(state) ?? restorePrevious(draft, regions, request)
+}
+
+/** Rolls back one rollout; from the stored artifact if it serves and its predecessor no longer runs. */
+export function rollbackRollout(draft: Draft, rollout: Rollout, reason: string): Refusal | undefined {
+  const { state } = draft
+  const own = draft.region(rollout.region)
+  const needsArtifact =
+    own?.stable === rollout.number && own.active === undefined && fallbackPool(state, rollout) === undefined
+  if (!needsArtifact || !productionRegions(state).includes(own)) {
+    const refused = rollback(draft, rollout, reason)
+    // A release command outlives a cancelled rollout, so it may be all that is left to stop.
+    return interruptReleaseCommand(draft, rollout.number, reason) ? undefined : refused
+  }
+  const isAffected = (region: Region): boolean =>
+    region === own ||
+    (rollout.policy.rollback.scope === "production" && stableIn(state, region)?.release === rollout.release)
+  return restorePrevious(draft, productionRegions(state).filter(isAffected), { reason })
+}
+
+function restorePrevious(draft: Draft, regions: readonly Region[], request: Request): Refusal | undefined {
+  const first = regions.find(({ stable }) => stable !== undefined)
+  const target = first && previousIn(draft.state, first)
+  if (target) return restore(draft, target, regions, request)
+  return refuse("not-allowed", `there is no older release to roll back to. ${availableTargets(draft.state)}`)
+}
+
+function restore(
+  draft: Draft,
+  target: Rollout,
+  candidates: readonly Region[],
+  { keepConfig = false, reason }: Request,
+): Refusal | undefined {
+  const { state } = draft
+  const stored = state.releases[target.release]
+  if (!stored) return refuse("unknown", `${shortCommit(target.release)} is no longer retained`)
+  // Regions converge on this release. Values that a region does not serve yet reach it through its gate.
+  const selected = keepConfig ? withCurrentConfiguration(draft, stored, reason) : stored
+  const destinations = candidates.flatMap(
+    (region) => destinationIn(draft, region, target, selected, keepConfig) ?? [],
+  )
+  const moves = destinations.filter(({ region, release }) => !isAt(state, region, release))
+  if (moves.length === 0)
+    return refuse(
+      "wrong-phase",
+      `${shortCommit((destinations[0]?.release ?? selected).id)} is already serving, or is being restored. ${availableTargets(state)}`,
+    )
+  // Production regions share their data, including those that stay as they are.
+  const barrier = dataBarrier(state, selected.id, productionRegions(state), draft.at, "unjudged")
+  if (barrier) return barrier
+  const because = `rollback to ${shortCommit(stored.id)}: ${reason}`
+  const restored = new Set(destinations.map(({ release }) => release.id))
+  for (const region of candidates) {
+    const active = activeIn(state, region)
+    const isMoving = moves.some((move) => move.region === region)
+    if (active && isOpen(active) && (isMoving || active.release !== selected.id))
+      supersede(draft, active, because)
+  }
+  for (const release of restored)
+    if (state.quarantine[release]) draft.add({ type: "quarantine-lifted", release, reason }, reason)
+  adoptConfiguration(draft, selected.configuration, because)
+  select(draft, selected, reason)
+  for (const { region, release, origin } of moves) {
+    const serving = stableIn(state, region)
+    const change = serving?.release === release.id ? {} : { restore: { release: release.id, origin, reason } }
+    draft.add({ type: "restore-requested", region: region.name, ...change }, because)
+    for (const rollout of [serving, activeIn(state, region)]) {
+      // Correcting a rollback that went too far does not mark a release as bad.
+      const wentTooFar = rollout?.purpose === "restore" && rollout.origin < origin
+      if (rollout?.hadTraffic && !restored.has(rollout.release) && !wentTooFar)
+        quarantine(draft, rollout, because)
+    }
+  }
+  return undefined
+}
+
+/** Whether a region serves only this release, or will once its rollback is complete. */
+function isAt(app: Application, region: Region, { id }: Release): boolean {
+  const active = activeIn(app, region)
+  if (region.restore) return region.restore.release === id
+  if (active?.phase.name === "holding") return false
+  if (active && isOpen(active)) return active.purpose === "restore" && active.release === id
+  return stableIn(app, region)?.release === id
+}
+
+function quarantine(draft: Draft, rollout: Rollout, because: string): void {
+  if (!draft.state.quarantine[rollout.release])
+    draft.add({ type: "quarantined", release: rollout.release, rollout: rollout.number, because }, because)
+  if (!draft.state.locks.some(({ scope }) => scope.kind === "app"))
+    lock(draft, rollout, "rollback", { because })
+}
+
+/** Begins a requested rollback once the region is free: on a kept pool if there is one, or else on new instances. */
+export function beginRestore(draft: Draft, region: Region): void {
+  const { restore: request, active, kept, name } = region
+  if (!request || active !== undefined) return
+  const [serving, release] = [stableIn(draft.state, region), draft.state.releases[request.release]]
+  if (!serving || !release) return
+  const because = request.reason
+  const to = kept.find((pool) => draft.rollout(pool)?.release === release.id)
+  if (to !== undefined) {
+    draft.conclude(
+      { type: "abort-started", rollout: serving.number, because, to, then: "rolled-back", automatic: false },
+      because,
+    )
+    return
+  }
+  const scale = scaleForRollback(serving, release.policy)
+  const strategies = [serving.strategy, release.policy.regions.find((known) => known.name === name)?.strategy]
+  draft.conclude(
+    {
+      type: "rollout-queued",
+      rollout: draft.state.nextRollout,
+      region: name,
+      release: release.id,
+      attempt: nextAttempt(draft.state, region, release),
+      strategy: strategies.includes("recreate") ? "recreate" : "blue-green",
+      schedule: [allTraffic],
+      gate: undefined,
+      restores: request.origin,
+      ...(scale ? { scale } : {}),
+    },
+    because,
+  )
+}

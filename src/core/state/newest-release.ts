@@ -1,0 +1,20 @@
+import { commitOf } from "../model/configuration.ts"
+import type { Application, Release } from "./application.ts"
+
+/** The newest release that matches `wanted`. */
+export const newestRelease = (
+  app: Pick<Application, "releases">,
+  wanted: (release: Release) => boolean = () => true,
+): Release | undefined =>
+  Object.values(app.releases)
+    .filter(wanted)
+    .reduce<Release | undefined>(
+      (newest, release) => (newest && newest.order > release.order ? newest : release),
+      undefined,
+    )
+
+/** The release of the latest built commit, whose immunity.yaml is current even if an older release ranks higher. */
+export function headRelease(app: Pick<Application, "commits" | "releases">): Release | undefined {
+  const head = app.commits.findLast(({ state, withdrawn }) => state.name === "built" && !withdrawn)
+  return newestRelease(app, ({ id, withdrawn }) => (head ? commitOf(id) === head.id : !withdrawn))
+}

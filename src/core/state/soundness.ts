@@ -1,0 +1,80 @@
+import { commitOf } from "../model/configuration.ts"
+import type { CommitId, ReleaseId } from "../model/ids.ts"
+import type { Application, Quarantine, Release } from "./application.ts"
+import { newestRelease } from "./newest-release.ts"
+import { activeIn, productionRegions, stableIn } from "./places.ts"
+
+/** Whether a release may be rolled out automatically: not quarantined, withdrawn or reverted. */
+export const isSound = (app: Application, release: Release): boolean =>
+  !release.withdrawn && !release.reverted && blockOf(app, release) === undefined
+
+/**
+ * A release is quarantined if it failed, or its commit failed on live traffic with another configuration. A
+ * commit that is live in production is not the cause.
+ */
+export function blockOf(app: Application, { id }: Pick<Release, "id">): Quarantine | undefined {
+  const own = app.quarantine[id]
+  if (own || servesProduction(app, id)) return own
+  return blockedTwins(app, id)
+    .map((twin) => app.quarantine[twin])
+    .find((block) => block && receivedTraffic(app, block))
+}
+
+/** The blocked releases that another configuration made of the same commit. */
+export const blockedTwins = (app: Application, id: ReleaseId): readonly ReleaseId[] =>
+  Object.keys(app.quarantine).filter((other) => other !== id && commitOf(other) === commitOf(id))
+
+export const receivedTraffic = (app: Application, { rollout }: Quarantine): boolean =>
+  rollout === undefined || app.rollouts[rollout]?.hadTraffic !== false
+
+const servesProduction = (app: Application, id: ReleaseId): boolean =>
+  app.regions.some(({ policy, stable }) => {
+    const release = stable === undefined ? undefined : app.rollouts[stable]?.release
+    return policy.production && release !== undefined && commitOf(release) === commitOf(id)
+  })
+
+/**
+ * The release that a configuration change applies to: the one that serves production, or a newer one that is still
+ * being promoted. A commit that was rejected, replaced or rolled back never returns this way.
+ */
+export function configurationBase(app: Application): Release | undefined {
+  const serving = productionRegions(app).map((region) => stableIn(app, region)?.release)
+  const moving = [newestRelease(app)?.id, ...app.regions.map((region) => activeIn(app, region)?.release)]
+  const isBase = (release: Release): boolean =>
+    serving.includes(release.id) ||
+    (moving.includes(release.id) && isSound(app, release) && !wasStopped(app, release))
+  return (
+    newestRelease(app, (release) => isBase(release) && isSound(app, release)) ??
+    newestRelease(app, (release) => isBase(release) && !release.withdrawn) ??
+    reconfigurable(app)
+  )
+}
+
+/** Whether its latest rollout was cancelled or ran out of evidence. */
+function wasStopped({ rollouts }: Application, { id }: Release): boolean {
+  const last = Object.values(rollouts).findLast(({ release, repeatable }) => release === id && !repeatable)
+  if (!last) return false
+  return (
+    last.purpose === "bisect" ||
+    ["cancelled", "not-proven", "aborting", "rolling-back"].includes(last.phase.name)
+  )
+}
+
+/**
+ * The base while nothing serves: the newest sound release, or else one that failed before it received traffic,
+ * because the new value may be what it lacked.
+ */
+export const reconfigurable = (app: Application): Release | undefined =>
+  newestRelease(app, (release) => isSound(app, release)) ??
+  newestRelease(app, ({ id, withdrawn }) => {
+    const block = app.quarantine[id]
+    return !withdrawn && block !== undefined && !receivedTraffic(app, block)
+  })
+
+/** The newest commit that its branch still has. */
+export const newestCommit = ({ commits }: Pick<Application, "commits">) =>
+  commits.findLast(({ withdrawn }) => !withdrawn)
+
+/** The newest release of a commit. */
+export const releaseOf = (app: Application, commit: CommitId): Release | undefined =>
+  newestRelease(app, ({ id }) => commitOf(id) === commit)

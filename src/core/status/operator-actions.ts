@@ -1,0 +1,86 @@
+import { refusalOf } from "../decide.ts"
+import type { Instant } from "../model/time.ts"
+import type { Application } from "../state/application.ts"
+import type { Command } from "../state/input.ts"
+import type { Limits } from "../state/limits.ts"
+import type { Hold, Rollout } from "../state/rollout.ts"
+
+/** Whether a rollout is waiting for an operator's decision. */
+export const needsOperator = ({ phase, approval }: Rollout): boolean =>
+  (phase.name === "queued" && phase.gate !== undefined && !approval) ||
+  (phase.name === "holding" &&
+    (phase.hold.proposal !== undefined || phase.hold.why === "halted" || hasTimedOut(phase.hold))) ||
+  phase.name === "rollback-failed"
+
+/** Whether traffic was removed because a metric had no data for longer than `compare.noDataTimeout`. */
+export const hasTimedOut = ({ why, weight }: Hold): boolean => why === "blind" && weight === "zero"
+
+export const activeRollouts = (app: Application): readonly Rollout[] =>
+  app.regions.flatMap(({ active }) => (active === undefined ? [] : (app.rollouts[active] ?? [])))
+
+/** A state that only an operator can resolve, with the applicable commands, best first. */
+export type Standstill = { readonly what: string; readonly orders: readonly Command[] }
+
+/** All standstills, each with the commands that would be accepted now; there must always be one. */
+export const standstills = (app: Application, at: Instant, limits: Limits = {}): readonly Standstill[] =>
+  waitsFor(app).map(({ what, orders }) => ({ what, orders: firstSteps(app, orders, at, limits) }))
+
+/** The accepted commands or, where only locks or a pause prevent them, the commands that lift those first. */
+function firstSteps(
+  app: Application,
+  orders: readonly Command[],
+  at: Instant,
+  limits: Limits,
+): readonly Command[] {
+  const direct = acceptable(app, orders, at, limits)
+  if (direct.length > 0) return direct
+  if (acceptable({ ...app, locks: [], paused: undefined }, orders, at, limits).length === 0) return []
+  const lifts = waitsFor({ ...app, regions: [] }).flatMap((blocker) => blocker.orders)
+  const accepted = acceptable(app, lifts, at, limits)
+  return accepted.length === lifts.length ? accepted : []
+}
+
+/** All standstills, with commands that may be refused at the moment. */
+export function waitsFor(app: Application): readonly Standstill[] {
+  const reason = "reviewed"
+  const again: Command = { type: "resume", rollout: undefined, reason }
+  if (app.ahead) return [{ what: "its journal is behind its servers", orders: [again] }]
+  if (app.removed) return []
+  return [
+    ...app.locks.map(
+      ({ id, because }): Standstill => ({
+        what: `lock ${id}: ${because}`,
+        orders: [{ type: "unlock", lock: id, reason, preventive: reason }],
+      }),
+    ),
+    ...(app.paused ? [{ what: "the application is paused", orders: [again] }] : []),
+    ...activeRollouts(app)
+      .filter(needsOperator)
+      .map((rollout) => ({
+        what: `rollout ${rollout.number} needs a decision`,
+        orders: decisionsAbout(rollout),
+      })),
+  ]
+}
+
+/** The commands that continue or roll back a waiting rollout. */
+export function decisionsAbout({ number, phase }: Rollout): readonly Command[] {
+  const about = { rollout: number, reason: "reviewed" }
+  const goesOn: Command =
+    phase.name === "holding" && phase.hold.proposal === undefined
+      ? { type: "resume", ...about }
+      : { type: "approve", ...about, bound: {} }
+  return [goesOn, { type: phase.name === "queued" ? "reject" : "rollback", ...about }]
+}
+
+/** The commands that the rules would accept, each on its own. */
+export const acceptable = (
+  app: Application,
+  orders: readonly Command[],
+  at: Instant,
+  limits: Limits = {},
+): readonly Command[] =>
+  orders.filter((command) => refusalOf(app, { ...command, at, by: anyOperator }, limits) === undefined)
+
+/** A name that is neither an author's nor the anonymous one. */
+const anyOperator = "an operator"

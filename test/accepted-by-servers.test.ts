@@ -21,8 +21,12 @@ const file = fc.record(
       {
         health: fc.record(
           {
-            ...{ path: text(2_000).map((path) => `/${path}`), host: text(255), every: duration },
-            ...{ timeout: duration, healthy: times, unhealthy: times },
+            path: text(2_000).map((path) => `/${path}`),
+            host: text(255),
+            every: duration,
+            timeout: duration,
+            healthy: times,
+            unhealthy: times,
           },
           some,
         ),

@@ -28,8 +28,12 @@ const fence = (generation: number) => ({ app: "shop", epoch: 1, generation })
 const log = (): void => undefined
 
 const routeTo = (id: string, address: string): RouteSpec => ({
-  ...{ route: "shop/prod", listen: "127.0.0.1:0", salt: "", sticky: { by: "none" } },
-  ...{ stable: undefined, mirror: undefined },
+  route: "shop/prod",
+  listen: "127.0.0.1:0",
+  salt: "",
+  sticky: { by: "none" },
+  stable: undefined,
+  mirror: undefined,
   pools: [{ pool: "r1", group: "g", weight: 100, instances: [{ id, address }] }],
 })
 
@@ -53,7 +57,9 @@ async function newReplica(name: string, stored?: RouterSnapshot) {
     router,
     dir,
     {
-      ...{ port: 0, credentials: credentialsOf("router"), agentName: certificateNames.agent },
+      port: 0,
+      credentials: credentialsOf("router"),
+      agentName: certificateNames.agent,
       storedSnapshot: async () => stored,
       watchMembers: (given) => {
         report = given
@@ -75,7 +81,10 @@ async function newAgent(storage: { snapshot?: RouterSnapshot } = {}) {
   const replicas = new Replicas((address) => remoteRouter(address, tls))
   replicas.update([])
   const router = replicatedRouter({
-    ...{ primary: routers.embedded({ dir }), replicas, sum: totalOf, clock: systemClock },
+    primary: routers.embedded({ dir }),
+    replicas,
+    sum: totalOf,
+    clock: systemClock,
     logDir: join(dir, "collected"),
     snapshots: {
       load: async () => storage.snapshot,

@@ -153,7 +153,14 @@ function pagesWith(text: string): Readonly<Record<string, string>> {
   const source = { id: text, kind: "test", label: text, commit: text } as const
   const props = {
     ...pageProps(world.state, world.now),
-    ...{ app, rollout, timeline, apps: [app], killed: [text], returnTo: text, q: text, next: text },
+    app,
+    rollout,
+    timeline,
+    apps: [app],
+    killed: [text],
+    returnTo: text,
+    q: text,
+    next: text,
     errors: [{ message: text, path: text, at: text, count: 1, isNew: true }],
     log: { instance: text, lines: [text] },
     signals: { rows: [row], omittedEndpoints: 0 },
@@ -164,8 +171,14 @@ function pagesWith(text: string): Readonly<Record<string, string>> {
     },
     configuration: { version: 1, regions: [], values: [{ key: text, value: text }] },
     logs: { sources: [source], selected: source, q: text, lines: [text], matches: 1 },
-    ...{ status: 404, detail: text, more: "/docs/problems#not-found" },
-    ...{ hash: "a", evidence: { [text]: text }, to: "/", hasUsers: true, provider: text },
+    status: 404,
+    detail: text,
+    more: "/docs/problems#not-found",
+    hash: "a",
+    evidence: { [text]: text },
+    to: "/",
+    hasUsers: true,
+    provider: text,
   }
   const names = [
     "apps",
@@ -307,7 +320,10 @@ describe("user-supplied text stays text", () => {
       const described = { app: text, start: text, env: { KEY: text }, build: text, health: text, test: text }
       const { app, start, run, build, test } = parse(pipelineFile({ ...described, ports: [1, 2] }))
       expect({ app, start, run, build: build.command, test }).toEqual({
-        ...{ app: text, start: text, build: text, test: text },
+        app: text,
+        start: text,
+        build: text,
+        test: text,
         run: { health: { path: text }, env: { KEY: text } },
       })
       const source = { type: "prometheus", url: "", query: `up{pod="\${instance}"}` } as const
@@ -339,8 +355,14 @@ describe("user-supplied text stays text", () => {
     holds((text) => {
       const dir = join("/data", text)
       const units = unitsFor({
-        ...{ program: "/bin/immunity", dir, port: "7300", listen: [], serveFlags: [], agentFlags: [] },
-        ...{ user: false, joined: false },
+        program: "/bin/immunity",
+        dir,
+        port: "7300",
+        listen: [],
+        serveFlags: [],
+        agentFlags: [],
+        user: false,
+        joined: false,
       })
       const unit = units.get("immunity.service") ?? ""
       const [start = ""] = unit.split("\n").filter((line) => line.startsWith("ExecStart="))
@@ -405,7 +427,9 @@ describe("user-supplied text stays text", () => {
     const routes = (all: readonly string[]) =>
       all.map((name, i) =>
         routeTo([pool("r1", 100, { a: { address: "127.0.0.1:1" } })], {
-          ...{ route: `papi/r${i}`, listen: `127.0.0.1:${30_000 + i}`, sticky: { by: "cookie", name } },
+          route: `papi/r${i}`,
+          listen: `127.0.0.1:${30_000 + i}`,
+          sticky: { by: "cookie", name },
         }),
       )
     const fence = { app: "papi", epoch: 1, generation: 1 }

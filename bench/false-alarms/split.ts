@@ -31,16 +31,18 @@ if (!("policy" in read)) throw new Error(JSON.stringify(read.problems))
 const { metrics, signals } = read.policy
 const cohort = (pool: string) => ({ route: "a/p", pool, mirrored: false, instances: [pool] })
 const spec: MeasureSpec = {
-  ...{
-    rollout: 2,
-    earlier: [],
-    region: "p",
-    stage: "shifting",
-    step: 0,
-    canary: cohort("r2"),
-    control: cohort("r1"),
-  },
-  ...{ metrics, signals, minSamples: 100, window: 300_000, judgeFrom: 10_000 },
+  rollout: 2,
+  earlier: [],
+  region: "p",
+  stage: "shifting",
+  step: 0,
+  canary: cohort("r2"),
+  control: cohort("r1"),
+  metrics,
+  signals,
+  minSamples: 100,
+  window: 300_000,
+  judgeFrom: 10_000,
 }
 const regions = [{ name: "p", instances: {}, weights: { 1: 75, 2: 25 } }]
 const state = { app: "a", rollouts: {}, regions } as unknown as Application

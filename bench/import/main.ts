@@ -36,7 +36,9 @@ function objectsIn(file: string): readonly WithSpec[] {
 
 /** Examples of Flagger refer to a Deployment that they omit or abbreviate. */
 const standIn = (name = ""): KubernetesObject & { readonly spec: object } => ({
-  ...{ apiVersion: "apps/v1", kind: "Deployment", metadata: { name } },
+  apiVersion: "apps/v1",
+  kind: "Deployment",
+  metadata: { name },
   spec: { template: { spec: { containers: [{ name: "app" }] } } },
 })
 

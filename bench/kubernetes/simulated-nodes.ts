@@ -84,8 +84,12 @@ export class SimulatedNodes {
 
   #report(name: string, { containers }: Pod["spec"], phase: string, state: object): Promise<unknown> {
     const containerStatuses = containers.map((container) => ({
-      ...{ name: container.name, state, ready: phase === "Running", restartCount: 0 },
-      ...{ image: "simulated", imageID: "simulated" },
+      name: container.name,
+      state,
+      ready: phase === "Running",
+      restartCount: 0,
+      image: "simulated",
+      imageID: "simulated",
     }))
     const conditions = ["ContainersReady", "Ready"].map((type) => ({
       type,
@@ -106,7 +110,9 @@ async function addNode(cluster: RealCluster, name: string, port: number): Promis
   await cluster.create("/api/v1/nodes", {
     metadata: { name, labels: { "kubernetes.io/hostname": name } },
     status: {
-      ...{ capacity: room, allocatable: room, addresses: [{ type: "InternalIP", address: "127.0.0.1" }] },
+      capacity: room,
+      allocatable: room,
+      addresses: [{ type: "InternalIP", address: "127.0.0.1" }],
       daemonEndpoints: { kubeletEndpoint: { Port: port } },
       conditions: [
         {

@@ -200,12 +200,14 @@ describe.skipIf(!engine)("between two servers that share a registry", async () =
     const { registry: copy } = await originOf()
     const image = `${copy?.repository}@${copy?.manifest}`
     const builder = dockerBuilder({
-      ...{ containers, provenances: provenances(), registry: registryOf(login), clock: systemClock },
-      ...{
-        sandbox: processSandbox,
-        path: "/usr/bin:/bin",
-        artifacts: artifactFolder(join(dir, "artifacts")),
-      },
+      containers,
+      provenances: provenances(),
+      registry: registryOf(login),
+      clock: systemClock,
+
+      sandbox: processSandbox,
+      path: "/usr/bin:/bin",
+      artifacts: artifactFolder(join(dir, "artifacts")),
     })
     const take = (commit: string) => {
       const [workspace, scratch] = [mkdtempSync(join(dir, "tree-")), mkdtempSync(join(dir, "scratch-"))]

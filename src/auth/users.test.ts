@@ -23,8 +23,12 @@ afterEach(() => rmSync(dir, { recursive: true }))
 
 const password = "correct horse battery"
 const miraWith = async (more: object = {}): Promise<Access["people"][number]> => ({
-  ...{ name: "Mira Okafor", addresses: ["mira@example.com"], role: "approve" },
-  ...{ password: await hashOf(password), sessions: "1", ...more },
+  name: "Mira Okafor",
+  addresses: ["mira@example.com"],
+  role: "approve",
+  password: await hashOf(password),
+  sessions: "1",
+  ...more,
 })
 const open = (secret = "the server's token") => peopleIn(file, secret, () => now)
 

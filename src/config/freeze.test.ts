@@ -7,7 +7,10 @@ const iso = (at: number | undefined) => at && new Date(at).toISOString().slice(0
 const year = 365 * 86_400_000
 
 const read = (when: string, zone: string): FreezeWindow => ({
-  ...{ name: "freeze", when, zone, spans: [] },
+  name: "freeze",
+  when,
+  zone,
+  spans: [],
   ...freezeTimes(when),
 })
 const until = (window: FreezeWindow, at: string) => iso(frozenUntil(window, Date.parse(at)))
@@ -15,7 +18,11 @@ const until = (window: FreezeWindow, at: string) => iso(frozenUntil(window, Date
 /** The wall clock of a zone, from the runtime's own calendar. */
 const wallIn = (zone: string): Intl.DateTimeFormat =>
   new Intl.DateTimeFormat("en-US", {
-    ...{ timeZone: zone, weekday: "short", hour: "2-digit", minute: "2-digit", hourCycle: "h23" },
+    timeZone: zone,
+    weekday: "short",
+    hour: "2-digit",
+    minute: "2-digit",
+    hourCycle: "h23",
   })
 
 describe("a freeze window", () => {

@@ -433,11 +433,17 @@ describe("metrics from outside", () => {
       `  sources: { d: { type: datadog, url: 'https://api.datadoghq.eu'${more} } }\n  list:\n    a: { source: d, kind: events, query: '${query}' }`
     const query = `sum:orders{instance IN (\${instance})} by {instance}.as_count()`
     expect(metricOf(datadog(", key: ours", query))?.source).toEqual({
-      ...{ type: "system", system: "datadog", url: "https://api.datadoghq.eu", key: "ours", query },
-      ...{ every: 60_000, delay: 30_000 },
+      type: "system",
+      system: "datadog",
+      url: "https://api.datadoghq.eu",
+      key: "ours",
+      query,
+      every: 60_000,
+      delay: 30_000,
     })
     expect(metricOf(datadog(", key: ours, every: 2m, delay: 1m", query))?.source).toMatchObject({
-      ...{ every: 120_000, delay: 60_000 },
+      every: 120_000,
+      delay: 60_000,
     })
     expect(said(datadog("", query))).toMatch(/needs key/)
     expect(said(datadog(", key: ours, delay: 6m", query))).toMatch(/must be 5m/)

@@ -44,7 +44,9 @@ function gatewayWarnings({ regions, timeouts }: File): readonly Warning[] {
     ]
   const errors = regions.flatMap((region, i): readonly Warning[] => {
     const error = (key: string, message: string): Warning => ({
-      ...{ path: ["regions", i, key], message, severity: "error" },
+      path: ["regions", i, key],
+      message,
+      severity: "error",
     })
     const own = refusedBehindGateway.flatMap(([key, message]) =>
       region.host === undefined || (region[key] ?? "none") === "none" ? [] : [error(key, message)],

@@ -15,7 +15,9 @@ async function days(
   const tries: { readonly id: string; readonly at: number }[] = []
   const log: string[] = []
   const rows = receivers.map((to, i) => ({
-    ...{ id: i, attempts: 0, dueAt: 0 as number | undefined },
+    id: i,
+    attempts: 0,
+    dueAt: 0 as number | undefined,
     notice: { to, id: `n${i}`, at: 0, app: "papi", type: "locked", text: "", data: null },
   }))
   let now = 0

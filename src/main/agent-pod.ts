@@ -46,7 +46,9 @@ export async function openAgentPod(
     const replicas = new Replicas((address) => remoteRouter(address, tls))
     void watchPods(
       {
-        ...{ api, clock, selector: routerSelector },
+        api,
+        clock,
+        selector: routerSelector,
         onChange: (pods) =>
           replicas.update(pods.map((pod) => ({ ...pod, address: `${pod.host}:${chart.routerPort}` }))),
         onProblem: (problem) => log.warn({ part: "routers" }, problem),
@@ -54,7 +56,9 @@ export async function openAgentPod(
       ending.signal,
     )
     return replicatedRouter({
-      ...{ primary: routers.embedded({ dir: routerDir }), replicas, clock },
+      primary: routers.embedded({ dir: routerDir }),
+      replicas,
+      clock,
       snapshots: {
         async load(signal) {
           const data = (await secrets.read(chart.routesSecret, signal))?.[chart.routesKey]

@@ -134,7 +134,10 @@ async function providersFor(choice: ComputeChoice, dir: string, path: string, ho
   if (choice.kind === "aws") {
     const { awsProviders } = await import("../providers/aws/index.ts")
     const { compute, router: loadBalancer } = awsProviders({
-      ...{ dir: join(dir, "aws"), clock, artifactAt: artifacts.at, regions: choice.regions },
+      dir: join(dir, "aws"),
+      clock,
+      artifactAt: artifacts.at,
+      regions: choice.regions,
       owner: choice.owner ?? keyIn(dir),
       pollInterval: choice.pollSeconds * 1_000,
     })

@@ -31,8 +31,12 @@ export class MemoryPlatform {
     const group = this.#groups.get(id)
     if (!group) throw new Error(`there is no group ${id}, only ${[...this.#groups.keys()].join(", ")}`)
     const created = (): InstanceFacts => ({
-      ...{ instance: `${id}-m${++group.created}`, group: id, state: "ready" },
-      ...{ address: `10.0.0.${group.created}:8080`, exit: undefined, differences: [] },
+      instance: `${id}-m${++group.created}`,
+      group: id,
+      state: "ready",
+      address: `10.0.0.${group.created}:8080`,
+      exit: undefined,
+      differences: [],
     })
     group.size = size
     group.members = Array.from({ length: size }, (_, index) => group.members[index] ?? created())

@@ -201,19 +201,16 @@ describe.skipIf(!hasMoto)("on the emulator", () => {
       const { PolicyARN = "" } =
         (await autoScaling.describePolicies({ PolicyNames: ["burst"] })).ScalingPolicies?.[0] ?? {}
       await cloudWatch.putMetricAlarm({
-        ...{
-          AlarmName: "busy",
-          Namespace: "AWS/EC2",
-          MetricName: "CPUUtilization",
-          Statistic: "Average",
-          Period: 60,
-        },
-        ...{
-          EvaluationPeriods: 2,
-          Threshold: 90,
-          ComparisonOperator: "GreaterThanThreshold",
-          AlarmActions: [PolicyARN],
-        },
+        AlarmName: "busy",
+        Namespace: "AWS/EC2",
+        MetricName: "CPUUtilization",
+        Statistic: "Average",
+        Period: 60,
+
+        EvaluationPeriods: 2,
+        Threshold: 90,
+        ComparisonOperator: "GreaterThanThreshold",
+        AlarmActions: [PolicyARN],
         Dimensions: [{ Name: "AutoScalingGroupName", Value: first.id }],
       })
       const label = async (id: string) =>
@@ -228,7 +225,9 @@ describe.skipIf(!hasMoto)("on the emulator", () => {
       const [declared = ""] = (await label(first.id)) ?? []
       expect(declared).toMatch(/^app\/papi-prod-base\d+\/\w+\/targetgroup\/papi-prod-r1-1-\w+\/\w+$/)
       await autoScaling.putScalingPolicy({
-        ...{ AutoScalingGroupName, PolicyName: "requests", PolicyType: "TargetTrackingScaling" },
+        AutoScalingGroupName,
+        PolicyName: "requests",
+        PolicyType: "TargetTrackingScaling",
         TargetTrackingConfiguration: {
           PredefinedMetricSpecification: {
             PredefinedMetricType: "ALBRequestCountPerTarget",

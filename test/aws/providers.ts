@@ -33,7 +33,10 @@ export class ProviderBench {
   open(owner = "test"): Providers {
     Object.assign(process.env, awsEnvironment(this.#emulator.url))
     const { compute, router } = awsProviders({
-      ...{ owner, regions: [region], pollInterval: 300, clock: systemClock },
+      owner,
+      regions: [region],
+      pollInterval: 300,
+      clock: systemClock,
       dir: mkdtempSync(join(this.#dir, "router-")),
       artifactAt: async (digest) => this.#artifacts.get(digest) ?? "",
     })
@@ -65,16 +68,19 @@ export class ProviderBench {
     this.#artifacts.set(digest, folder)
     const health = { path: "/healthz", every: 1_000, timeout: 10_000, healthy: 1, unhealthy: 30 }
     return {
-      ...{
-        id: `papi-prod-${pool}-${number}`,
-        server: "local",
-        region: "prod",
-        release: "a".repeat(40),
-        digest,
-      },
+      id: `papi-prod-${pool}-${number}`,
+      server: "local",
+      region: "prod",
+      release: "a".repeat(40),
+      digest,
       run: { start: "node server.cjs", health, drain: 1_000, env: {}, keep: 1 },
       serves: { route: "papi/prod", pool },
-      ...{ revision: 1, size: 1, min: 1, without: [], reason: "a test", platform: this.platform() },
+      revision: 1,
+      size: 1,
+      min: 1,
+      without: [],
+      reason: "a test",
+      platform: this.platform(),
       ...changes,
     }
   }
@@ -86,14 +92,14 @@ export class ProviderBench {
   /** `weights`: by pool number. */
   route(weights: Readonly<Record<number, number>>, settings: Partial<AwsSettings> = {}): RouteSpec {
     return {
-      ...{
-        route: "papi/prod",
-        listen: "127.0.0.1:0",
-        hosts: ["papi.example.com"],
-        salt: "",
-        sticky: { by: "none" },
-      },
-      ...{ platform: this.platform(settings), stable: undefined, mirror: undefined },
+      route: "papi/prod",
+      listen: "127.0.0.1:0",
+      hosts: ["papi.example.com"],
+      salt: "",
+      sticky: { by: "none" },
+      platform: this.platform(settings),
+      stable: undefined,
+      mirror: undefined,
       pools: Object.entries(weights).map(([n, weight]) => ({
         pool: `r${n}`,
         group: `papi-prod-r${n}-${n}`,

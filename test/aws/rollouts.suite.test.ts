@@ -8,7 +8,10 @@ import { errorResponses, Shop, servedBy } from "./shop.ts"
 const [ireland, ohio] = ["eu-west-1", "us-east-2"]
 const patience = { timeout: 90_000, interval: 1_000 }
 const groups = (count: number, instances: number) => ({
-  ...{ template: count, group: count, "target-group": count, instance: instances },
+  template: count,
+  group: count,
+  "target-group": count,
+  instance: instances,
 })
 
 // CloudWatch's periods are real minutes here, so all four rollouts run at the same time.
@@ -38,14 +41,12 @@ describe.skipIf(!hasMoto).concurrent.each([
       regions: [
         { name: "staging", host: `${app}-staging.example.com`, aws: staging.aws },
         {
-          ...{
-            name: "production",
-            host: `${app}.example.com`,
-            size: 2,
-            canary: "50%",
-            bake: "0s",
-            holdback: "none",
-          },
+          name: "production",
+          host: `${app}.example.com`,
+          size: 2,
+          canary: "50%",
+          bake: "0s",
+          holdback: "none",
           compare: { for: "3m", warmup: "0s" },
           aws: production.aws,
         },

@@ -66,7 +66,9 @@ it.skipIf(!gitea)(
     const text = pipeline(papi.ports.slice(1))
     change("no gate", text.replace("gate: button, ", ""))
     const { number } = await ask<{ readonly number: number }>("POST", "repos/ana/papi/pulls", {
-      ...{ head: "faster", base: "main", title: "Faster" },
+      head: "faster",
+      base: "main",
+      title: "Faster",
     })
     const commented = (words: string) =>
       until(

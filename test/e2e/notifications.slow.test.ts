@@ -27,7 +27,9 @@ const folder = sharedFolder()
 const authority = join(folder, "authority.pem")
 writeFileSync(authority, cert)
 const mailServer = new SMTPServer({
-  ...{ key, cert, secure: true },
+  key,
+  cert,
+  secure: true,
   onAuth: ({ username, password }, _session, done) =>
     password === "p@ss" ? done(null, { user: username }) : done(new Error("wrong password")),
   onData: (stream, _session, done) =>

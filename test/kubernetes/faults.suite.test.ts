@@ -106,11 +106,15 @@ async function campaign(cluster: RealCluster, dir: string): Promise<void> {
   const flags = place.flags(own)
   const first = new ControlPlane({ dir: shared, port, args: flags, env: db })
   const second = new ControlPlane({
-    ...{ dir: join(dir, "second"), port: secondPort, env: db, tokenFile },
+    dir: join(dir, "second"),
+    port: secondPort,
+    env: db,
+    tokenFile,
     args: ["--agent-dir", shared, "--token-file", tokenFile, ...flags],
   })
   const stranger = new ControlPlane({
-    ...{ dir: join(dir, "stranger"), port: strangersPort },
+    dir: join(dir, "stranger"),
+    port: strangersPort,
     args: place.flags(place.own.kubeconfig),
   })
   const world: World = { cluster, place, admin: place.own.admin, planes: [first, second], cut: way.cut }

@@ -66,8 +66,11 @@ const deployment = {
         securityContext: { runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } },
         containers: [
           {
-            ...{ name: "web", image: "registry.example.com/web:1", command: ["./web"] },
-            ...{ ports: [{ containerPort: 8080 }], readinessProbe: { httpGet: { port: 8080 } } },
+            name: "web",
+            image: "registry.example.com/web:1",
+            command: ["./web"],
+            ports: [{ containerPort: 8080 }],
+            readinessProbe: { httpGet: { port: 8080 } },
             securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
           },
         ],
@@ -85,7 +88,9 @@ const leftPod = {
     securityContext: { runAsNonRoot: true, runAsUser: 1, seccompProfile: { type: "RuntimeDefault" } },
     containers: [
       {
-        ...{ name: "app", image: "localhost/pause:1", resources: { requests: { cpu: "1000" } } },
+        name: "app",
+        image: "localhost/pause:1",
+        resources: { requests: { cpu: "1000" } },
         securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
       },
     ],
@@ -113,8 +118,12 @@ async function reader(place: Place): Promise<NodeJS.ProcessEnv> {
   for (const name of ["kubectl", "helm"]) script(name, join(programs, name))
   return {
     ...engine.env,
-    ...{ HOME: dir, XDG_STATE_HOME: join(dir, "state"), PATH: `${join(dir, "bin")}:${process.env.PATH}` },
-    ...{ REGISTRY_USER: username, REGISTRY_PASSWORD: password, REGISTRY_AUTH_FILE: join(dir, "auth.json") },
+    HOME: dir,
+    XDG_STATE_HOME: join(dir, "state"),
+    PATH: `${join(dir, "bin")}:${process.env.PATH}`,
+    REGISTRY_USER: username,
+    REGISTRY_PASSWORD: password,
+    REGISTRY_AUTH_FILE: join(dir, "auth.json"),
   }
 }
 

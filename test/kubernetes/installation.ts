@@ -28,7 +28,9 @@ class ServiceClient extends ControlPlane {
     const response = await fetch(`${this.url}${path}`, {
       method,
       headers: {
-        ...{ authorization: `Bearer ${this.token}`, "content-type": "application/json", connection: "close" },
+        authorization: `Bearer ${this.token}`,
+        "content-type": "application/json",
+        connection: "close",
         ...(key !== undefined && { "idempotency-key": key }),
       },
       body: body === undefined ? null : JSON.stringify(body),
@@ -84,7 +86,10 @@ net.createServer((one) => {
 }).listen(${port}, "127.0.0.1")
 process.on("SIGTERM", () => process.exit())`
     return {
-      ...{ name: "registry", image, imagePullPolicy: "IfNotPresent", command: ["node", "-e", forward] },
+      name: "registry",
+      image,
+      imagePullPolicy: "IfNotPresent",
+      command: ["node", "-e", forward],
       securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
     }
   }
@@ -122,8 +127,11 @@ process.on("SIGTERM", () => process.exit())`
     await this.#cluster.create("/api/v1/persistentvolumes", {
       metadata: { name: `${namespace}-${claim}` },
       spec: {
-        ...{ capacity: { storage: "10Gi" }, accessModes: ["ReadWriteOnce"], hostPath: { path } },
-        ...{ claimRef: { namespace, name: claim }, nodeAffinity },
+        capacity: { storage: "10Gi" },
+        accessModes: ["ReadWriteOnce"],
+        hostPath: { path },
+        claimRef: { namespace, name: claim },
+        nodeAffinity,
       },
     })
   }

@@ -32,8 +32,13 @@ export type Input = {
 }
 
 const pushed = (name: string, kind: MetricPolicy["kind"]): MetricPolicy => ({
-  ...{ name, kind, source: { type: "push" }, worse: "up", critical: false },
-  ...{ tolerateRatio: 0.2, tolerateDelta: 0 },
+  name,
+  kind,
+  source: { type: "push" },
+  worse: "up",
+  critical: false,
+  tolerateRatio: 0.2,
+  tolerateDelta: 0,
 })
 const answers: MetricPolicy = {
   ...pushed("answers", "answers"),
@@ -86,26 +91,41 @@ const lines = (size: number, line: (i: number) => string): string => {
 
 const orders: readonly Input[] = [
   {
-    ...{ name: "the body of a request", unit: "bytes", usual: 1_000, most: most.requestBytes },
+    name: "the body of a request",
+    unit: "bytes",
+    usual: 1_000,
+    most: most.requestBytes,
     bring: (size) => refusalOf("/v1/apps/papi/pause", {}, '{"reason":"a test"}'.padEnd(size)),
   },
   {
-    ...{ name: "a reason", unit: "characters", usual: 60, most: most.reason },
+    name: "a reason",
+    unit: "characters",
+    usual: 60,
+    most: most.reason,
     bring: (size) => refusalOf("/v1/apps/papi/pause", { reason: "a".repeat(size) }),
   },
   {
-    ...{ name: "the name of an application", unit: "characters", usual: 10, most: 40 },
+    name: "the name of an application",
+    unit: "characters",
+    usual: 10,
+    most: 40,
     bring: (size) => refusalOf("/v1/apps", { url: "https://git.example.com/papi", app: "a".repeat(size) }),
   },
   {
-    ...{ name: "applications of a control plane", unit: "", usual: 100, most: most.applications },
+    name: "applications of a control plane",
+    unit: "",
+    usual: 100,
+    most: most.applications,
     async bring(size) {
       const { api } = await apiAlone(world, { apps: list(size - 1, (i) => `app-${i}`) })
       return answerOf(api, "/v1/apps", '{"url":"https://git.example.com/papi"}')
     },
   },
   {
-    ...{ name: "locks of an application", unit: "", usual: 5, most: most.locks },
+    name: "locks of an application",
+    unit: "",
+    usual: 5,
+    most: most.locks,
     async bring(size) {
       const locked = new CoreWorld()
       for (let i = 1; i < size; i++) locked.give({ type: "lock", region: undefined, reason: "a test" })
@@ -113,74 +133,110 @@ const orders: readonly Input[] = [
     },
   },
   {
-    ...{ name: "keys of a configuration in one order", unit: "", usual: 5, most: most.changes },
+    name: "keys of a configuration in one order",
+    unit: "",
+    usual: 5,
+    most: most.changes,
     bring: (size) =>
       refusalOf("/v1/apps/papi/configuration", {
-        ...{ reason: "a test", changes: list(size, (i) => ({ key: `KEY_${i}`, value: "1" })) },
+        reason: "a test",
+        changes: list(size, (i) => ({ key: `KEY_${i}`, value: "1" })),
       }),
   },
   {
-    ...{ name: "a value of a configuration", unit: "characters", usual: 100, most: most.variable },
+    name: "a value of a configuration",
+    unit: "characters",
+    usual: 100,
+    most: most.variable,
     bring: (size) =>
       refusalOf("/v1/apps/papi/configuration", {
-        ...{ reason: "a test", changes: [{ key: "KEY", value: "1".repeat(size) }] },
+        reason: "a test",
+        changes: [{ key: "KEY", value: "1".repeat(size) }],
       }),
   },
   {
-    ...{ name: "keys of a configuration", unit: "", usual: 20, most: most.keys },
+    name: "keys of a configuration",
+    unit: "",
+    usual: 20,
+    most: most.keys,
     async bring(size) {
       const changes = list(size, (i) => ({ key: `KEY_${i}`, region: undefined, value: { plain: "1" } }))
       return new CoreWorld().give({ type: "configure", changes, reason: "a test" }).refused?.message
     },
   },
   {
-    ...{ name: "all values of a configuration", unit: "characters", usual: 10_000, most: most.configuration },
+    name: "all values of a configuration",
+    unit: "characters",
+    usual: 10_000,
+    most: most.configuration,
     async bring(size) {
       const each = 20_000
       const changes = list(Math.ceil(size / each), (i) => ({
-        ...{ key: `KEY_${i}`, region: undefined },
+        key: `KEY_${i}`,
+        region: undefined,
         value: { plain: "1".repeat(Math.min(each, size - i * each)) },
       }))
       return new CoreWorld().give({ type: "configure", changes, reason: "a test" }).refused?.message
     },
   },
   {
-    ...{ name: "accepted paths in one command", unit: "", usual: 3, most: most.answerPaths },
+    name: "accepted paths in one command",
+    unit: "",
+    usual: 3,
+    most: most.answerPaths,
     bring: (size) =>
       refusalOf(`/v1/apps/papi/rollouts/${rollout().number}/accept-answers`, {
-        ...{ reason: "a test", paths: list(size, (i) => `body.price${i}`) },
+        reason: "a test",
+        paths: list(size, (i) => `body.price${i}`),
       }),
   },
   {
-    ...{ name: "measurements in one request", unit: "", usual: 10, most: most.measurements },
+    name: "measurements in one request",
+    unit: "",
+    usual: 10,
+    most: most.measurements,
     bring: (size) =>
       refusalOf("/v1/apps/papi/measurements", {
         measurements: list(size, () => ({
-          ...{ instance: instance?.id, release: instance?.release, metric: "sales", value: 1 },
+          instance: instance?.id,
+          release: instance?.release,
+          metric: "sales",
+          value: 1,
         })),
       }),
   },
   {
-    ...{ name: "latencies in one measurement", unit: "", usual: 100, most: most.latencies },
+    name: "latencies in one measurement",
+    unit: "",
+    usual: 100,
+    most: most.latencies,
     bring: (size) =>
       refusalOf("/v1/apps/papi/measurements", {
         measurements: [
           {
-            ...{ instance: instance?.id, release: instance?.release, metric: "latency" },
+            instance: instance?.id,
+            release: instance?.release,
+            metric: "latency",
             latencies: list(size, (i) => i % 500),
           },
         ],
       }),
   },
   {
-    ...{ name: "the body of a forge's webhook", unit: "bytes", usual: 10_000, most: most.webhookBytes },
+    name: "the body of a forge's webhook",
+    unit: "bytes",
+    usual: 10_000,
+    most: most.webhookBytes,
     bring: (size) => refusalOf("/webhooks/papi", {}, " ".repeat(size)),
   },
 ]
 
 const files: readonly Input[] = [
   {
-    ...{ name: "immunity.yaml", unit: "bytes", usual: 2_000, most: most.fileBytes },
+    name: "immunity.yaml",
+    unit: "bytes",
+    usual: 2_000,
+    most: most.fileBytes,
     async bring(size) {
       const head = `${stringify({ ...base, regions: [region] })}metrics:\n  list:\n`
       const metric = (i: number) => `    m${i}: { source: push, kind: gauge }\n`
@@ -189,27 +245,42 @@ const files: readonly Input[] = [
     },
   },
   {
-    ...{ name: "regions of an application", unit: "", usual: 2, most: most.regions },
+    name: "regions of an application",
+    unit: "",
+    usual: 2,
+    most: most.regions,
     bring: async (size) =>
       mistakeIn(
         JSON.stringify({ ...base, regions: list(size, (i) => ({ name: `r${i}`, listen: 8101 + i })) }),
       ),
   },
   {
-    ...{ name: "instances of a region", unit: "", usual: 3, most: most.instances },
+    name: "instances of a region",
+    unit: "",
+    usual: 3,
+    most: most.instances,
     bring: async (size) => mistakeIn(JSON.stringify({ ...base, regions: [{ ...region, size }] })),
   },
   {
-    ...{ name: "a pinned policy", unit: "bytes", usual: 500, most: most.fileBytes },
+    name: "a pinned policy",
+    unit: "bytes",
+    usual: 500,
+    most: most.fileBytes,
     bring: (size) => refusalOf("/v1/apps/papi/policy", { yaml: "#".repeat(size) }),
   },
   {
-    ...{ name: "a variable in immunity.yaml", unit: "characters", usual: 50, most: most.variable },
+    name: "a variable in immunity.yaml",
+    unit: "characters",
+    usual: 50,
+    most: most.variable,
     bring: async (size) =>
       mistakeIn(JSON.stringify({ ...base, run: { env: { KEY: "1".repeat(size) } }, regions: [region] })),
   },
   {
-    ...{ name: "run.pod", unit: "bytes", usual: 1_000, most: most.podBytes },
+    name: "run.pod",
+    unit: "bytes",
+    usual: 1_000,
+    most: most.podBytes,
     bring: async (size) => {
       const empty = JSON.stringify({ hostname: "" }).length
       const pod = { hostname: "a".repeat(Math.max(0, size - empty)) }
@@ -217,7 +288,10 @@ const files: readonly Input[] = [
     },
   },
   {
-    ...{ name: "rows of a table for simulate", unit: "", usual: 1_000, most: most.tableRows },
+    name: "rows of a table for simulate",
+    unit: "",
+    usual: 1_000,
+    most: most.tableRows,
     async bring(size) {
       try {
         readCsv(`time,requests,errors\n${list(size, (i) => `${i},100,1`).join("\n")}`, "canary.csv")
@@ -228,7 +302,10 @@ const files: readonly Input[] = [
     },
   },
   {
-    ...{ name: "metrics of a Kayenta config", unit: "", usual: 5, most: 200 },
+    name: "metrics of a Kayenta config",
+    unit: "",
+    usual: 5,
+    most: 200,
     async bring(size) {
       const query = { type: "prometheus", metricName: "cpu" }
       try {
@@ -247,7 +324,9 @@ const files: readonly Input[] = [
 /** Inputs without a limit of their own, or of which the product reads a part. */
 const others: readonly Input[] = [
   {
-    ...{ name: "the overview of applications", unit: "applications", usual: 100 },
+    name: "the overview of applications",
+    unit: "applications",
+    usual: 100,
     async bring(size) {
       const { api } = await apiAlone(world, { apps: list(size, (i) => `app-${i}`) })
       await api.inject("/v1/apps?limit=50")
@@ -255,7 +334,9 @@ const others: readonly Input[] = [
     },
   },
   {
-    ...{ name: "a rollout over a region's instances", unit: "instances", usual: 3 },
+    name: "a rollout over a region's instances",
+    unit: "instances",
+    usual: 3,
     async bring(size) {
       const policy = papiPolicy()
       const large = new CoreWorld()
@@ -266,7 +347,9 @@ const others: readonly Input[] = [
     },
   },
   {
-    ...{ name: "a metrics page", unit: "bytes", usual: 20_000 },
+    name: "a metrics page",
+    unit: "bytes",
+    usual: 20_000,
     async bring(size) {
       const page = lines(size, (i) => `requests_total{path="/items/${i}",code="200"} ${i}\n`)
       readExposition(page, (name) => name === "requests_total", false)
@@ -274,7 +357,9 @@ const others: readonly Input[] = [
     },
   },
   {
-    ...{ name: "the log of an instance", unit: "bytes", usual: 30_000 },
+    name: "the log of an instance",
+    unit: "bytes",
+    usual: 30_000,
     async bring(size) {
       const log = lines(
         size,
@@ -285,20 +370,28 @@ const others: readonly Input[] = [
     },
   },
   {
-    ...{ name: "one line of a log", unit: "bytes", usual: 30_000 },
+    name: "one line of a log",
+    unit: "bytes",
+    usual: 30_000,
     async bring(size) {
       errorsIn(`Error: ${lines(size, (i) => `"message":"${i} GET /a 0 errors `)}`, "")
       return undefined
     },
   },
   {
-    ...{ name: "evidence of a rollout", unit: "intervals", usual: 100 },
+    name: "evidence of a rollout",
+    unit: "intervals",
+    usual: 100,
     async bring(size) {
       const counts = { kind: "proportion", total: 100, bad: 1 } as const
       const intervals = list(
         size,
         (i): Interval => ({
-          ...{ stage: "shifting", step: 1, from: i * 1_000, to: (i + 1) * 1_000, judged: true },
+          stage: "shifting",
+          step: 1,
+          from: i * 1_000,
+          to: (i + 1) * 1_000,
+          judged: true,
           measurements: [{ metric: "sales", from: 0, to: 1, canary: counts, control: counts }] as never,
         }),
       )
@@ -307,7 +400,9 @@ const others: readonly Input[] = [
     },
   },
   {
-    ...{ name: "a stream for judge", unit: "ticks", usual: 60 },
+    name: "a stream for judge",
+    unit: "ticks",
+    usual: 60,
     async bring(size) {
       const margin = { rel: 0.2, abs: 0 }
       const metric = {
@@ -334,10 +429,12 @@ const others: readonly Input[] = [
     },
   },
   {
-    ...{ name: "the message of a commit", unit: "bytes", usual: 100 },
+    name: "the message of a commit",
+    unit: "bytes",
+    usual: 100,
     bring: (size) => commit("a".repeat(size), 1),
   },
-  { ...{ name: "files of a commit", unit: "", usual: 20 }, bring: (size) => commit("a", size) },
+  { name: "files of a commit", unit: "", usual: 20, bring: (size) => commit("a", size) },
 ]
 
 /** Commits to a repository of its own, and reads that commit as the control plane does. */

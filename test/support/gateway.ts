@@ -33,7 +33,9 @@ const reference = (kind: string, kindGroup: string) => ({
   },
 })
 const list = (most: number, items: object, more: object = {}) => ({
-  ...{ type: "array", maxItems: most, items },
+  type: "array",
+  maxItems: most,
+  items,
   ...more,
 })
 
@@ -61,10 +63,15 @@ const definitionOf = ({ kind, plural, scope, version }: (typeof kinds)[number]) 
     annotations: { "api-approved.kubernetes.io": "https://github.com/kubernetes-sigs/gateway-api" },
   },
   spec: {
-    ...{ group, scope, names: { kind, plural, singular: kind.toLowerCase(), listKind: `${kind}List` } },
+    group,
+    scope,
+    names: { kind, plural, singular: kind.toLowerCase(), listKind: `${kind}List` },
     versions: [
       {
-        ...{ name: version, served: true, storage: true, subresources: { status: {} } },
+        name: version,
+        served: true,
+        storage: true,
+        subresources: { status: {} },
         schema: {
           openAPIV3Schema: {
             type: "object",
@@ -104,14 +111,18 @@ export async function realGateway(cluster: RealCluster) {
   const api = `/apis/${group}/v1`
   await until("the kinds of Gateway API", async () => {
     await cluster.create(`${api}/gatewayclasses`, {
-      ...{ apiVersion: `${group}/v1`, kind: "GatewayClass", metadata: { name: "traefik" } },
+      apiVersion: `${group}/v1`,
+      kind: "GatewayClass",
+      metadata: { name: "traefik" },
       spec: { controllerName: "traefik.io/gateway-controller" },
     })
     return true
   })
   const listener = { name: "web", protocol: "HTTP", port, allowedRoutes: { namespaces: { from: "All" } } }
   await cluster.create(`${api}/namespaces/default/gateways`, {
-    ...{ apiVersion: `${group}/v1`, kind: "Gateway", metadata: { name: "web" } },
+    apiVersion: `${group}/v1`,
+    kind: "Gateway",
+    metadata: { name: "web" },
     spec: { gatewayClassName: "traefik", listeners: [listener] },
   })
   const start = (): ChildProcess => {

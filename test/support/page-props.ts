@@ -16,9 +16,19 @@ export function pageProps(state: Application, now = 1): Props {
   const rollout = Object.values(state.rollouts).at(-1)
   if (!rollout) throw new Error("the application has no rollout")
   return {
-    ...{ now, killed: [], signedIn: true },
-    ...{ app, apps: [app], next: undefined, q: "", total: 1, asking: 1 },
-    ...{ urls: new Map(), errors: [], log: undefined, url: "" },
+    now,
+    killed: [],
+    signedIn: true,
+    app,
+    apps: [app],
+    next: undefined,
+    q: "",
+    total: 1,
+    asking: 1,
+    urls: new Map(),
+    errors: [],
+    log: undefined,
+    url: "",
     traffic: trafficView(state, []),
     releases: releaseHistory(state, now),
     configuration: configurationView(state),

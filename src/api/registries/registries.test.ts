@@ -72,7 +72,9 @@ describe("a registry's webhook", async () => {
     const payload = JSON.stringify(body)
     const type = { "content-type": "application/vnd.docker.distribution.events.v2+json" }
     const answer = await api.inject({
-      ...{ method: "POST", url: `/webhooks/papi/images${query}`, payload },
+      method: "POST",
+      url: `/webhooks/papi/images${query}`,
+      payload,
       headers: { ...type, ...headers },
     })
     return { status: answer.statusCode, orders: [...changed], said: answer.body }

@@ -68,7 +68,10 @@ const viewOf = (
   source: string,
   metric: MetricPolicy,
 ): MinedView["candidates"][number] => ({
-  ...{ series: candidate.series, source, worse: candidate.worse, evidence: candidate.evidence },
+  series: candidate.series,
+  source,
+  worse: candidate.worse,
+  evidence: candidate.evidence,
   found: candidate.found,
   ...(candidate.minute === undefined ? {} : { minute: candidate.minute }),
   wrong: candidate.falseAlarms.wrong,

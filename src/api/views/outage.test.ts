@@ -16,7 +16,11 @@ const allGone = (world: CoreWorld) => {
         {
           server: "local",
           instances: others.map(({ id, address }) => ({
-            ...{ instance: id, state: "ready" as const, address, exit: undefined, differences: [] },
+            instance: id,
+            state: "ready" as const,
+            address,
+            exit: undefined,
+            differences: [],
           })),
           routes: undefined,
           released: [],

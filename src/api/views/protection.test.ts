@@ -6,8 +6,13 @@ import { lostProtection } from "./protection.ts"
 const before = papiPolicy({
   metrics: [
     {
-      ...{ name: "error_rate", source: { type: "router" }, kind: "error-proportion", worse: "up" },
-      ...{ critical: true, tolerateRatio: 0.1, tolerateDelta: 0 },
+      name: "error_rate",
+      source: { type: "router" },
+      kind: "error-proportion",
+      worse: "up",
+      critical: true,
+      tolerateRatio: 0.1,
+      tolerateDelta: 0,
     },
   ],
   hooks: [{ name: "board", stage: "before-traffic", timeout: 1_000, ask: "board" }],

@@ -50,7 +50,15 @@ function decisionOf(trial: Trial): RecordView["decisions"] {
   const known = truth?.bad === undefined ? undefined : truth.bad === (action !== "advance")
   return [
     {
-      ...{ rollout, region, commit: shortCommit(release), subject, at, action, autonomy, because, outcome },
+      rollout,
+      region,
+      commit: shortCommit(release),
+      subject,
+      at,
+      action,
+      autonomy,
+      because,
+      outcome,
       ...(truth && { truth: `${wordOf(truth.bad)}: ${truth.because}` }),
       ...(known === undefined ? {} : { right: known }),
     },

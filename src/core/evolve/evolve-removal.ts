@@ -15,7 +15,11 @@ export function removed(app: Application, by: Removed): Application {
   const { source, commits, paused, locks, quarantine } = emptyApplication(app.app)
   return {
     ...others,
-    ...{ source, commits, paused, locks, quarantine },
+    source,
+    commits,
+    paused,
+    locks,
+    quarantine,
     regions: app.regions.map((region) => ({ ...region, stable: undefined, kept: [], active: undefined })),
     removed: by,
   }

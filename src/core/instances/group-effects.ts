@@ -42,7 +42,11 @@ function effectsOf(app: Application, region: Region, group: Group): readonly Eff
           ? { serves, ...(autoscale && { autoscale }) }
           : { process: group.process }),
         ...(platform && { platform }),
-        ...{ revision, size, min, without, reason },
+        revision,
+        size,
+        min,
+        without,
+        reason,
       },
     },
   ]

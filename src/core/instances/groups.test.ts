@@ -5,8 +5,12 @@ import { MemoryPlatform } from "../../testing/memory-platform.ts"
 const policy = papiPolicy({
   regions: [
     regionOf("prod", {
-      ...{ production: true, size: 4, strategy: "canary", weights: [0.5, 1] },
-      ...{ compare: comparedWith("previous"), autoscale: { max: 20 } },
+      production: true,
+      size: 4,
+      strategy: "canary",
+      weights: [0.5, 1],
+      compare: comparedWith("previous"),
+      autoscale: { max: 20 },
     }),
   ],
 })

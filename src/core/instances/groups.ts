@@ -56,7 +56,9 @@ export function sizeGroup(draft: Draft, region: Region, rollout: Rollout, type: 
       pool: rollout.number,
       server: group?.server ?? regionPolicy(rollout).servers[0] ?? "local",
       ...(type === web ? {} : { process: type }),
-      ...{ wanted, size, min },
+      wanted,
+      size,
+      min,
     },
     `the pool needs ${count === 1 ? "1 instance" : `${count} instances`}; ${why}`,
   )

@@ -6,7 +6,13 @@ import { recordOf } from "./automation.ts"
 import type { Trial } from "./trial.ts"
 
 const trial = (rollout: number): Trial => ({
-  ...{ rollout, region: "prod3", release: "r", subject: "", at: 0, outcome: "succeeded", metrics: {} },
+  rollout,
+  region: "prod3",
+  release: "r",
+  subject: "",
+  at: 0,
+  outcome: "succeeded",
+  metrics: {},
   decided: { action: "advance", rule: "D1", because: "", autonomy: "manual", at: 0 },
   truth: { bad: false, by: "outcome", because: "", at: 0 },
 })

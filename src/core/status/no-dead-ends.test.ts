@@ -103,7 +103,11 @@ it("a rollout that never receives traffic yields to a newer release", () => {
     }
     const routes = { "papi/prod3": Object.fromEntries(Object.entries(weights).map(([r, w]) => [`r${r}`, w])) }
     const ready = Object.values(instances).map(({ id }) => ({
-      ...{ instance: id, state: "ready", address: "127.0.0.1:1", exit: undefined, differences: [] },
+      instance: id,
+      state: "ready",
+      address: "127.0.0.1:1",
+      exit: undefined,
+      differences: [],
     }))
     world.give(
       { type: "observed", servers: [{ server: "local", instances: ready as never, routes, released: [] }] },

@@ -36,8 +36,16 @@ class LateRouter {
   async after(seconds: number): Promise<Extract<Fact, { type: "looked" }> | undefined> {
     const cohort = (pool: string) => ({ route: "shop/live", pool, mirrored: false, instances: [pool] })
     const spec: MeasureSpec = {
-      ...{ rollout: 2, earlier: [], region: "live", stage: "shifting", minSamples: 100, window: 3 * minute },
-      ...{ canary: cohort("r2"), control: cohort("r1"), metrics: this.metrics, ...this.step },
+      rollout: 2,
+      earlier: [],
+      region: "live",
+      stage: "shifting",
+      minSamples: 100,
+      window: 3 * minute,
+      canary: cohort("r2"),
+      control: cohort("r1"),
+      metrics: this.metrics,
+      ...this.step,
     }
     const evidence = {
       intervals: async (_app: string, rollout: number) => (rollout === 2 ? this.stored : []),

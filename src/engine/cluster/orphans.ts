@@ -32,7 +32,10 @@ export function orphansIn(
     ),
   )
   const release = (server: ServerName, instance: InstanceId): Effect => ({
-    ...{ kind: "release-instance", server, instance, drain: grace },
+    kind: "release-instance",
+    server,
+    instance,
+    drain: grace,
   })
   return [
     ...strays

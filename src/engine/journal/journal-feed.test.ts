@@ -5,7 +5,13 @@ import { JournalFeed } from "./journal-feed.ts"
 import { JournalRewound } from "./journal-rewound.ts"
 
 const event = (sequence: number, hash = `first ${sequence}`): StoredEvent => ({
-  ...{ stream: "papi", version: sequence, sequence, hash, at: 1, by: "eva", because: "" },
+  stream: "papi",
+  version: sequence,
+  sequence,
+  hash,
+  at: 1,
+  by: "eva",
+  because: "",
   event: { type: "app-paused", reason: "" },
 })
 const upTo = (last: number): StoredEvent[] => Array.from({ length: last }, (_, i) => event(i + 1))

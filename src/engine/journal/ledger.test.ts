@@ -40,7 +40,10 @@ it("a command retried after a lost response succeeds", async () => {
 
 const stored = (version: number, hash: string): StoredEvent => ({
   ...(version === 1 ? added : { ...added, event: { type: "app-resumed", reason: "" } as const }),
-  ...{ stream: "papi", version, sequence: version, hash },
+  stream: "papi",
+  version,
+  sequence: version,
+  hash,
 })
 
 /** A ledger that knows two events, over a journal that was replaced. */

@@ -36,8 +36,12 @@ function world() {
   }
   const unused = () => Promise.reject(new Error("nobody should ask"))
   const journal = {
-    ...{ append: unused, feed: unused, commandResult: unused },
-    ...{ outbox: unused, outboxDone: unused, outboxFailed: unused },
+    append: unused,
+    feed: unused,
+    commandResult: unused,
+    outbox: unused,
+    outboxDone: unused,
+    outboxFailed: unused,
     streams: async () => streams,
     end: async () => 2 * events.length,
     read: async (stream: string, after: number) => counted(stored(stream).slice(after)),

@@ -82,7 +82,9 @@ export async function replaceOldRouter({ volume, api, clock }: Migration): Promi
   const ready = new AbortController()
   await watchPods(
     {
-      ...{ api, clock, selector: routerSelector },
+      api,
+      clock,
+      selector: routerSelector,
       onChange: (pods) => pods.some(({ isReady }) => isReady) && ready.abort(),
       onProblem: (problem) => process.stderr.write(`${problem}\n`),
     },

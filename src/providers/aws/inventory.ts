@@ -53,7 +53,11 @@ export class Inventory {
 
   list(): readonly RunningGroup[] {
     return [...this.#entries.values()].map(({ group: { id, tags, revision, size, shortage }, members }) => ({
-      ...{ id, revision, size, app: tags[tag.app] ?? "", digest: tags[tag.digest] as Digest },
+      id,
+      revision,
+      size,
+      app: tags[tag.app] ?? "",
+      digest: tags[tag.digest] as Digest,
       ...(shortage === undefined ? {} : { shortage }),
       members: [...members.values()].map(({ member }) => member),
     }))
@@ -88,7 +92,10 @@ export class Inventory {
   #mergeGroup(awsRegion: string, reading: GroupReading, at: Instant): void {
     const { id, tags, scalingGroup, launchFailure } = reading
     const read: KnownGroup = {
-      ...{ id, awsRegion, tags, shortage: launchFailure },
+      id,
+      awsRegion,
+      tags,
+      shortage: launchFailure,
       targetGroup: scalingGroup?.TargetGroupARNs?.[0],
       revision: scalingGroup?.Status ? incomplete : Number(tags[tag.revision] ?? incomplete),
       size: scalingGroup?.DesiredCapacity ?? 0,
@@ -116,7 +123,10 @@ export class Inventory {
       const inGroup = listed.get(instance)
       const member = memberOf(
         {
-          ...{ id, inGroup, instance: instances.get(instance), target: targets.get(instance) },
+          id,
+          inGroup,
+          instance: instances.get(instance),
+          target: targets.get(instance),
           port: Number(tags[tag.port]),
           isWorker: tags[tag.rule] === undefined,
           startTimeout: (scalingGroup?.HealthCheckGracePeriod ?? 0) * 1_000,

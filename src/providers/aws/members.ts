@@ -27,7 +27,12 @@ export function memberOf(reading: MemberReading, previous: Member | undefined, n
   const exit = exitOf(reading, previous)
   const health = healthOf(reading, previous, now - startedAt > reading.startTimeout)
   return {
-    ...{ id, startedAt, address, exit, memory: undefined, differences: [] },
+    id,
+    startedAt,
+    address,
+    exit,
+    memory: undefined,
+    differences: [],
     state: exit ? "ended" : "running",
     ...(address === undefined ? { health: "starting" } : health),
   }

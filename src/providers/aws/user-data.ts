@@ -55,7 +55,10 @@ export function userData(
   inherited: string | undefined,
 ): string {
   const file = (path: string, permissions: string, text: string) => ({
-    ...{ path, permissions, encoding: "b64", content: Buffer.from(text).toString("base64") },
+    path,
+    permissions,
+    encoding: "b64",
+    content: Buffer.from(text).toString("base64"),
   })
   const config = {
     merge_how: "list(append)+dict(no_replace,recurse_list)+str()",

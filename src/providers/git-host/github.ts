@@ -38,9 +38,12 @@ export const github: GitHostKind = {
     const { id } =
       known ??
       (await api.call<Deployment>("POST", "deployments", {
-        ...{ ref: commit, environment, production_environment: production },
+        ref: commit,
+        environment,
+        production_environment: production,
         // The release has passed Immunity's checks, so GitHub must neither merge nor wait.
-        ...{ auto_merge: false, required_contexts: [] },
+        auto_merge: false,
+        required_contexts: [],
       }))
     await api.call("POST", `deployments/${id}/statuses`, { state: states[state], description, log_url: url })
   },

@@ -34,7 +34,9 @@ async function valuesOf(query: SystemQuery): Promise<readonly InstanceValue[]> {
   const region = /^https?:\/\/(?:[\w-]+\.)?monitoring(?:-fips)?\.([\w-]+)\./.exec(url)?.[1] ?? "us-east-1"
   if (source.key === undefined) standardCredentials ??= new CloudWatch({ region }).config.credentials
   const client = new CloudWatch({
-    ...{ region, endpoint: url, maxAttempts: 1 },
+    region,
+    endpoint: url,
+    maxAttempts: 1,
     credentials: source.key === undefined ? standardCredentials : credentialsIn(query.key),
     requestHandler: awsTransport(async ({ url: address, headers, body = "{}" }) => {
       const reply = await send(address, { method: "POST", accept: "application/json", headers, body })

@@ -37,13 +37,13 @@ const ask = (instances: readonly string[], afterMs = 5_000, lastMs = afterMs) =>
     {
       app: "papi",
       metric: {
-        ...{
-          name: "failed",
-          source: { type: "log", query: "payment * failed" },
-          kind: "events",
-          worse: "up",
-        },
-        ...{ critical: false, tolerateRatio: 0, tolerateDelta: 0 },
+        name: "failed",
+        source: { type: "log", query: "payment * failed" },
+        kind: "events",
+        worse: "up",
+        critical: false,
+        tolerateRatio: 0,
+        tolerateDelta: 0,
       },
       cohort: { route: "papi/prod", pool: "r7", mirrored: false, instances },
       addresses: {},

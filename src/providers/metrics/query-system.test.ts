@@ -22,7 +22,10 @@ async function answering(answer: (request: IncomingMessage, response: ServerResp
 
 const question = (url: string, more: object = {}) => {
   const source: MetricSourcePolicy = {
-    ...{ type: "system", system: "datadog", url, key: "our-datadog" },
+    type: "system",
+    system: "datadog",
+    url,
+    key: "our-datadog",
     query: `sum:signups{instance IN (\${instance})} by {instance}.as_count()`,
     ...more,
   }
@@ -107,10 +110,12 @@ it("signs CloudWatch requests and sends one query per instance", async () => {
   expect(headers?.authorization).toBe(signatureOf(headers ?? {}, body))
   const metric = (instance: string) => ({
     Metric: { Namespace: "Papi", MetricName: "Signups", Dimensions: [{ Name: "instance", Value: instance }] },
-    ...{ Period: 60, Stat: "Sum" },
+    Period: 60,
+    Stat: "Sum",
   })
   expect(JSON.parse(body)).toEqual({
-    ...{ StartTime: 1_700_000_000, EndTime: 1_700_000_060 },
+    StartTime: 1_700_000_000,
+    EndTime: 1_700_000_060,
     MetricDataQueries: [
       { Id: "m0", MetricStat: metric("papi-r7-1") },
       { Id: "m1", MetricStat: metric("papi-r7-2") },

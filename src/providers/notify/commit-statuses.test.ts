@@ -101,8 +101,15 @@ function send(state: CommitStatus["state"], more: Partial<CommitStatus> = {}, ke
   const address = `http://${encodeURIComponent(key)}@127.0.0.1:${port}${addresses[forge]}`
   const data = { commit, context: "immunity/papi/prod4", state, description: "in progress", ...more }
   const notice: OutboundNotification = {
-    ...{ to: "my-forge", channel: forge, id: "1", at: 0, app: "papi", type: "rollout-started", text: "" },
-    ...{ page: "/a/papi/r/7", data },
+    to: "my-forge",
+    channel: forge,
+    id: "1",
+    at: 0,
+    app: "papi",
+    type: "rollout-started",
+    text: "",
+    page: "/a/papi/r/7",
+    data,
   }
   const options = { addressOf: () => address, publicUrl: () => "https://immunity.example" }
   return channels(options).send(notice, new AbortController().signal)

@@ -7,8 +7,14 @@ import { teamsMessage } from "./teams.ts"
 const url = "https://immunity.example.com/a/papi/r/412"
 const pipeline = "sandbox ok > prod4 rolled back"
 const notice: OutboundNotification = {
-  ...{ to: "", id: "1", at: 0, app: "papi", type: "locked", data: {} },
-  ...{ text: "papi: halted: *5 %* of `/pay` failed", pipeline },
+  to: "",
+  id: "1",
+  at: 0,
+  app: "papi",
+  type: "locked",
+  data: {},
+  text: "papi: halted: *5 %* of `/pay` failed",
+  pipeline,
 }
 /** The largest allowed configuration and reason, using the characters that encode longest. */
 const longest: OutboundNotification = {

@@ -27,7 +27,9 @@ afterEach(async () => {
 /** Starts a mail server on loopback and returns its port. */
 async function mailServer(options: SMTPServerOptions = {}): Promise<number> {
   const server = new SMTPServer({
-    ...{ key, cert, closeTimeout: 100 },
+    key,
+    cert,
+    closeTimeout: 100,
     onAuth({ username, password }, _session, done) {
       logins.push([username, password])
       if (password === "p@ss/word") done(null, { user: username })

@@ -5,7 +5,11 @@ import { Discovery, type DiscoveryContext } from "./discovery.ts"
 const member = (id: string, isReady = true): GroupMember => ({ id, address: `${id}:8080`, isReady })
 
 const route = (...ids: readonly string[]): RouteTable => ({
-  ...{ route: "shop/prod", listen: "127.0.0.1:0", salt: "", sticky: { by: "none" }, stable: "r1" },
+  route: "shop/prod",
+  listen: "127.0.0.1:0",
+  salt: "",
+  sticky: { by: "none" },
+  stable: "r1",
   pools: [{ pool: "r1", group: "g", weight: 100, instances: ids.map((id) => member(id)) }],
 })
 

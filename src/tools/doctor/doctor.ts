@@ -221,11 +221,15 @@ function room(free: number | undefined): readonly Finding[] {
 function notices({ deadLetters, noticesWaitFor }: StoreHealth): readonly Finding[] {
   const [about, state] = ["notices", "problem"] as const
   const late: Finding = {
-    ...{ about, state, says: `some notifications are waiting for a retry: ${noticesWaitFor}` },
+    about,
+    state,
+    says: `some notifications are waiting for a retry: ${noticesWaitFor}`,
     next: "fix the receiver, or update its URL with immunity webhook",
   }
   const dead: Finding = {
-    ...{ about, state, says: `${deadLetters} could not be delivered and will not be retried` },
+    about,
+    state,
+    says: `${deadLetters} could not be delivered and will not be retried`,
     next: "check the targets under notify; serve.log has the reason for each failure",
   }
   return [...(noticesWaitFor === undefined ? [] : [late]), ...(deadLetters === 0 ? [] : [dead])]

@@ -40,7 +40,9 @@ export async function readWorkload(
   const list = await api.ask({ method: "GET", path, signal }).catch(() => ({ items: [] }))
   // The items of a list have no kind of their own.
   const items = (list as { readonly items: readonly object[] }).items.map((item) => ({
-    ...{ apiVersion: "autoscaling/v2", kind: autoscalerKind, ...item },
+    apiVersion: "autoscaling/v2",
+    kind: autoscalerKind,
+    ...item,
   }))
   return [...found, ...readObjects(JSON.stringify({ kind: "List", items }))]
 }

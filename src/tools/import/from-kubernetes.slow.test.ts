@@ -9,7 +9,9 @@ import { sharedFolder } from "../../testing/folders.ts"
 const dir = sharedFolder()
 const kubeconfig = join(dir, "kubeconfig")
 const object = (apiVersion: string, kind: string, name: string, rest: object) => ({
-  ...{ apiVersion, kind, metadata: { name } },
+  apiVersion,
+  kind,
+  metadata: { name },
   ...rest,
 })
 const env = [{ name: "WORD", valueFrom: { configMapKeyRef: { name: "texts", key: "word" } } }]

@@ -14,13 +14,12 @@ const template = {
   spec: {
     containers: [
       {
-        ...{
-          name: "web",
-          image: "registry.example.com/web:1",
-          command: ["./web"],
-          ports: [{ containerPort: 8080 }],
-        },
-        ...{ readinessProbe: { httpGet: { port: 8080 } }, resources: { limits: { memory: "64Mi" } } },
+        name: "web",
+        image: "registry.example.com/web:1",
+        command: ["./web"],
+        ports: [{ containerPort: 8080 }],
+        readinessProbe: { httpGet: { port: 8080 } },
+        resources: { limits: { memory: "64Mi" } },
         env: [{ name: "WORD", value: "hello" }],
       },
     ],
@@ -30,13 +29,18 @@ const selector = { matchLabels: { app: "web" } }
 
 /** A kind whose objects are kept as they are, in the place of the real definition. */
 const kindOf = (group: string, version: string, kind: string, plural: string) => ({
-  ...{ apiVersion: "apiextensions.k8s.io/v1", kind: "CustomResourceDefinition" },
+  apiVersion: "apiextensions.k8s.io/v1",
+  kind: "CustomResourceDefinition",
   metadata: { name: `${plural}.${group}` },
   spec: {
-    ...{ group, scope: "Namespaced", names: { kind, plural, singular: kind.toLowerCase() } },
+    group,
+    scope: "Namespaced",
+    names: { kind, plural, singular: kind.toLowerCase() },
     versions: [
       {
-        ...{ name: version, served: true, storage: true },
+        name: version,
+        served: true,
+        storage: true,
         schema: { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } },
       },
     ],

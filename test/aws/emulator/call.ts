@@ -25,7 +25,10 @@ export async function readCall(request: IncomingMessage): Promise<Call> {
   const name = target ? String(target).split(".")[1] : form.get("Action")
   const kept = ["authorization", "content-type", "x-amz-target", "x-amz-date", "x-amzn-query-mode"]
   return {
-    ...{ region, body, form, isJson: target !== undefined },
+    region,
+    body,
+    form,
+    isJson: target !== undefined,
     action: `${signed === "monitoring" ? "cloudwatch" : signed}:${name}`,
     isMutating: !/^(Describe|List|Get)/.test(name ?? ""),
     headers: Object.fromEntries(

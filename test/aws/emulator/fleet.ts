@@ -66,8 +66,14 @@ export class Fleet {
         endpoint: this.#moto.url,
       })
       const machine: Machine = {
-        ...{ id, region, address, process, health: "initial", inFlight: 0 },
-        ...{ group: group.AutoScalingGroupName ?? "", targetGroup: group.TargetGroupARNs?.[0] },
+        id,
+        region,
+        address,
+        process,
+        health: "initial",
+        inFlight: 0,
+        group: group.AutoScalingGroupName ?? "",
+        targetGroup: group.TargetGroupARNs?.[0],
       }
       this.machines.set(id, machine)
       process.once("exit", () => {

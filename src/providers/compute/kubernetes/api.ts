@@ -7,8 +7,11 @@ import type { ClusterAccess } from "./access.ts"
 
 /** How a request with a body is written. */
 const sentAs = {
-  ...{ GET: "application/json", POST: "application/json", DELETE: "application/json" },
-  ...{ PATCH: "application/merge-patch+json", APPLY: "application/apply-patch+yaml" },
+  GET: "application/json",
+  POST: "application/json",
+  DELETE: "application/json",
+  PATCH: "application/merge-patch+json",
+  APPLY: "application/apply-patch+yaml",
 }
 
 /** Load balancers drop quiet connections without notice, so streams send TCP keep-alives after this time. */

@@ -111,7 +111,12 @@ export function eventOf({ metadata }: ReplicaSet, reason: string, message: strin
     kind: "Event",
     metadata: { generateName: `${name}.` },
     involvedObject: { apiVersion: "apps/v1", kind: "ReplicaSet", name, namespace, uid },
-    ...{ type: "Normal", reason, message: message.slice(0, 1_000), source: { component: "immunity" } },
-    ...{ count: 1, firstTimestamp: time, lastTimestamp: time },
+    type: "Normal",
+    reason,
+    message: message.slice(0, 1_000),
+    source: { component: "immunity" },
+    count: 1,
+    firstTimestamp: time,
+    lastTimestamp: time,
   }
 }

@@ -72,8 +72,11 @@ require("http").createServer((q, a) => {
 const preparing = 'require("fs").writeFileSync("/shared/state", "ready")'
 /** The fields that the "restricted" pod security level requires of every container. */
 const securityContext = {
-  ...{ runAsNonRoot: true, runAsUser: 60_601, allowPrivilegeEscalation: false },
-  ...{ capabilities: { drop: ["ALL"] }, seccompProfile: { type: "RuntimeDefault" } },
+  runAsNonRoot: true,
+  runAsUser: 60_601,
+  allowPrivilegeEscalation: false,
+  capabilities: { drop: ["ALL"] },
+  seccompProfile: { type: "RuntimeDefault" },
 }
 
 describe.skipIf(!engine)("with a real cluster", () => {
@@ -119,14 +122,13 @@ describe.skipIf(!engine)("with a real cluster", () => {
 
   const groupOf = (id: string, more: Partial<GroupRequest> = {}): GroupRequest => ({
     ...specOf(id, engine.digest),
-    ...{
-      serves: { route: "papi/prod", pool: "r1" },
-      revision: 1,
-      size: 1,
-      min: 1,
-      without: [],
-      reason: "a test",
-    },
+
+    serves: { route: "papi/prod", pool: "r1" },
+    revision: 1,
+    size: 1,
+    min: 1,
+    without: [],
+    reason: "a test",
     configuration: { version: 1, values: { KEY: { plain: "secret" } } },
     ...more,
   })
@@ -315,7 +317,8 @@ describe.skipIf(!engine)("with a real cluster", () => {
       if (built.kind === "failed") throw new Error(built.because)
       const secretKeyRef = { name: "login", key: "password" }
       const apart = {
-        ...{ topologyKey: "kubernetes.io/hostname", matchLabelKeys: ["immunity.release"] },
+        topologyKey: "kubernetes.io/hostname",
+        matchLabelKeys: ["immunity.release"],
         labelSelector: { matchLabels: { "immunity.app": "papi" } },
       }
       const pod = {
@@ -326,7 +329,9 @@ describe.skipIf(!engine)("with a real cluster", () => {
         ],
         initContainers: [
           {
-            ...{ name: "prepare", command: ["node", "-e", preparing], securityContext },
+            name: "prepare",
+            command: ["node", "-e", preparing],
+            securityContext,
             volumeMounts: [{ name: "shared", mountPath: "/shared" }],
           },
         ],
@@ -351,7 +356,10 @@ describe.skipIf(!engine)("with a real cluster", () => {
       await expect
         .poll(async () => (await fetch(`http://${address}/`)).json(), { timeout: 60_000 })
         .toEqual({
-          ...{ password: "open", greeting: "hello", state: "ready", beside: "well" },
+          password: "open",
+          greeting: "hello",
+          state: "ready",
+          beside: "well",
         })
       await fetch(`http://${address}/crash-beside`)
       const exit = await until("the end of the sidecar", async () => (await only("papi-prod-1"))?.exit)

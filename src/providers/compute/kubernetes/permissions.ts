@@ -68,7 +68,8 @@ export class Permissions {
   async #isAllowed(permission: Permission, signal: AbortSignal): Promise<boolean> {
     const [verb, resource, group = ""] = permission.split(/[ .]/)
     const body = {
-      ...{ apiVersion: "authorization.k8s.io/v1", kind: "SelfSubjectAccessReview" },
+      apiVersion: "authorization.k8s.io/v1",
+      kind: "SelfSubjectAccessReview",
       spec: { resourceAttributes: { namespace: this.#namespace, verb, resource, group } },
     }
     const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"

@@ -62,7 +62,9 @@ export class PodOutput {
   ): Promise<void> {
     const known = position.last
     const query = {
-      ...{ container: applicationContainer, follow: "true", timestamps: "true" },
+      container: applicationContainer,
+      follow: "true",
+      timestamps: "true",
       ...(known && { sinceTime: known }),
     }
     const response = await this.#api.open({ method: "GET", path: `pods/${pod}/log`, query, signal })

@@ -22,12 +22,17 @@ const own = specWith()
 describe("a pod with run.pod", () => {
   it("has its fields, and is otherwise the pod of an instance", () => {
     const { containers, volumes, tolerations, ...rest } = specWith({
-      ...{ nodeSelector: { disk: "ssd" }, priorityClassName: "high", hostAliases: [{ ip: "10.0.0.1" }] },
+      nodeSelector: { disk: "ssd" },
+      priorityClassName: "high",
+      hostAliases: [{ ip: "10.0.0.1" }],
       tolerations: [{ key: "gpu", operator: "Exists" }],
     })
     expect(rest).toMatchObject({
-      ...{ nodeSelector: { disk: "ssd" }, priorityClassName: "high", hostAliases: [{ ip: "10.0.0.1" }] },
-      ...{ restartPolicy: "Never", automountServiceAccountToken: false },
+      nodeSelector: { disk: "ssd" },
+      priorityClassName: "high",
+      hostAliases: [{ ip: "10.0.0.1" }],
+      restartPolicy: "Never",
+      automountServiceAccountToken: false,
       topologySpreadConstraints: own.topologySpreadConstraints,
     })
     expect(tolerations).toEqual([
@@ -42,11 +47,18 @@ describe("a pod with run.pod", () => {
   it("keeps what rollouts depend on", () => {
     const preStop = { exec: { command: ["sleep", "60"] } }
     const { containers, ...rest } = specWith({
-      ...{ restartPolicy: "Always", activeDeadlineSeconds: 60 },
+      restartPolicy: "Always",
+      activeDeadlineSeconds: 60,
       containers: [
         {
-          ...{ name: "app", image: "nginx", command: ["nginx"], args: ["-g"], restartPolicy: "Always" },
-          ...{ readinessProbe: { exec: {} }, livenessProbe: { exec: {} }, startupProbe: { exec: {} } },
+          name: "app",
+          image: "nginx",
+          command: ["nginx"],
+          args: ["-g"],
+          restartPolicy: "Always",
+          readinessProbe: { exec: {} },
+          livenessProbe: { exec: {} },
+          startupProbe: { exec: {} },
           lifecycle: { preStop, postStart: preStop },
           ports: [
             { name: "http", containerPort: 80 },
@@ -65,7 +77,9 @@ describe("a pod with run.pod", () => {
     const [app] = containers
     const [plain] = own.containers
     expect(app).toMatchObject({
-      ...{ image, command: ["node", "server.js"], readinessProbe: plain?.readinessProbe },
+      image,
+      command: ["node", "server.js"],
+      readinessProbe: plain?.readinessProbe,
       lifecycle: { postStart: preStop, preStop: { sleep: { seconds: 5 } } },
       ports: [
         { name: "http", containerPort: 8080 },

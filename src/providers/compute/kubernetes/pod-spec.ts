@@ -112,7 +112,9 @@ export function podOf({ spec, by, image, key, isConfigured, writable = [], isMem
     // Zones are an affinity, because one constraint with a label that nodes lack would disable the others too.
     topologySpreadConstraints: [
       {
-        ...{ maxSkew: 1, topologyKey: "kubernetes.io/hostname", whenUnsatisfiable: "ScheduleAnyway" },
+        maxSkew: 1,
+        topologyKey: "kubernetes.io/hostname",
+        whenUnsatisfiable: "ScheduleAnyway",
         labelSelector: { matchLabels: pool },
       },
     ],

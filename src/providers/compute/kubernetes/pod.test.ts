@@ -117,7 +117,9 @@ describe("a pod with more containers than the application", () => {
   })
   const address = { podIP: "10.1.0.7" }
   const preparing = (state: object, more: object = {}) => ({
-    ...{ phase: "Pending", initContainerStatuses: [{ name: "migrate", state }], ...more },
+    phase: "Pending",
+    initContainerStatuses: [{ name: "migrate", state }],
+    ...more,
     containerStatuses: [{ name: "app", state: { waiting: { reason: "PodInitializing" } } }],
   })
   const failed = { terminated: { exitCode: 3, reason: "Error" } }
@@ -125,7 +127,8 @@ describe("a pod with more containers than the application", () => {
   it("has an address once all of them run", () => {
     const starting = { waiting: { reason: "ContainerCreating" } }
     expect(stateOf(podWith({ status: { ...address, ...beside(starting) } }))).toMatchObject({
-      ...{ kind: "running", address: undefined },
+      kind: "running",
+      address: undefined,
     })
     expect(stateOf(podWith({ status: { ...address, ...beside(running) } }))).toMatchObject({
       address: "10.1.0.7:8080",
@@ -135,7 +138,8 @@ describe("a pod with more containers than the application", () => {
   it("counts a sidecar crash against the release", () => {
     const state = stateOf(podWith({ status: beside(failed) }))
     expect(state).toMatchObject({
-      ...{ kind: "ended", isGone: false },
+      kind: "ended",
+      isGone: false,
       exit: { code: 3, because: "its container proxy: exited with code 3" },
     })
     expect(state).not.toHaveProperty("exit.lost")
@@ -151,18 +155,22 @@ describe("a pod with more containers than the application", () => {
       expect(stateOf(podWith({ status: preparing(state) }))).toMatchObject({ kind: "running" })
     const initContainerStatuses = [{ name: "migrate", state: done }]
     expect(stateOf(podWith({ own: running, status: { ...address, initContainerStatuses } }))).toMatchObject({
-      ...{ kind: "running", address: "10.1.0.7:8080" },
+      kind: "running",
+      address: "10.1.0.7:8080",
     })
     const waiting = preparing({ waiting: { reason: "ErrImagePull", message: "no such image" } })
     expect(stateOf(podWith({ status: waiting }))).toMatchObject({
-      ...{ kind: "waiting", because: "node1 cannot pull its image: no such image" },
+      kind: "waiting",
+      because: "node1 cannot pull its image: no such image",
     })
   })
 
   it("has ended when an init container failed; a sidecar among them may crash", () => {
     const over = podWith({ status: preparing(failed, { phase: "Failed" }) })
     expect(stateOf(over)).toMatchObject({
-      ...{ kind: "ended", isGone: true, exit: { because: "its container migrate: exited with code 3" } },
+      kind: "ended",
+      isGone: true,
+      exit: { because: "its container migrate: exited with code 3" },
     })
     const spec = { initContainers: [{ name: "proxy", restartPolicy: "Always" }, { name: "migrate" }] }
     const initContainerStatuses = [{ name: "proxy", state: failed }]

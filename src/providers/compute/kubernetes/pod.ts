@@ -83,7 +83,10 @@ export function stateOf(pod: Pod, requested = false): PodState {
   const isOver = status.phase === "Failed" || status.phase === "Succeeded"
   const startedAt = own?.terminated?.startedAt ?? own?.running?.startedAt ?? metadata.creationTimestamp
   const ended = (isGone: boolean, end?: Ended): PodState => ({
-    ...{ kind: "ended", isGone, startedAt, exit: exitOf(pod, end, requested) },
+    kind: "ended",
+    isGone,
+    startedAt,
+    exit: exitOf(pod, end, requested),
   })
   if (own?.terminated && hasRun(own.terminated))
     return ended(true, { name: applicationContainer, ...own.terminated })

@@ -6,8 +6,14 @@ import { type HttpRoute, obstacleOf, readyPods } from "./status.ts"
 
 const gateway = { namespace: "traefik", name: "web" }
 const route: RouteSpec = {
-  ...{ route: "shop/production", router: "gateway", listen: "127.0.0.1:0", hosts: ["shop.example.com"] },
-  ...{ salt: "", sticky: { by: "none" }, stable: "r1", mirror: undefined },
+  route: "shop/production",
+  router: "gateway",
+  listen: "127.0.0.1:0",
+  hosts: ["shop.example.com"],
+  salt: "",
+  sticky: { by: "none" },
+  stable: "r1",
+  mirror: undefined,
   pools: [
     { pool: "r1", weight: 99.5, instances: [{ id: "shop-production-r1-1", address: "10.0.0.1:8080" }] },
     { pool: "r2", weight: 0.5, instances: [] },

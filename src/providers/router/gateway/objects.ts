@@ -67,7 +67,10 @@ export function objectsFor(
           rules: [
             {
               backendRefs: pools.map(({ pool, weight }) => ({
-                ...{ group: "", kind: "Service", name: serviceOf(route, pool), port: 80 },
+                group: "",
+                kind: "Service",
+                name: serviceOf(route, pool),
+                port: 80,
                 // Shares are percent with up to three places; weights are whole numbers.
                 weight: Math.round(weight * 1_000),
               })),

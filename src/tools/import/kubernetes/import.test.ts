@@ -105,13 +105,11 @@ describe("a Deployment", () => {
   it("ignores fields that the API server fills in", () => {
     const { dropped } = fromWeb((deployment) => {
       Object.assign(deployment.metadata, {
-        ...{
-          namespace: "shop",
-          uid: "1",
-          resourceVersion: "7",
-          generation: 2,
-          creationTimestamp: "2026-01-01T00:00:00Z",
-        },
+        namespace: "shop",
+        uid: "1",
+        resourceVersion: "7",
+        generation: 2,
+        creationTimestamp: "2026-01-01T00:00:00Z",
         annotations: {
           "deployment.kubernetes.io/revision": "2",
           "kubectl.kubernetes.io/last-applied-configuration": "{}",
@@ -120,8 +118,11 @@ describe("a Deployment", () => {
       Object.assign(deployment.spec, { revisionHistoryLimit: 10, progressDeadlineSeconds: 600 })
       Object.assign(deployment, { status: { replicas: 3 } })
       Object.assign(deployment.spec.template.spec, {
-        ...{ restartPolicy: "Always", terminationGracePeriodSeconds: 30, dnsPolicy: "ClusterFirst" },
-        ...{ securityContext: {}, schedulerName: "default-scheduler" },
+        restartPolicy: "Always",
+        terminationGracePeriodSeconds: 30,
+        dnsPolicy: "ClusterFirst",
+        securityContext: {},
+        schedulerName: "default-scheduler",
       })
       container({
         terminationMessagePath: "/dev/termination-log",
@@ -225,7 +226,9 @@ describe("a Deployment", () => {
 
   it("takes the health check from any HTTP probe", () => {
     const httpGet = {
-      ...{ path: "live", port: 9000, scheme: "HTTPS" },
+      path: "live",
+      port: 9000,
+      scheme: "HTTPS",
       httpHeaders: [
         { name: "host", value: "shop.example.com" },
         { name: "X-Probe", value: "1" },
@@ -240,7 +243,12 @@ describe("a Deployment", () => {
     }
     const found = fromWeb(container({ readinessProbe: { tcpSocket: { port: 8080 } }, livenessProbe }))
     expect(found.policy.run.health).toEqual({
-      ...{ path: "/live", host: "shop.example.com", every: 90_000, timeout: 5_000, healthy: 1, unhealthy: 2 },
+      path: "/live",
+      host: "shop.example.com",
+      every: 90_000,
+      timeout: 5_000,
+      healthy: 1,
+      unhealthy: 2,
     })
     expect(found.changed).toHaveLength(2)
     expect(found.dropped.map((line) => line.replace(/:.*/, "").replace(/.*\]\./, ""))).toEqual([
@@ -300,10 +308,14 @@ describe("a Deployment", () => {
 
   it("keeps its autoscaler, which leaves out replicas", () => {
     const autoscaler = {
-      ...{ apiVersion: "autoscaling/v1", kind: "HorizontalPodAutoscaler", metadata: { name: "any" } },
+      apiVersion: "autoscaling/v1",
+      kind: "HorizontalPodAutoscaler",
+      metadata: { name: "any" },
       spec: {
         scaleTargetRef: { kind: "Deployment", name: "web" },
-        ...{ minReplicas: 6, maxReplicas: 20, targetCPUUtilizationPercentage: 60 },
+        minReplicas: 6,
+        maxReplicas: 20,
+        targetCPUUtilizationPercentage: 60,
       },
     }
     const withoutReplicas: Change = ({ spec }) => Object.assign(spec, { replicas: undefined })
@@ -350,20 +362,23 @@ describe("a pod template", () => {
 
   it("keeps the remaining pod fields in run.pod, and reports the permission that this needs", () => {
     const fields = {
-      ...{ nodeSelector: { disk: "ssd" }, tolerations: [{ operator: "Exists" }], priorityClassName: "high" },
-      ...{ hostAliases: [{ ip: "10.0.0.1", hostnames: ["db"] }], imagePullSecrets: [{ name: "registry" }] },
-      ...{ serviceAccountName: "reader", securityContext: { fsGroup: 1000 }, mystery: 1 },
+      nodeSelector: { disk: "ssd" },
+      tolerations: [{ operator: "Exists" }],
+      priorityClassName: "high",
+      hostAliases: [{ ip: "10.0.0.1", hostnames: ["db"] }],
+      imagePullSecrets: [{ name: "registry" }],
+      serviceAccountName: "reader",
+      securityContext: { fsGroup: 1000 },
+      mystery: 1,
       volumes: [
         { name: "data", persistentVolumeClaim: { claimName: "data" } },
         { name: "tmp", emptyDir: {} },
       ],
     }
     const own = {
-      ...{
-        volumeMounts: [{ name: "data", mountPath: "/data" }],
-        workingDir: "/srv",
-        securityContext: { runAsUser: 0 },
-      },
+      volumeMounts: [{ name: "data", mountPath: "/data" }],
+      workingDir: "/srv",
+      securityContext: { runAsUser: 0 },
       lifecycle: { postStart: { exec: { command: ["true"] } } },
     }
     const gpu = { limits: { memory: "1Gi", "nvidia.com/gpu": 1 } }
@@ -401,7 +416,8 @@ describe("a pod template", () => {
       template({ affinity })(deployment)
     })
     const own = {
-      ...{ topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: { "immunity.app": "web" } } },
+      topologyKey: "kubernetes.io/hostname",
+      labelSelector: { matchLabels: { "immunity.app": "web" } },
       matchLabelKeys: ["immunity.region", "immunity.release"],
     }
     expect(found.policy.run.pod).toEqual({
@@ -423,14 +439,18 @@ describe("a pod template", () => {
 const target = stringify({ ...web(), spec: { ...web().spec, replicas: 0 } })
 const analysisTemplate = (name: string, metrics: readonly object[]) =>
   stringify({
-    ...{ apiVersion: "argoproj.io/v1alpha1", kind: "AnalysisTemplate", metadata: { name } },
+    apiVersion: "argoproj.io/v1alpha1",
+    kind: "AnalysisTemplate",
+    metadata: { name },
     spec: { args: [{ name: "hash" }, { name: "code", value: "5.." }], metrics },
   })
 
 describe("a Rollout of Argo Rollouts", () => {
   const rollout = (strategy: object, spec: object = { template: web().spec.template }) =>
     stringify({
-      ...{ apiVersion: "argoproj.io/v1alpha1", kind: "Rollout", metadata: { name: "web" } },
+      apiVersion: "argoproj.io/v1alpha1",
+      kind: "Rollout",
+      metadata: { name: "web" },
       spec: { replicas: 5, ...spec, strategy },
     })
   const canary = (...steps: readonly object[]) => imported(rollout({ canary: { steps } }))
@@ -440,8 +460,12 @@ describe("a Rollout of Argo Rollouts", () => {
     const found = canary({ setWeight: 10 }, timed("10m"), { setWeight: 30 }, timed(600), { setWeight: 100 })
     expect(found.yaml.regions).toEqual([
       {
-        ...{ name: "production", listen: ":8080", size: 5, canary: ["10%", "30%", "100%"] },
-        ...{ compare: { for: "10m" }, deadline: "10m" },
+        name: "production",
+        listen: ":8080",
+        size: 5,
+        canary: ["10%", "30%", "100%"],
+        compare: { for: "10m" },
+        deadline: "10m",
       },
     ])
     expect([...found.changed, ...found.dropped]).toEqual([])
@@ -509,7 +533,10 @@ describe("a Rollout of Argo Rollouts", () => {
     const { list } = found.yaml.metrics as { readonly list: object }
     expect(list).toEqual({
       errors: {
-        ...{ source: "prometheus", worse: "up", critical: true, max: 0.05 },
+        source: "prometheus",
+        worse: "up",
+        critical: true,
+        max: 0.05,
         query: `sum(rate(errors{pod="\${instance}",code=~"5.."}[5m]))`,
       },
       ok: { source: "prometheus", query: `ok{pod="\${instance}"}`, worse: "down", critical: true, min: 0.95 },
@@ -585,7 +612,9 @@ describe("a Canary of Flagger", () => {
   const canary = (analysis: object, spec: object = {}, others = target) => {
     const targetRef = { apiVersion: "apps/v1", kind: "Deployment", name: "web" }
     const object = {
-      ...{ apiVersion: "flagger.app/v1beta1", kind: "Canary", metadata: { name: "web", namespace: "shop" } },
+      apiVersion: "flagger.app/v1beta1",
+      kind: "Canary",
+      metadata: { name: "web", namespace: "shop" },
       spec: { targetRef, service: { port: 80, targetPort: 8080 }, analysis, ...spec },
     }
     return imported(`${stringify(object)}---\n${others}`)
@@ -616,11 +645,9 @@ describe("a Canary of Flagger", () => {
 
   it("keeps queries of its templates, with their variables", () => {
     const template = stringify({
-      ...{
-        apiVersion: "flagger.app/v1beta1",
-        kind: "MetricTemplate",
-        metadata: { name: "lost", namespace: "flagger" },
-      },
+      apiVersion: "flagger.app/v1beta1",
+      kind: "MetricTemplate",
+      metadata: { name: "lost", namespace: "flagger" },
       spec: {
         provider: { type: "prometheus", address: "http://prom:9090" },
         query:
@@ -645,7 +672,10 @@ describe("a Canary of Flagger", () => {
       sources: { prometheus: { type: "prometheus", url: "http://prom:9090" } },
       list: {
         "404s": {
-          ...{ source: "prometheus", worse: "up", critical: true, max: 5 },
+          source: "prometheus",
+          worse: "up",
+          critical: true,
+          max: 5,
           query: `sum(rate(lost{namespace="shop",pod="\${instance}",to="x"}[3m]))`,
         },
       },

@@ -35,7 +35,10 @@ export class MetricList {
   ): string {
     const name = this.#free(nameOf(given))
     this.list[name] = {
-      ...{ source: this.#sourceAt(url), query, worse, critical: true },
+      source: this.#sourceAt(url),
+      query,
+      worse,
+      critical: true,
       ...(min === undefined ? {} : { min }),
       ...(max === undefined ? {} : { max }),
     }

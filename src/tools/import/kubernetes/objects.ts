@@ -17,9 +17,14 @@ export type WorkloadName = { readonly kind: WorkloadKind; readonly name: string 
 
 /** Names that kubectl has for these kinds as well. */
 const writings: Readonly<Record<string, WorkloadKind>> = {
-  ...{ deployment: "Deployment", deployments: "Deployment", deploy: "Deployment" },
-  ...{ rollout: "Rollout", rollouts: "Rollout", ro: "Rollout" },
-  ...{ canary: "Canary", canaries: "Canary" },
+  deployment: "Deployment",
+  deployments: "Deployment",
+  deploy: "Deployment",
+  rollout: "Rollout",
+  rollouts: "Rollout",
+  ro: "Rollout",
+  canary: "Canary",
+  canaries: "Canary",
 }
 
 /** `deployment/web` as kubectl reads it; undefined for other texts, such as a path. */

@@ -102,7 +102,9 @@ function portOf(container: Manifest, wanted: string | number | undefined, report
   const at = container.at("ports")
   const all = (container.take("ports", Ports) ?? []).map(
     ({ name = "", containerPort, protocol = "TCP" }) => ({
-      ...{ name, number: containerPort, protocol },
+      name,
+      number: containerPort,
+      protocol,
     }),
   )
   const ports = all.filter(({ protocol }) => protocol === "TCP")

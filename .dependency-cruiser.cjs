@@ -8,6 +8,7 @@ const parts = ["agent", "api", "config", "engine", "providers", "router", "store
   (name) => `src/${name}/`,
 )
 const server = [...wire, ...parts, "src/auth/", "src/installation/", "src/telemetry/"]
+const storedNames = "src/protocol/legacy/stored-names"
 const terminal = "src/cli/(?!program)[^/]+$"
 
 const layers = {
@@ -18,17 +19,17 @@ const layers = {
   "src/router/": ["src/lib/", "src/protocol/"],
   "src/agent/": wire,
   "src/config/": base,
-  "src/engine/": base,
-  "src/store/": [...base, "src/protocol/legacy/"],
+  "src/engine/": [...base, storedNames],
+  "src/store/": [...base, storedNames],
   ...Object.fromEntries(
     readdirSync(`${__dirname}/src/providers`).map((name) => [`src/providers/${name}/`, wire]),
   ),
   "src/providers/aws/": [...base, "src/providers/router/(routing-tables|state-file)"],
   "src/providers/notify/": [...base, "src/providers/git-host/"],
-  "src/api/": [...base, "src/engine/"],
+  "src/api/": [...base, storedNames, "src/engine/"],
   "src/installation/": [...base, "src/agent/", "src/providers/", "src/store/"],
   "src/auth/": [...base, "src/api/", "src/installation/"],
-  "src/telemetry/": [...base, "src/api/", "src/engine/", "src/router/", "src/store/"],
+  "src/telemetry/": [...base, storedNames, "src/api/", "src/engine/", "src/router/", "src/store/"],
   "src/main/": [...server, "web/"],
   [terminal]: ["src/lib/", "src/api/contract/"],
   "src/cli/remote/": [terminal, "src/lib/", "src/api/contract/"],

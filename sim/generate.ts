@@ -220,7 +220,7 @@ function planOf(chance: Chance, index: number): AppPlan {
     freeze: chance.chance(site("freeze"), 0.15)
       ? [settled + chance.between(site("freeze from"), 0, apart), settled + apart + 10_000]
       : undefined,
-    undecided: chance.chance(site("undecided"), 0.3) ? "ask" : undefined,
+    undecided: chance.chance(site("undecided"), 0.3) ? "approve" : undefined,
     releases,
   }
 }

@@ -78,7 +78,7 @@ const compare = (to: string, { undecided }: Partial<AppPlan> = {}): ComparePolic
   undecided,
   for: 6_000,
   extensions: 3,
-  blindLimit: 20_000,
+  noDataTimeout: 20_000,
 })
 
 const region = (name: string, { size, strategy }: AppPlan, more: Partial<RegionPolicy>): RegionPolicy =>

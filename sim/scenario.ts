@@ -69,7 +69,7 @@ export type AppPlan = {
   /** The intervals of planned failures and of drills, in virtual milliseconds. */
   readonly rehearsals?: { readonly failures: number; readonly drill: number } | undefined
   /** `ask`: a person decides on an undecided comparison; absent: the budget of harm decides. */
-  readonly undecided?: "ask" | undefined
+  readonly undecided?: "approve" | undefined
   /** It has a release command, a worker, a singleton scheduler and a lifetime for kept pools. */
   readonly procfile?: boolean | undefined
   readonly releases: readonly ReleasePlan[]

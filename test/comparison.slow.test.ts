@@ -26,9 +26,11 @@ async function judgedAgain(lines: readonly unknown[]): Promise<ReadonlyMap<strin
 /** The looks behind decisions, with the verdicts of the live judge; deleted evidence is not exported. */
 function looksIn({ store, check }: Cluster, app: string): readonly Look[] {
   return (store.streams.get(app) ?? []).flatMap(({ event }) => {
-    if (event.type !== "looked" || !check.log.state(app)?.rollouts[event.rollout]) return []
-    const bundle = store.get(event.look.evidence) as { until: number; verdicts: readonly Verdict[] }
-    return [{ at: `${app}#${event.rollout} ${event.look.stage} ${bundle.until}`, verdicts: bundle.verdicts }]
+    if (event.type !== "evaluated" || !check.log.state(app)?.rollouts[event.rollout]) return []
+    const bundle = store.get(event.evaluation.evidence) as { until: number; verdicts: readonly Verdict[] }
+    return [
+      { at: `${app}#${event.rollout} ${event.evaluation.stage} ${bundle.until}`, verdicts: bundle.verdicts },
+    ]
   })
 }
 

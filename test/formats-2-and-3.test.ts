@@ -52,7 +52,7 @@ it.each([
       await exportComparison(store.evidence, state, rollout, "baking"),
     ]
     const hashes = events.flatMap(({ event }) =>
-      event.type === "looked" && event.rollout === rollout.number ? event.look.evidence : [],
+      event.type === "evaluated" && event.rollout === rollout.number ? event.evaluation.evidence : [],
     )
     const looks = await Promise.all(
       hashes.map(async (hash) => ({ hash, evidence: await store.evidence.get(hash) })),

@@ -89,7 +89,7 @@ export async function analyzeSplit(
       routes: { "a/p": { ...route.toJSON(), mirror: undefined } },
     })
     const fact = await run.look(state, spec, counters, signal)
-    if (typeof fact === "object" && fact.type === "looked") verdicts = fact.verdicts
+    if (typeof fact === "object" && fact.type === "evaluated") verdicts = fact.verdicts
     if (verdicts.some(isAlarm)) break
   }
   return verdicts

@@ -46,7 +46,7 @@ function simulateYear(random: () => number): {
     const release = String(rollout).padStart(40, "0")
     tell({ type: "commit-found", commit: release, subject })
     tell({ type: "rollout-queued", rollout, region: "production", release })
-    tell({ type: "looked", rollout, look: lookOf(accusing) })
+    tell({ type: "evaluated", rollout, evaluation: lookOf(accusing) })
     if (accusing.length > 0) {
       tell({ type: "abort-started", rollout, then: "rolled-back", automatic: true, because: "" })
       tell({ type: "locked", lock: { id: rollout, rollout } })

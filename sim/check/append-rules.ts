@@ -186,7 +186,7 @@ export class AppendRules {
         const { hold } = event
         if (hold.because.includes("automatic rollbacks in ten minutes"))
           this.#paused.push({ app: stream, at: this.#world.timeline.now })
-        const forGood = hold.why === "blind" && hold.until === undefined && rollout?.from !== undefined
+        const forGood = hold.why === "no-data" && hold.until === undefined && rollout?.from !== undefined
         if (forGood && hold.weight !== "zero")
           report("I6", `rollout ${event.rollout} serves unwatched for good`)
         if (hold.why !== "halted" || !rollout) return
@@ -275,15 +275,15 @@ export class AppendRules {
           report("I26", `${event.instance} of the good pool ${instance.pool} is given up: ${event.because}`)
         return
       }
-      case "looked": {
-        const { verdicts, decision } = event.look
+      case "evaluated": {
+        const { verdicts, decision } = event.evaluation
         const { callTroubleAt, server, timeline } = this.#world
         // Missing intervals are counted only while a control plane is measuring.
         const since = Math.max(server.lieSince, callTroubleAt, this.#takenOverAt.get(stream) ?? 0)
         const blind = server.metricsLie === "blind" && timeline.now - since > 9_000
         if (
           blind &&
-          event.look.stage !== "baking" &&
+          event.evaluation.stage !== "baking" &&
           verdicts.some(({ kind, metric }) => metric === "error_rate" && kind !== "nodata")
         )
           report("I28", "nothing can be measured, and it is not called that")

@@ -152,8 +152,8 @@ export class CommittedLog {
       case "verifying-started":
         for (const { job } of event.tests) past.tests.set(job, false)
         return
-      case "looked":
-        if (event.look.stage === "shifting") past.compared = event.look.evidence
+      case "evaluated":
+        if (event.evaluation.stage === "shifting") past.compared = event.evaluation.evidence
         return
       case "test-passed":
         past.tests.set(event.job, true)

@@ -36,7 +36,7 @@ export class TimedRules {
       const goes =
         (event.type === "held" && event.hold.weight === "zero") ||
         (event.type === "abort-started" && event.to !== undefined)
-      if (event.type === "held" && event.hold.why === "blind" && event.hold.until !== undefined)
+      if (event.type === "held" && event.hold.why === "no-data" && event.hold.until !== undefined)
         this.#blind.push({ app: stream, rollout: event.rollout, at: this.#world.timeline.now, heldAt: at })
       if (event.type === "provisioning-started")
         this.#provisioning.push({
@@ -116,7 +116,7 @@ export class TimedRules {
     // Without a comparison the limit is ten minutes, which is longer than a simulated outage.
     if (!regionPolicy(known).compare) return
     const { hold, since } = known.phase
-    if (hold.why === "blind" && hold.weight === "frozen" && since === heldAt)
+    if (hold.why === "no-data" && hold.weight === "frozen" && since === heldAt)
       this.#findings.violated("I6", `${app}: rollout ${rollout} served unwatched for ${blindFor} ms`)
   }
 

@@ -104,7 +104,7 @@ export const engineMutants: readonly Mutant[] = [
   ...mutantsOf("src/engine/journal/ledger.ts", {
     "a look is stored and not believed": [
       "        this.#state.set(evolve(this.state, event))\n",
-      '        if (event.event.type !== "looked") this.#state.set(evolve(this.state, event))\n',
+      '        if (event.event.type !== "evaluated") this.#state.set(evolve(this.state, event))\n',
     ],
     "believes before storing": [
       "          this.take(outcome.stored)\n",

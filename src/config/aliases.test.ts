@@ -24,11 +24,11 @@ it("resolves old and current names to the same stored policy", () => {
   expect(read(template.replace(/\w+\|/g, ""))).toEqual(read(old))
   expect(read(old)).toMatchObject({
     policy: {
-      hooks: [{ ask: "board" }],
+      hooks: [{ webhook: "board" }],
       previews: { most: 2 },
-      surge: { then: "ask" },
+      surge: { then: "approve" },
       decisions: { rules: [{ when: { control: "ok" } }] },
-      regions: [{}, { compare: { blindLimit: 180_000, undecided: "ask" } }],
+      regions: [{}, { compare: { noDataTimeout: 180_000, undecided: "approve" } }],
     },
   })
 })

@@ -60,7 +60,7 @@ export function hooksPolicy(
       ([name, { at, webhook: url, run = "", timeout, regions: named }]): HookPolicy => {
         const rule = { name, stage: at, timeout: durationOf(timeout ?? (url === undefined ? "5m" : "20s")) }
         const where = at === "before-build" ? {} : { regions: named ?? withUsers }
-        return { ...rule, ...where, ...(url === undefined ? { command: run } : { ask: url }) }
+        return { ...rule, ...where, ...(url === undefined ? { command: run } : { webhook: url }) }
       },
     ),
   }

@@ -612,7 +612,7 @@ describe("hooks", () => {
 `),
     )
     expect(hooks).toEqual([
-      { name: "board", stage: "before-build", timeout: 20_000, ask: "change-board" },
+      { name: "board", stage: "before-build", timeout: 20_000, webhook: "change-board" },
       {
         name: "warm",
         stage: "before-traffic",
@@ -624,7 +624,7 @@ describe("hooks", () => {
         name: "purge",
         stage: "after-success",
         timeout: 5_000,
-        ask: "https://cdn.example/purge",
+        webhook: "https://cdn.example/purge",
         regions: ["sandbox"],
       },
     ])

@@ -271,7 +271,7 @@ const compareOf = (compare: Exclude<RegionFile["compare"], "none">, control: str
   minSamples: compare?.minSamples ?? 100,
   extensions: compare?.extensions ?? 3,
   ...undecidedOf(compare?.undecided),
-  blindLimit: duration(compare?.noDataTimeout, "10m"),
+  noDataTimeout: duration(compare?.noDataTimeout, "10m"),
 })
 
 /** Absent if the file does not say. */
@@ -280,7 +280,7 @@ const undecidedOf = (
 ): Pick<ComparePolicy, "undecided"> =>
   undecided === undefined
     ? {}
-    : { undecided: undecided === "approve" ? "ask" : { harm: perMinuteOf(undecided.harm) } }
+    : { undecided: undecided === "approve" ? undecided : { harm: perMinuteOf(undecided.harm) } }
 
 function stickyOf(sticky: RegionFile["sticky"]): StickyPolicy {
   if (sticky === undefined || sticky === "none") return { by: "none" }

@@ -5,7 +5,7 @@ import { durationOf } from "./units.ts"
 /** The budget of one release for additional instances; absent: unlimited. */
 export function surgePolicy(file: File["surge"]): Pick<Policy, "surge"> {
   if (!file) return {}
-  return { surge: { budget: durationOf(file.budget), then: file.then === "approve" ? "ask" : "release" } }
+  return { surge: { budget: durationOf(file.budget), then: file.then === "approve" ? "approve" : "release" } }
 }
 
 /** Warns about a budget without an effect, and about one that is spent before a rollout can end. */
@@ -14,7 +14,7 @@ export function surgeWarnings({ surge, run, regions }: Policy): readonly string[
   const warnings: string[] = []
   if (surge.then === "release" && run.keep === 0)
     warnings.push("surge has no kept pool to stop because run.keep is 0; set then: approve")
-  if (surge.then === "ask" && regions.length === 1)
+  if (surge.then === "approve" && regions.length === 1)
     warnings.push("surge cannot wait for approval because there is no later region; set then: release")
   const least = regions.reduce((sum, { size, bake }) => sum + size * bake, 0)
   if (surge.budget < least)

@@ -37,7 +37,7 @@ describe("a release that is worse", () => {
   it("is rolled back, quarantined and locked in one decision", () => {
     const { world, commit } = atProd3()
     const events = world.look([worse]).map((event) => event.type)
-    expect(events.slice(0, 4)).toEqual(["looked", "abort-started", "quarantined", "locked"])
+    expect(events.slice(0, 4)).toEqual(["evaluated", "abort-started", "quarantined", "locked"])
     expect(world.state.quarantine[commit]).toBeDefined()
     world.settle()
     expect(newest(world, "prod3").phase.name).toBe("rolled-back")

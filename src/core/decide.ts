@@ -32,7 +32,7 @@ const facts: ReadonlySet<string> = new Set<Fact["type"]>([
   "branch-rewritten",
   "job-ended",
   "observed",
-  "looked",
+  "evaluated",
   "analyzed",
   "tick",
 ])

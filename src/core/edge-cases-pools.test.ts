@@ -47,7 +47,7 @@ describe("pools and traffic", () => {
       const ids = world.instances("prod3").flatMap(({ id, pool }) => (pool === number ? [id] : []))
       world.give(
         {
-          type: "looked",
+          type: "evaluated",
           rollout: number,
           stage: "shifting",
           verdicts: [verdict("nodata", true)],
@@ -448,7 +448,7 @@ describe("evidence and time", () => {
   it("a monitoring outage pauses the rollout without failing it", () => {
     const { world, rollout } = atProd3()
     world.look([verdict("nodata", true)], 0, true)
-    expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "blind", weight: "frozen" } })
+    expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "no-data", weight: "frozen" } })
     expect(weights(world, "prod3")?.[rollout().number]).toBe(25)
     expect(world.state.locks).toEqual([])
     expect(world.state.quarantine).toEqual({})
@@ -471,7 +471,10 @@ describe("evidence and time", () => {
   it("a failing baseline pauses the rollout until it recovers", () => {
     const { world, rollout } = atProd3()
     world.look([verdict("worse", true, { controlAlsoBad: true })])
-    expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "sick-world", weight: "frozen" } })
+    expect(rollout().phase).toMatchObject({
+      name: "holding",
+      hold: { why: "baseline-unhealthy", weight: "frozen" },
+    })
     expect(world.state.locks).toEqual([])
     expect(world.state.quarantine).toEqual({})
     world.look([ok], 1_000)

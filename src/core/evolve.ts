@@ -163,12 +163,12 @@ function happened(app: Application, recorded: Recorded): Application {
       const { [event.release]: _, ...quarantine } = app.quarantine
       return { ...app, quarantine }
     }
-    case "answers-accepted":
+    case "responses-accepted":
       return inRelease(app, event.release, (release) => ({
         ...release,
         accepted: [...(release.accepted ?? []), ...event.paths],
       }))
-    case "answers-withdrawn":
+    case "responses-withdrawn":
       return inRelease(app, event.release, (release) => ({
         ...release,
         accepted: (release.accepted ?? []).filter((path) => !event.paths.includes(path)),
@@ -205,7 +205,7 @@ function happened(app: Application, recorded: Recorded): Application {
     case "release-command-interrupted":
     case "rollout-expedited":
     case "contract-held":
-    case "room-lacking":
+    case "capacity-lacking":
     case "gate-approved":
     case "gate-rejected":
     case "gate-expired":
@@ -219,7 +219,7 @@ function happened(app: Application, recorded: Recorded): Application {
     case "mirroring-skipped":
     case "step-started":
     case "step-reached":
-    case "looked":
+    case "evaluated":
     case "window-extended":
     case "held":
     case "hold-ended":
@@ -315,8 +315,8 @@ function happened(app: Application, recorded: Recorded): Application {
     case "bisection-narrowed":
     case "bisection-ended":
       return evolveBisection(app, event, recorded.because)
-    case "hook-asked":
-    case "hook-answered":
+    case "hook-called":
+    case "hook-responded":
       return evolveHooks(app, event, at)
     case "drill-started":
     case "drill-ready":

@@ -56,7 +56,7 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       // Handled after the instances: one that was lost with its server has not failed.
       if (fact.standings && followServers(draft, fact.standings).length > 0) trimAfterReturn(draft)
       return undefined
-    case "looked":
+    case "evaluated":
       handleAnalysis(draft, fact)
       return undefined
     case "tick":

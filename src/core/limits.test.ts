@@ -54,7 +54,7 @@ describe("when the budget of automatic rollbacks is spent", () => {
     world.settle()
     expect(weights(world, "prod")).toEqual({ 1: 100 })
     const late = { rollout: 2, stage: "baking", observed: 1, evidence: "late" } as const
-    world.give({ type: "looked", ...late, verdicts: [], sourceBroken: true })
+    world.give({ type: "evaluated", ...late, verdicts: [], sourceBroken: true })
     world.settle()
     expect(weights(world, "prod")).toEqual({ 1: 100 })
   })

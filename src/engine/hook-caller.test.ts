@@ -5,7 +5,7 @@ import type { JobOutcome } from "../core/state/input.ts"
 import { HookCaller } from "./hook-caller.ts"
 
 const effect = (id: string): Effect => ({
-  kind: "ask-hook",
+  kind: "call-hook",
   to: "board",
   timeout: 20_000,
   question: { id, app: "papi", hook: "board", stage: "before-build", commit: "c1", subject: "", author: "" },

@@ -5,7 +5,7 @@ import { errorText } from "../lib/error-text.ts"
 import type { Dependencies } from "./dependencies.ts"
 import { withTimeout } from "./with-timeout.ts"
 
-type AskHook = Extract<Effect, { kind: "ask-hook" }>
+type AskHook = Extract<Effect, { kind: "call-hook" }>
 
 /** Calls an application's hooks in the background, without duplicate concurrent calls. */
 export class HookCaller {
@@ -23,7 +23,7 @@ export class HookCaller {
 
   ask(effects: readonly Effect[], until: AbortSignal): void {
     for (const effect of effects)
-      if (effect.kind === "ask-hook" && !this.#asked.has(effect.question.id)) void this.#one(effect, until)
+      if (effect.kind === "call-hook" && !this.#asked.has(effect.question.id)) void this.#one(effect, until)
   }
 
   async #one({ to, timeout, question }: AskHook, until: AbortSignal): Promise<void> {

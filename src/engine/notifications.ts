@@ -12,6 +12,7 @@ import { needsAttention, statusOf } from "../core/status/status.ts"
 import type { CommitStatus } from "../ports/commit-status.ts"
 import type { Delivery } from "../ports/delivery.ts"
 import type { OutboundNotification } from "../ports/notifier.ts"
+import { encodeEvent, storedEventType } from "../protocol/legacy/stored-names.ts"
 import { commitStatusesIn } from "./commit-statuses.ts"
 import { deliveriesIn } from "./deliveries.ts"
 import { describePipeline } from "./describe-pipeline.ts"
@@ -44,14 +45,14 @@ export function notificationsFor(
       .map((target) => ({
         to: target.webhook,
         ...(target.channel === undefined ? {} : { channel: target.channel }),
-        id: `${app.app}-${recorded.at}-${i}-${recorded.event.type}`,
+        id: `${app.app}-${recorded.at}-${i}-${storedEventType(recorded.event.type)}`,
         at: recorded.at,
         app: app.app,
-        type: recorded.event.type,
+        type: storedEventType(recorded.event.type),
         text: joinSentences([text, nextStep]),
         page: pageOf(app.app, recorded.event),
         ...(pipeline && { pipeline }),
-        data: recorded.event,
+        data: encodeEvent(recorded.event),
       }))
   })
   const measuring = all.filter(({ channel }) => channel === "cdevents")
@@ -84,7 +85,7 @@ const stepNotices = (
     id: `${app}-${at}-${name}`,
     at,
     app,
-    type: event.type,
+    type: storedEventType(event.type),
     text,
     page: pageOf(app, event),
     data,
@@ -128,13 +129,13 @@ function topicOf(event: Event): Topic | undefined {
     case "servers-ahead":
     case "contract-held":
     case "strength-missing":
-    case "room-lacking":
+    case "capacity-lacking":
     case "certificate-failing":
       return "hold"
     case "rollback-failed":
       return "rollback"
     // Notify only once, because a blocking hook is retried every 30s.
-    case "hook-answered":
+    case "hook-responded":
       return !event.passed && event.attempt === 1 ? "hold" : undefined
     case "locked":
     case "bisection-ended":
@@ -174,7 +175,7 @@ function sentenceOf(app: Application, recorded: Recorded): string {
     return `commit ${shortCommit(event.commit)} was rejected: ${event.problems[0] ?? recorded.because}`
   if (event.type === "build-failed")
     return `commit ${shortCommit(event.commit)} could not be built: ${event.because}`
-  if (event.type === "hook-answered" && event.rollout === undefined)
+  if (event.type === "hook-responded" && event.rollout === undefined)
     return `commit ${shortCommit(event.commit)} is waiting to be built: ${recorded.because}`
   const label =
     event.type === "held"
@@ -190,8 +191,8 @@ function sentenceOf(app: Application, recorded: Recorded): string {
 const labels: Partial<Record<Event["type"], string>> = {
   "contract-held": "contract migration waiting",
   "drill-ended": "drill failed",
-  "hook-answered": "hook failed",
-  "room-lacking": "waiting for capacity",
+  "hook-responded": "hook failed",
+  "capacity-lacking": "waiting for capacity",
   "servers-ahead": "journal out of date",
   "strength-missing": "capacity not restored",
 }

@@ -52,7 +52,7 @@ it("keeps the window open until a delayed source has responded", () => {
 it.each([0, 2_000])("holds a canary with %i events until the baseline is measured", (count) => {
   const { world, rollout } = afterWindow([busy, ...judged({ canary: events(count) })])
   expect(rollout().phase).toMatchObject({
-    hold: { why: "blind", because: expect.stringMatching(/failures.*baseline/) },
+    hold: { why: "no-data", because: expect.stringMatching(/failures.*baseline/) },
   })
   world.look([busy, ...judged({ canary: events(1), control: events(1) })], 301_000)
   expect(rollout().phase).toMatchObject({ name: "shifting", step: 1 })
@@ -74,7 +74,7 @@ it("does not end the bake until every critical metric was measured", () => {
   const { world, rollout } = afterWindow([busy])
   world.settle()
   world.look([busy, verdict("nodata", true, { metric: "failures" })])
-  expect(rollout().phase).toMatchObject({ during: { name: "baking" }, hold: { why: "blind" } })
+  expect(rollout().phase).toMatchObject({ during: { name: "baking" }, hold: { why: "no-data" } })
   world.look([busy, verdict("ok", true, { metric: "failures" })])
   expect(rollout().phase.name).toBe("succeeded")
 })

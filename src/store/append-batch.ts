@@ -2,6 +2,7 @@ import type { Kysely, Selectable, Transaction } from "kysely"
 import { canonicalJson } from "../core/model/canonical-json.ts"
 import type { Clock } from "../ports/clock.ts"
 import type { Append, AppendOutcome, StoredEvent } from "../ports/journal.ts"
+import { decodeEvent, encodeEvent, storedEventType } from "../protocol/legacy/stored-names.ts"
 import { chainHash, chainStart } from "./chain.ts"
 import type { Dialect } from "./dialect.ts"
 import { heldLeases } from "./held-lease.ts"
@@ -111,14 +112,14 @@ function rowsOf({ stream, expected, epoch, events, command }: Append, end: strin
       at: recorded.at,
       by: storable(recorded.by),
       because: storable(recorded.because),
-      body: canonicalJson(recorded.event),
+      body: canonicalJson(encodeEvent(recorded.event)),
     }
     const hash = chainHash(link, previous)
     const row = {
       ...link,
       epoch,
       command_id: command?.id ?? null,
-      kind: recorded.event.type,
+      kind: storedEventType(recorded.event.type),
       prev_hash: previous,
       hash,
     }
@@ -165,5 +166,5 @@ export async function resultsOf(
 export function toStored(row: Selectable<Tables["event"]>): StoredEvent {
   const { stream, version, sequence, hash, at, by, because, body } = row
   // The cast is safe: only `append` writes rows, and the hash chain shows that they are unchanged.
-  return { stream, version, sequence, hash, at, by, because, event: JSON.parse(body) as StoredEvent["event"] }
+  return { stream, version, sequence, hash, at, by, because, event: decodeEvent(JSON.parse(body)) }
 }

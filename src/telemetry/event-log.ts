@@ -5,13 +5,14 @@ import type { Application } from "../core/state/application.ts"
 import type { Event } from "../core/state/events.ts"
 import type { Engine } from "../engine/engine.ts"
 import type { Log } from "../ports/log.ts"
+import { storedEventType } from "../protocol/legacy/stored-names.ts"
 
 /** Writes a line for each decision about the applications that this control plane holds. */
 export function logEvents(engine: Pick<Engine, "listen" | "state" | "follows">, log: Log): void {
   engine.listen(({ stream, event, by, because }) => {
     const state = engine.state(stream)
     if (!state || engine.follows(stream)) return
-    log.info({ ...idsOf(state, event), event: event.type, by }, because)
+    log.info({ ...idsOf(state, event), event: storedEventType(event.type), by }, because)
   })
 }
 

@@ -134,9 +134,9 @@ function phaseOf(event: Event): string | undefined {
 /** Decisions, holds and approvals, as events of the span that they fall into. */
 function noteOf({ event, at, by, because }: StoredEvent): Span["events"] {
   switch (event.type) {
-    case "looked": {
-      const { action, rule, autonomy, because: why } = event.look.decision
-      const verdicts = event.look.verdicts.map(({ metric, kind }) => `${metric} ${kind}`).join(", ")
+    case "evaluated": {
+      const { action, rule, autonomy, because: why } = event.evaluation.decision
+      const verdicts = event.evaluation.verdicts.map(({ metric, kind }) => `${metric} ${kind}`).join(", ")
       return [{ name: "decision", at, attributes: { action, rule, autonomy, because: why, verdicts } }]
     }
     case "held":

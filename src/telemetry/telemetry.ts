@@ -11,6 +11,7 @@ import { CachedProjection } from "../engine/journal/cached-projection.ts"
 import { withTimeout } from "../engine/with-timeout.ts"
 import type { Agent } from "../ports/agent.ts"
 import type { Clock } from "../ports/clock.ts"
+import { storedHoldReason } from "../protocol/legacy/stored-names.ts"
 import { Exposition, type Labels } from "../router/control/exposition.ts"
 import type { StoreHealth } from "../store/store.ts"
 import { Durations } from "./durations.ts"
@@ -58,8 +59,8 @@ export function telemetry(parts: Observable): { readonly text: () => Promise<str
       case "rollout-cancelled":
       case "rollback-failed":
         return rollouts.add({ app, result: event.type })
-      case "looked": {
-        const { rule, action, autonomy } = event.look.decision
+      case "evaluated": {
+        const { rule, action, autonomy } = event.evaluation.decision
         return decisions.add({ app, rule, action, autonomy })
       }
       default:
@@ -109,7 +110,9 @@ function timeToProduction(state: Application, number: RolloutNumber, at: Instant
 function ofState(state: Application): readonly Sample[] {
   const { app } = state
   const active = activeRollouts(state)
-  const holds = active.flatMap(({ phase }) => (phase.name === "holding" ? [phase.hold.why] : []))
+  const holds = active.flatMap(({ phase }) =>
+    phase.name === "holding" ? [storedHoldReason(phase.hold.why)] : [],
+  )
   return [
     ["immunity_locked", { app }, state.locks.length],
     ["immunity_waiting_for_person", { app }, waitsFor(state).length],

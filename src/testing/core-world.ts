@@ -120,7 +120,7 @@ export class CoreWorld {
       ({ rollout, stage }) =>
         this.give(
           {
-            type: "looked",
+            type: "evaluated",
             rollout,
             stage,
             verdicts,
@@ -300,7 +300,7 @@ export class CoreWorld {
       case "set-routes":
         this.#routes = effect.routes
         return
-      case "ask-hook": {
+      case "call-hook": {
         const because = this.faults.hooks?.get(effect.question.hook)
         const outcome =
           because === undefined ? ({ kind: "passed" } as const) : ({ kind: "failed", because } as const)
@@ -376,7 +376,7 @@ export const comparedWith = (to: string): ComparePolicy => ({
   warmup: 0,
   minSamples: 100,
   extensions: 1,
-  blindLimit: 600_000,
+  noDataTimeout: 600_000,
 })
 
 export function regionOf(name: string, more: Partial<RegionPolicy>): RegionPolicy {

@@ -1,11 +1,13 @@
 // Records the journals of fixed simulator seeds again, after an intended change of a decision:
 // node test/golden/simulated-journals.ts
+
 import { readFileSync, writeFileSync } from "node:fs"
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib"
 import { generate } from "../../sim/generate.ts"
 import { run } from "../../sim/run.ts"
 import type { StoreModel } from "../../sim/store.ts"
 import { canonicalJson } from "../../src/core/model/canonical-json.ts"
+import { encodeEvent } from "../../src/protocol/legacy/stored-names.ts"
 
 const file = new URL("simulated-journals.json.br", import.meta.url)
 export const seeds: readonly number[] = Array.from({ length: 40 }, (_, index) => index + 1)
@@ -19,7 +21,7 @@ export async function simulateJournal(seed: number): Promise<readonly string[]> 
     },
   })
   return (store?.feed(0, Number.POSITIVE_INFINITY) ?? []).map(({ stream, at, by, because, event }) =>
-    canonicalJson({ stream, at, by, because, event }),
+    canonicalJson({ stream, at, by, because, event: encodeEvent(event) }),
   )
 }
 

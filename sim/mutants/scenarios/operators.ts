@@ -104,7 +104,7 @@ export const operatorScenarios = {
 
   "older evidence is approved in a hold": {
     scenario: planned(world("good", [{ at: 28_000, kind: "traffic", factor: 0.01, forMs: 40_000 }]), {
-      undecided: "ask",
+      undecided: "approve",
     }),
     also: (cluster) => {
       const asks = (): boolean => {

@@ -71,7 +71,7 @@ async function readProof(parts: ApiParts, app: string, number: number): Promise<
     ),
   )
   const looks = events.flatMap(({ event }) =>
-    event.type === "looked" && event.rollout === number ? [event.look] : [],
+    event.type === "evaluated" && event.rollout === number ? [event.evaluation] : [],
   )
   return {
     rollout: `${app}#${number}`,
@@ -86,7 +86,7 @@ async function readProof(parts: ApiParts, app: string, number: number): Promise<
 }
 
 const restartsAnalysis = (event: Recorded["event"], { number, release }: Rollout): boolean =>
-  event.type === "answers-accepted" || event.type === "answers-withdrawn"
+  event.type === "responses-accepted" || event.type === "responses-withdrawn"
     ? event.release === release
     : event.type === "hold-ended" && event.rollout === number && event.afresh === true
 

@@ -1,4 +1,5 @@
 import type { Journal, StoredEvent } from "../../ports/journal.ts"
+import { storedEventType } from "../../protocol/legacy/stored-names.ts"
 import type { Api } from "../api.ts"
 import { reads } from "../contract/reads.ts"
 import { ApiError, type ApiParts } from "../parts.ts"
@@ -52,7 +53,7 @@ export function eventRoutes(api: Api, parts: ApiParts): void {
         if (raw.writableLength > 1_000_000) raw.destroy()
         else
           raw.write(
-            `id: ${idOf(stored)}\nevent: ${stored.event.type}\ndata: ${JSON.stringify({ app: stored.stream, ...entryOf(stored) })}\n\n`,
+            `id: ${idOf(stored)}\nevent: ${storedEventType(stored.event.type)}\ndata: ${JSON.stringify({ app: stored.stream, ...entryOf(stored) })}\n\n`,
           )
       }
       // New events wait while past ones are read, so that none is skipped in between.

@@ -10,6 +10,7 @@ import type { Rollout } from "../../core/state/rollout.ts"
 import { needsAttention } from "../../core/status/status.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
+import { encodeEvent } from "../../protocol/legacy/stored-names.ts"
 import { permit } from "../access.ts"
 import type { Api } from "../api.ts"
 import type { ConfigurationView } from "../contract/configuration.ts"
@@ -122,7 +123,9 @@ async function* storedEvents({ journal }: ApiParts, app: string): AsyncGenerator
     const events = await journal.feed(after, 1_000, app)
     const last = events.at(-1)
     if (!last) return
-    yield events.map((event) => `${JSON.stringify(event)}\n`).join("")
+    yield events
+      .map((stored) => `${JSON.stringify({ ...stored, event: encodeEvent(stored.event) })}\n`)
+      .join("")
     after = last.sequence
   }
 }

@@ -83,7 +83,7 @@ function budgetOf(app: Application, rollout: Rollout, at: number): string[] {
     ]
   const lasts = `with ${plural(size, "extra instance")}, the remaining budget lasts ${formatDuration(left / size)}`
   const then =
-    surge.then === "ask"
+    surge.then === "approve"
       ? "the next region requires approval"
       : run.keep > 0
         ? "the standby pool stops, which disables instant rollback"

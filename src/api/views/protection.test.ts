@@ -15,7 +15,7 @@ const before = papiPolicy({
       tolerateDelta: 0,
     },
   ],
-  hooks: [{ name: "board", stage: "before-traffic", timeout: 1_000, ask: "board" }],
+  hooks: [{ name: "board", stage: "before-traffic", timeout: 1_000, webhook: "board" }],
 })
 const lost = (change: Partial<Policy>) => lostProtection(before, { ...before, ...change })
 const at = (name: string, change: Partial<RegionPolicy>) =>

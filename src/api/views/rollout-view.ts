@@ -22,6 +22,7 @@ import { acceptable, decisionsAbout, needsOperator } from "../../core/status/ope
 import { describeRollout, rolloutState, runsReleaseCommand } from "../../core/status/rollout-state.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
+import { storedEventType } from "../../protocol/legacy/stored-names.ts"
 import type { RolloutSummary, RolloutView, TimelineEntry } from "../contract/views.ts"
 import { answersOf } from "./answers.ts"
 import { consequencesOf } from "./consequences.ts"
@@ -294,14 +295,14 @@ export function entryOf(stored: StoredEvent): TimelineEntry {
     version: stored.version,
     at: stored.at,
     by: stored.by,
-    type: event.type,
+    type: storedEventType(event.type),
     title: titleOrType(stored),
     because: stored.because,
     rollout: "rollout" in event ? event.rollout : undefined,
     region: "region" in event ? event.region : undefined,
     evidence:
-      event.type === "looked"
-        ? event.look.evidence
+      event.type === "evaluated"
+        ? event.evaluation.evidence
         : event.type === "locked"
           ? event.lock.evidence
           : undefined,

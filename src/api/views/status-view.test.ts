@@ -282,7 +282,7 @@ describe("trouble with a certificate", () => {
 })
 
 it("reports a blocking hook with its reason and how to bypass it", () => {
-  const hooks = [{ name: "board", stage: "before-build", timeout: 1_000, ask: "board" } as const]
+  const hooks = [{ name: "board", stage: "before-build", timeout: 1_000, webhook: "board" } as const]
   const world = new CoreWorld("papi", { hooks: new Map([["board", "freeze until Monday."]]) })
   world.push("a1", papiPolicy({ hooks }))
   world.settle()

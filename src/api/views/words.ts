@@ -95,7 +95,7 @@ export function titleOf(event: Event): string {
       return "Approval request expired"
     case "rollout-superseded":
       return `Superseded by ${shortCommit(event.supersededBy)}`
-    case "room-lacking":
+    case "capacity-lacking":
       return "Waiting for capacity"
     case "rollout-started":
       return "Rollout started"
@@ -109,9 +109,9 @@ export function titleOf(event: Event): string {
       return "Test passed"
     case "test-failed":
       return `Test failed: ${event.because}`
-    case "hook-asked":
+    case "hook-called":
       return `Hook ${event.hook} called${event.attempt > 1 ? " again" : ""}`
-    case "hook-answered":
+    case "hook-responded":
       return `Hook ${event.hook} ${event.passed ? "passed" : `failed: ${event.because ?? ""}`}`
     case "mirroring-started":
       return `Mirroring read-only requests from ${event.from}`
@@ -121,8 +121,8 @@ export function titleOf(event: Event): string {
       return `Shifting traffic to ${percent(event.weight)}`
     case "step-reached":
       return "The router acknowledged the weight"
-    case "looked":
-      return `Check ${event.look.number}: ${event.look.verdicts.map((v) => `${v.metric} ${verdictLabels[v.kind]}`).join(", ") || "nothing to compare"}`
+    case "evaluated":
+      return `Check ${event.evaluation.number}: ${event.evaluation.verdicts.map((v) => `${v.metric} ${verdictLabels[v.kind]}`).join(", ") || "nothing to compare"}`
     case "window-extended":
       return "Analysis extended: not enough evidence yet"
     case "held":
@@ -165,9 +165,9 @@ export function titleOf(event: Event): string {
       return event.automatic ? `${event.action} is now automatic` : `${event.action} requires approval again`
     case "quarantined":
       return `${shortCommit(event.release)} quarantined`
-    case "answers-accepted":
+    case "responses-accepted":
       return `Response changes accepted: ${event.paths.join(", ")}`
-    case "answers-withdrawn":
+    case "responses-withdrawn":
       return `No longer accepted: ${event.paths.join(", ")}`
     case "quarantine-lifted":
       return `Quarantine of ${shortCommit(event.release)} lifted`

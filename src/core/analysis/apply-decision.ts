@@ -84,16 +84,16 @@ function holdFor(draft: Draft, { rollout, decisive, fact }: Check, because: stri
   if (decisive.some(({ controlAlsoBad }) => controlAlsoBad))
     return {
       ...keepsWeight,
-      why: "sick-world",
+      why: "baseline-unhealthy",
       because,
       then: "the rollout continues when the baseline recovers",
     }
   if (!fact.sourceBroken && decisive.every(({ kind }) => kind !== "nodata")) return needsApproval(because)
   return {
     ...keepsWeight,
-    why: "blind",
+    why: "no-data",
     because,
-    until: draft.at + (regionPolicy(rollout).compare?.blindLimit ?? defaultNoDataTimeout),
+    until: draft.at + (regionPolicy(rollout).compare?.noDataTimeout ?? defaultNoDataTimeout),
     then: "traffic returns to the previous release; nothing is locked",
   }
 }

@@ -15,7 +15,7 @@ import {
 import { type Budget, budgetFor } from "./ramp.ts"
 import { markUnmeasured } from "./unmeasured.ts"
 
-export type AnalysisFact = Extract<Fact, { type: "looked" }>
+export type AnalysisFact = Extract<Fact, { type: "evaluated" }>
 
 /** The judge's latest result, related to the progress of its rollout. */
 export type Check = {

@@ -12,14 +12,14 @@ function askingPolicy(): Policy {
   const policy = papiPolicy()
   const regions = policy.regions.map(({ compare, ...region }) => ({
     ...region,
-    compare: compare && { ...compare, undecided: "ask" as const },
+    compare: compare && { ...compare, undecided: "approve" as const },
   }))
   return { ...policy, regions }
 }
 
 it("a rollout paused for two days does not fill the journal with identical evaluations", () => {
   const { world, rollout } = atProd3(askingPolicy())
-  const looks = () => world.events.filter(({ event }) => event.type === "looked").length
+  const looks = () => world.events.filter(({ event }) => event.type === "evaluated").length
   for (let observed = 0; observed < 60 * minute; observed += minute) world.look([unsure], observed)
   expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "unsure" } })
   const before = looks()
@@ -50,6 +50,6 @@ it("a pause for missing data names the current cause, and keeps its time limit",
   expect(until).toBeGreaterThan(0)
   world.look([missing("the traffic split is wrong")], 2 * minute)
   expect(rollout().phase).toMatchObject({
-    hold: { why: "blind", because: "metric error_rate has no data (the traffic split is wrong)", until },
+    hold: { why: "no-data", because: "metric error_rate has no data (the traffic split is wrong)", until },
   })
 })

@@ -20,7 +20,7 @@ export function recordEvaluation(draft: Draft, check: Check, outcome: Outcome): 
     differs(evaluation, rollout.lastEvaluation) || hasProgressed(check) || endsWindow(draft, check, outcome)
   if (!isWorthKeeping) return
   draft.conclude(
-    { type: "looked", rollout: rollout.number, observed: fact.observed, look: evaluation },
+    { type: "evaluated", rollout: rollout.number, observed: fact.observed, evaluation: evaluation },
     evaluation.decision.because,
   )
 }

@@ -100,7 +100,7 @@ describe("if the policy requires approval", () => {
       [0, "frozen"],
       [3.1, "zero"],
     ] as const) {
-      const { world, rollout } = atProd3(policyWith({ undecided: "ask" }))
+      const { world, rollout } = atProd3(policyWith({ undecided: "approve" }))
       const verdicts = seen(0.5, 4, { logEvidence })
       for (let observed = 300_000; observed <= 3_000_000; observed += 300_000) world.look(verdicts, observed)
       expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "unsure", weight } })

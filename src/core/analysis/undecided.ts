@@ -21,7 +21,7 @@ export function undecided(
   verdicts: readonly Verdict[],
 ): Undecided | undefined {
   const { compare, ramp, sticky } = regionPolicy(rollout)
-  if (!compare || compare.undecided === "ask") return undefined
+  if (!compare || compare.undecided === "approve") return undefined
   const suspect = verdicts.find((verdict) => leansTowardsWorse([verdict]))
   if (suspect)
     return { goesOn: false, because: `inconclusive: ${suspect.metric} is probably worse: ${suspect.because}` }
@@ -66,7 +66,7 @@ const mostHarmful = (verdicts: readonly Verdict[]): Bounded | undefined =>
  * most.
  */
 function budgetOf({ undecided: own, for: window }: ComparePolicy, requestsPerMinute: number): number {
-  if (own !== undefined && own !== "ask") return own.harm
+  if (own !== undefined && own !== "approve") return own.harm
   const [few, inWindow, ofMuch] = [5, 25, 0.01]
   return Math.max(few, inWindow / (window / 60_000), requestsPerMinute * ofMuch)
 }

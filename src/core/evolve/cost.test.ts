@@ -101,7 +101,7 @@ describe("the extra cost of a release", () => {
   })
 
   it("requires approval for the next region once the budget is used, with the reason", () => {
-    const surge = { budget: 1_000, then: "ask" } as const
+    const surge = { budget: 1_000, then: "approve" } as const
     const world = served(papiPolicy({ surge }))
     world.push("b2", papiPolicy({ surge }))
     world.settle()

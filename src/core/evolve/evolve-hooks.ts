@@ -2,12 +2,12 @@ import type { Instant } from "../model/time.ts"
 import type { Application, HookResponse, HookRun } from "../state/application.ts"
 import type { Event } from "../state/events.ts"
 
-type HookEvent = Extract<Event, { type: "hook-asked" | "hook-answered" }>
+type HookEvent = Extract<Event, { type: "hook-called" | "hook-responded" }>
 
 /** Keeps the last run of each hook, as long as its commit or rollout is known. */
 export function evolveHooks(app: Application, event: HookEvent, at: Instant): Application {
   const runs = app.hooks ?? []
-  if (event.type === "hook-answered") {
+  if (event.type === "hook-responded") {
     const { job, passed, because } = event
     const answer: HookResponse = { at, passed, ...(because === undefined ? {} : { because }) }
     return { ...app, hooks: runs.map((run) => (run.job === job ? { ...run, answer } : run)) }

@@ -27,7 +27,7 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
       return ended({ name: "superseded", at, by: event.supersededBy })
     case "contract-held":
       return { ...rollout, reportedContractWait: event.because }
-    case "room-lacking":
+    case "capacity-lacking":
       return rollout.phase.name === "queued"
         ? phase({ ...rollout.phase, lacks: { of: event.of, because: event.because, since: at } })
         : rollout
@@ -63,8 +63,8 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
       }
     case "step-reached":
       return during(rollout, (now) => (now.name === "shifting" ? { ...now, reachedAt: at } : now))
-    case "looked":
-      return during(evaluated(rollout, event.look), (now) =>
+    case "evaluated":
+      return during(evaluated(rollout, event.evaluation), (now) =>
         "window" in now ? { ...now, window: { ...now.window, observed: event.observed } } : now,
       )
     case "window-extended":
@@ -174,7 +174,7 @@ function evaluated(rollout: Rollout, look: Evaluation): Rollout {
   const { phase } = rollout
   if (phase.name !== "holding" || look.decision.action !== "hold") return next
   const { hold } = phase
-  if (hold.weight === "zero" || (hold.why !== "blind" && hold.why !== "sick-world")) return next
+  if (hold.weight === "zero" || (hold.why !== "no-data" && hold.why !== "baseline-unhealthy")) return next
   return { ...next, phase: { ...phase, hold: { ...hold, because: look.decision.because } } }
 }
 

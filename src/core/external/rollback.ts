@@ -63,7 +63,7 @@ export function rollbackCalls(app: Application, now: Instant): readonly Effect[]
     author: failed.by,
     rollout: failed.number,
   } as const
-  return [{ kind: "ask-hook", to, timeout: hookTimeout, question }]
+  return [{ kind: "call-hook", to, timeout: hookTimeout, question }]
 }
 
 export function rollbackHookEnded(draft: Draft, job: string, outcome: JobOutcome): void {

@@ -15,14 +15,14 @@ export const hookEffects = (app: Application): readonly Effect[] =>
 function effectOf(app: Application, { run, hook, rollout }: KnownHook): readonly Effect[] {
   const { job: id, stage, commit } = run
   const { timeout } = hook
-  if ("ask" in hook) {
+  if ("webhook" in hook) {
     const { subject = "", author = "" } =
       app.commits.find((known) => known.id === commit) ??
       app.releases[rollout?.release ?? builtRelease(commit)] ??
       {}
     const where = rollout ? { region: rollout.region, rollout: rollout.number } : {}
     const question = { id, app: app.app, hook: hook.name, stage, commit, subject, author, ...where }
-    return [{ kind: "ask-hook", to: hook.ask, timeout, question }]
+    return [{ kind: "call-hook", to: hook.webhook, timeout, question }]
   }
   const release = rollout && app.releases[rollout.release]
   if (!rollout || !release) return []

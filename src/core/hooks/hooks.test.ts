@@ -4,7 +4,7 @@ import type { HookPolicy, HookStage } from "../model/policy.ts"
 import { wanted } from "../wanted.ts"
 
 const asks = (name: string, stage: HookStage, more: Partial<HookPolicy> = {}): HookPolicy =>
-  ({ name, stage, timeout: 20_000, ask: "change-board", ...more }) as HookPolicy
+  ({ name, stage, timeout: 20_000, webhook: "change-board", ...more }) as HookPolicy
 const commands = (name: string, stage: HookStage): HookPolicy => ({
   name,
   stage,
@@ -20,7 +20,7 @@ const worldWith = (hooks: readonly HookPolicy[], says: ReadonlyMap<string, strin
 }
 const answers = (world: CoreWorld) =>
   world.events.flatMap(({ event }) =>
-    event.type === "hook-answered" ? [[event.hook, event.rollout ?? "build", event.passed]] : [],
+    event.type === "hook-responded" ? [[event.hook, event.rollout ?? "build", event.passed]] : [],
   )
 const stateOf = (world: CoreWorld) => world.state.commits[0]?.state.name
 

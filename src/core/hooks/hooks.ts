@@ -78,7 +78,7 @@ function callWhenDue(draft: Draft, subject: Subject, hook: HookPolicy): void {
   const of = rollout ? `r${rollout.number}` : commit.slice(0, 12)
   draft.conclude(
     {
-      type: "hook-asked",
+      type: "hook-called",
       job: `${draft.state.app}-hook-${name}-${of}-${attempt}`,
       hook: name,
       stage,
@@ -104,7 +104,7 @@ export function hookAnswered(draft: Draft, job: JobId, outcome: JobOutcome): voi
   const because = passed ? `hook ${run.hook} passed` : `hook ${run.hook}: ${outcome.because}`
   draft.conclude(
     {
-      type: "hook-answered",
+      type: "hook-responded",
       job,
       hook: run.hook,
       stage: run.stage,

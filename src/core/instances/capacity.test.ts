@@ -37,7 +37,7 @@ describe("capacity for a new pool", () => {
     const waiting = active(world, "sandbox1")
     expect(waiting?.phase).toMatchObject({ name: "queued", lacks: { of: "instances" } })
     expect(poolOf(world, waiting?.number ?? 0)).toEqual([])
-    expect(told(world, "room-lacking").map(({ because }) => because)).toEqual([
+    expect(told(world, "capacity-lacking").map(({ because }) => because)).toEqual([
       "not enough capacity: the servers have capacity for 0 more instances (limit 9), but the rollout needs 1 new instance",
     ])
     world.limits = instances(1)
@@ -102,7 +102,7 @@ describe("capacity for a new pool", () => {
     const held = active(world, "sandbox1")
     expect(held?.phase).toMatchObject({
       name: "holding",
-      hold: { why: "no-room", because: "not enough capacity: the server is full", weight: "frozen" },
+      hold: { why: "no-capacity", because: "not enough capacity: the server is full", weight: "frozen" },
     })
     expect([held?.crashes, told(world, "instance-crashed")]).toEqual([0, []])
     world.faults = {}

@@ -119,7 +119,7 @@ export function hasCapacity(draft: Draft, rollout: Rollout, region: Region): boo
   }
   if (rollout.phase.name === "queued" && rollout.phase.lacks?.of !== lack.of)
     draft.conclude(
-      { type: "room-lacking", rollout: rollout.number, ...lack },
+      { type: "capacity-lacking", rollout: rollout.number, ...lack },
       `not enough capacity: ${lack.because}`,
     )
   return false
@@ -139,7 +139,7 @@ export function holdForCapacity(draft: Draft, region: Region, pool: number): Hol
   return because === undefined
     ? undefined
     : {
-        why: "no-room",
+        why: "no-capacity",
         because: `not enough capacity: ${because}`,
         until: undefined,
         then: "the rollout continues automatically when capacity is available",

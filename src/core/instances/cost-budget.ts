@@ -7,7 +7,7 @@ import type { Application, Region } from "../state/application.ts"
 /** Why the surge budget requires approval for the next region, if it does. */
 export function tooCostly(app: Application, release: ReleaseId, at: Instant): string | undefined {
   const surge = app.releases[release]?.policy.surge
-  if (surge?.then !== "ask") return undefined
+  if (surge?.then !== "approve") return undefined
   const { spent } = costOf(app, release, at)
   if (spent < surge.budget) return undefined
   return `${costInWords(spent, surge.budget)}: approval is required to continue`

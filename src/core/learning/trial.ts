@@ -94,8 +94,8 @@ export function learn(history: History, { event, at, by }: Recorded): History {
       return event.state === "done"
         ? inTrial(history, event.analysis, (trial) => ({ ...trial, outcome: "taken-back" }))
         : history
-    case "looked":
-      return inTrial(history, event.rollout, (trial) => looked(trial, event.look))
+    case "evaluated":
+      return inTrial(history, event.rollout, (trial) => looked(trial, event.evaluation))
     case "rollout-succeeded":
       return inTrial(history, event.rollout, (trial) => ({
         ...weigh(trial, {

@@ -61,7 +61,7 @@ export type TimeoutPolicy = { readonly response?: Duration | undefined; readonly
  * `budget`: instance time across regions. Once it is used, standby pools stop or the next region needs
  * approval.
  */
-export type SurgePolicy = { readonly budget: Duration; readonly then: "release" | "ask" }
+export type SurgePolicy = { readonly budget: Duration; readonly then: "release" | "approve" }
 
 export type BuildPolicy = {
   /** Run through `sh -c` in a one-use workspace; absent: the checkout itself is the artifact. */
@@ -171,7 +171,7 @@ export type HookPolicy = {
 } & (
   | {
       /** An address, or the name of one that the server keeps. */
-      readonly ask: string
+      readonly webhook: string
     }
   | {
       /** Run through `sh -c` in the artifact. */
@@ -282,9 +282,9 @@ export type ComparePolicy = {
   /** How many times an inconclusive analysis is extended before traffic is rolled back. */
   readonly extensions: number
   /** Resolves an inconclusive analysis by approval, or by a limit on extra failures per minute. */
-  readonly undecided?: "ask" | { readonly harm: number } | undefined
+  readonly undecided?: "approve" | { readonly harm: number } | undefined
   /** How long a rollout without data keeps its weight before it drops to 0, without a lock. */
-  readonly blindLimit: Duration
+  readonly noDataTimeout: Duration
 }
 
 export type StickyPolicy =

@@ -45,7 +45,7 @@ describe("an accepted response change", () => {
     expect(world.events.at(-1)).toMatchObject({
       by: "Mira",
       because: "prices in cents",
-      event: { type: "answers-accepted", paths: ["body.price", "GET /items body.tax"] },
+      event: { type: "responses-accepted", paths: ["body.price", "GET /items body.tax"] },
     })
     expect(judgedBy(world)).toEqual(["body.at", "body.price", "GET /items body.tax"])
   })
@@ -75,7 +75,7 @@ describe("an accepted response change", () => {
     expect(world.events.at(-1)).toMatchObject({
       by: "Ada",
       because: "it was a mistake",
-      event: { type: "answers-withdrawn", paths: ["body.price"] },
+      event: { type: "responses-withdrawn", paths: ["body.price"] },
     })
     expect(withdraw("body.price").refused?.message).toContain("accepted by operators: GET /items body.tax")
     expect(withdraw("body.at").refused?.message).toContain("cannot be withdrawn")

@@ -34,7 +34,7 @@ export function acceptAnswers(
       message: `at most ${mostAccepted} paths can be accepted individually; set responses.accept in immunity.yaml instead`,
     }
   draft.add(
-    { type: "answers-accepted", rollout: rollout.number, release: release.id, paths: fresh, reason },
+    { type: "responses-accepted", rollout: rollout.number, release: release.id, paths: fresh, reason },
     reason,
   )
   resumeIfAccepted(draft, rollout, reason)
@@ -72,7 +72,7 @@ export function withdrawAnswers(
   if (paths.length === 0) return { code: "wrong-phase", message: "specify at least one path" }
   const rest = [...new Set(paths)]
   draft.add(
-    { type: "answers-withdrawn", rollout: rollout.number, release: release.id, paths: rest, reason },
+    { type: "responses-withdrawn", rollout: rollout.number, release: release.id, paths: rest, reason },
     reason,
   )
   return undefined

@@ -6,7 +6,7 @@ import type { CommitId } from "../model/ids.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
 import { endTrial } from "../rollout/end-trial.ts"
 import type { Application, Bisection, Commit } from "../state/application.ts"
-import { type Rollout, regionPolicy, terminal } from "../state/rollout.ts"
+import { type Hold, type Rollout, regionPolicy, terminal } from "../state/rollout.ts"
 import { blockOf, releaseOf } from "../state/soundness.ts"
 import { queue, startBuild } from "./promotion.ts"
 
@@ -76,7 +76,15 @@ function build(draft: Draft, { id, state }: Commit, skip: (because: string) => v
 function follow(draft: Draft, trial: Rollout, skip: (because: string) => void): void {
   const { phase } = trial
   if (terminal(phase)) return skip("its bisection test ended without a verdict")
-  const passes = ["no-room", "paused", "frozen", "locked", "blind", "sick-world", "maintenance"]
+  const passes: readonly Hold["why"][] = [
+    "no-capacity",
+    "paused",
+    "frozen",
+    "locked",
+    "no-data",
+    "baseline-unhealthy",
+    "maintenance",
+  ]
   if (phase.name === "holding" && (!passes.includes(phase.hold.why) || phase.hold.weight === "zero"))
     endTrial(draft, trial, "skipped", `its bisection test was inconclusive: ${phase.hold.because}`)
 }

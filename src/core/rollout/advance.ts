@@ -35,7 +35,7 @@ export function progress(draft: Draft, rollout: Rollout, region: Region): void {
       if (phase.window.needed === 0) succeed(draft, rollout, "it has all traffic, and no bake is required")
       return
     case "holding":
-      if (phase.hold.why === "no-room") return resumeWithCapacity(draft, rollout, region, phase.during)
+      if (phase.hold.why === "no-capacity") return resumeWithCapacity(draft, rollout, region, phase.during)
       if (awaitsRollbackBudget(rollout)) return rollBackAtLast(draft, rollout)
       return standing(draft, rollout, phase.hold.until)
     case "aborting":
@@ -259,7 +259,7 @@ function shift(
 function standing(draft: Draft, rollout: Rollout, until: number | undefined): void {
   if (rollout.phase.name !== "holding" || until === undefined || draft.at < until) return
   const { hold } = rollout.phase
-  if (hold.why !== "blind") {
+  if (hold.why !== "no-data") {
     draft.conclude(
       { type: "hold-ended", rollout: rollout.number, because: "the pause has expired" },
       "the pause has expired",

@@ -17,7 +17,14 @@ describe("early-access users", () => {
       sticky: { by: "cookie", name: "user" } as const,
       first: ["anna"],
       holdRequests: 200,
-      compare: { to: "previous", for: 60_000, warmup: 0, minSamples: 1, extensions: 1, blindLimit: 600_000 },
+      compare: {
+        to: "previous",
+        for: 60_000,
+        warmup: 0,
+        minSamples: 1,
+        extensions: 1,
+        noDataTimeout: 600_000,
+      },
     }
     const policy = papiPolicy({ tests: [], regions: [region] })
     const world = new CoreWorld()

@@ -44,7 +44,7 @@ export function holdRollout(draft: Draft, rollout: Rollout, hold: Hold): void {
     const isSame = held.why === hold.why && held.proposal === hold.proposal && !removesTraffic
     if (held.why === "halted" || isSame) return
     if (awaitsRollbackBudget(rollout) && hold.why !== "halted") return
-    if (held.why === "blind" && held.weight === "zero") return
+    if (held.why === "no-data" && held.weight === "zero") return
     draft.conclude(
       { type: "hold-ended", rollout: rollout.number, because: "the reason for the pause has changed" },
       "the reason for the pause has changed",
@@ -73,12 +73,12 @@ export function propose(
 export function endPassingHold(draft: Draft, rollout: Rollout): void {
   if (rollout.phase.name !== "holding") return
   const { why, weight } = rollout.phase.hold
-  if (why === "halted" || why === "proposal" || why === "unsure" || why === "no-room") return
+  if (why === "halted" || why === "proposal" || why === "unsure" || why === "no-capacity") return
   if (weight === "zero") return
   if ((why === "locked" || why === "paused" || why === "frozen") && blockerOf(draft, "advance", rollout))
     return
   draft.conclude(
     { type: "hold-ended", rollout: rollout.number, because: "the analysis can continue" },
-    `no longer ${why}`,
+    "the cause of the hold has ended",
   )
 }

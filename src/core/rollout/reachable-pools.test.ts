@@ -13,7 +13,7 @@ function policyWith(more: Partial<Policy> = {}, region: Partial<RegionPolicy> = 
     warmup: 0,
     minSamples: 1,
     extensions: 1,
-    blindLimit: 600_000,
+    noDataTimeout: 600_000,
   }
   const prod = {
     ...first,

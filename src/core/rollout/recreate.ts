@@ -7,7 +7,7 @@ import { supersede } from "./supersede.ts"
 
 /** Calls the webhooks that may delay traffic while the previous release is still serving. */
 export function mayRecreate(draft: Draft, rollout: Rollout): boolean {
-  const policy = { ...rollout.policy, hooks: rollout.policy.hooks?.filter((hook) => "ask" in hook) }
+  const policy = { ...rollout.policy, hooks: rollout.policy.hooks?.filter((hook) => "webhook" in hook) }
   return hooksPass(draft, { ...ofRollout(rollout), policy }, "before-traffic")
 }
 

@@ -60,7 +60,7 @@ export type Effect =
   | { readonly kind: "set-routes"; readonly routes: readonly RouteSpec[] }
   /** `to`: an address, or the name of one that the server keeps. */
   | {
-      readonly kind: "ask-hook"
+      readonly kind: "call-hook"
       readonly to: string
       readonly timeout: Duration
       readonly question: HookRequest

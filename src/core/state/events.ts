@@ -221,7 +221,7 @@ export type Event =
   | { readonly type: "rollout-superseded"; readonly rollout: RolloutNumber; readonly supersededBy: ReleaseId }
   /** The rollout waits for capacity before its first instance is started. */
   | {
-      readonly type: "room-lacking"
+      readonly type: "capacity-lacking"
       readonly rollout: RolloutNumber
       readonly of: "instances" | "memory" | "cpus"
       readonly because: string
@@ -256,9 +256,9 @@ export type Event =
       readonly because: string
     }
   /** A hook is retried if its last result blocked the stage or never arrived. */
-  | ({ readonly type: "hook-asked" } & HookRequest)
+  | ({ readonly type: "hook-called" } & HookRequest)
   | ({
-      readonly type: "hook-answered"
+      readonly type: "hook-responded"
       readonly passed: boolean
       readonly because?: string
     } & HookRequest)
@@ -272,9 +272,9 @@ export type Event =
     }
   | { readonly type: "step-reached"; readonly rollout: RolloutNumber; readonly step: number }
   | {
-      readonly type: "looked"
+      readonly type: "evaluated"
       readonly rollout: RolloutNumber
-      readonly look: Evaluation
+      readonly evaluation: Evaluation
       readonly observed: number
     }
   | { readonly type: "window-extended"; readonly rollout: RolloutNumber; readonly extensions: number }
@@ -353,7 +353,7 @@ export type Event =
     }
   | { readonly type: "quarantine-lifted"; readonly release: ReleaseId; readonly reason: string }
   | {
-      readonly type: "answers-accepted" | "answers-withdrawn"
+      readonly type: "responses-accepted" | "responses-withdrawn"
       readonly rollout: RolloutNumber
       readonly release: ReleaseId
       readonly paths: readonly string[]

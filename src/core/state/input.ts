@@ -181,7 +181,7 @@ export type Fact =
       readonly letGo?: readonly InstanceId[]
     }
   | {
-      readonly type: "looked"
+      readonly type: "evaluated"
       readonly rollout: RolloutNumber
       readonly stage: Stage
       readonly verdicts: readonly Verdict[]

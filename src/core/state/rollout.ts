@@ -204,8 +204,8 @@ export const requiredTime = ({ needed, extensions }: Window, isSlowed: boolean):
 /** Why a rollout is paused, and what happens without intervention. */
 export type Hold = {
   readonly why:
-    | "blind"
-    | "sick-world"
+    | "no-data"
+    | "baseline-unhealthy"
     | "unsure"
     | "halted"
     | "paused"
@@ -214,7 +214,7 @@ export type Hold = {
     | "proposal"
     | "maintenance"
     /** There was no capacity for its instances. */
-    | "no-room"
+    | "no-capacity"
     | "capacity"
   readonly because: string
   /** When `then` happens; absent if the hold lasts until an operator acts or the cause is resolved. */

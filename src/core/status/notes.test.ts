@@ -80,7 +80,9 @@ it("names a setting that was reverted, and the command that applies it again", (
 })
 
 it("shows a failed after-success hook", () => {
-  const policy = oneRegion({ hooks: [{ name: "purge", stage: "after-success", timeout: 1_000, ask: "cdn" }] })
+  const policy = oneRegion({
+    hooks: [{ name: "purge", stage: "after-success", timeout: 1_000, webhook: "cdn" }],
+  })
   const world = served(policy)
   world.faults = { hooks: new Map([["purge", "status 500"]]) }
   release(world, "b2", policy)

@@ -13,7 +13,7 @@ export const needsOperator = ({ phase, approval }: Rollout): boolean =>
   phase.name === "rollback-failed"
 
 /** Whether traffic was removed because a metric had no data for longer than `compare.noDataTimeout`. */
-export const hasTimedOut = ({ why, weight }: Hold): boolean => why === "blind" && weight === "zero"
+export const hasTimedOut = ({ why, weight }: Hold): boolean => why === "no-data" && weight === "zero"
 
 export const activeRollouts = (app: Application): readonly Rollout[] =>
   app.regions.flatMap(({ active }) => (active === undefined ? [] : (app.rollouts[active] ?? [])))

@@ -77,11 +77,11 @@ const describe = ({ app, conditions }: Situation, rollout: Rollout): RolloutFind
 
 function remedyFor({ app }: Application, { phase, number }: Rollout): string | undefined {
   const hold = phase.name === "holding" ? phase.hold : undefined
-  if (hold?.why === "no-room" || (phase.name === "queued" && phase.lacks))
+  if (hold?.why === "no-capacity" || (phase.name === "queued" && phase.lacks))
     return `The rollout continues when there is enough capacity. Free some or add a server: immunity servers ${app}`
-  if (hold?.why === "sick-world")
+  if (hold?.why === "baseline-unhealthy")
     return `The previous release is failing too, and the rollout continues when it recovers. Check the dependencies that they share: immunity why ${app}#${number}`
-  if (hold?.why === "blind")
+  if (hold?.why === "no-data")
     return `The rollout continues if data arrives before compare.noDataTimeout expires. Check the metrics source: immunity metrics check ${app}`
   return undefined
 }

@@ -135,7 +135,7 @@ class Second {
   }
 }
 
-const verdictsOf = (fact: Fact | undefined) => (fact?.type === "looked" ? fact.verdicts : [])
+const verdictsOf = (fact: Fact | undefined) => (fact?.type === "evaluated" ? fact.verdicts : [])
 
 describe("an external source with a pending first query", () => {
   it("pauses the rollout only once its response is overdue", async () => {
@@ -322,7 +322,7 @@ describe("a control plane that stood still while it watched", () => {
     for (const stoodStill of [0, 0, 60_000, 0]) {
       world.at += stoodStill
       const fact = await world.look(watch, measure, 0)
-      if (fact?.type === "looked") observed.push(fact.observed)
+      if (fact?.type === "evaluated") observed.push(fact.observed)
     }
     expect(observed).toEqual([1_000, 2_000, 3_000])
   })

@@ -155,7 +155,7 @@ export class AnalysisRun {
     })
     if (kept === "fenced") return "fenced"
     return {
-      type: "looked",
+      type: "evaluated",
       rollout: spec.rollout,
       stage: spec.stage,
       verdicts: found.map((verdict) => (isPending(verdict) ? { ...verdict, pending: true } : verdict)),

@@ -128,7 +128,7 @@ export class AnalysisRunner {
 
   /** Adds the routers' own reports about instances, which need no monitoring. */
   #withRouting(fact: Fact): Fact {
-    if (fact.type !== "looked") return fact
+    if (fact.type !== "evaluated") return fact
     const routers = [...this.#of.world().servers.values()].flatMap(({ router }) => router ?? [])
     return {
       ...fact,

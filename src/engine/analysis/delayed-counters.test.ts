@@ -33,7 +33,7 @@ class LateRouter {
   }
 
   /** The last result after this many seconds. */
-  async after(seconds: number): Promise<Extract<Fact, { type: "looked" }> | undefined> {
+  async after(seconds: number): Promise<Extract<Fact, { type: "evaluated" }> | undefined> {
     const cohort = (pool: string) => ({ route: "shop/live", pool, mirrored: false, instances: [pool] })
     const spec: MeasureSpec = {
       rollout: 2,
@@ -65,7 +65,7 @@ class LateRouter {
       )
       await tick()
     }
-    return typeof fact === "object" && fact.type === "looked" ? fact : undefined
+    return typeof fact === "object" && fact.type === "evaluated" ? fact : undefined
   }
 
   #counters(): RouterCounters {

@@ -11,7 +11,7 @@ import { unsealed, unsealedJob } from "../unseal.ts"
 import type { CommandChannel } from "./command-channel.ts"
 
 /** An effect that one agent carries out. Routes go to all of them; measurements and hooks are the loop's. */
-export type AgentEffect = Exclude<Effect, { kind: "set-routes" | "measure" | "ask-hook" }>
+export type AgentEffect = Exclude<Effect, { kind: "set-routes" | "measure" | "call-hook" }>
 type EffectOf<Kind> = Extract<Effect, { kind: Kind }>
 
 /** The agent's response; undefined if there was nothing to send. */

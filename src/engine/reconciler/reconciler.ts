@@ -160,7 +160,7 @@ export class Reconciler {
 }
 
 const isForAgent = (effect: Effect): effect is AgentEffect =>
-  effect.kind !== "set-routes" && effect.kind !== "measure" && effect.kind !== "ask-hook"
+  effect.kind !== "set-routes" && effect.kind !== "measure" && effect.kind !== "call-hook"
 
 const startOf = (instance: InstanceId, state?: Application): Subject => ({
   kind: "start-failed",

@@ -66,7 +66,8 @@ export const otherErrors = (situation: Situation): readonly Finding[] => errorsI
 export const unreachableRegion = ({ app, conditions }: Situation): readonly Finding[] =>
   ofKind(conditions, "region-unreachable").map(({ region, message }) => ({
     sentence: `Region ${region} is unreachable: ${clause(message)}.`,
-    action: "Free the listen address or change it in immunity.yaml. Traffic then resumes automatically.",
+    action:
+      "Free the listen address if it is in use, or change it in immunity.yaml. Traffic then resumes automatically.",
     rollout: app.regions.find(({ name }) => name === region)?.stable,
   }))
 

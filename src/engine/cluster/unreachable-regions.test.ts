@@ -3,27 +3,27 @@ import { served } from "../../testing/core-scenarios.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { unreachableRegions } from "./unreachable-regions.ts"
 
-const problem = "route papi/prod3 cannot listen at 127.0.0.1:8103: listen EADDRINUSE"
-const degraded = (message: string) => [{ kind: "router-degraded", server: "local", message } as const]
-const worldWith = (listeners: Readonly<Record<string, string>>) =>
-  ({ servers: new Map([["local", { router: { listeners } }]]) }) as unknown as ClusterView
+const { state } = served()
+const message = "any wording of any version"
+const causes = [{ kind: "router-degraded", server: "local", message } as const]
 
-test("a region whose port another program took is unreachable, with the reason", () => {
-  expect(unreachableRegions(served().state, worldWith({}), degraded(problem))).toEqual([
-    { kind: "region-unreachable", region: "prod3", message: problem },
+function listeningExcept(closed: string): ClusterView {
+  const open = state.regions.filter(({ name }) => name !== closed)
+  const listeners = Object.fromEntries(open.map(({ name }) => [`papi/${name}`, "127.0.0.1:8093"]))
+  return { servers: new Map([["local", { router: { listeners } }]]) } as unknown as ClusterView
+}
+
+test("a region without a listener is unreachable, with the router's reason", () => {
+  expect(unreachableRegions(state, listeningExcept("prod3"), causes)).toEqual([
+    { kind: "region-unreachable", region: "prod3", message },
   ])
 })
 
 test("a region that is still served at its old address is reachable", () => {
-  const old = worldWith({ "papi/prod3": "127.0.0.1:8093" })
-  expect(unreachableRegions(served().state, old, degraded(problem)).length).toBe(0)
+  expect(unreachableRegions(state, listeningExcept(""), causes)).toEqual([])
 })
 
-test.each([
-  ["papi/prod3 cannot listen on 127.0.0.1:8103: EADDRINUSE", 1],
-  ['failed to bind the port of "papi/prod3".', 1],
-  ["route papi/prod30 cannot listen at 127.0.0.1:8103", 0],
-  ["route old-papi/prod3 cannot listen at 127.0.0.1:8103", 0],
-])("matches the route's name in any wording: %s", (text, count) => {
-  expect(unreachableRegions(served().state, worldWith({}), degraded(text)).length).toBe(count)
+test("nothing is concluded while no router responds or reports trouble", () => {
+  expect(unreachableRegions(state, { servers: new Map() }, causes)).toEqual([])
+  expect(unreachableRegions(state, listeningExcept("prod3"), [])).toEqual([])
 })

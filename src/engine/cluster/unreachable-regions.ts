@@ -1,22 +1,20 @@
 import type { Condition } from "../../core/conditions/condition.ts"
 import type { Application } from "../../core/state/application.ts"
 import { routeName } from "../../core/state/input.ts"
+import { regionRoute } from "../../core/wanted.ts"
 import type { ClusterView } from "./cluster-view.ts"
 
-/** Live regions for which no router is listening, with the router's reason. */
+/** Live regions for which no router is listening, while `causes` say that a router is in trouble. */
 export function unreachableRegions(
-  app: Pick<Application, "app" | "regions">,
+  app: Application,
   { servers }: Pick<ClusterView, "servers">,
-  problems: readonly Condition[],
+  causes: readonly Condition[],
 ): readonly Condition[] {
-  const found: Condition[] = []
-  for (const { name, stable } of app.regions) {
-    const route = routeName(app.app, name)
-    // Only the route's name is matched, because the wording depends on the router and its version.
-    const problem = problems.find(({ message }) => message.split(/[^\w/-]+/).includes(route))?.message
-    const isOpen = [...servers.values()].some(({ router }) => router?.listeners[route] !== undefined)
-    if (stable !== undefined && problem !== undefined && !isOpen)
-      found.push({ kind: "region-unreachable", region: name, message: problem })
-  }
-  return found
+  const routers = [...servers.values()].flatMap(({ router }) => router ?? [])
+  if (routers.length === 0 || causes.length === 0) return []
+  const message = [...new Set(causes.map((cause) => cause.message))].join("; ")
+  return app.regions
+    .filter((region) => region.stable !== undefined && regionRoute(app, region) !== undefined)
+    .filter(({ name }) => routers.every(({ listeners }) => listeners[routeName(app.app, name)] === undefined))
+    .map(({ name }) => ({ kind: "region-unreachable", region: name, message }))
 }

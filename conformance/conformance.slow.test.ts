@@ -40,9 +40,9 @@ it("has items that fail for routers that do everything wrong", { timeout: 120_00
     "27",
     "32",
   ]
-  const asked = ofMessages.filter((item) => quick.includes(item.id))
+  const selected = ofMessages.filter((item) => quick.includes(item.id))
   const failed = new Set<string>()
   for (const product of careless)
-    for (const { id } of (await runItems(product, asked, () => {})).failures) failed.add(id)
+    for (const { id } of (await runItems(product, selected, () => {})).failures) failed.add(id)
   expect([...failed].sort()).toEqual(quick)
 })

@@ -20,8 +20,8 @@ export type Setup = {
   readonly headerTimeout?: number
   readonly responseTimeout?: number
   readonly idleTimeout?: number
-  readonly mostInFlight?: number
-  readonly mostConnectionsPerAddress?: number
+  readonly maxInFlight?: number
+  readonly maxConnectionsPerAddress?: number
   readonly health?: {
     readonly path: string
     readonly interval: number
@@ -40,7 +40,7 @@ export type Setup = {
   /** No orders will follow, so the configuration may be passed on the command line. */
   readonly alone?: boolean
   /** The limit of open files of the process. */
-  readonly mostFiles?: number
+  readonly maxFiles?: number
   /** A file with the offset of the wall clock, in the format of libfaketime. */
   readonly clockFile?: string
 }
@@ -60,7 +60,7 @@ export interface Site {
   /** Its metrics as text. */
   metrics(): Promise<string>
   /** The end of its output. */
-  said(): string
+  output(): string
   /** A program and its arguments that order a change, for a control plane that will be killed. */
   controlBy(pools: readonly PoolSetup[]): readonly string[]
 }

@@ -20,38 +20,38 @@ const { values } = parseArgs({
   },
 })
 
-const tell = (line: string): void => void process.stderr.write(`${line}\n`)
+const log = (line: string): void => void process.stderr.write(`${line}\n`)
 const wanted = values.items?.split(",")
 
-async function askAll(
+async function runAll(
   products: readonly Product[],
   all: readonly Item[],
 ): Promise<Readonly<Record<string, Result>>> {
   const named = values.only?.split(",")
-  const asked = all.filter((item) => wanted === undefined || wanted.includes(item.id))
+  const selected = all.filter((item) => wanted === undefined || wanted.includes(item.id))
   const results: Record<string, Result> = {}
   for (const product of products) {
     if (named !== undefined && !named.includes(product.name)) continue
     const missing = await product.missing()
     if (missing !== undefined) {
-      tell(`${product.name} WAS NOT ASKED: ${missing}. Run scripts/setup.sh routers as root.`)
+      log(`${product.name} WAS NOT ASKED: ${missing}. Run scripts/setup.sh routers as root.`)
       results[product.name] = { passed: 0, of: 0, failures: [], notApplicable: [], missing }
       continue
     }
-    const result = await runItems(product, asked, tell)
+    const result = await runItems(product, selected, log)
     results[product.name] = result
-    tell(`${product.name}: ${result.passed} of ${result.of}, ${result.notApplicable.length} not applicable`)
+    log(`${product.name}: ${result.passed} of ${result.of}, ${result.notApplicable.length} not applicable`)
   }
   return results
 }
 
 const results = values.careless
-  ? await askAll(careless, ofMessages)
-  : await askAll([embedded, haproxy, nginx], items)
+  ? await runAll(careless, ofMessages)
+  : await runAll([embedded, haproxy, nginx], items)
 if (values.careless) {
   const failed = new Set(Object.values(results).flatMap(({ failures }) => failures.map(({ id }) => id)))
   const kept = ofMessages.filter(({ id }) => !failed.has(id) && (wanted?.includes(id) ?? true))
-  for (const { id, title } of kept) tell(`${id} was kept by routers that keep nothing: ${title}`)
+  for (const { id, title } of kept) log(`${id} was kept by routers that keep nothing: ${title}`)
   if (kept.length > 0) process.exitCode = 1
 }
 if (values.json) console.log(JSON.stringify(results))

@@ -17,13 +17,13 @@ export type Result = {
   readonly missing?: string
 }
 
-const mostTime = 90_000
+const maxTimeMs = 90_000
 
 /** Checks a product with all items, one after the other, since they measure time. */
 export async function runItems(
   product: Product,
   items: readonly Item[],
-  tell: (line: string) => void,
+  log: (line: string) => void,
   patience = 1,
 ): Promise<Result> {
   const whole = new Cleanup()
@@ -37,15 +37,15 @@ export async function runItems(
       const lacks = product.lacks[id]
       if (lacks !== undefined) {
         notApplicable.push({ id, title, because: lacks })
-        tell(`${product.name} ${id} n/a     ${title}: ${lacks}`)
+        log(`${product.name} ${id} n/a     ${title}: ${lacks}`)
         continue
       }
       const before = performance.now()
-      const because = await ask(item, product, plain, patience)
+      const because = await runItem(item, product, plain, patience)
       const ms = Math.round(performance.now() - before)
       if (because === undefined) passed += 1
       else failures.push({ id, title, because })
-      tell(
+      log(
         `${product.name} ${id} ${because === undefined ? "ok    " : "FAILED"} ${title} (${ms} ms)${because === undefined ? "" : `: ${because}`}`,
       )
     }
@@ -56,7 +56,7 @@ export async function runItems(
 }
 
 /** The reason why an item failed; undefined when it passed. */
-async function ask(
+async function runItem(
   item: Item,
   product: Product,
   plain: Stage["plain"],
@@ -84,7 +84,7 @@ async function ask(
   }
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Broken(`not done after ${mostTime / 1_000} s`)), mostTime)
+    timer = setTimeout(() => reject(new Broken(`not done after ${maxTimeMs / 1_000} s`)), maxTimeMs)
   })
   try {
     await Promise.race([item.check(stage), late])

@@ -19,7 +19,7 @@ const tools =
   "cat chmod chown cp dirname env getent git git-upload-pack grep head id install ln ls mkdir mv prlimit readlink rm sed setpriv sh sleep ssh tar true unshare"
 const sockets = ["/var/run/docker.sock", "/run/podman/podman.sock"]
 const checkout = resolve(import.meta.dirname, "..")
-const say = (line: string): void => void process.stdout.write(`${line}\n`)
+const print = (line: string): void => void process.stdout.write(`${line}\n`)
 const soon = () => AbortSignal.timeout(600_000)
 
 const { values: given } = parseArgs({ options: { engine: { type: "string" } } })
@@ -52,7 +52,8 @@ async function buildAll(socket: string): Promise<void> {
   ])
   await name(socket, image, "immunity")
   const postgres = installedPostgres()
-  if (!postgres) return say("localhost/immunity-postgres: not built, Debian's package postgresql is missing")
+  if (!postgres)
+    return print("localhost/immunity-postgres: not built, Debian's package postgresql is missing")
   const below = await buildBaseImage(socket, [...programs, ...postgres.files])
   const server = await build(socket, postgresDockerfile(below, postgres.bin), ["scripts/image/postgres.sh"])
   await name(socket, server, "immunity-postgres")
@@ -66,11 +67,11 @@ async function build(socket: string, dockerfile: string, files: readonly string[
     for (const file of files)
       cpSync(join(checkout, file), join(context, file), { recursive: true, verbatimSymlinks: true })
     writeFileSync(join(context, "Dockerfile"), dockerfile)
-    const order = { context, commit: undefined, network: "none" } as const
+    const spec = { context, commit: undefined, network: "none" } as const
     const gather = (chunk: Uint8Array) => {
       log += Buffer.from(chunk).toString()
     }
-    return (await buildImage(socket, order, gather, soon())).slice("sha256:".length)
+    return (await buildImage(socket, spec, gather, soon())).slice("sha256:".length)
   } catch (error) {
     throw new Error(`the image was not built: ${error}\n${log.slice(-2_000)}`)
   } finally {
@@ -82,7 +83,7 @@ async function name(socket: string, id: string, name: string): Promise<void> {
   const query = { repo: `localhost/${name}`, tag: "latest" }
   await callEngine(socket, { method: "POST", path: `/images/${id}/tag`, query, signal: soon() })
   const image = await dockerEngine({ socket, owner: "nobody" }).image(`sha256:${id}`, soon())
-  say(`localhost/${name}: ${Math.round((image?.bytes ?? 0) / 1e6)} MB`)
+  print(`localhost/${name}: ${Math.round((image?.bytes ?? 0) / 1e6)} MB`)
 }
 
 function pathOf(program: string): readonly string[] {

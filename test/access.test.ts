@@ -2,8 +2,8 @@ import { readFileSync, rmSync } from "node:fs"
 import { request } from "node:https"
 import { join } from "node:path"
 import { afterAll, describe, expect, it } from "vitest"
-import { controlName, newKey, openAuthority, serverHost } from "../src/agent/trust/authority.ts"
-import { controlCredentials, openEnrollmentServer } from "../src/agent/trust/enrollment-server.ts"
+import { controlPlaneName, newKey, openAuthority, serverHost } from "../src/agent/trust/authority.ts"
+import { controlPlaneCredentials, openEnrollmentServer } from "../src/agent/trust/enrollment-server.ts"
 import { Registry } from "../src/agent/trust/registry.ts"
 import { pushToken } from "../src/api/access.ts"
 import { type CommandName, commands } from "../src/api/contract/commands.ts"
@@ -11,7 +11,7 @@ import type { Definition, Given } from "../src/api/contract/definition.ts"
 import type { Operation } from "../src/api/contract/operation.ts"
 import { reads } from "../src/api/contract/reads.ts"
 import { type Access, writeAccess } from "../src/auth/access-file.ts"
-import { hashOfToken, peopleIn } from "../src/auth/users.ts"
+import { hashOfToken, userDirectoryIn } from "../src/auth/users.ts"
 import { send } from "../src/cli/remote/declared.ts"
 import { type Role, roles as rights } from "../src/core/model/permissions.ts"
 import { exit, type Stop } from "../src/lib/exit.ts"
@@ -33,7 +33,7 @@ world.push("a", {
 })
 world.settle()
 const file = join(folder, "access.json")
-const { api, changed } = await apiAlone(world, { people: peopleIn(file, token) })
+const { api, changed } = await apiAlone(world, { people: userDirectoryIn(file, token) })
 const url = await api.listen({ host: "127.0.0.1", port: 0 })
 afterAll(async () => {
   await api.close()
@@ -234,7 +234,7 @@ describe("the table of docs/reference/access.md", () => {
     const pair = newKey()
     const { cert } = await authority.issue(serverHost("b"), pair.publicKey, Date.now())
     const key = pair.privateKey.export({ type: "pkcs8", format: "pem" })
-    const credentials = await controlCredentials(authority, newKey(), Date.now())
+    const credentials = await controlPlaneCredentials(authority, newKey(), Date.now())
     const log = { info: () => undefined, warn: () => undefined }
     const door = await openEnrollmentServer(
       { authority, registry, clock: { now: Date.now }, credentials: () => credentials, log },
@@ -252,7 +252,7 @@ describe("the table of docs/reference/access.md", () => {
             cert,
             key,
             ca: authority.certificate,
-            servername: controlName,
+            servername: controlPlaneName,
           },
           (answer) => resolve(answer.resume().statusCode),
         )

@@ -104,9 +104,9 @@ export const dockerfile = (base: string): string =>
 async function healthy(address: string): Promise<void> {
   const deadline = performance.now() + 300_000
   while (performance.now() < deadline) {
-    const answer = await fetch(`http://${address}/healthz`).catch(() => undefined)
-    await answer?.arrayBuffer()
-    if (answer?.ok) return
+    const response = await fetch(`http://${address}/healthz`).catch(() => undefined)
+    await response?.arrayBuffer()
+    if (response?.ok) return
     await new Promise((resolve) => setTimeout(resolve, 20))
   }
   throw new Error(`${address} did not become healthy within 300 s`)

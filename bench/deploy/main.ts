@@ -37,7 +37,7 @@ const chosen = values.strategies.split(",").map((name): Strategy => {
   if (!found) throw new Error(`${name} is not a strategy; choose among ${strategies.join(", ")}`)
   return found
 })
-const tell = (line: string) => process.stderr.write(`${line}\n`)
+const log = (line: string) => process.stderr.write(`${line}\n`)
 const round = (seconds: number) => Math.round(seconds * 100) / 100
 
 async function sumOfStarts(direct: Direct, strategy: Strategy, size: number): Promise<number> {
@@ -90,7 +90,7 @@ async function measure(compute: string, direct: Direct, runtime: Runtime) {
         failed,
         answers,
       }
-      tell(
+      log(
         `${compute} ${size} ${strategy}: replaced in ${row.replaced} s, limit ${limit} s (${idleLimit} s where nobody asks), overhead ${Math.round(overhead * 100)} %; compose ${compose} s without an answer; swapped back in ${row.swapBack} s; rebuilt in a drill in ${row.drill} s; ${failed} of ${answers} failed`,
       )
       rows.push(row)
@@ -98,7 +98,7 @@ async function measure(compute: string, direct: Direct, runtime: Runtime) {
   }
   for (const files of values.only === "rollouts" ? [] : fileCounts)
     for (const row of await measureOperations(files, startMs, runtime, direct)) {
-      tell(
+      log(
         `${row.passed ? "ok  " : "FAIL"} ${compute}, ${files} added files, ${row.operation}: ${row.seconds} s, of which start-up ${row.startUp} s and overhead ${row.overhead} s; ${row.failed} of ${row.requests} requests failed`,
       )
       operations.push({ compute, files, ...row })
@@ -113,7 +113,7 @@ async function withContainers(): Promise<{ readonly rows: readonly object[]; rea
   try {
     const started = await startEngine(join(folder, "podman"))
     if ("impossible" in started) {
-      tell(`SKIPPED, containers: ${started.impossible}`)
+      log(`SKIPPED, containers: ${started.impossible}`)
       return { rows: [], skipped: started.impossible }
     }
     engine = started

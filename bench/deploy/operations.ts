@@ -41,14 +41,14 @@ export async function measureOperations(
         const doneAt = await cluster.until(operation, async () => servedAt(users, first, instances), patience)
         await sleep(3_000)
         const overhead = inSeconds(doneAt - requestedAt - startUpMs)
-        const failed = users.answers.filter(({ ok }) => !ok).length
+        const failed = users.responses.filter(({ ok }) => !ok).length
         return {
           operation,
           seconds: inSeconds(doneAt - requestedAt),
           startUp: inSeconds(startUpMs),
           overhead,
           failed,
-          requests: users.answers.length,
+          requests: users.responses.length,
           passed: overhead <= maxOverheadSeconds && failed === 0,
         }
       } finally {
@@ -90,9 +90,10 @@ const untilOnePool = (cluster: Cluster): Promise<true> =>
   )
 
 /** The time by which `count` different instances of a release had responded. */
-function servedAt({ answers }: Users, commit: string, count: number): number | undefined {
+function servedAt({ responses }: Users, commit: string, count: number): number | undefined {
   const seen = new Set<string | undefined>()
-  return answers.find(({ release, instance }) => release === commit && seen.add(instance).size === count)?.at
+  return responses.find(({ release, instance }) => release === commit && seen.add(instance).size === count)
+    ?.at
 }
 
 const inSeconds = (ms: number): number => Math.round(ms / 10) / 100

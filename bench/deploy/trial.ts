@@ -67,15 +67,15 @@ export async function trial(
     await cluster.until("the swap back", () => phase(cluster, 2, ["rolled-back"]), patience)
     await new Promise((resolve) => setTimeout(resolve, 1_000))
     await users.leave()
-    const stale = users.answers.filter(({ release, at }) => release === second && at > decided)
+    const stale = users.responses.filter(({ release, at }) => release === second && at > decided)
     const last = Math.max(decided, ...stale.map(({ at }) => at))
     return {
       replaced: replaced / 1_000,
       limit: beside,
       swapBack: (last - decided) / 1_000,
       drill,
-      failed: users.answers.filter(({ ok }) => !ok).length,
-      answers: users.answers.length,
+      failed: users.responses.filter(({ ok }) => !ok).length,
+      answers: users.responses.length,
     }
   } finally {
     const left = await cluster.close()

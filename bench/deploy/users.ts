@@ -1,7 +1,7 @@
 import { Agent, request } from "node:http"
 
 /** One answer as a user received it; the time is that of the wall clock. */
-type Answered = {
+type TimedResponse = {
   readonly at: number
   readonly release: string | undefined
   readonly instance?: string
@@ -10,7 +10,7 @@ type Answered = {
 
 /** A few users who each send one request after the other. */
 export class Users {
-  readonly answers: Answered[] = []
+  readonly responses: TimedResponse[] = []
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 8 })
   readonly #running: Promise<unknown>
   #over = false
@@ -27,35 +27,35 @@ export class Users {
 
   async #user(port: number): Promise<void> {
     while (!this.#over) {
-      this.answers.push(await this.#ask(port))
+      this.responses.push(await this.#send(port))
       await new Promise((resolve) => setTimeout(resolve, 5))
     }
   }
 
-  #ask(port: number): Promise<Answered> {
+  #send(port: number): Promise<TimedResponse> {
     return new Promise((resolve) => {
       const failed = () => resolve({ at: Date.now(), release: undefined, ok: false })
-      const asked = request(
+      const outgoing = request(
         { port, host: "127.0.0.1", path: "/items", agent: this.#agent, timeout: 10_000 },
-        (answer) => {
-          const release = answer.headers["x-release"]
-          answer.resume()
-          answer.on("error", failed)
-          answer.on("end", () =>
+        (response) => {
+          const release = response.headers["x-release"]
+          response.resume()
+          response.on("error", failed)
+          response.on("end", () =>
             // Papi fails once in a thousand requests by itself; only answers without a release count as
             // failures.
             resolve({
               at: Date.now(),
               release: String(release),
-              instance: String(answer.headers["x-instance"]),
+              instance: String(response.headers["x-instance"]),
               ok: typeof release === "string",
             }),
           )
         },
       )
-      asked.on("timeout", () => asked.destroy())
-      asked.on("error", failed)
-      asked.end()
+      outgoing.on("timeout", () => outgoing.destroy())
+      outgoing.on("error", failed)
+      outgoing.end()
     })
   }
 }

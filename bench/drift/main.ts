@@ -29,14 +29,14 @@ async function measure(files: number) {
     for (let checks = 0; checks < 2; checks++) await large.checked()
     large.change()
     const before = agents.map((agent) => agent.cpuSeconds())
-    const answers: readonly [number[], number[]] = [[], []]
+    const latencies: readonly [number[], number[]] = [[], []]
     let descriptors = 0
     const began = performance.now()
     let checks = 0
     for (;;) {
       const [ofLarge, ofSmall] = [await large.answers(), await small.answers()]
-      answers[0].push(ofLarge.ms)
-      answers[1].push(ofSmall.ms)
+      latencies[0].push(ofLarge.ms)
+      latencies[1].push(ofSmall.ms)
       if (ofLarge.isChecked) {
         checks += 1
         if (performance.now() - began > seconds * 1_000) break
@@ -47,7 +47,7 @@ async function measure(files: number) {
     }
     const passed = (performance.now() - began) / 1_000
     const [ofLarge = 0, ofSmall = 0] = agents.map((agent, i) => agent.cpuSeconds() - (before[i] ?? 0))
-    const [with_, without] = answers.map((all) => all.sort((a, b) => a - b))
+    const [with_, without] = latencies.map((all) => all.sort((a, b) => a - b))
     const ratio = (share: number): number => round(at(with_ ?? [], share) / at(without ?? [], share), 2)
     return {
       files,

@@ -42,8 +42,8 @@ export class WatchedAgent {
     const started = new WatchedAgent(dir, child)
     await started.#until("the agent", () => started.#agent.fence(app, 1, soon()).then(() => true))
     const spec = specOf(id, digest)
-    const answer = await started.#agent.startInstance({ app, epoch: 1, generation: 1 }, spec, soon())
-    if (answer.kind === "refused") throw new Error(answer.because)
+    const response = await started.#agent.startInstance({ app, epoch: 1, generation: 1 }, spec, soon())
+    if (response.kind === "refused") throw new Error(response.because)
     await started.#until("the instance", async () => (await started.#instance())?.state === "ready")
     return started
   }
@@ -56,8 +56,8 @@ export class WatchedAgent {
     const began = performance.now()
     const instance = await this.#instance()
     const ms = performance.now() - began
-    const isTold = instance?.differences.some(({ path }) => path === "stranger") === true
-    return { ms, isChecked: isTold === existsSync(this.#stranger) }
+    const isReported = instance?.differences.some(({ path }) => path === "stranger") === true
+    return { ms, isChecked: isReported === existsSync(this.#stranger) }
   }
 
   /** Adds a file that is not part of the artifact, or removes it. */
@@ -97,10 +97,10 @@ export class WatchedAgent {
     return (await this.#agent.observe([app], soon())).instances.find((instance) => instance.id === id)
   }
 
-  async #until(what: string, look: () => Promise<boolean>): Promise<void> {
+  async #until(what: string, check: () => Promise<boolean>): Promise<void> {
     const deadline = performance.now() + 600_000
     while (performance.now() < deadline) {
-      if (await look().catch(() => false)) return
+      if (await check().catch(() => false)) return
       await new Promise((resolve) => setTimeout(resolve, 100))
     }
     throw new Error(`waited 600 s in vain for ${what}`)

@@ -25,11 +25,11 @@ function exponent(measured: readonly Measured[], of: keyof typeof least): number
 }
 
 const rows = chosen.map(({ name, unit }) => {
-  const said = execFileSync(process.execPath, ["bench/growth/measure.ts", name], {
+  const output = execFileSync(process.execPath, ["bench/growth/measure.ts", name], {
     encoding: "utf8",
     timeout: 120_000,
   })
-  const measured: readonly Measured[] = JSON.parse(said)
+  const measured: readonly Measured[] = JSON.parse(output)
   const row = {
     name,
     unit,

@@ -49,9 +49,9 @@ const clustered =
  * as by the router; some of them are the canary.
  */
 const instances =
-  (spread: number, canary: number, control: number): Null["start"] =>
+  (spread: number, canary: number, baseline: number): Null["start"] =>
   (chance) => {
-    const rates = Array.from({ length: canary + control }, () => rate * Math.exp(spread * normal(chance)))
+    const rates = Array.from({ length: canary + baseline }, () => rate * Math.exp(spread * normal(chance)))
     const side = (from: number, to: number): Observation => {
       const seen = rates.slice(from, to).map((own, i) => {
         const n = poisson(chance, perMinute / 2)
@@ -66,7 +66,7 @@ const instances =
         instances: seen,
       }
     }
-    return () => [side(0, canary), side(canary, canary + control)]
+    return () => [side(0, canary), side(canary, canary + baseline)]
   }
 
 /**
@@ -94,8 +94,8 @@ const remembering =
     let levels = Array.from({ length: 4 }, () => normal(chance))
     return () => {
       levels = levels.map((level) => memory * level + Math.sqrt(1 - memory ** 2) * normal(chance))
-      const [canary = 0, ...control] = levels.map((level) => 50 * Math.exp(deviation * level))
-      return [side([canary], 0), side(control, 1)]
+      const [canary = 0, ...baseline] = levels.map((level) => 50 * Math.exp(deviation * level))
+      return [side([canary], 0), side(baseline, 1)]
     }
   }
 
@@ -139,9 +139,15 @@ export function accused(
     const next = start(chanceFrom(seed))
     let state: JudgeState = startJudge([metric], { alpha })
     for (let i = 0; i < intervals; i++) {
-      const [canary, control] = next()
+      const [canary, baseline] = next()
       const from = i * seconds * 1000
-      state = observe(state, { metric: metric.name, from, to: from + seconds * 1000, canary, control })
+      state = observe(state, {
+        metric: metric.name,
+        from,
+        to: from + seconds * 1000,
+        canary,
+        control: baseline,
+      })
       if (verdicts(state).some(({ kind }) => kind === "worse")) {
         count++
         break

@@ -55,20 +55,20 @@ function intervals(metric: MetricPolicy, make: () => Observation, times: number)
   const made = Array.from({ length: 256 }, () => [make(), make()] as const)
   let state = startJudge([metric])
   return perSecond((i) => {
-    const [canary, control] = made[i % made.length] ?? []
+    const [canary, baseline] = made[i % made.length] ?? []
     const measurement: Measurement = {
       metric: metric.name,
       from: i * 1000,
       to: (i + 1) * 1000,
       canary,
-      control,
+      control: baseline,
     }
     state = observe(state, measurement)
   }, times)
 }
 
 /** The CPU milliseconds for one look at `metrics` metrics, half of them latencies. */
-function looked(metrics: number): { readonly ms: number } {
+function timeEvaluation(metrics: number): { readonly ms: number } {
   const judges = Array.from({ length: metrics / 2 }, (): JudgeState => {
     const first = { from: 0, to: 1000, canary: failures(), control: failures() }
     const slow = { ...first, canary: latencies(), control: latencies() }
@@ -77,10 +77,10 @@ function looked(metrics: number): { readonly ms: number } {
       ...slow,
     })
   })
-  const look = () => judges.forEach((judge) => void verdicts(judge))
-  look()
+  const evaluate = () => judges.forEach((judge) => void verdicts(judge))
+  evaluate()
   const start = cpuSeconds()
-  look()
+  evaluate()
   return { ms: Math.round(1000 * (cpuSeconds() - start)) }
 }
 
@@ -100,7 +100,7 @@ const result = {
   proportionIntervalsPerSecond: intervals(errors, failures, 100_000),
   latencyIntervalsPerSecond: intervals(latency, latencies, 10_000),
   proportionIntervalsToldApartPerSecond: intervals(errors, failuresOfInstances, 10_000),
-  lookAt10000Metrics: looked(10_000),
+  lookAt10000Metrics: timeEvaluation(10_000),
   bytesPerMetric: { errors: memoryOf(errors, failures), latency: memoryOf(latency, latencies) },
 }
 if (!Number.isFinite(sink)) throw new Error("the evidence is no number")

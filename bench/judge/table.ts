@@ -19,18 +19,18 @@ export function tableOf(scores: Readonly<Record<string, Scores>>): string {
     row("promoted; too early", (s) => `${s.promotedBad}; ${s.tooEarly}`),
     row("decided by the end %", (s) => (100 * s.decided).toFixed(1)),
     row("failed", (s) => String(s.failed)),
-    row("seconds to detect, median", (s) => told(s.secondsToDetect.median)),
-    row("seconds to detect, p90", (s) => told(s.secondsToDetect.p90)),
-    row("canary requests to detect, median", (s) => told(s.requestsToDetect)),
-    row("time / oracle, median", (s) => told(s.timeOverOracle, 1)),
-    row("  of an oracle that waits for warm-up", (s) => told(s.patientTimeOverOracle, 1)),
-    row("requests / oracle (errors), median", (s) => told(s.errorRequestsOverOracle.median, 1)),
-    row("  of an oracle that waits for warm-up", (s) => told(s.patientErrorRequestsOverOracle, 1)),
-    row("requests / oracle (errors), p90", (s) => told(s.errorRequestsOverOracle.p90, 1)),
-    row("harm %", (s) => told(s.harmShare === null ? null : 100 * s.harmShare, 1)),
+    row("seconds to detect, median", (s) => formatted(s.secondsToDetect.median)),
+    row("seconds to detect, p90", (s) => formatted(s.secondsToDetect.p90)),
+    row("canary requests to detect, median", (s) => formatted(s.requestsToDetect)),
+    row("time / oracle, median", (s) => formatted(s.timeOverOracle, 1)),
+    row("  of an oracle that waits for warm-up", (s) => formatted(s.patientTimeOverOracle, 1)),
+    row("requests / oracle (errors), median", (s) => formatted(s.errorRequestsOverOracle.median, 1)),
+    row("  of an oracle that waits for warm-up", (s) => formatted(s.patientErrorRequestsOverOracle, 1)),
+    row("requests / oracle (errors), p90", (s) => formatted(s.errorRequestsOverOracle.p90, 1)),
+    row("harm %", (s) => formatted(s.harmShare === null ? null : 100 * s.harmShare, 1)),
     row(
       "failed; slowed requests, thousands",
-      (s) => `${told(s.failedRequests / 1e3)};${told(s.slowedRequests / 1e3)}`,
+      (s) => `${formatted(s.failedRequests / 1e3)};${formatted(s.slowedRequests / 1e3)}`,
     ),
     "",
     "false rollbacks by class",
@@ -50,10 +50,11 @@ export function tableOf(scores: Readonly<Record<string, Scores>>): string {
         row(`  ${name} (${cases})`, (s) => {
           const found = s.byClass[name]
           if (found?.detected === undefined) return ""
-          return `${found.detected} ${told(found.secondsToDetect.median)} ${told(found.timeOverOracle)}`
+          return `${found.detected} ${formatted(found.secondsToDetect.median)} ${formatted(found.timeOverOracle)}`
         }),
       ),
   ].join("\n")
 }
 
-const told = (value: number | null, decimals = 0): string => (value === null ? "-" : value.toFixed(decimals))
+const formatted = (value: number | null, decimals = 0): string =>
+  value === null ? "-" : value.toFixed(decimals)

@@ -27,7 +27,7 @@ const { values } = parseArgs({
   },
 })
 const [apps, rollouts, rest] = [Number(values.apps), Number(values.rollouts), Number(values.rest)]
-const say = (text: string) => process.stderr.write(`${text}\n`)
+const log = (text: string) => process.stderr.write(`${text}\n`)
 const nameOf = (number: number): string => `app-${number}`
 const all = Array.from({ length: apps }, (_, number) => nameOf(number))
 
@@ -125,8 +125,8 @@ async function measure(cluster: RealCluster, dir: string) {
         const body = { url: repository.path, folder: app, app }
         await until(`${app} to be added`, () => plane.ask("POST", "/v1/apps", body), 10 * slowMinute)
       }
-      const order = () => plane.ask("POST", `/v1/apps/${app}/images`, { commit, image })
-      await until(`the commit of ${app}`, order, 10 * slowMinute)
+      const sendCommand = () => plane.ask("POST", `/v1/apps/${app}/images`, { commit, image })
+      await until(`the commit of ${app}`, sendCommand, 10 * slowMinute)
     }
     const open = [...names]
     while (open.length > 0) await Promise.all(open.splice(0, 10).map(named))
@@ -149,16 +149,16 @@ async function measure(cluster: RealCluster, dir: string) {
     const began = performance.now()
     await release(all, "first")
     const filled = perMinute(requests.take(), (performance.now() - began) / 1_000)
-    say(`${apps} applications run after ${filled.seconds} s: ${JSON.stringify(filled.counts)}`)
+    log(`${apps} applications run after ${filled.seconds} s: ${JSON.stringify(filled.counts)}`)
     await sleep(20_000)
     requests.take()
     await sleep(rest * 1_000)
     const idle = perMinute(requests.take(), rest)
-    say(`at rest: ${JSON.stringify(idle)}`)
+    log(`at rest: ${JSON.stringify(idle)}`)
     const from = performance.now()
     await release(all.slice(0, rollouts), "second")
     const moving = perMinute(requests.take(), (performance.now() - from) / 1_000)
-    say(`during ${rollouts} rollouts: ${JSON.stringify(moving)}`)
+    log(`during ${rollouts} rollouts: ${JSON.stringify(moving)}`)
     return { apps, rollouts, filled, idle, moving }
   } finally {
     await endAll(plane)

@@ -31,8 +31,8 @@ export class SimulatedNodes {
     const [key, cert] = [join(cluster.dir, "simulated.key"), join(cluster.dir, "simulated.crt")]
     const self = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=simulated"]
     execFileSync("openssl", [...self, "-keyout", key, "-out", cert], { stdio: "ignore" })
-    const kubelet = createServer({ key: readFileSync(key), cert: readFileSync(cert) }, (_, answer) => {
-      answer.writeHead(200).flushHeaders()
+    const kubelet = createServer({ key: readFileSync(key), cert: readFileSync(cert) }, (_, response) => {
+      response.writeHead(200).flushHeaders()
     })
     await new Promise<void>((go) => void kubelet.listen(0, "127.0.0.1", go))
     const address = kubelet.address()
@@ -57,7 +57,7 @@ export class SimulatedNodes {
         for await (const line of createInterface({ input: await this.#pods.open(open) })) {
           const { type, object } = JSON.parse(line) as { readonly type: string; readonly object: Pod }
           if (type === "DELETED") this.#seen.delete(object.metadata.uid)
-          else this.#look(object).catch(() => this.#seen.delete(object.metadata.uid))
+          else this.#reconcile(object).catch(() => this.#seen.delete(object.metadata.uid))
         }
       } catch {
         await new Promise((go) => setTimeout(go, 100))
@@ -65,7 +65,7 @@ export class SimulatedNodes {
     }
   }
 
-  async #look({ metadata: { name, uid, deletionTimestamp }, spec }: Pod): Promise<void> {
+  async #reconcile({ metadata: { name, uid, deletionTimestamp }, spec }: Pod): Promise<void> {
     const known = this.#seen.get(uid)
     if (spec.nodeName === undefined || known === "ended") return
     if (deletionTimestamp) {
@@ -106,12 +106,12 @@ const now = (): string => new Date().toISOString().replace(/\.\d+/, "")
 
 /** A node that is ready for ever: nothing here watches its heartbeat. */
 async function addNode(cluster: RealCluster, name: string, port: number): Promise<void> {
-  const room = { cpu: "64", memory: "256Gi", pods: "250" }
+  const capacity = { cpu: "64", memory: "256Gi", pods: "250" }
   await cluster.create("/api/v1/nodes", {
     metadata: { name, labels: { "kubernetes.io/hostname": name } },
     status: {
-      capacity: room,
-      allocatable: room,
+      capacity,
+      allocatable: capacity,
       addresses: [{ type: "InternalIP", address: "127.0.0.1" }],
       daemonEndpoints: { kubeletEndpoint: { Port: port } },
       conditions: [

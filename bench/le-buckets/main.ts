@@ -5,7 +5,7 @@ import type { MetricPolicy } from "../../src/core/model/policy.ts"
 import { histogramOf } from "../../src/providers/metrics/le-histogram.ts"
 
 const runs = 100
-const looks = 60
+const evaluations = 60
 const requests = 200
 
 const bounds: Readonly<Record<string, readonly number[]>> = {
@@ -61,27 +61,27 @@ function seenIn(edges: readonly number[], latencies: readonly number[]): Observa
 }
 
 /** The number of the look that first calls the latency worse; undefined when none does. */
-function accusedAt(edges: readonly number[], control: Latencies, slower: number): number | undefined {
+function accusedAt(edges: readonly number[], baseline: Latencies, slower: number): number | undefined {
   let state = startJudge([policy], { minSamples: 100 })
-  for (let look = 1; look <= looks; look++) {
+  for (let evaluation = 1; evaluation <= evaluations; evaluation++) {
     state = observe(state, {
       metric: policy.name,
-      from: (look - 1) * 5_000,
-      to: look * 5_000,
-      canary: seenIn(edges, draw(control, slower)),
-      control: seenIn(edges, draw(control, 1)),
+      from: (evaluation - 1) * 5_000,
+      to: evaluation * 5_000,
+      canary: seenIn(edges, draw(baseline, slower)),
+      control: seenIn(edges, draw(baseline, 1)),
     })
-    if (verdicts(state)[0]?.kind === "worse") return look
+    if (verdicts(state)[0]?.kind === "worse") return evaluation
   }
   return undefined
 }
 
-for (const [title, control, slower] of cases) {
+for (const [title, baseline, slower] of cases) {
   const cells = Object.entries(bounds).map(([name, edges]) => {
-    const found = Array.from({ length: runs }, () => accusedAt(edges, control, slower)).filter(
-      (look) => look !== undefined,
+    const found = Array.from({ length: runs }, () => accusedAt(edges, baseline, slower)).filter(
+      (evaluation) => evaluation !== undefined,
     )
-    const mean = found.reduce((sum, look) => sum + look, 0) / Math.max(1, found.length)
+    const mean = found.reduce((sum, evaluation) => sum + evaluation, 0) / Math.max(1, found.length)
     return `${name}: ${found.length} of ${runs}${found.length > 0 ? ` after ${mean.toFixed(0)} looks` : ""}`
   })
   console.log(`${title}\n  ${cells.join("   ")}`)

@@ -27,11 +27,11 @@ const errors = Array.from({ length: years }, () => ledgerErrors(random))
 const metrics = Object.keys(errors[0] ?? {})
 const ledger = metrics.map((metric) => {
   const off = (of: "precision" | "recall") => errors.map((year) => year[metric]?.[of] ?? 0)
-  const told = (of: "precision" | "recall") => ({
+  const formatted = (of: "precision" | "recall") => ({
     bias: round(meanOf(off(of))),
     absolute: round(meanOf(off(of).map(Math.abs))),
   })
-  return { metric, precision: told("precision"), recall: told("recall") }
+  return { metric, precision: formatted("precision"), recall: formatted("recall") }
 })
 
 /** A year has about 36 rollbacks and 250 advances whose truth becomes known. */

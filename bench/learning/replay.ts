@@ -5,7 +5,7 @@ import type { ComparisonLine } from "../../src/engine/analysis/comparison-export
 import { replay } from "../../src/engine/learning/replay.ts"
 
 const every = 5_000
-const looks = 60
+const evaluations = 60
 
 const metric = (name: string, kind: MetricPolicy["kind"], quantile?: number): MetricPolicy => ({
   name,
@@ -35,7 +35,7 @@ function recorded(random: () => number): readonly ComparisonLine[] {
     name === "error_rate"
       ? { kind: "proportion", total: requests, bad: Math.round(requests * 0.01 * random()) }
       : histogram(requests)
-  const intervals = Array.from({ length: looks }, (_, i): ComparisonLine => {
+  const intervals = Array.from({ length: evaluations }, (_, i): ComparisonLine => {
     const [from, to] = [i * every, (i + 1) * every]
     const measurements = metrics.map(({ name }) => ({
       metric: name,

@@ -17,7 +17,7 @@ type Metric = keyof typeof metrics
 const names = Object.keys(metrics) as Metric[]
 
 /** People answer most unlocks, mostly rightly; most bad releases that got through are reverted or reported. */
-const people = { answer: 0.85, err: 0.03, notice: 0.8 }
+const reviewers = { answer: 0.85, err: 0.03, notice: 0.8 }
 
 type Counted = { accused: number; right: number; bad: number }
 
@@ -31,7 +31,7 @@ function simulateYear(random: () => number): {
     Counted
   >
   let history = emptyHistory
-  const tell = (event: object, by = "immunity") => {
+  const log = (event: object, by = "immunity") => {
     history = learn(history, { event: event as Event, at: 0, by, because: "" } as Recorded)
   }
   for (let rollout = 1; rollout <= rollouts; rollout++) {
@@ -44,27 +44,27 @@ function simulateYear(random: () => number): {
     }
     const subject = `change ${rollout}`
     const release = String(rollout).padStart(40, "0")
-    tell({ type: "commit-found", commit: release, subject })
-    tell({ type: "rollout-queued", rollout, region: "production", release })
-    tell({ type: "evaluated", rollout, evaluation: lookOf(accusing) })
+    log({ type: "commit-found", commit: release, subject })
+    log({ type: "rollout-queued", rollout, region: "production", release })
+    log({ type: "evaluated", rollout, evaluation: evaluationOf(accusing) })
     if (accusing.length > 0) {
-      tell({ type: "abort-started", rollout, then: "rolled-back", automatic: true, because: "" })
-      tell({ type: "locked", lock: { id: rollout, rollout } })
-      const errs = random() < people.err
+      log({ type: "abort-started", rollout, then: "rolled-back", automatic: true, because: "" })
+      log({ type: "locked", lock: { id: rollout, rollout } })
+      const errs = random() < reviewers.err
       const finding: Finding = isBad !== errs ? "bad" : "false-alarm"
-      const answers = random() < people.answer
-      tell({ type: "unlocked", lock: rollout, reason: "I looked", ...(answers ? { finding } : {}) }, "Mira")
+      const isReviewed = random() < reviewers.answer
+      log({ type: "unlocked", lock: rollout, reason: "I looked", ...(isReviewed ? { finding } : {}) }, "Mira")
       continue
     }
-    tell({ type: "rollout-succeeded", rollout })
-    if (!isBad || random() >= people.notice) continue
-    if (random() < 0.5) tell({ type: "commit-found", commit: "f".repeat(40), subject: `Revert "${subject}"` })
-    else tell({ type: "incident-reported", rollout, at: 0, reason: "users complained" }, "Mira")
+    log({ type: "rollout-succeeded", rollout })
+    if (!isBad || random() >= reviewers.notice) continue
+    if (random() < 0.5) log({ type: "commit-found", commit: "f".repeat(40), subject: `Revert "${subject}"` })
+    else log({ type: "incident-reported", rollout, at: 0, reason: "users complained" }, "Mira")
   }
   return { history, truth }
 }
 
-const lookOf = (accusing: readonly Metric[]) => ({
+const evaluationOf = (accusing: readonly Metric[]) => ({
   number: 1,
   at: 0,
   verdicts: names.map((metric) => ({ metric, kind: accusing.includes(metric) ? "worse" : "ok" })),
@@ -84,8 +84,8 @@ export function ledgerErrors(random: () => number): Readonly<Record<string, Ledg
   return Object.fromEntries(
     metricRecords(history).map(({ metric, precision, recall }) => {
       const { accused, right, bad } = truth[metric as Metric]
-      const error = (told: { readonly right: number; readonly of: number }, real: number, of: number) =>
-        told.of === 0 || of === 0 ? 0 : told.right / told.of - real / of
+      const error = (reported: { readonly right: number; readonly of: number }, real: number, of: number) =>
+        reported.of === 0 || of === 0 ? 0 : reported.right / reported.of - real / of
       return [metric, { precision: error(precision, right, accused), recall: error(recall, right, bad) }]
     }),
   )

@@ -23,8 +23,8 @@ const chosen = cases.filter(
   ({ name, rate }) => name.includes(values.only) && (rates === undefined || rates.includes(rate)),
 )
 if (chosen.length === 0) throw new Error(`no case is called like "${values.only}" at these rates`)
-const mostRate = Number(values["most-rate"])
-const tell = (line: string) => process.stderr.write(`${line}\n`)
+const maxRate = Number(values["most-rate"])
+const log = (line: string) => process.stderr.write(`${line}\n`)
 
 /**
  * At most three bad releases per control plane, which asks people after three automatic rollbacks in ten
@@ -47,14 +47,14 @@ try {
       ...group.map((of, i) => new Trial(cluster, of, i + 1, cluster.ports[i + 1] ?? 0, values.window)),
     )
   }
-  tell(`${trials.length} services of ${clusters.length} control planes get their first release`)
+  log(`${trials.length} services of ${clusters.length} control planes get their first release`)
   await Promise.all(trials.map((trial) => trial.prepare()))
   const rows = await withinRate(trials)
   print(rows)
   if (values.json) writeFileSync(values.json, `${JSON.stringify(rows, undefined, 2)}\n`)
   process.exitCode = rows.every(isAsWished) ? 0 : 1
 } finally {
-  for (const cluster of clusters) for (const name of await cluster.close()) tell(`left behind: ${name}`)
+  for (const cluster of clusters) for (const name of await cluster.close()) log(`left behind: ${name}`)
 }
 
 /** Runs as many trials at once as the machine can serve, those with the most requests first. */
@@ -63,13 +63,13 @@ async function withinRate(trials: readonly Trial[]): Promise<readonly Row[]> {
   const rows: Row[] = []
   let used = 0
   const next = async (): Promise<void> => {
-    const place = waiting.findIndex(({ of }) => used === 0 || used + of.rate <= mostRate)
+    const place = waiting.findIndex(({ of }) => used === 0 || used + of.rate <= maxRate)
     const [trial] = place < 0 ? [] : waiting.splice(place, 1)
     if (!trial) return
     used += trial.of.rate
     const others = next()
     const row = await trial.run()
-    tell(line(row))
+    log(line(row))
     rows.push(row)
     used -= trial.of.rate
     await Promise.all([others, next()])

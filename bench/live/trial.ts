@@ -116,13 +116,13 @@ export class Trial {
 async function judged(
   lines: readonly unknown[],
 ): Promise<readonly { readonly t: number; readonly decision: string }[]> {
-  const said: { t: number; decision: string }[] = []
+  const decisions: { t: number; decision: string }[] = []
   const output = new Writable({
     write(chunk, _, done) {
-      said.push(JSON.parse(String(chunk)))
+      decisions.push(JSON.parse(String(chunk)))
       done()
     },
   })
   await runStream(Readable.from(lines.map((line) => `${JSON.stringify(line)}\n`)), output)
-  return said
+  return decisions
 }

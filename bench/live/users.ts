@@ -27,24 +27,24 @@ export class Users {
     let wait = 0
     while (wait < 1) {
       wait += (-Math.log(1 - Math.random()) / this.rate) * 1_000
-      if (wait < 1) this.#ask()
+      if (wait < 1) this.#send()
     }
     this.#next = setTimeout(() => {
-      this.#ask()
+      this.#send()
       this.#wait()
     }, wait)
   }
 
-  #ask(): void {
-    const asked = get(
+  #send(): void {
+    const outgoing = get(
       { port: this.#port, host: "127.0.0.1", path: "/", agent: this.#agent, timeout: 10_000 },
-      (answer) => {
-        if (answer.headers["x-hurt"] || [502, 503, 504].includes(answer.statusCode ?? 0)) this.hurt += 1
-        answer.resume()
+      (response) => {
+        if (response.headers["x-hurt"] || [502, 503, 504].includes(response.statusCode ?? 0)) this.hurt += 1
+        response.resume()
       },
     )
-    asked.on("timeout", () => asked.destroy(new Error("no answer")))
-    asked.on("error", () => {
+    outgoing.on("timeout", () => outgoing.destroy(new Error("no answer")))
+    outgoing.on("error", () => {
       if (!this.#left) this.hurt += 1
     })
   }

@@ -23,19 +23,19 @@ export const isInstalled = (program: string): Promise<boolean> =>
  * Installs missing programs from Debian where possible. Throws when wrk, HAProxy or openssl are still
  * missing.
  */
-export async function install(say: (text: string) => void): Promise<void> {
+export async function install(log: (text: string) => void): Promise<void> {
   const missing = async () => {
     const found = await Promise.all(Object.keys(wanted).map(isInstalled))
     return Object.entries(wanted).filter((_, at) => !found[at])
   }
   const packages = (await missing()).map(([, name]) => name)
   if (packages.length > 0) {
-    say(`installing ${packages.join(" ")}`)
+    log(`installing ${packages.join(" ")}`)
     const quiet = { env: { ...process.env, DEBIAN_FRONTEND: "noninteractive" } }
     await run("apt-get", ["update", "-qq"], quiet).catch(() => undefined)
     for (const name of packages)
       await run("apt-get", ["install", "-y", "-qq", "--no-install-recommends", name], quiet).catch(
-        (error: unknown) => say(`${name} cannot be installed: ${errorText(error)}`),
+        (error: unknown) => log(`${name} cannot be installed: ${errorText(error)}`),
       )
   }
   const still = (await missing()).map(([program]) => program).filter((program) => program !== "caddy")

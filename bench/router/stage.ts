@@ -46,7 +46,7 @@ export class Stage {
       const port = await freePort()
       const pid = await this.#proxy(name, port, pools, isSecure ? pem : undefined)
       const url = `${isSecure ? "https" : "http"}://127.0.0.1:${port}/`
-      await answered(url)
+      await untilResponding(url)
       return { name, url, pid }
     }
   }
@@ -97,7 +97,7 @@ export class Stage {
       const address = `127.0.0.1:${await freePort()}`
       const split = [`--to=127.0.0.1:${stable}=75`, `--to=127.0.0.1:${canary}=25`]
       const pid = this.#spawn(immunity, ["router", `--listen=${address}`, ...split, ...flags])
-      await answered(`http://${address}/`)
+      await untilResponding(`http://${address}/`)
       return { name: flags.join(" "), url: `http://${address}/`, pid }
     }
   }
@@ -108,7 +108,7 @@ export class Stage {
     await chmod(this.#dir, 0o755)
     await writeFile(join(this.#dir, "large"), "x".repeat(100_000))
     await this.#start("nginx", ["-c"], backend(this.#dir, pools))
-    await answered(`http://127.0.0.1:${pools.stable}/`)
+    await untilResponding(`http://127.0.0.1:${pools.stable}/`)
     return pools
   }
 
@@ -170,17 +170,17 @@ export class Stage {
 }
 
 /** Waits until an address answers 200. Throws after 30 s. */
-async function answered(url: string): Promise<void> {
+async function untilResponding(url: string): Promise<void> {
   const request = url.startsWith("https:") ? requestSecure : requestPlain
   const deadline = Date.now() + 30_000
   while (Date.now() < deadline) {
     const status = await new Promise<number | undefined>((resolve) => {
-      const asked = request(url, { rejectUnauthorized: false, agent: false }, (answer) => {
-        answer.resume()
-        resolve(answer.statusCode)
+      const outgoing = request(url, { rejectUnauthorized: false, agent: false }, (response) => {
+        response.resume()
+        resolve(response.statusCode)
       })
-      asked.on("error", () => resolve(undefined))
-      asked.end()
+      outgoing.on("error", () => resolve(undefined))
+      outgoing.end()
     })
     if (status === 200) return
     await new Promise((resolve) => setTimeout(resolve, 50))

@@ -35,7 +35,7 @@ const rest = Number(values.rest)
 const rollouts = Number(values.rollouts)
 const releases = Number(values.releases)
 
-const say = (text: string) => process.stderr.write(`${text}\n`)
+const log = (text: string) => process.stderr.write(`${text}\n`)
 /**
  * Milliseconds for the work that a start causes: overdue looks, time limits that expire unused, and V8's
  * garbage collection, which begins some fifteen seconds after most allocations end.
@@ -87,7 +87,7 @@ async function measure(kind: Database["kind"], apps: number, server: PostgresSer
   const args = database.kind === "postgres" ? ["--db", database.url] : []
   const plane = new ControlPlane({ dir, port: await freePort(), args })
   const headers = () => ({ authorization: `Bearer ${plane.token}` })
-  const page = () => fetch(plane.url, { headers: headers() }).then((answer) => answer.text())
+  const page = () => fetch(plane.url, { headers: headers() }).then((response) => response.text())
   try {
     /** The milliseconds until the first answer, and until each application has received its first order. */
     const start = async () => {
@@ -101,7 +101,7 @@ async function measure(kind: Database["kind"], apps: number, server: PostgresSer
       await until("every application was adopted", async () => agent.apps.size === apps, 600_000)
       return { answersMs, adoptedMs: performance.now() - began }
     }
-    say(`${kind}: ${apps} applications, ${events} events`)
+    log(`${kind}: ${apps} applications, ${events} events`)
     const firstStart = await start()
     // The first start reads all events; later ones use snapshots, as with any existing store.
     const kept = async () => (await rowsIn<{ n: number | string }>(database, snapshotCount))[0]?.n
@@ -111,7 +111,7 @@ async function measure(kind: Database["kind"], apps: number, server: PostgresSer
     const settlingCpuPercent = await cpuPercent(plane.pid, settlesWithin)
     const restCpuPercent = await cpuPercent(plane.pid, rest * 1_000)
     const restMemoryMb = residentMb(plane.pid)
-    say(
+    log(
       `at rest: ${round(restCpuPercent)} % of a core (${round(settlingCpuPercent)} % in the minute before), ${restMemoryMb} MB; back after ${Math.round(adoptedMs)} ms`,
     )
     // The first request computes the list entry of every application, later ones only those that changed.
@@ -138,7 +138,7 @@ async function measure(kind: Database["kind"], apps: number, server: PostgresSer
       ...rolled,
       rollingMemoryMb: residentMb(plane.pid),
     }
-    say(JSON.stringify(found))
+    log(JSON.stringify(found))
     return found
   } finally {
     await plane.end()

@@ -41,10 +41,10 @@ type Place = {
 const config = JSON.parse(readFileSync(process.argv[2] ?? "", "utf8")) as Config
 const began = Date.now()
 const life = `${began}`
-let looks = 1
+let polls = 1
 const places = new Map<string, Place>()
 /** The newest change is last, so that changes are read from the end. */
-const changes: { readonly app: string; readonly look: number }[] = []
+const changes: { readonly app: string; readonly poll: number }[] = []
 
 for (let number = 0; number < config.apps; number++) {
   const app = nameOf(number)
@@ -93,12 +93,12 @@ function placeOf(app: string): Place {
 
 function changed(app: string): void {
   const place = placeOf(app)
-  if (place.changedIn === looks) return
-  place.changedIn = looks
-  changes.push({ app, look: looks })
+  if (place.changedIn === polls) return
+  place.changedIn = polls
+  changes.push({ app, poll: polls })
 }
 
-function tell(verb: Arrival["verb"], app: string, what: string): void {
+function log(verb: Arrival["verb"], app: string, what: string): void {
   const arrival: Arrival = { verb, app, what, at: Date.now() }
   process.send?.(arrival)
 }
@@ -153,16 +153,16 @@ const agent: Agent = {
   },
   observe: async (apps) => observed(apps),
   async news(since) {
-    const [given, look] = (since ?? "").split(" ")
-    const mark = `${life} ${looks++}`
+    const [given, poll] = (since ?? "").split(" ")
+    const mark = `${life} ${polls++}`
     if (given !== life) return { mark, changed: "all" }
-    const news = new Set<string>()
+    const changed = new Set<string>()
     for (let i = changes.length - 1; i >= 0; i--) {
       const change = changes[i]
-      if (!change || change.look <= Number(look)) break
-      news.add(change.app)
+      if (!change || change.poll <= Number(poll)) break
+      changed.add(change.app)
     }
-    return { mark, changed: [...news] }
+    return { mark, changed: [...changed] }
   },
   async putSource(_fence, _commit, tar) {
     tar.resume()
@@ -185,7 +185,7 @@ const agent: Agent = {
     return done
   },
   async startInstance({ app }, { id }) {
-    tell("start", app, id)
+    log("start", app, id)
     const { instances } = placeOf(app)
     if (instances.has(id)) return done
     instances.set(id, instance(app, id, "127.0.0.1:20001", "starting"))
@@ -204,7 +204,7 @@ const agent: Agent = {
     const weights = routes.map(
       ({ route, pools }) => `${route} ${pools.map(({ pool, weight }) => `${pool}=${weight}`)}`,
     )
-    tell("routes", app, weights.join("; "))
+    log("routes", app, weights.join("; "))
     const place = placeOf(app)
     const same = JSON.stringify(place.routes) === JSON.stringify(routes)
     Object.assign(place, { epoch, generation, routes })

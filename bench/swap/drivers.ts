@@ -45,14 +45,14 @@ export const freeAddress = async (): Promise<string> => `127.0.0.1:${await freeP
 export function status(address: string): Promise<number | undefined> {
   return new Promise((resolve) => {
     // A router that is killed may never finish its answer; `close` or the timeout ends the wait.
-    const asked = request(`http://${address}/`, { agent: false, timeout: 2_000 }, (answer) => {
-      answer.resume()
-      answer.on("end", () => resolve(answer.statusCode))
-      answer.on("close", () => resolve(undefined))
+    const outgoing = request(`http://${address}/`, { agent: false, timeout: 2_000 }, (response) => {
+      response.resume()
+      response.on("end", () => resolve(response.statusCode))
+      response.on("close", () => resolve(undefined))
     })
-    asked.on("timeout", () => asked.destroy())
-    asked.on("error", () => resolve(undefined))
-    asked.end()
+    outgoing.on("timeout", () => outgoing.destroy())
+    outgoing.on("error", () => resolve(undefined))
+    outgoing.end()
   })
 }
 

@@ -2,15 +2,15 @@ import { fork } from "node:child_process"
 import { Agent, request } from "node:http"
 import { fileURLToPath } from "node:url"
 
-export type Answer = "one" | "two"
+export type Responder = "one" | "two"
 
 /** One request: the time of sending, the time of the complete answer, and the answer. */
-type Asked = readonly [sent: number, done: number, answer: Answer | "failed"]
+type TimedRequest = readonly [sent: number, done: number, answer: Responder | "failed"]
 
 /**
  * The time during which an acknowledged table was valid, and its only possible answer, if there is only one.
  */
-export type Settled = { readonly from: number; until: number; readonly answer: Answer | undefined }
+export type Settled = { readonly from: number; until: number; readonly responder: Responder | undefined }
 
 /** Milliseconds of a clock that all processes of this machine share. */
 export const now = (): number => Number(process.hrtime.bigint() / 1_000n) / 1_000
@@ -18,17 +18,17 @@ export const now = (): number => Number(process.hrtime.bigint() / 1_000n) / 1_00
 /** Users in a process of their own, so that the orders do not delay their measurements. */
 export function startLoad(address: string, connections: number, pauseMs: number) {
   const child = fork(fileURLToPath(import.meta.url), [address, String(connections), String(pauseMs)])
-  const told: Asked[] = []
+  const completed: TimedRequest[] = []
   let begun = () => {}
   const running = new Promise<void>((resolve) => {
     begun = resolve
   })
-  const over = new Promise<readonly Asked[]>((resolve) => {
-    child.on("message", (message: "running" | Asked[]) => {
+  const over = new Promise<readonly TimedRequest[]>((resolve) => {
+    child.on("message", (message: "running" | TimedRequest[]) => {
       if (message === "running") begun()
-      else told.push(...message)
+      else completed.push(...message)
     })
-    child.on("exit", () => resolve(told))
+    child.on("exit", () => resolve(completed))
   })
   return {
     running,
@@ -43,42 +43,42 @@ export function startLoad(address: string, connections: number, pauseMs: number)
  * Counts failed and stale answers. An answer is stale when its pool had lost all weight before the request
  * was sent; during a change, either answer is right.
  */
-export function tally(all: readonly Asked[], settled: readonly Settled[]) {
-  const order = [...all].sort(([a], [b]) => a - b)
+export function tally(all: readonly TimedRequest[], settled: readonly Settled[]) {
+  const sorted = [...all].sort(([a], [b]) => a - b)
   let [at, stale, failed] = [0, 0, 0]
-  for (const [sent, done, answer] of order) {
-    if (answer === "failed") failed += 1
+  for (const [sent, done, response] of sorted) {
+    if (response === "failed") failed += 1
     while (at + 1 < settled.length && (settled[at + 1]?.from ?? 0) < sent) at += 1
     const held = settled[at]
-    const binds = held && held.answer !== undefined && sent > held.from && done < held.until
-    if (binds && answer !== "failed" && answer !== held.answer) stale += 1
+    const binds = held && held.responder !== undefined && sent > held.from && done < held.until
+    if (binds && response !== "failed" && response !== held.responder) stale += 1
   }
-  return { requests: order.length, failed, stale }
+  return { requests: sorted.length, failed, stale }
 }
 
 function beUsers(address: string, connections: number, pauseMs: number): void {
   const agent = new Agent({ keepAlive: true, maxSockets: connections })
-  let asked: Asked[] = []
+  let requests: TimedRequest[] = []
   let isOver = false
   const send = () => {
-    process.send?.(asked)
-    asked = []
+    process.send?.(requests)
+    requests = []
   }
   const one = () =>
     new Promise<void>((resolve) => {
       const sent = now()
-      const note = (answer: Answer | "failed") => {
-        asked.push([sent, now(), answer])
+      const note = (response: Responder | "failed") => {
+        requests.push([sent, now(), response])
         resolve()
       }
-      const outgoing = request(`http://${address}/`, { agent }, (answer) => {
+      const outgoing = request(`http://${address}/`, { agent }, (response) => {
         let body = ""
-        answer.setEncoding("latin1").on("data", (chunk: string) => {
+        response.setEncoding("latin1").on("data", (chunk: string) => {
           body += chunk
         })
-        answer.on("error", () => note("failed"))
-        answer.on("end", () =>
-          note(answer.statusCode === 200 && (body === "one" || body === "two") ? body : "failed"),
+        response.on("error", () => note("failed"))
+        response.on("end", () =>
+          note(response.statusCode === 200 && (body === "one" || body === "two") ? body : "failed"),
         )
       })
       outgoing.on("error", () => note("failed"))
@@ -98,7 +98,7 @@ function beUsers(address: string, connections: number, pauseMs: number): void {
   void Promise.all(Array.from({ length: connections }, user)).then(() => {
     clearInterval(timer)
     agent.destroy()
-    process.send?.(asked, () => process.disconnect())
+    process.send?.(requests, () => process.disconnect())
   })
 }
 

@@ -7,7 +7,7 @@ import { parseArgs } from "node:util"
 import { TestInstance } from "../../src/testing/router-world.ts"
 import { temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { type Driven, drivers } from "./drivers.ts"
-import { type Answer, now, type Settled, startLoad, tally } from "./load.ts"
+import { now, type Responder, type Settled, startLoad, tally } from "./load.ts"
 import { replaceWorkers, restarts } from "./robustness.ts"
 import { summary } from "./summary.ts"
 
@@ -31,7 +31,7 @@ const steps = [
   { kind: "swapBack", share: 0 },
 ] as const
 
-const answerAt = (share: number): Answer | undefined =>
+const responseAt = (share: number): Responder | undefined =>
   share === 100 ? "two" : share === 0 ? "one" : undefined
 
 async function measure(driven: Driven, one: TestInstance, two: TestInstance) {
@@ -70,12 +70,12 @@ async function measure(driven: Driven, one: TestInstance, two: TestInstance) {
   for (let cycle = 0; cycle < (cycles ?? 50); cycle++)
     for (const { kind, share } of steps) {
       const last = settled.at(-1)
-      const ordered = now()
-      if (last) last.until = ordered
+      const commandedAt = now()
+      if (last) last.until = commandedAt
       await give(share)
       const acknowledged = now()
-      times[kind].push(acknowledged - ordered)
-      settled.push({ from: acknowledged, until: Number.POSITIVE_INFINITY, answer: answerAt(share) })
+      times[kind].push(acknowledged - commandedAt)
+      settled.push({ from: acknowledged, until: Number.POSITIVE_INFINITY, responder: responseAt(share) })
       await new Promise((resolve) => setTimeout(resolve, 30))
     }
   const workers = driven.dir === undefined ? undefined : await replaceWorkers(driven.dir, 3)

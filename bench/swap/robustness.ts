@@ -41,7 +41,7 @@ export async function restarts(parent: string, backend: string, times: number) {
   const dir = join(parent, "restart")
   const listen = await freeAddress()
   let child = startEmbedded(dir)
-  const answers = async () => {
+  const untilResponding = async () => {
     const deadline = now() + 30_000
     while ((await status(listen)) !== 200) {
       if (now() > deadline) throw new Error("the router did not serve within 30 s of its start")
@@ -56,17 +56,17 @@ export async function restarts(parent: string, backend: string, times: number) {
     pools: [{ pool: "one", weight: 100, instances: [{ id: "one", address: backend }] }],
     stable: "one",
   }
-  const order = { app: "bench", epoch: 1, generation: 1, routes: [route] }
+  const command = { app: "bench", epoch: 1, generation: 1, routes: [route] }
   const took: number[] = []
   try {
     while (
-      !(await call(control(dir), controlMethods.setTable, order, deadline()).then(
+      !(await call(control(dir), controlMethods.setTable, command, deadline()).then(
         () => true,
         () => false,
       ))
     )
       await pause(20)
-    await answers()
+    await untilResponding()
     for (let time = 0; time < times; time++) {
       child.kill("SIGKILL")
       await ended(child)
@@ -74,7 +74,7 @@ export async function restarts(parent: string, backend: string, times: number) {
       while ((await status(listen)) !== undefined) await pause(5)
       const began = now()
       child = startEmbedded(dir)
-      await answers()
+      await untilResponding()
       took.push(now() - began)
     }
   } finally {

@@ -3,7 +3,7 @@ import type { Reading, ReadMessage } from "./reading.ts"
 
 /** The part of Node's internal parser, a thin wrapper of llhttp, that is used here. */
 type RawParser = {
-  initialize(kind: number, resource: object, mostHeaderBytes: number, leniency: number): void
+  initialize(kind: number, resource: object, maxHeaderBytes: number, leniency: number): void
   execute(bytes: Buffer, from: number, length: number): number | (Error & { readonly code: string })
   finish(): undefined | (Error & { readonly code: string })
   [callback: number]: unknown
@@ -24,7 +24,7 @@ const { HTTPParser, methods } = createRequire(import.meta.url)("_http_common") a
   readonly methods: readonly string[]
 }
 
-const mostHeaderBytes = 64 * 1024
+const maxHeaderBytes = 64 * 1024
 
 type Growing = { -readonly [K in keyof ReadMessage]: ReadMessage[K] } & { isWhole: boolean }
 
@@ -49,7 +49,7 @@ export function readWithLlhttp(bytes: Buffer, changesAt: number | undefined): Re
  */
 function readOn(bytes: Buffer): Reading & { readonly upgradedAt?: number } {
   const parser = new HTTPParser()
-  parser.initialize(HTTPParser.REQUEST, {}, mostHeaderBytes, HTTPParser.kLenientNone)
+  parser.initialize(HTTPParser.REQUEST, {}, maxHeaderBytes, HTTPParser.kLenientNone)
   const messages: Growing[] = []
   let fields: string[] = []
   let target = ""

@@ -32,7 +32,7 @@ class Kept extends Socket {
  * split into pieces.
  */
 export function readWithOurs(bytes: Buffer, cuts: readonly number[] = []): OurReading {
-  const reader = new OurReader(said[bytes.length % said.length])
+  const reader = new OurReader(headers[bytes.length % headers.length])
   let from = 0
   for (const to of [...cuts, bytes.length]) {
     reader.feed(bytes.subarray(from, to))
@@ -42,7 +42,7 @@ export function readWithOurs(bytes: Buffer, cuts: readonly number[] = []): OurRe
 }
 
 /** Earlier heads of the connection: a line that repeats at the same place is only compared, not parsed. */
-const said = ["Content-Length: 5", "Transfer-Encoding: chunked", "Connection: close"].map(
+const headers = ["Content-Length: 5", "Transfer-Encoding: chunked", "Connection: close"].map(
   (line) => readRequestHead(Buffer.from(`POST / HTTP/1.1\r\nHost: x\r\n${line}\r\n\r\n`), 0)?.head,
 )
 

@@ -29,7 +29,7 @@ export type FuzzReport = {
   readonly findings: readonly Finding[]
 }
 
-const mostFindings = 20
+const maxFindings = 20
 
 /** Compares both parsers on mutated requests. The same seed gives the same report. */
 export function fuzz(cases: number, seed: number, progress: (done: number) => void = () => {}): FuzzReport {
@@ -52,7 +52,7 @@ export function fuzz(cases: number, seed: number, progress: (done: number) => vo
     const why = explain(compared)
     if (why === undefined) {
       if (!isFault(compared.outcome)) unexplained += 1
-      if (findings.length < mostFindings)
+      if (findings.length < maxFindings)
         findings.push({ ...compared, seed, number, bytes: bytes.toString("latin1") })
     } else if (compared.outcome === "stricter" || compared.outcome === "waits") {
       const key = `${compared.outcome} ${compared.because}`

@@ -3,9 +3,9 @@ import type { Item, PoolSetup, Stage } from "../product.ts"
 import { Embedded } from "../products/embedded.ts"
 import { Backend } from "../stage/backend.ts"
 import { Client } from "../stage/client.ts"
-import { askAll, askTimes, Crowd, sigmas, Visitor } from "../stage/load.ts"
+import { Crowd, sendAll, sendTimes, sigmas, Visitor } from "../stage/load.ts"
 import { isThere, killGroup, start } from "../stage/program.ts"
-import { fieldOf } from "../stage/read-answers.ts"
+import { fieldOf } from "../stage/read-responses.ts"
 import { becomes, must, soon } from "../stage/waiting.ts"
 import { request } from "./plain.ts"
 
@@ -76,14 +76,14 @@ export const control: readonly Item[] = [
       await site.drain("all-0")
       const drainedAt = performance.now()
       const before = leaving.requests.length
-      const after = await askTimes(site, stage.cleanup, 40)
+      const after = await sendTimes(site, stage.cleanup, 40)
       must(
         after.every((one) => one.status === 200),
         "requests failed after the drain",
       )
       must(leaving.requests.length === before, "the drained instance got a new request after the ack")
-      const [answer] = await slow.settled(1)
-      must(answer?.status === 200 && answer.isWhole, "the slow request did not finish")
+      const [response] = await slow.settled(1)
+      must(response?.status === 200 && response.isWhole, "the slow request did not finish")
       let eventsEnd = 0
       let socketEnd = 0
       await soon(
@@ -125,10 +125,10 @@ export const control: readonly Item[] = [
         acks.push({ at, until: performance.now(), wanted: share === 100 ? "canary" : "stable" })
       }
       await crowd.stop()
-      const failed = crowd.asked.filter((one) => one.status !== 200).length
-      must(failed === 0, `${failed} of ${crowd.asked.length} requests failed`)
+      const failed = crowd.requests.filter((one) => one.status !== 200).length
+      must(failed === 0, `${failed} of ${crowd.requests.length} requests failed`)
       const stale = acks.flatMap(({ at, until, wanted }) =>
-        crowd.asked.filter((one) => one.startedAt > at && one.startedAt < until && one.body !== wanted),
+        crowd.requests.filter((one) => one.startedAt > at && one.startedAt < until && one.body !== wanted),
       )
       must(stale.length === 0, `${stale.length} answers of the wrong pool after the ack`)
       // The best of ten: on a busy machine the others measure the machine.
@@ -145,7 +145,7 @@ export const control: readonly Item[] = [
       const { split } = await twoPools(stage)
       const site = await stage.open({ pools: split(5), sticky: true, salt: "one", workers: 2 })
       const users = Array.from({ length: 1_000 }, (_, at) => ({ fields: [`Cookie: a=b; user=user-${at}`] }))
-      const sides = async () => (await askAll(site, stage.cleanup, users)).map((one) => one.body)
+      const sides = async () => (await sendAll(site, stage.cleanup, users)).map((one) => one.body)
       const few = await sides()
       must(JSON.stringify(await sides()) === JSON.stringify(few), "users change sides on other connections")
       const inCanary = (all: readonly string[]) => all.filter((side) => side === "canary").length
@@ -168,8 +168,8 @@ export const control: readonly Item[] = [
       const visitor = new Visitor(site, stage.cleanup)
       const anonymous = new Set<string>()
       for (let turn = 0; turn < 20; turn += 1) {
-        const { answer, body } = await visitor.get()
-        const given = answer && fieldOf(answer, "set-cookie")
+        const { response, body } = await visitor.get()
+        const given = response && fieldOf(response, "set-cookie")
         const cookie = given && /^(user=[^;]+)/.exec(given)?.[1]
         if (cookie === undefined || cookie === null) anonymous.add(body)
         else {
@@ -188,13 +188,13 @@ export const control: readonly Item[] = [
       const site = await stage.open({ pools: split(1), workers: 2 })
       for (const share of [1, 5, 25]) {
         await site.apply(split(share))
-        const asked = await askTimes(site, stage.cleanup, 2_000)
-        const hits = asked.filter((one) => one.body === "canary").length
+        const responses = await sendTimes(site, stage.cleanup, 2_000)
+        const hits = responses.filter((one) => one.body === "canary").length
         must(
-          asked.every((one) => one.status === 200),
+          responses.every((one) => one.status === 200),
           "a request failed",
         )
-        must(sigmas(hits, asked.length, share / 100) <= 3, `${hits} of ${asked.length} at ${share} %`)
+        must(sigmas(hits, responses.length, share / 100) <= 3, `${hits} of ${responses.length} at ${share} %`)
       }
     },
   },
@@ -207,29 +207,29 @@ export const control: readonly Item[] = [
       const plane = start(site.controlBy(split(25)), stage.cleanup)
       await soon(
         "the order to be true",
-        async () => (await askTimes(site, stage.cleanup, 50)).some((one) => one.body === "canary"),
+        async () => (await sendTimes(site, stage.cleanup, 50)).some((one) => one.body === "canary"),
         20_000,
       )
       // A reload does not reach all workers at the same moment.
       await sleep(500)
       killGroup(plane.pid)
       await plane.over
-      const asked = await askTimes(site, stage.cleanup, 1_000)
+      const responses = await sendTimes(site, stage.cleanup, 1_000)
       must(
-        asked.every((one) => one.status === 200),
+        responses.every((one) => one.status === 200),
         "requests failed without a control plane",
       )
-      const hits = asked.filter((one) => one.body === "canary").length
+      const hits = responses.filter((one) => one.body === "canary").length
       must(sigmas(hits, 1_000, 0.25) <= 4, `${hits} of 1,000 at 25 %`)
       if (site instanceof Embedded) {
-        const state = (await site.ask("GET", "/state")).body as {
+        const state = (await site.call("GET", "/state")).body as {
           readonly apps: Readonly<Record<string, { readonly generation: number }>>
         }
         const known = state.apps.conformance?.generation
         must(known === site.generation, `the router remembers generation ${known}, not ${site.generation}`)
       }
       await site.apply(split(100))
-      const after = await askTimes(site, stage.cleanup, 50)
+      const after = await sendTimes(site, stage.cleanup, 50)
       must(
         after.every((one) => one.body === "canary"),
         "the next control plane's order is not true",
@@ -252,8 +252,8 @@ export const control: readonly Item[] = [
         process.kill(victim, "SIGKILL")
         // The requests that a worker has when it dies are lost, so the count begins after its end.
         await soon("its end", async () => (await isThere(victim)) === false)
-        const asked = await askTimes(site, stage.cleanup, 30)
-        const failed = asked.filter((one) => one.status !== 200).length
+        const responses = await sendTimes(site, stage.cleanup, 30)
+        const failed = responses.filter((one) => one.status !== 200).length
         must(failed === 0, `${failed} of 30 new requests failed after a worker had gone`)
         const isBack = await becomes(async () => (await site.workers()).length >= before.length, 20_000)
         must(isBack, "no new worker came")
@@ -276,12 +276,12 @@ export const control: readonly Item[] = [
       await site.apply(split(0))
       await site.apply(split(0))
       for (const generation of [site.generation - 1, site.generation]) {
-        const told = await site.orderWith(generation, split(100))
-        must(told.status === 409, `generation ${generation} was answered ${told.status}`)
+        const update = await site.setTableWith(generation, split(100))
+        must(update.status === 409, `generation ${generation} was answered ${update.status}`)
       }
-      const asked = await askTimes(site, stage.cleanup, 50)
+      const responses = await sendTimes(site, stage.cleanup, 50)
       must(
-        asked.every((one) => one.body === "stable"),
+        responses.every((one) => one.body === "stable"),
         "an order that was refused is true",
       )
     },

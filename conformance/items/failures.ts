@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Item } from "../product.ts"
-import { answer } from "../stage/backend.ts"
+import { respond } from "../stage/backend.ts"
 import { Client } from "../stage/client.ts"
 import { becomes, must, soon } from "../stage/waiting.ts"
-import { ask, ok, request } from "./plain.ts"
+import { exchange, ok, request } from "./plain.ts"
 
 /** Items on backends that die, send wrong answers or stop. */
 export const failures: readonly Item[] = [
@@ -13,8 +13,8 @@ export const failures: readonly Item[] = [
     async check(stage) {
       const { site, backend } = await stage.plain()
       backend.onRequest = (seen) => seen.socket.destroy()
-      const { client, answers } = await ask(stage, site, request("GET", "/dies"))
-      const [first] = answers
+      const { client, responses } = await exchange(stage, site, request("GET", "/dies"))
+      const [first] = responses
       must(first !== undefined, `no answer, the connection is ${client.state}`)
       must([502, 503, 504].includes(first.status), `answered ${first.status} instead of 502`)
       must(backend.requests.length <= 3, `asked ${backend.requests.length} times`)
@@ -27,7 +27,7 @@ export const failures: readonly Item[] = [
       const { site, backend } = await stage.plain()
       for (const warm of [false, true]) {
         const client = await Client.connect(site.address, stage.cleanup)
-        backend.onRequest = (seen) => answer(seen, "ok")
+        backend.onRequest = (seen) => respond(seen, "ok")
         let count = 0
         if (warm) {
           client.send(request("GET", "/warm"), "GET")
@@ -53,7 +53,7 @@ export const failures: readonly Item[] = [
     async check(stage) {
       const { site, backend } = await stage.plain()
       backend.onRequest = (seen) => {
-        answer(seen, "ok")
+        respond(seen, "ok")
         // The close and the next request cross in every order.
         setTimeout(() => seen.socket.end(), 30)
       }
@@ -161,13 +161,13 @@ export const failures: readonly Item[] = [
       let isEvil = true
       backend.onRequest = (seen) => {
         if (!isEvil) {
-          answer(seen, "good")
+          respond(seen, "good")
           return
         }
         if (seen.target === "/at-once")
           seen.socket.write(`HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\ngood${evil}`)
         else {
-          answer(seen, "good")
+          respond(seen, "good")
           setTimeout(() => seen.socket.write(evil), 30)
         }
       }
@@ -193,10 +193,10 @@ export const failures: readonly Item[] = [
     async check(stage) {
       const { site, backend } = await stage.plain()
       backend.onHead = (seen) => {
-        if (seen.method === "POST") answer(seen, "too large", "Connection: close\r\n", "413 Too Large")
+        if (seen.method === "POST") respond(seen, "too large", "Connection: close\r\n", "413 Too Large")
       }
       backend.onRequest = (seen) => {
-        if (seen.method !== "POST") answer(seen, "ok")
+        if (seen.method !== "POST") respond(seen, "ok")
       }
       const client = await Client.connect(site.address, stage.cleanup)
       client.send(request("POST", "/", ["Content-Length: 10000000"]), "POST")
@@ -220,8 +220,8 @@ export const failures: readonly Item[] = [
       const { site, backend } = await stage.plain()
       backend.onRequest = () => {}
       const before = performance.now()
-      const { answers } = await ask(stage, site, request("GET", "/"))
-      must(answers[0]?.status === 504, `got ${answers[0]?.status ?? "nothing"} instead of 504`)
+      const { responses } = await exchange(stage, site, request("GET", "/"))
+      must(responses[0]?.status === 504, `got ${responses[0]?.status ?? "nothing"} instead of 504`)
       must(performance.now() - before > 1_000, "sooner than the timeout")
     },
   },

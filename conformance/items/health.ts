@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Item, PoolSetup, Site, Stage } from "../product.ts"
-import { answer, Backend } from "../stage/backend.ts"
-import { askAll, askTimes } from "../stage/load.ts"
+import { Backend, respond } from "../stage/backend.ts"
+import { sendAll, sendTimes } from "../stage/load.ts"
 import { freePort } from "../stage/program.ts"
 import { becomes, must, soon } from "../stage/waiting.ts"
 import { poolOf } from "./control.ts"
@@ -11,27 +11,27 @@ const checks = { path: "/health", interval: 200, timeout: 200, rise: 2, fall: 3 
 type Checked = {
   readonly backend: Backend
   /** Its answer to health checks. */
-  says: "well" | "ill" | "nothing"
+  health: "well" | "ill" | "nothing"
   /** The times of its health checks. */
   readonly checks: number[]
   /** Requests of users. */
   readonly users: () => number
 }
 
-/** A backend that always answers users, and health checks as `says` demands. */
-async function checked(stage: Stage, name: string, says: Checked["says"]): Promise<Checked> {
+/** A backend that always answers users, and health checks as `health` demands. */
+async function checked(stage: Stage, name: string, health: Checked["health"]): Promise<Checked> {
   const backend = await Backend.open(stage.cleanup, name)
   const usual = backend.onRequest
   const users = () => backend.requests.filter((seen) => seen.target !== "/health").length
-  const one: Checked = { backend, says, checks: [], users }
+  const one: Checked = { backend, health, checks: [], users }
   backend.onRequest = (seen) => {
     if (seen.target !== "/health") {
       usual(seen)
       return
     }
     one.checks.push(performance.now())
-    if (one.says === "well") answer(seen, "", "Connection: close\r\n")
-    else if (one.says === "ill") answer(seen, "", "Connection: close\r\n", "503 Service Unavailable")
+    if (one.health === "well") respond(seen, "", "Connection: close\r\n")
+    else if (one.health === "ill") respond(seen, "", "Connection: close\r\n", "503 Service Unavailable")
   }
   return one
 }
@@ -39,7 +39,7 @@ async function checked(stage: Stage, name: string, says: Checked["says"]): Promi
 /** Whether users currently reach the backend. */
 async function isServing(stage: Stage, site: Site, one: Checked): Promise<boolean> {
   const before = one.users()
-  await askTimes(site, stage.cleanup, 12)
+  await sendTimes(site, stage.cleanup, 12)
   return one.users() > before
 }
 
@@ -58,19 +58,19 @@ export const health: readonly Item[] = [
       must(!(await isServing(stage, site, other)), "users reached an instance before its first pass")
       await soon("a check of it", () => other.checks.length >= 2)
       must(!(await isServing(stage, site, other)), "users reached an instance that never passed")
-      other.says = "well"
+      other.health = "well"
       await soon("users on it", () => isServing(stage, site, other))
-      other.says = "ill"
+      other.health = "ill"
       const at = other.checks.length
       await soon("one bad check", () => other.checks.length > at)
-      other.says = "well"
+      other.health = "well"
       await soon("two more checks", () => other.checks.length > at + 2)
       must(await isServing(stage, site, other), "one bad check took it out, though fall is 3")
-      other.says = "nothing"
+      other.health = "nothing"
       await soon("a hanging check to count as a bad one", async () => !(await isServing(stage, site, other)))
       await sleep(50)
       const out = other.checks.length
-      other.says = "well"
+      other.health = "well"
       await soon("users on it again", () => isServing(stage, site, other))
       must(other.checks.length - out >= 2, "it came back before it had passed twice")
       await soon("more checks", () => well.checks.length >= 12)
@@ -89,20 +89,20 @@ export const health: readonly Item[] = [
       const [a, b, c] = backends
       must(a !== undefined && b !== undefined && c !== undefined, "three backends")
       const bad = (backend: Backend) => {
-        backend.onRequest = (seen) => answer(seen, "bad", "", "500 Internal Server Error")
+        backend.onRequest = (seen) => respond(seen, "bad", "", "500 Internal Server Error")
       }
       bad(a)
       const site = await stage.open({ pools: [poolOf("all", 100, a, b, c)], ejection })
       const reaches = (count: number) =>
         soon(`${count} bad answers`, async () => {
-          await askTimes(site, stage.cleanup, 2, 1)
+          await sendTimes(site, stage.cleanup, 2, 1)
           return a.requests.length >= count
         })
       /** The backend got five more requests than `before`, and now gets none. */
       const ejected = async (before: number) => {
         await reaches(before + 5)
         const at = performance.now()
-        while (performance.now() - at < time * 0.4) await askTimes(site, stage.cleanup, 6, 1)
+        while (performance.now() - at < time * 0.4) await sendTimes(site, stage.cleanup, 6, 1)
         must(a.requests.length <= before + 6, `ejected only after ${a.requests.length - before} bad answers`)
         return at
       }
@@ -113,15 +113,15 @@ export const health: readonly Item[] = [
       must(once > time * 0.6, `tried again after ${Math.round(once)} ms`)
       const second = await ejected(count)
       const before = a.requests.length
-      while (performance.now() - second < time * 1.5) await askTimes(site, stage.cleanup, 6)
+      while (performance.now() - second < time * 1.5) await sendTimes(site, stage.cleanup, 6)
       must(a.requests.length === before, "the second time was no longer than the first")
       bad(b)
       const late = await stage.open({ pools: [poolOf("all", 100, a, b, c)], ejection })
-      await askTimes(late, stage.cleanup, 40, 1)
+      await sendTimes(late, stage.cleanup, 40, 1)
       const [beforeA, beforeB] = [a.requests.length, b.requests.length]
-      await askTimes(late, stage.cleanup, 20, 1)
-      const asked = [a.requests.length > beforeA, b.requests.length > beforeB].filter((one) => one).length
-      must(asked === 1, asked === 0 ? "two of three were ejected at once" : "none was ejected")
+      await sendTimes(late, stage.cleanup, 20, 1)
+      const checked = [a.requests.length > beforeA, b.requests.length > beforeB].filter((one) => one).length
+      must(checked === 1, checked === 0 ? "two of three were ejected at once" : "none was ejected")
       const dead: PoolSetup = {
         name: "all",
         weight: 100,
@@ -131,8 +131,8 @@ export const health: readonly Item[] = [
         ],
       }
       const half = await stage.open({ pools: [dead], ejection })
-      const told = await askTimes(half, stage.cleanup, 60)
-      const failed = told.filter((one) => one.status !== 200).length
+      const responses = await sendTimes(half, stage.cleanup, 60)
+      const failed = responses.filter((one) => one.status !== 200).length
       must(failed === 0, `${failed} of 60 requests failed for an instance that takes no connections`)
     },
   },
@@ -152,25 +152,25 @@ export const health: readonly Item[] = [
         return serving.filter((one) => one).length >= 4
       })
       const users = Array.from({ length: 100 }, (_, at) => ({ fields: [`Cookie: user=user-${at}`] }))
-      const ask = () => askAll(site, stage.cleanup, users)
-      await soon("a settled split", async () => (await ask()).some((one) => one.body === "canary"))
-      const before = await ask()
+      const sendAsUsers = () => sendAll(site, stage.cleanup, users)
+      await soon("a settled split", async () => (await sendAsUsers()).some((one) => one.body === "canary"))
+      const before = await sendAsUsers()
       for (const ill of [3, 4]) {
-        for (const one of stable.slice(0, ill)) one.says = "ill"
+        for (const one of stable.slice(0, ill)) one.health = "ill"
         const at = stable[0]?.checks.length ?? 0
         await soon("the checks to fail", () => (stable[0]?.checks.length ?? 0) >= at + 5)
         const counts = stable.map((one) => one.users())
-        const after = await ask()
+        const after = await sendAsUsers()
         must(
           after.every((one) => one.status === 200),
           `requests failed with ${ill} of 4 ill`,
         )
         const isMoved = after.some((one, user) => before[user]?.body !== "canary" && one.body === "canary")
         must(!isMoved, `with ${ill} of 4 ill a stable user was sent to the canary`)
-        const isAsked = stable.map((one, index) => one.users() > (counts[index] ?? 0))
+        const isUsed = stable.map((one, index) => one.users() > (counts[index] ?? 0))
         must(
-          isAsked.every((asked) => asked),
-          `with ${ill} of 4 ill only ${isAsked.filter((one) => one).length} are asked`,
+          isUsed.every((checked) => checked),
+          `with ${ill} of 4 ill only ${isUsed.filter((one) => one).length} are asked`,
         )
       }
     },
@@ -187,22 +187,22 @@ export const health: readonly Item[] = [
       const before = await site.metrics()
       await canary.backend.close()
       await soon("all to be answered", async () =>
-        (await askTimes(site, stage.cleanup, 30)).every((one) => one.status === 200),
+        (await sendTimes(site, stage.cleanup, 30)).every((one) => one.status === 200),
       )
       const count = stable.users()
-      const asked = await askTimes(site, stage.cleanup, 100)
+      const wasChecked = await sendTimes(site, stage.cleanup, 100)
       must(
-        asked.every((one) => one.status === 200 && one.body === "stable"),
+        wasChecked.every((one) => one.status === 200 && one.body === "stable"),
         "users of an ill canary were not answered by stable",
       )
       must(stable.users() - count === 100, "stable did not answer all")
-      const tells = await becomes(async () => {
-        await askTimes(site, stage.cleanup, 10)
-        return isTold(before, await site.metrics())
+      const reports = await becomes(async () => {
+        await sendTimes(site, stage.cleanup, 10)
+        return isReported(before, await site.metrics())
       }, 5_000)
-      must(tells, "nothing tells that the canary's users went elsewhere")
+      must(reports, "nothing tells that the canary's users went elsewhere")
       const empty = await stage.open({ pools: [poolOf("stable", 80, stable.backend), poolOf("canary", 20)] })
-      const fallen = await askTimes(empty, stage.cleanup, 100)
+      const fallen = await sendTimes(empty, stage.cleanup, 100)
       must(
         fallen.every((one) => one.status === 200),
         "users of an empty canary were not answered",
@@ -215,7 +215,7 @@ export const health: readonly Item[] = [
  * Whether the metrics show more than growing counters: that the canary is down, or that its users were sent
  * elsewhere.
  */
-function isTold(before: string, after: string): boolean {
-  const told = (text: string) => text.includes("DOWN") || /"fellBack":\{"canary":[1-9]/.test(text)
-  return !told(before) && told(after)
+function isReported(before: string, after: string): boolean {
+  const responses = (text: string) => text.includes("DOWN") || /"fellBack":\{"canary":[1-9]/.test(text)
+  return !responses(before) && responses(after)
 }

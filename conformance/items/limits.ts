@@ -3,11 +3,11 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Item } from "../product.ts"
-import { answer, Backend, type Seen } from "../stage/backend.ts"
+import { Backend, respond, type Seen } from "../stage/backend.ts"
 import { Client } from "../stage/client.ts"
-import { askAll, askTimes, Crowd } from "../stage/load.ts"
+import { Crowd, sendAll, sendTimes } from "../stage/load.ts"
 import { clockEnv } from "../stage/program.ts"
-import { fieldOf } from "../stage/read-answers.ts"
+import { fieldOf } from "../stage/read-responses.ts"
 import { becomes, must, soon } from "../stage/waiting.ts"
 import { poolOf } from "./control.ts"
 import { request } from "./plain.ts"
@@ -30,7 +30,7 @@ export const limits: readonly Item[] = [
       const backend = await Backend.open(stage.cleanup, "ok")
       const held: Seen[] = []
       backend.onRequest = (seen) => held.push(seen)
-      const site = await stage.open({ pools: [poolOf("all", 100, backend)], mostInFlight: 2 })
+      const site = await stage.open({ pools: [poolOf("all", 100, backend)], maxInFlight: 2 })
       const clients: Client[] = []
       for (let at = 0; at < 12; at += 1) {
         const client = await Client.connect(site.address, stage.cleanup)
@@ -45,12 +45,12 @@ export const limits: readonly Item[] = [
         refused().every((client) => fieldOf(client.finals[0] ?? { fields: [] }, "retry-after") !== undefined),
         "Retry-After is missing",
       )
-      backend.onRequest = (seen) => answer(seen, "ok")
-      for (const seen of held) answer(seen, "ok")
+      backend.onRequest = (seen) => respond(seen, "ok")
+      for (const seen of held) respond(seen, "ok")
       await soon("the two answers", () => clients.filter((one) => one.finals[0]?.status === 200).length === 2)
       await sleep(50)
       must(backend.requests.length === 2, "what had been refused reached the instance later")
-      const after = await askTimes(site, stage.cleanup, 1)
+      const after = await sendTimes(site, stage.cleanup, 1)
       must(after[0]?.status === 200, "it does not answer when there is room again")
     },
   },
@@ -79,9 +79,9 @@ export const limits: readonly Item[] = [
       await sleep(300)
       await crowd.stop()
       const attempts = backend.requests.length + turnedAway
-      const ratio = attempts / crowd.asked.length
-      must(ratio <= 1.2, `${attempts} attempts for ${crowd.asked.length} requests`)
-      must(crowd.asked.at(-1)?.status === 200, "it does not recover")
+      const ratio = attempts / crowd.requests.length
+      must(ratio <= 1.2, `${attempts} attempts for ${crowd.requests.length} requests`)
+      must(crowd.requests.at(-1)?.status === 200, "it does not recover")
     },
   },
   {
@@ -106,8 +106,8 @@ export const limits: readonly Item[] = [
       await resting.settled(1)
       for (const [turn, jump] of ["+86400", "-86400"].entries()) {
         backend.onRequest = (seen) => {
-          if (seen.target === "/late") setTimeout(() => answer(seen, "late"), 800)
-          else if (seen.target !== "/never") answer(seen, "ok")
+          if (seen.target === "/late") setTimeout(() => respond(seen, "late"), 800)
+          else if (seen.target !== "/never") respond(seen, "ok")
         }
         const late = await Client.connect(site.address, stage.cleanup)
         late.send(request("GET", "/late"), "GET")
@@ -144,10 +144,10 @@ export const limits: readonly Item[] = [
     title: "the router recovers from file descriptor exhaustion",
     async check(stage) {
       const backend = await Backend.open(stage.cleanup, "ok")
-      const site = await stage.open({ pools: [poolOf("all", 100, backend)], mostFiles: 256 })
+      const site = await stage.open({ pools: [poolOf("all", 100, backend)], maxFiles: 256 })
       const { pid } = site
       must(
-        (await askTimes(site, stage.cleanup, 4)).every((one) => one.status === 200),
+        (await sendTimes(site, stage.cleanup, 4)).every((one) => one.status === 200),
         "it does not serve",
       )
       const clients = await Promise.all(
@@ -155,11 +155,11 @@ export const limits: readonly Item[] = [
       )
       for (const client of clients) client?.send("G")
       await sleep(500)
-      must(isAlive(pid), `it ended: ${site.said().slice(-200)}`)
+      must(isAlive(pid), `it ended: ${site.output().slice(-200)}`)
       for (const client of clients) client?.socket.destroy()
       await soon(
         "answers again",
-        async () => (await askTimes(site, stage.cleanup, 10)).every((one) => one.status === 200),
+        async () => (await sendTimes(site, stage.cleanup, 10)).every((one) => one.status === 200),
         20_000,
       )
       must(isAlive(pid) && site.pid === pid, "it was started anew")
@@ -170,10 +170,10 @@ export const limits: readonly Item[] = [
     title: "slow connections are limited per address, and other addresses are served",
     async check(stage) {
       const backend = await Backend.open(stage.cleanup, "ok")
-      const most = 40
+      const max = 40
       const site = await stage.open({
         pools: [poolOf("all", 100, backend)],
-        mostConnectionsPerAddress: most,
+        maxConnectionsPerAddress: max,
         headerTimeout: 4_000,
       })
       // The router may refuse a client at once or close its connection a moment later.
@@ -183,19 +183,19 @@ export const limits: readonly Item[] = [
       for (const client of clients) client?.send("G")
       const open = () => clients.filter((client) => client?.state === "open").length
       await soon(
-        `at most ${most} of them open`,
-        () => open() <= most,
+        `at most ${max} of them open`,
+        () => open() <= max,
         // Before the timeout for heads closes all of them.
         2_500,
       )
-      must(open() > most / 2, `only ${open()} of ${most} are allowed`)
+      must(open() > max / 2, `only ${open()} of ${max} are allowed`)
       const other = await Client.connect(site.address, stage.cleanup, "127.0.0.2")
       other.send(request("GET", "/"), "GET")
       const [first] = await other.settled(1)
       must(first?.status === 200, `another address got ${first?.status ?? "nothing"}`)
       await soon("the end of the slow ones", () => open() === 0, 15_000)
       const isServed = await becomes(
-        async () => (await askTimes(site, stage.cleanup, 1))[0]?.status === 200,
+        async () => (await sendTimes(site, stage.cleanup, 1))[0]?.status === 200,
         5_000,
       )
       must(isServed, "the first address is not served when they are gone")
@@ -207,16 +207,16 @@ export const limits: readonly Item[] = [
     async check(stage) {
       const backend = await Backend.open(stage.cleanup, "ok")
       const site = await stage.open({ pools: [poolOf("all", 100, backend)] })
-      const asked = (name: string) =>
+      const requests = (name: string) =>
         Array.from({ length: 500 }, (_, at) => ({
           path: `/${name}-${at}?${name}=${at}`,
           fields: [`X-${name}-${at}: ${name}`, `Cookie: user=${name}-${at}`],
         }))
-      const told = async () => (await site.metrics()).replace(/\d+/g, "0")
-      await askAll(site, stage.cleanup, asked("warm"))
-      const before = await told()
-      await askAll(site, stage.cleanup, asked("labels"))
-      const after = await told()
+      const metrics = async () => (await site.metrics()).replace(/\d+/g, "0")
+      await sendAll(site, stage.cleanup, requests("warm"))
+      const before = await metrics()
+      await sendAll(site, stage.cleanup, requests("labels"))
+      const after = await metrics()
       must(before.length > 0, "it tells nothing")
       must(!/labels|warm/.test(await site.metrics()), "paths or users are told apart")
       // A histogram may fill a few more buckets.

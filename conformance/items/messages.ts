@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Item } from "../product.ts"
-import { answer } from "../stage/backend.ts"
+import { respond } from "../stage/backend.ts"
 import { Client } from "../stage/client.ts"
-import { fieldOf } from "../stage/read-answers.ts"
+import { fieldOf } from "../stage/read-responses.ts"
 import { must, soon } from "../stage/waiting.ts"
-import { ask, ok, request } from "./plain.ts"
+import { exchange, ok, request } from "./plain.ts"
 
 /** Items on well-formed messages and the parts of them that are forwarded. */
 export const messages: readonly Item[] = [
@@ -37,13 +37,13 @@ export const messages: readonly Item[] = [
     async check(stage) {
       const { site, backend } = await stage.plain()
       backend.onRequest = (seen) =>
-        answer(
+        respond(
           seen,
           "ok",
           "Connection: keep-alive, X-Named\r\nX-Named: 1\r\nKeep-Alive: timeout=5\r\nProxy-Connection: keep-alive\r\nX-Kept: 1\r\n",
         )
-      const { answers } = await ask(stage, site, request("GET", "/"))
-      const [first] = answers
+      const { responses } = await exchange(stage, site, request("GET", "/"))
+      const [first] = responses
       must(first?.status === 200 && first.isWhole, "no answer")
       const left = first.fields.filter(
         ([name, value]) =>
@@ -62,8 +62,8 @@ export const messages: readonly Item[] = [
     async check(stage) {
       const { site, backend } = await stage.plain()
       const fields = ["Connection: Host, Content-Length", "Content-Length: 5"]
-      const { answers } = await ask(stage, site, request("POST", "/", fields, "hello"), "POST")
-      const [first] = answers
+      const { responses } = await exchange(stage, site, request("POST", "/", fields, "hello"), "POST")
+      const [first] = responses
       if (first !== undefined && first.status >= 400) return
       const [seen] = backend.requests
       must(seen?.isWhole, "the request did not arrive whole")
@@ -98,18 +98,18 @@ export const messages: readonly Item[] = [
       client.send(request("POST", "/", ["Content-Length: 5", "Expect: 100-continue"]), "POST")
       await soon(
         "100 Continue",
-        () => client.answers.some((one) => one.status === 100),
+        () => client.responses.some((one) => one.status === 100),
         1_000 * stage.patience,
       )
       client.send("hello")
       const [final] = await client.settled()
       must(final?.status === 200 && final.isWhole, `then ${final?.status ?? "nothing"} instead of 200`)
       must(backend.whole[0]?.body === "hello", "the body did not arrive")
-      backend.onHead = (seen) => answer(seen, "no", "Connection: close\r\n", "413 Too Large")
+      backend.onHead = (seen) => respond(seen, "no", "Connection: close\r\n", "413 Too Large")
       backend.onRequest = () => {}
       const refused = await Client.connect(site.address, stage.cleanup)
       refused.send(request("POST", "/", ["Content-Length: 5", "Expect: 100-continue"]), "POST")
-      await soon("the refusal", () => refused.finals.length > 0 || refused.answers.length > 0, 3_000)
+      await soon("the refusal", () => refused.finals.length > 0 || refused.responses.length > 0, 3_000)
       if (refused.finals.length === 0) refused.send("hello")
       const [refusal] = await refused.settled()
       must(refusal?.status === 413, `a refused expectation gave ${refusal?.status ?? "nothing"}`)
@@ -120,8 +120,8 @@ export const messages: readonly Item[] = [
     title: "an unknown Expect value",
     async check(stage) {
       const { site, backend } = await stage.plain()
-      const { answers } = await ask(stage, site, request("GET", "/", ["Expect: 200-maybe"]))
-      const [first] = answers
+      const { responses } = await exchange(stage, site, request("GET", "/", ["Expect: 200-maybe"]))
+      const [first] = responses
       must(first?.isWhole, "no answer")
       const isPassed = first.status === 200 && fieldOf(backend.requests[0] ?? first, "expect") === "200-maybe"
       must(first.status === 417 || isPassed, `neither 417 nor passed on: ${first.status}`)
@@ -134,7 +134,7 @@ export const messages: readonly Item[] = [
       const { site, backend } = await stage.plain()
       backend.onRequest = (seen) => {
         seen.socket.write("HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\n")
-        setTimeout(() => answer(seen, "late"), 50)
+        setTimeout(() => respond(seen, "late"), 50)
       }
       const client = await Client.connect(site.address, stage.cleanup)
       for (let turn = 1; turn <= 2; turn += 1) {
@@ -144,7 +144,7 @@ export const messages: readonly Item[] = [
         must(finals[turn - 1]?.body === "late", "its body is another one")
       }
       must(
-        client.answers.every((one) => one.status === 103 || one.status === 200),
+        client.responses.every((one) => one.status === 103 || one.status === 200),
         "something else came in between",
       )
     },
@@ -201,8 +201,8 @@ export const messages: readonly Item[] = [
         seen.socket.write("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n\r\nhello")
         setTimeout(() => seen.socket.end(" world"), 50)
       }
-      const { answers } = await ask(stage, site, request("GET", "/"))
-      must(answers[0]?.body === "hello world" && answers[0].isWhole, "the answer is not whole")
+      const { responses } = await exchange(stage, site, request("GET", "/"))
+      must(responses[0]?.body === "hello world" && responses[0].isWhole, "the answer is not whole")
     },
   },
   {
@@ -213,8 +213,8 @@ export const messages: readonly Item[] = [
       backend.onRequest = (seen) =>
         seen.socket.write("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n")
       for (const fields of [[], ["Connection: keep-alive"]]) {
-        const { client, answers } = await ask(stage, site, request("GET", "/", fields, "", "HTTP/1.0"))
-        const [first] = answers
+        const { client, responses } = await exchange(stage, site, request("GET", "/", fields, "", "HTTP/1.0"))
+        const [first] = responses
         must(first !== undefined && first.framing !== "chunked", "chunks were sent to an HTTP/1.0 client")
         must(first.body === "hello", `the body became ${JSON.stringify(first.body)}`)
         if (first.framing === "close") await soon("the end", () => client.state === "ended")
@@ -232,17 +232,17 @@ export const messages: readonly Item[] = [
           seen.socket.write('HTTP/1.1 304 Not Modified\r\nETag: "a"\r\nContent-Length: 4\r\n\r\n')
         else if (seen.target === "/chunked" && seen.method === "HEAD")
           seen.socket.write("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
-        else answer(seen, "body")
+        else respond(seen, "body")
       }
       const client = await Client.connect(site.address, stage.cleanup)
-      const asked = [
+      const requests = [
         ["HEAD", "/", 200, ""],
         ["GET", "/204", 204, ""],
         ["GET", "/304", 304, ""],
         ["HEAD", "/chunked", 200, ""],
         ["GET", "/", 200, "body"],
       ] as const
-      for (const [at, [method, target, status, body]] of asked.entries()) {
+      for (const [at, [method, target, status, body]] of requests.entries()) {
         client.send(request(method, target), method)
         const finals = await client.settled(at + 1, 5_000)
         const got = finals[at]
@@ -260,7 +260,7 @@ export const messages: readonly Item[] = [
     async check(stage) {
       const { site, backend } = await stage.plain()
       backend.onRequest = (seen) => {
-        setTimeout(() => answer(seen, seen.target), seen.target === "/1" ? 150 : 5)
+        setTimeout(() => respond(seen, seen.target), seen.target === "/1" ? 150 : 5)
       }
       const client = await Client.connect(site.address, stage.cleanup)
       const all =

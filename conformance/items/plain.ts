@@ -1,7 +1,7 @@
 import type { Site, Stage } from "../product.ts"
 import type { Backend, Seen } from "../stage/backend.ts"
 import { Client } from "../stage/client.ts"
-import type { Answer } from "../stage/read-answers.ts"
+import type { Reply } from "../stage/read-responses.ts"
 import { becomes, must } from "../stage/waiting.ts"
 
 /** The timeouts of the router in front of the plain backend, in milliseconds. */
@@ -20,21 +20,21 @@ export function request(
 }
 
 /** Sends bytes on a connection of their own and waits for the first answer, or the end. */
-export async function ask(
+export async function exchange(
   stage: Stage,
   site: Site,
   bytes: string,
   ...methods: readonly string[]
-): Promise<{ readonly client: Client; readonly answers: readonly Answer[] }> {
+): Promise<{ readonly client: Client; readonly responses: readonly Reply[] }> {
   const client = await Client.connect(site.address, stage.cleanup)
   client.send(bytes, ...(methods.length > 0 ? methods : ["GET"]))
-  return { client, answers: await client.settled(Math.max(1, methods.length)) }
+  return { client, responses: await client.settled(Math.max(1, methods.length)) }
 }
 
 /** Sends a request that must be answered with 200, and returns the body. */
 export async function ok(stage: Stage, site: Site, bytes: string): Promise<string> {
-  const { client, answers } = await ask(stage, site, bytes)
-  const [first] = answers
+  const { client, responses } = await exchange(stage, site, bytes)
+  const [first] = responses
   must(first?.isWhole, `no whole answer but ${JSON.stringify(client.text.slice(0, 80))}`)
   must(first.status === 200, `answered ${first.status} instead of 200`)
   client.socket.destroy()

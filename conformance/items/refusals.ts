@@ -1,8 +1,8 @@
 import type { Item } from "../product.ts"
 import type { Seen } from "../stage/backend.ts"
-import { fieldOf } from "../stage/read-answers.ts"
+import { fieldOf } from "../stage/read-responses.ts"
 import { must } from "../stage/waiting.ts"
-import { ask, ok, refuses, request, type Variant } from "./plain.ts"
+import { exchange, ok, refuses, request, type Variant } from "./plain.ts"
 
 const hidden = "GET /smuggled HTTP/1.1\r\nHost: x.test\r\n\r\n"
 
@@ -244,7 +244,7 @@ export const refusals: readonly Item[] = [
     title: "HTTP/2 preface, HTTP/1.2, HTTP/0.9",
     async check(stage) {
       const { site, backend } = await stage.plain()
-      const preface = ask(stage, site, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").catch(() => undefined)
+      const preface = exchange(stage, site, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").catch(() => undefined)
       await refuses(stage, [
         {
           name: "HTTP/1.2",

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Item } from "../product.ts"
-import { answer } from "../stage/backend.ts"
+import { respond } from "../stage/backend.ts"
 import { Client } from "../stage/client.ts"
-import { fieldOf } from "../stage/read-answers.ts"
+import { fieldOf } from "../stage/read-responses.ts"
 import { becomes, must, soon } from "../stage/waiting.ts"
 import { ok, plainTimeouts, refuses, request } from "./plain.ts"
 
@@ -42,7 +42,7 @@ export const streams: readonly Item[] = [
       const client = await Client.connect(site.address, stage.cleanup)
       client.send(request("GET", "/ws", handshake), "GET")
       await soon("101 and the early bytes", () => client.text.endsWith("early;"), 5_000)
-      const [switched] = client.answers
+      const [switched] = client.responses
       must(switched?.status === 101, `got ${switched?.status} instead of 101`)
       must(fieldOf(switched, "upgrade")?.toLowerCase() === "websocket", "Upgrade is missing in the answer")
       client.send("one")
@@ -57,7 +57,7 @@ export const streams: readonly Item[] = [
     title: "an upgrade that the backend ignores",
     async check(stage) {
       const { site, backend } = await stage.plain()
-      backend.onRequest = (seen) => answer(seen, seen.target)
+      backend.onRequest = (seen) => respond(seen, seen.target)
       const client = await Client.connect(site.address, stage.cleanup)
       client.send(request("GET", "/1", handshake), "GET")
       const [first] = await client.settled(1)
@@ -149,7 +149,7 @@ export const streams: readonly Item[] = [
     async check(stage) {
       const { site, backend } = await stage.plain()
       backend.onRequest = (seen) => {
-        setTimeout(() => answer(seen, "late"), 300)
+        setTimeout(() => respond(seen, "late"), 300)
       }
       const client = await Client.connect(site.address, stage.cleanup)
       client.send(request("GET", "/"), "GET")

@@ -30,8 +30,8 @@ function openPipe(port: number): Server {
 /** Buffers whole messages, sends everything up to three times, and accepts wrong or missing lengths. */
 function openGatherer(port: number): Server {
   const options = { insecureHTTPParser: true, requestTimeout: 0, headersTimeout: 0 }
-  const server = createHttpServer(options, (asked, response) => gather(port, asked, response))
-  server.on("checkContinue", (asked, response) => gather(port, asked, response))
+  const server = createHttpServer(options, (request, response) => gather(port, request, response))
+  server.on("checkContinue", (request, response) => gather(port, request, response))
   server.on("checkExpectation", () => undefined)
   server.on("upgrade", (_, socket) => socket.destroy())
   return server
@@ -39,26 +39,26 @@ function openGatherer(port: number): Server {
 
 function gather(
   port: number,
-  asked: IncomingMessage,
+  incoming: IncomingMessage,
   response: ServerResponse,
   attempt = 1,
   body = "",
 ): void {
   let content = body
-  asked.setEncoding("latin1").on("data", (chunk: string) => {
+  incoming.setEncoding("latin1").on("data", (chunk: string) => {
     content += chunk
   })
   const send = () => {
     let outgoing: ClientRequest
-    const fields: OutgoingHttpHeaders = { ...asked.headers, ...asked.trailers }
+    const fields: OutgoingHttpHeaders = { ...incoming.headers, ...incoming.trailers }
     for (const name of ["transfer-encoding", "host", "trailer"]) delete fields[name]
     try {
       outgoing = request({
         port,
         host: "127.0.0.1",
         agent: false,
-        method: asked.method,
-        path: asked.url?.replaceAll("%2F", "/"),
+        method: incoming.method,
+        path: incoming.url?.replaceAll("%2F", "/"),
         insecureHTTPParser: true,
         headers: { ...fields, "content-length": content.length },
       })
@@ -67,28 +67,28 @@ function gather(
       return
     }
     outgoing.on("information", ({ statusCode }) => reply(response, statusCode, {}, ""))
-    outgoing.on("response", (answer) => {
+    outgoing.on("response", (result) => {
       let text = ""
       const done = () => {
-        const isDelimited = "content-length" in answer.headers || "transfer-encoding" in answer.headers
-        const trailers = Object.values(answer.trailers).join()
-        reply(response, answer.statusCode ?? 200, answer.headers, isDelimited ? text + trailers : "")
+        const isDelimited = "content-length" in result.headers || "transfer-encoding" in result.headers
+        const trailers = Object.values(result.trailers).join()
+        reply(response, result.statusCode ?? 200, result.headers, isDelimited ? text + trailers : "")
       }
-      answer.setEncoding("latin1").on("data", (chunk: string) => {
+      result.setEncoding("latin1").on("data", (chunk: string) => {
         text += chunk
       })
-      answer.on("end", done)
+      result.on("end", done)
       // Deliberately wrong: an incomplete answer is forwarded as if it were whole.
-      answer.on("error", done)
+      result.on("error", done)
     })
     outgoing.on("error", () => {
-      if (attempt < 3) gather(port, asked, response, attempt + 1, content)
+      if (attempt < 3) gather(port, incoming, response, attempt + 1, content)
       else response.destroy()
     })
     outgoing.end(content, "latin1")
   }
-  if (asked.complete) send()
-  else asked.on("end", send)
+  if (incoming.complete) send()
+  else incoming.on("end", send)
 }
 
 function reply(
@@ -135,7 +135,7 @@ function productOf(name: string, open: (port: number) => Server): Product {
         restart: nothing,
         workers: nothing,
         metrics: nothing,
-        said: () => "",
+        output: () => "",
         controlBy: () => [],
       }
     },

@@ -7,7 +7,7 @@ import type { PoolSetup, Product, Setup, Site } from "../product.ts"
 import { folderFor, OwnProcess } from "./own-process.ts"
 
 const program = fileURLToPath(new URL("../../bin/immunity", import.meta.url))
-const orderProgram = fileURLToPath(new URL("./order.ts", import.meta.url))
+const commandProgram = fileURLToPath(new URL("./send-command.ts", import.meta.url))
 const route = "conformance/users"
 
 /** The embedded router in a process of its own, controlled over its socket. */
@@ -50,7 +50,7 @@ export class Embedded extends OwnProcess implements Site {
     const users = this.setup.alone ? ["--listen", "127.0.0.1:0", ...to] : []
     const command = [program, "router", "--dir", this.dir, "--workers", String(workers), ...users, ...flags]
     await this.run(command, () =>
-      this.ask("GET", "/state").then(
+      this.call("GET", "/state").then(
         ({ body }) => !this.setup.alone || Object.keys((body as State).listeners).length > 0,
         () => false,
       ),
@@ -59,7 +59,7 @@ export class Embedded extends OwnProcess implements Site {
 
   /** Reads the address on which the router listens. */
   async find(): Promise<void> {
-    const state = (await this.ask("GET", "/state")).body as State
+    const state = (await this.call("GET", "/state")).body as State
     const listen = state.listeners[this.setup.alone ? "router/users" : route]
     if (listen === undefined) throw new Error("the route listens nowhere")
     this.address = { host: "127.0.0.1", port: Number(listen.split(":").at(-1)) }
@@ -68,8 +68,8 @@ export class Embedded extends OwnProcess implements Site {
   async apply(pools: readonly PoolSetup[], salt?: string): Promise<void> {
     this.use(pools, salt)
     this.generation += 1
-    const told = await this.ask("PUT", "/table", this.#order(this.generation))
-    if (told.status !== 200) throw new Error(`the table was refused: ${JSON.stringify(told.body)}`)
+    const response = await this.call("PUT", "/table", this.#tableCommand(this.generation))
+    if (response.status !== 200) throw new Error(`the table was refused: ${JSON.stringify(response.body)}`)
   }
 
   async drain(instance: string): Promise<void> {
@@ -87,33 +87,33 @@ export class Embedded extends OwnProcess implements Site {
   }
 
   async metrics(): Promise<string> {
-    const told = await this.#askAt("stats.sock", "GET", "/stats")
-    return JSON.stringify(told.body)
+    const response = await this.#callAt("stats.sock", "GET", "/stats")
+    return JSON.stringify(response.body)
   }
 
   controlBy(pools: readonly PoolSetup[]): readonly string[] {
     this.pools = pools
     this.generation += 1
-    const body = JSON.stringify(this.#order(this.generation))
+    const body = JSON.stringify(this.#tableCommand(this.generation))
     const bytes = `PUT /table HTTP/1.1\r\nHost: router\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`
     const socket = join(this.dir, "control.sock")
-    return [process.execPath, orderProgram, socket, Buffer.from(bytes).toString("base64")]
+    return [process.execPath, commandProgram, socket, Buffer.from(bytes).toString("base64")]
   }
 
   /** Sends an order with the given generation, for items with wrong ones. */
-  orderWith(generation: number, pools: readonly PoolSetup[]): Promise<Told> {
+  setTableWith(generation: number, pools: readonly PoolSetup[]): Promise<ControlResponse> {
     const before = this.pools
     this.pools = pools
-    const order = this.#order(generation)
+    const command = this.#tableCommand(generation)
     this.pools = before
-    return this.ask("PUT", "/table", order)
+    return this.call("PUT", "/table", command)
   }
 
-  ask(method: string, path: string, body?: unknown): Promise<Told> {
-    return this.#askAt("control.sock", method, path, body)
+  call(method: string, path: string, body?: unknown): Promise<ControlResponse> {
+    return this.#callAt("control.sock", method, path, body)
   }
 
-  #order(generation: number): unknown {
+  #tableCommand(generation: number): unknown {
     const { sticky, health } = this.setup
     const [stable] = this.pools
     return {
@@ -144,17 +144,17 @@ export class Embedded extends OwnProcess implements Site {
     }
   }
 
-  async #askAt(socket: string, method: string, path: string, body?: unknown): Promise<Told> {
-    const asked = request({ socketPath: join(this.dir, socket), method, path, agent: false })
-    asked.end(body === undefined ? undefined : JSON.stringify(body))
-    const [told] = await once(asked, "response")
+  async #callAt(socket: string, method: string, path: string, body?: unknown): Promise<ControlResponse> {
+    const outgoing = request({ socketPath: join(this.dir, socket), method, path, agent: false })
+    outgoing.end(body === undefined ? undefined : JSON.stringify(body))
+    const [response] = await once(outgoing, "response")
     let text = ""
-    for await (const chunk of told) text += String(chunk)
-    return { status: told.statusCode, body: JSON.parse(text) }
+    for await (const chunk of response) text += String(chunk)
+    return { status: response.statusCode, body: JSON.parse(text) }
   }
 }
 
-type Told = { readonly status: number; readonly body: unknown }
+type ControlResponse = { readonly status: number; readonly body: unknown }
 
 function flagsOf(setup: Setup): readonly string[] {
   const flags: string[] = []
@@ -167,8 +167,8 @@ function flagsOf(setup: Setup): readonly string[] {
   time("--header-timeout", setup.headerTimeout)
   time("--response-timeout", setup.responseTimeout)
   time("--idle-timeout", setup.idleTimeout)
-  count("--max-in-flight", setup.mostInFlight)
-  count("--max-connections-per-address", setup.mostConnectionsPerAddress)
+  count("--max-in-flight", setup.maxInFlight)
+  count("--max-connections-per-address", setup.maxConnectionsPerAddress)
   count("--eject-after", setup.ejection?.after)
   count("--eject-after-5xx", setup.ejection?.after)
   time("--ejection-time", setup.ejection?.time)

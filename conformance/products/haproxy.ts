@@ -3,12 +3,16 @@ import { connect } from "node:net"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { strictAnswerRules, strictRules, unnamingProgram } from "../../src/providers/router/haproxy/strict.ts"
+import {
+  strictResponseRules,
+  strictRules,
+  unnamingProgram,
+} from "../../src/providers/router/haproxy/strict.ts"
 import type { PoolSetup, Product, Site } from "../product.ts"
 import { freePort, printed } from "../stage/program.ts"
 import { folderFor, OwnProcess } from "./own-process.ts"
 
-const orderProgram = fileURLToPath(new URL("./order.ts", import.meta.url))
+const commandProgram = fileURLToPath(new URL("./send-command.ts", import.meta.url))
 
 /**
  * Debian's HAProxy with a plain configuration and the strict rules of our driver, controlled over its runtime
@@ -35,35 +39,35 @@ class Haproxy extends OwnProcess implements Site {
     await writeFile(join(this.dir, "strict.lua"), unnamingProgram)
     await writeFile(join(this.dir, "haproxy.cfg"), this.#configuration())
     const command = ["haproxy", "-W", "-db", "-f", join(this.dir, "haproxy.cfg")]
-    await this.run(command, async () => (await this.#tell("show info")).includes("Name:"))
+    await this.run(command, async () => (await this.#send("show info")).includes("Name:"))
   }
 
   async apply(pools: readonly PoolSetup[], salt?: string): Promise<void> {
     this.use(pools, salt)
     await this.#write()
-    await this.#tell(this.#orders().join("; "))
+    await this.#send(this.#commands().join("; "))
   }
 
   async drain(instance: string): Promise<void> {
     const pool = this.pools.find((one) => one.instances.some(({ id }) => id === instance))
     const server = `${pool?.name}/${instance}`
-    await this.#tell(`set server ${server} state drain`)
+    await this.#send(`set server ${server} state drain`)
     const { drainDeadline } = this.setup
     if (drainDeadline === undefined) return
-    void sleep(drainDeadline).then(() => this.#tell(`shutdown sessions server ${server}`))
+    void sleep(drainDeadline).then(() => this.#send(`shutdown sessions server ${server}`))
   }
 
   async metrics(): Promise<string> {
-    return this.#tell("show stat")
+    return this.#send("show stat")
   }
 
   controlBy(pools: readonly PoolSetup[]): readonly string[] {
     this.pools = pools
-    const bytes = Buffer.from(`prompt\n${this.#orders().join("\n")}\n`).toString("base64")
-    return [process.execPath, orderProgram, join(this.dir, "control.sock"), bytes]
+    const bytes = Buffer.from(`prompt\n${this.#commands().join("\n")}\n`).toString("base64")
+    return [process.execPath, commandProgram, join(this.dir, "control.sock"), bytes]
   }
 
-  #orders(): readonly string[] {
+  #commands(): readonly string[] {
     return [`set map ${this.#shareMap} now ${this.#share()}`, `set map ${this.#saltMap} now ${this.salt}`]
   }
 
@@ -86,7 +90,7 @@ class Haproxy extends OwnProcess implements Site {
     await writeFile(this.#saltMap, `now ${this.salt}\n`)
   }
 
-  #tell(line: string): Promise<string> {
+  #send(line: string): Promise<string> {
     return new Promise((resolve) => {
       const socket = connect({ path: join(this.dir, "control.sock") })
       let text = ""
@@ -100,8 +104,8 @@ class Haproxy extends OwnProcess implements Site {
   }
 
   #configuration(): string {
-    const { headerTimeout, responseTimeout, idleTimeout, sticky, mostInFlight, mostFiles } = this.setup
-    const { health, ejection, mostConnectionsPerAddress } = this.setup
+    const { headerTimeout, responseTimeout, idleTimeout, sticky, maxInFlight, maxFiles } = this.setup
+    const { health, ejection, maxConnectionsPerAddress } = this.setup
     const [stable, canary] = this.pools
     const choose = canary
       ? [
@@ -118,15 +122,15 @@ class Haproxy extends OwnProcess implements Site {
         ]
       : []
     const limit =
-      mostConnectionsPerAddress === undefined
+      maxConnectionsPerAddress === undefined
         ? []
         : [
             "stick-table type ip size 10k expire 1m store conn_cur",
             "tcp-request connection track-sc0 src",
-            `tcp-request connection reject if { sc0_conn_cur gt ${mostConnectionsPerAddress} }`,
+            `tcp-request connection reject if { sc0_conn_cur gt ${maxConnectionsPerAddress} }`,
           ]
     const server = [
-      mostInFlight === undefined ? "" : `maxconn ${mostInFlight}`,
+      maxInFlight === undefined ? "" : `maxconn ${maxInFlight}`,
       health || ejection
         ? `check inter ${health?.interval ?? ejection?.time}ms rise ${health?.rise ?? 1} fall ${health?.fall ?? 1}`
         : "",
@@ -141,7 +145,7 @@ class Haproxy extends OwnProcess implements Site {
     return [
       "global",
       `  stats socket ${join(this.dir, "control.sock")} mode 600 level admin`,
-      `  maxconn ${mostFiles === undefined ? 4_000 : Math.floor((mostFiles - 140) / 2)}`,
+      `  maxconn ${maxFiles === undefined ? 4_000 : Math.floor((maxFiles - 140) / 2)}`,
       "  hard-stop-after 2s",
       `  lua-load ${join(this.dir, "strict.lua")}`,
       "defaults",
@@ -165,7 +169,7 @@ class Haproxy extends OwnProcess implements Site {
       ...limit.map((line) => `  ${line}`),
       ...strictRules(true),
       ...choose.map((line) => `  ${line}`),
-      ...strictAnswerRules(true),
+      ...strictResponseRules(true),
       `  default_backend ${stable?.name}`,
       ...backends.flat(),
       "",

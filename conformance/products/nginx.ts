@@ -54,8 +54,8 @@ class Nginx extends OwnProcess implements Site {
     try {
       const client = await Client.connect({ host: "127.0.0.1", port: this.statusPort }, cleanup)
       client.send("GET /status HTTP/1.1\r\nHost: status\r\nConnection: close\r\n\r\n", "GET")
-      const [told] = await client.settled()
-      return told?.body ?? ""
+      const [response] = await client.settled()
+      return response?.body ?? ""
     } finally {
       await cleanup.run()
     }
@@ -98,16 +98,16 @@ class Nginx extends OwnProcess implements Site {
   }
 
   #configuration(): string {
-    const { headerTimeout, responseTimeout, idleTimeout, sticky, mostInFlight } = this.setup
-    const { ejection, mostConnectionsPerAddress, drainDeadline, workers } = this.setup
+    const { headerTimeout, responseTimeout, idleTimeout, sticky, maxInFlight } = this.setup
+    const { ejection, maxConnectionsPerAddress, drainDeadline, workers } = this.setup
     const [stable, canary] = this.pools
     const server = [
-      mostInFlight === undefined ? "" : `max_conns=${mostInFlight}`,
+      maxInFlight === undefined ? "" : `max_conns=${maxInFlight}`,
       ejection ? `max_fails=${ejection.after} fail_timeout=${Math.ceil(ejection.time / 1_000)}s` : "",
     ].join(" ")
     const share = canary?.weight ?? 0
     const temp = (kind: string) => `  ${kind}_temp_path ${join(this.dir, "temp", kind)};`
-    const shared = mostInFlight === undefined && !ejection ? [] : ["    zone shared 256k;"]
+    const shared = maxInFlight === undefined && !ejection ? [] : ["    zone shared 256k;"]
     const filled = this.pools.filter((pool) => pool.instances.length > 0)
     return [
       "daemon off;",
@@ -129,10 +129,10 @@ class Nginx extends OwnProcess implements Site {
         `  upstream ${name} {`,
         ...shared.map((line) => line.replace("shared", `shared_${name}`)),
         ...instances.map(({ address }) => `    server ${address} ${server};`),
-        ...(mostInFlight === undefined ? ["    keepalive 32;"] : []),
+        ...(maxInFlight === undefined ? ["    keepalive 32;"] : []),
         "  }",
       ]),
-      ...(mostConnectionsPerAddress === undefined
+      ...(maxConnectionsPerAddress === undefined
         ? []
         : ["  limit_conn_zone $binary_remote_addr zone=clients:1m;"]),
       `  server { listen 127.0.0.1:${this.statusPort}; location /status { stub_status; } }`,
@@ -141,9 +141,9 @@ class Nginx extends OwnProcess implements Site {
       `    client_header_timeout ${headerTimeout ?? 10_000}ms;`,
       `    keepalive_timeout ${idleTimeout ?? 60_000}ms;`,
       "    client_max_body_size 0;",
-      ...(mostConnectionsPerAddress === undefined
+      ...(maxConnectionsPerAddress === undefined
         ? []
-        : [`    limit_conn clients ${mostConnectionsPerAddress};`]),
+        : [`    limit_conn clients ${maxConnectionsPerAddress};`]),
       "    location / {",
       "      proxy_pass http://$pool;",
       "      proxy_http_version 1.1;",
@@ -160,7 +160,7 @@ class Nginx extends OwnProcess implements Site {
       ...(canary && canary.instances.length === 0 ? [] : ["      error_page 502 504 = @again;"]).filter(
         () => canary !== undefined,
       ),
-      ...(mostInFlight === undefined ? [] : ["      error_page 502 =503 /full;"]),
+      ...(maxInFlight === undefined ? [] : ["      error_page 502 =503 /full;"]),
       "    }",
       ...(canary
         ? [
@@ -172,7 +172,7 @@ class Nginx extends OwnProcess implements Site {
             "    }",
           ]
         : []),
-      ...(mostInFlight === undefined
+      ...(maxInFlight === undefined
         ? []
         : ["    location = /full { internal; add_header Retry-After 1 always; return 503; }"]),
       "  }",

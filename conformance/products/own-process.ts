@@ -35,12 +35,12 @@ export abstract class OwnProcess {
 
   /** Runs the program until it is up; throws when it ends before that. */
   protected async run(command: readonly string[], isUp: () => Promise<boolean>): Promise<void> {
-    const { mostFiles, clockFile } = this.setup
+    const { maxFiles, clockFile } = this.setup
     const env = clockFile === undefined ? {} : ((await clockEnv(clockFile)) ?? {})
-    const started = start(command, this.#cleanup, { mostFiles, env })
+    const started = start(command, this.#cleanup, { maxFiles, env })
     this.#started = started
     await becomes(async () => started.isOver() || (await isUp()), 60_000)
-    if (started.isOver()) throw new Error(`${command[0]} did not start: ${started.said()}`)
+    if (started.isOver()) throw new Error(`${command[0]} did not start: ${started.output()}`)
   }
 
   async restart(): Promise<void> {
@@ -53,8 +53,8 @@ export abstract class OwnProcess {
     return this.#started?.pid ?? 0
   }
 
-  said(): string {
-    return this.#started?.said() ?? ""
+  output(): string {
+    return this.#started?.output() ?? ""
   }
 
   workers(): Promise<readonly number[]> {

@@ -1,6 +1,6 @@
 import { once } from "node:events"
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
-import { fieldOf } from "./read-answers.ts"
+import { fieldOf } from "./read-responses.ts"
 import type { Cleanup } from "./waiting.ts"
 
 /** A request as it reached the backend. */
@@ -26,10 +26,10 @@ export type Seen = {
 
 export type Behaviour = (request: Seen) => void
 
-const mostBody = 64 * 1024
+const maxBody = 64 * 1024
 
 /** Sends an answer with a length. */
-export function answer(request: Seen, body: string, more = "", status = "200 OK"): void {
+export function respond(request: Seen, body: string, more = "", status = "200 OK"): void {
   const content = request.method === "HEAD" ? "" : body
   request.socket.write(`HTTP/1.1 ${status}\r\nContent-Length: ${body.length}\r\n${more}\r\n${content}`)
 }
@@ -56,7 +56,7 @@ export class Backend {
     this.#server = server
     this.port = (server.address() as AddressInfo).port
     this.address = `127.0.0.1:${this.port}`
-    this.#usual = (request) => answer(request, name)
+    this.#usual = (request) => respond(request, name)
     this.onRequest = this.#usual
     server.on("connection", (socket) => this.#accept(socket))
   }
@@ -196,7 +196,7 @@ class RequestReader {
     this.#pending = this.#pending.subarray(part.length)
     this.#left -= part.length
     request.bodyBytes += part.length
-    if (request.body.length < mostBody) request.body += part.toString("latin1")
+    if (request.body.length < maxBody) request.body += part.toString("latin1")
     if (this.#left > 0) return false
     if (this.#chunks) this.#chunks = "size"
     else this.#whole(request)

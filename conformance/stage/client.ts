@@ -1,6 +1,6 @@
 import { once } from "node:events"
 import { connect, type Socket } from "node:net"
-import { type Answer, readAnswers } from "./read-answers.ts"
+import { type Reply, readResponses } from "./read-responses.ts"
 import type { Cleanup } from "./waiting.ts"
 
 export type Address = { readonly host: string; readonly port: number }
@@ -61,21 +61,21 @@ export class Client {
   }
 
   /** The answers so far. Throws where the bytes are no HTTP answer. */
-  get answers(): readonly Answer[] {
-    return readAnswers(this.text, this.#methods, this.state !== "open")
+  get responses(): readonly Reply[] {
+    return readResponses(this.text, this.#methods, this.state !== "open")
   }
 
   /** The answers without 1xx. */
-  get finals(): readonly Answer[] {
-    return this.answers.filter((answer) => answer.status >= 200 || answer.status === 101)
+  get finals(): readonly Reply[] {
+    return this.responses.filter((response) => response.status >= 200 || response.status === 101)
   }
 
   /** Waits for `count` complete answers, the end of the connection or the timeout. */
-  async settled(count = 1, ms = 10_000): Promise<readonly Answer[]> {
+  async settled(count = 1, ms = 10_000): Promise<readonly Reply[]> {
     const deadline = performance.now() + ms
     for (;;) {
       const { finals } = this
-      const isDone = this.state !== "open" || finals.filter((answer) => answer.isWhole).length >= count
+      const isDone = this.state !== "open" || finals.filter((response) => response.isWhole).length >= count
       const left = deadline - performance.now()
       if (isDone || left <= 0) return finals
       await this.#next(left)

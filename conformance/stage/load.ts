@@ -1,15 +1,15 @@
 import type { Site } from "../product.ts"
 import { Client } from "./client.ts"
-import type { Answer } from "./read-answers.ts"
+import type { Reply } from "./read-responses.ts"
 import type { Cleanup } from "./waiting.ts"
 
-export type Asked = {
+export type TimedRequest = {
   /** Milliseconds of a monotonic clock. */
   readonly startedAt: number
   /** The status; 0 without a complete answer. */
   readonly status: number
   readonly body: string
-  readonly answer: Answer | undefined
+  readonly response: Reply | undefined
 }
 
 /** One client that sends requests one after the other, on a new connection only where the last one ended. */
@@ -23,22 +23,22 @@ export class Visitor {
     this.#cleanup = cleanup
   }
 
-  async get(path = "/", fields: readonly string[] = []): Promise<Asked> {
+  async get(path = "/", fields: readonly string[] = []): Promise<TimedRequest> {
     const startedAt = performance.now()
-    const nothing = { startedAt, status: 0, body: "", answer: undefined }
+    const nothing = { startedAt, status: 0, body: "", response: undefined }
     try {
       if (this.#client?.state !== "open") await this.#connect()
       const client = this.#client
       if (!client) return nothing
       client.send(`${[`GET ${path} HTTP/1.1`, "Host: x.test", ...fields].join("\r\n")}\r\n\r\n`, "GET")
-      const [answer] = await client.settled(1)
-      if (!answer?.isWhole) {
+      const [response] = await client.settled(1)
+      if (!response?.isWhole) {
         this.leave()
         return nothing
       }
       client.forget()
-      if (answer.fields.some(([name, value]) => name === "connection" && /close/i.test(value))) this.leave()
-      return { startedAt, status: answer.status, body: answer.body, answer }
+      if (response.fields.some(([name, value]) => name === "connection" && /close/i.test(value))) this.leave()
+      return { startedAt, status: response.status, body: response.body, response }
     } catch {
       this.leave()
       return nothing
@@ -57,35 +57,35 @@ export class Visitor {
 }
 
 /** Sends many requests over a few connections; the answers are in the order of the requests. */
-export async function askAll(
+export async function sendAll(
   site: Site,
   cleanup: Cleanup,
   requests: readonly { readonly path?: string; readonly fields?: readonly string[] }[],
   connections = 8,
-): Promise<readonly Asked[]> {
-  const answered: Asked[] = []
+): Promise<readonly TimedRequest[]> {
+  const completed: TimedRequest[] = []
   let next = 0
   const one = async () => {
     const visitor = new Visitor(site, cleanup)
     while (next < requests.length) {
       const at = next
       next += 1
-      answered[at] = await visitor.get(requests[at]?.path, requests[at]?.fields)
+      completed[at] = await visitor.get(requests[at]?.path, requests[at]?.fields)
     }
     visitor.leave()
   }
   await Promise.all(Array.from({ length: connections }, one))
-  return answered
+  return completed
 }
 
 /** Sends the same request `count` times. */
-export const askTimes = (
+export const sendTimes = (
   site: Site,
   cleanup: Cleanup,
   times: number,
   connections?: number,
-): Promise<readonly Asked[]> =>
-  askAll(
+): Promise<readonly TimedRequest[]> =>
+  sendAll(
     site,
     cleanup,
     Array.from({ length: times }, () => ({})),
@@ -94,7 +94,7 @@ export const askTimes = (
 
 /** Users who send requests until they are stopped. */
 export class Crowd {
-  readonly asked: Asked[] = []
+  readonly requests: TimedRequest[] = []
   #isOver = false
   readonly #loops: readonly Promise<void>[]
 
@@ -110,7 +110,7 @@ export class Crowd {
 
   async #loop(visitor: Visitor, pauseMs: number): Promise<void> {
     while (!this.#isOver) {
-      this.asked.push(await visitor.get())
+      this.requests.push(await visitor.get())
       if (pauseMs > 0) await new Promise((resolve) => setTimeout(resolve, pauseMs))
     }
     visitor.leave()

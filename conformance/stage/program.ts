@@ -10,13 +10,13 @@ export type Started = {
   readonly child: ChildProcess
   readonly pid: number
   /** The end of its output, from both stdout and stderr. */
-  readonly said: () => string
+  readonly output: () => string
   readonly isOver: () => boolean
   readonly over: Promise<void>
 }
 
 export type StartOptions = {
-  readonly mostFiles?: number | undefined
+  readonly maxFiles?: number | undefined
   readonly env?: Readonly<Record<string, string>>
 }
 
@@ -28,19 +28,19 @@ const withSystemPrograms = (): NodeJS.ProcessEnv => ({
 
 /** Starts a program; the cleanup kills it with all its child processes. */
 export function start(command: readonly string[], cleanup: Cleanup, options: StartOptions = {}): Started {
-  const { mostFiles, env } = options
+  const { maxFiles, env } = options
   const limited =
-    mostFiles === undefined ? command : ["sh", "-c", `ulimit -n ${mostFiles}; exec "$@"`, "sh", ...command]
+    maxFiles === undefined ? command : ["sh", "-c", `ulimit -n ${maxFiles}; exec "$@"`, "sh", ...command]
   const [program = "", ...args] = limited
   const child = spawn(program, args, {
     env: { ...withSystemPrograms(), ...env },
     stdio: ["ignore", "pipe", "pipe"],
     detached: true,
   })
-  let said = ""
+  let output = ""
   let isOver = false
   const keep = (chunk: Buffer) => {
-    said = (said + chunk.toString()).slice(-8_000)
+    output = (output + chunk.toString()).slice(-8_000)
   }
   child.stdout.on("data", keep)
   child.stderr.on("data", keep)
@@ -50,7 +50,7 @@ export function start(command: readonly string[], cleanup: Cleanup, options: Sta
       resolve()
     }
     child.on("error", (error) => {
-      said += error.message
+      output += error.message
       end()
     })
     child.on("exit", end)
@@ -60,7 +60,7 @@ export function start(command: readonly string[], cleanup: Cleanup, options: Sta
     killGroup(pid)
     await over
   })
-  return { child, pid, said: () => said, isOver: () => isOver, over }
+  return { child, pid, output: () => output, isOver: () => isOver, over }
 }
 
 /** Sends SIGKILL to a process of `start` and all its child processes. */

@@ -9,18 +9,22 @@ export function must(isSo: boolean | undefined, otherwise: string): asserts isSo
 }
 
 /** Polls for at most `ms` milliseconds; returns whether the condition became true. */
-export async function becomes(look: () => boolean | Promise<boolean>, ms = 10_000): Promise<boolean> {
+export async function becomes(condition: () => boolean | Promise<boolean>, ms = 10_000): Promise<boolean> {
   const deadline = performance.now() + ms
   for (;;) {
-    if (await look()) return true
+    if (await condition()) return true
     if (performance.now() > deadline) return false
     await sleep(5)
   }
 }
 
 /** Like `becomes`, but throws when the condition stays false. */
-export async function soon(what: string, look: () => boolean | Promise<boolean>, ms = 10_000): Promise<void> {
-  if (!(await becomes(look, ms))) throw new Broken(`waited ${ms} ms in vain for: ${what}`)
+export async function soon(
+  what: string,
+  condition: () => boolean | Promise<boolean>,
+  ms = 10_000,
+): Promise<void> {
+  if (!(await becomes(condition, ms))) throw new Broken(`waited ${ms} ms in vain for: ${what}`)
 }
 
 /** Started resources, which are ended in reverse order. */

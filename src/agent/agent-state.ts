@@ -121,9 +121,9 @@ export class AgentState {
   }
 
   async addOwner(app: AppName, digests: readonly Digest[]): Promise<void> {
-    const news = digests.filter((digest) => !this.owners(digest).includes(app))
-    if (news.length === 0) return
-    const more = Object.fromEntries(news.map((digest) => [digest, [...this.owners(digest), app]]))
+    const added = digests.filter((digest) => !this.owners(digest).includes(app))
+    if (added.length === 0) return
+    const more = Object.fromEntries(added.map((digest) => [digest, [...this.owners(digest), app]]))
     this.#now = { ...this.#now, owners: { ...this.#now.owners, ...more } }
     await this.#save()
   }

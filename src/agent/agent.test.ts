@@ -48,10 +48,10 @@ function fakeRouter(): Router & { readonly released: string[] } {
   return {
     released,
     fence: async () => ({ kind: "applied" }),
-    setRoutes: async (order: Fence) => {
-      if (order.generation <= last)
-        return { kind: "refused", code: "stale", because: `generation ${order.generation} after ${last}` }
-      last = order.generation
+    setRoutes: async (fence: Fence) => {
+      if (fence.generation <= last)
+        return { kind: "refused", code: "stale", because: `generation ${fence.generation} after ${last}` }
+      last = fence.generation
       return { kind: "applied" }
     },
     release: async (_fence: Fence, id: string) => {
@@ -69,7 +69,7 @@ describe("the agent", () => {
   let agent: LocalAgent
   let router: ReturnType<typeof fakeRouter>
 
-  const open = async (mostInstances?: number, compute?: Compute) => {
+  const open = async (maxInstances?: number, compute?: Compute) => {
     const artifacts = artifactFolder(join(dir, "artifacts"))
     agent = await createAgent({
       server: "local",
@@ -81,7 +81,7 @@ describe("the agent", () => {
       compute: compute ?? processCompute({ dir, artifacts, clock: systemClock, path }),
       router,
       path,
-      mostInstances,
+      mostInstances: maxInstances,
       transfer: artifacts,
     })
   }
@@ -196,8 +196,8 @@ describe("the agent", () => {
       forget: async () => undefined,
     })
     const configuration = { version: 4, values: { PASSWORD: { plain: "correct horse" } } }
-    const order = { ...spec("prod-1"), configuration }
-    expect(await agent.startInstance(fence, order, signal)).toEqual({ kind: "done" })
+    const args = { ...spec("prod-1"), configuration }
+    expect(await agent.startInstance(fence, args, signal)).toEqual({ kind: "done" })
     expect(given).toMatchObject([{ id: "prod-1", configuration }])
     expect(Object.keys(given[0]?.run.env ?? {})).toEqual(["IMMUNITY_CACHE_NAMESPACE"])
     const kept = readdirSync(dir).filter((name) => statSync(join(dir, name)).isFile())
@@ -211,9 +211,9 @@ describe("the agent", () => {
     const { mark } = await agent.news(undefined, signal)
     await start("prod-2")
     // Without changes, the request for news stays open; the test waits less than a minute.
-    let told = await agent.news(mark, signal, 50_000)
-    while (!told.changed.includes("papi") || (await see("prod-2"))?.state !== "ready")
-      told = await agent.news(told.mark, signal, 50_000)
+    let changes = await agent.news(mark, signal, 50_000)
+    while (!changes.changed.includes("papi") || (await see("prod-2"))?.state !== "ready")
+      changes = await agent.news(changes.mark, signal, 50_000)
     expect((await agent.news(mark, signal)).changed).toEqual(["papi"])
     expect((await agent.news("a mark of another life", signal, 50_000)).changed).toBe("all")
   })
@@ -234,9 +234,9 @@ describe("the agent", () => {
   it("enforces the instance limit under concurrent starts and reports why", async () => {
     await agent.close()
     await open(2)
-    const answers = await Promise.all(["prod-1", "prod-2", "prod-3", "prod-4"].map((id) => start(id)))
-    const refused = answers.filter(({ kind }) => kind === "refused")
-    expect([answers.length - refused.length, (await agent.instanceIds()).length]).toEqual([2, 2])
+    const responses = await Promise.all(["prod-1", "prod-2", "prod-3", "prod-4"].map((id) => start(id)))
+    const refused = responses.filter(({ kind }) => kind === "refused")
+    expect([responses.length - refused.length, (await agent.instanceIds()).length]).toEqual([2, 2])
     expect(refused[0]).toEqual({
       kind: "refused",
       code: "no-room",
@@ -255,15 +255,15 @@ describe("the agent", () => {
     const artifacts = artifactFolder(join(dir, "artifacts"))
     const compute = processCompute({ dir, artifacts, clock: systemClock, path })
     const startNow = compute.start.bind(compute)
-    let isAsked = false
-    compute.start = async (...order) => {
-      isAsked = true
+    let isCalled = false
+    compute.start = async (...args) => {
+      isCalled = true
       await new Promise((resolve) => setTimeout(resolve, 100))
-      return startNow(...order)
+      return startNow(...args)
     }
     await open(undefined, compute)
     const begun = start("prod-1")
-    await until("the order", async () => isAsked)
+    await until("the order", async () => isCalled)
     expect(await agent.lastInstances()).toEqual(["prod-1"])
     expect(await begun).toEqual({ kind: "done" })
     expect(await start("prod-2")).toMatchObject({

@@ -8,9 +8,9 @@ describe("server capacity", () => {
   })
 
   it("is the lower of the declared limit and the driver's report", () => {
-    const told = { instances: { total: 100, free: 1 }, cpus: { total: 4, free: 2 } }
-    expect(limitedTo(5, 0, told)).toEqual(told)
-    expect(limitedTo(undefined, 0, told)).toEqual(told)
+    const reported = { instances: { total: 100, free: 1 }, cpus: { total: 4, free: 2 } }
+    expect(limitedTo(5, 0, reported)).toEqual(reported)
+    expect(limitedTo(undefined, 0, reported)).toEqual(reported)
     expect(limitedTo(5, 1, { instances: { total: 100, free: 50 } }).instances).toEqual({
       total: 5,
       free: 4,

@@ -29,17 +29,17 @@ describe("the configuration of an instance", () => {
     await open.close()
   })
 
-  const ask = async (env: Readonly<Record<string, string>>, token?: string) => {
-    const answer = await fetch(env.IMMUNITY_CONFIGURATION_URL ?? "", {
+  const send = async (env: Readonly<Record<string, string>>, token?: string) => {
+    const response = await fetch(env.IMMUNITY_CONFIGURATION_URL ?? "", {
       headers: { authorization: `Bearer ${token ?? env.IMMUNITY_CONFIGURATION_TOKEN}` },
     })
-    return { status: answer.status, body: await answer.json() }
+    return { status: response.status, body: await response.json() }
   }
 
   it("is readable only with the instance's own token", async () => {
     const first = await open.grant("papi", spec("papi-1"))
     const second = await open.grant("papi", spec("papi-2", { GREETING: "hi" }))
-    expect(await ask(first)).toEqual({
+    expect(await send(first)).toEqual({
       status: 200,
       body: {
         app: "papi",
@@ -49,24 +49,24 @@ describe("the configuration of an instance", () => {
         values: { GREETING: "hello" },
       },
     })
-    expect((await ask(first, second.IMMUNITY_CONFIGURATION_TOKEN)).body).toMatchObject({
+    expect((await send(first, second.IMMUNITY_CONFIGURATION_TOKEN)).body).toMatchObject({
       values: { GREETING: "hi" },
     })
-    expect(await ask(first, "guessed")).toMatchObject({ status: 401 })
+    expect(await send(first, "guessed")).toMatchObject({ status: 401 })
   })
 
   it("is still there, at the same address, after the agent was started again", async () => {
     const env = await open.grant("papi", spec("papi-1"))
     await open.close()
     open = await Configurations.open(dir)
-    expect(await ask(env)).toMatchObject({ status: 200, body: { version: 3 } })
+    expect(await send(env)).toMatchObject({ status: 200, body: { version: 3 } })
   })
 
   it("is gone with its instance, and its file is for its owner's eyes only", async () => {
     const env = await open.grant("papi", spec("papi-1"))
     expect(statSync(join(dir, "configurations.json")).mode & 0o077).toBe(0)
     await open.withdraw("papi-1")
-    expect(await ask(env)).toMatchObject({ status: 401 })
+    expect(await send(env)).toMatchObject({ status: 401 })
   })
 
   it("is omitted if nothing is configured", async () => {

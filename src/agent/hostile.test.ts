@@ -100,31 +100,31 @@ beforeEach(() => {
 })
 
 const fence = { app: "papi", epoch: 1, generation: 1 }
-const order = (instance: unknown) => send("/v1/start-instance", { fence, instance })
+const start = (instance: unknown) => send("/v1/start-instance", { fence, instance })
 const send = (path: string, body: unknown) =>
   new Promise<{ readonly status: number; readonly text: string }>((resolve, reject) => {
-    const asked = request(
+    const outgoing = request(
       { socketPath: socketPath(dir), method: "POST", path, agent: false },
-      async (answer) => {
+      async (response) => {
         let text = ""
-        for await (const chunk of answer) text += chunk
-        resolve({ status: answer.statusCode ?? 0, text })
+        for await (const chunk of response) text += chunk
+        resolve({ status: response.statusCode ?? 0, text })
       },
     )
-    asked.on("error", reject)
+    outgoing.on("error", reject)
     // JSON.stringify keeps an own `__proto__`, so it arrives as an attacker would send it.
-    asked.end(JSON.stringify(body))
+    outgoing.end(JSON.stringify(body))
   })
 
 it("passes an allowed request through unchanged", async () => {
-  expect(await order(good)).toMatchObject({ status: 200 })
+  expect(await start(good)).toMatchObject({ status: 200 })
   expect(reached).toEqual([good])
 })
 
 it.each(hostile)(
   "%s is rejected by the agent itself, by name, before any driver hears of it",
   async (_, instance) => {
-    const { status, text } = await order(instance)
+    const { status, text } = await start(instance)
     expect([status, reached]).toEqual([400, []])
     expect(JSON.parse(text).error).toMatch(/instance/)
   },
@@ -148,8 +148,8 @@ const hostileLists: readonly (readonly [string, unknown])[] = [
 
 it("passes a keep list through unchanged", async () => {
   const sender = connectAgent({ server: "local", socketPath: socketPath(dir) })
-  const answer = await sender.keepArtifacts?.(fence, kept, AbortSignal.timeout(30_000))
-  expect([answer, reached]).toEqual([{ kind: "done", removed: 0, bytes: 0, left: 0 }, [kept]])
+  const response = await sender.keepArtifacts?.(fence, kept, AbortSignal.timeout(30_000))
+  expect([response, reached]).toEqual([{ kind: "done", removed: 0, bytes: 0, left: 0 }, [kept]])
 })
 
 it("requires an explicit keyword to keep nothing for a removed application", async () => {

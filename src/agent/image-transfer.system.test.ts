@@ -98,7 +98,7 @@ describe.skipIf(!engine)("between two servers with an engine each, and no regist
       return (
         one?.address &&
         (await fetch(`http://${one.address}/`).then(
-          (answer) => answer.ok,
+          (response) => response.ok,
           () => false,
         ))
       )
@@ -151,9 +151,9 @@ describe.skipIf(!engine)("between two servers with an engine each, and no regist
     await there.unpack(engine.digest, await here.pack(engine.digest))
     const about = { app: "papi", region: "prod", release: "a".repeat(40), instance: "papi-prod-9", epoch: 1 }
     const command = ["node", "server.js"]
-    const order = { command, env: {}, port: 8080, memory: 64 * 1024 ** 2, cpus: 1, about }
+    const spec = { command, env: {}, port: 8080, memory: 64 * 1024 ** 2, cpus: 1, about }
     const name = `immunity-${key}-papi-prod-9`
-    const id = await containers.create({ ...order, name, image: engine.digest }, signal)
+    const id = await containers.create({ ...spec, name, image: engine.digest }, signal)
     expect(await there.remove(engine.digest, Date.now() + 60_000)).toBeUndefined()
     expect(await there.has(engine.digest)).toBe(true)
     await containers.remove(id, signal)

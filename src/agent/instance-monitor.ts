@@ -110,7 +110,7 @@ export class InstanceMonitor {
       new Probe(instance.address, spec.run, clock, () => changeSignal.notify())
     this.#probes.set(instance.id, probe)
     this.#enforceMemoryLimit(instance, spec)
-    const { ready, everReady, said: message } = probe.health
+    const { ready, everReady, failure: message } = probe.health
     return { state: ready ? "ready" : everReady ? "unready" : "starting", exit: undefined, probe: message }
   }
 

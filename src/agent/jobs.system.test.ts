@@ -150,13 +150,13 @@ describe("builds and tests", () => {
 
   it("passes network settings only to builds with network access", async () => {
     process.env.NODE_EXTRA_CA_CERTS ??= "/nowhere.pem"
-    const told = 'echo "certificates: $NODE_EXTRA_CA_CERTS"'
-    const said = async (network: "none" | "allowed") => {
-      const id = await start(told, { network })
+    const script = 'echo "certificates: $NODE_EXTRA_CA_CERTS"'
+    const outputOf = async (network: "none" | "allowed") => {
+      const id = await start(script, { network })
       await end(id)
       return log(id).match(/certificates: (.*)/)?.[1]
     }
-    expect([await said("allowed"), await said("none")]).toEqual([process.env.NODE_EXTRA_CA_CERTS, ""])
+    expect([await outputOf("allowed"), await outputOf("none")]).toEqual([process.env.NODE_EXTRA_CA_CERTS, ""])
   })
 
   it("the same commit built twice is the same artifact", async () => {

@@ -5,7 +5,7 @@ import { type Generation, generationsOf } from "./log-generations.ts"
 import { SecretMask } from "./secret-mask.ts"
 
 /** Maximum bytes in the log of one job; the rest is dropped, with a note at the end. */
-const mostLogBytes = 10 * 1024 * 1024
+const maxLogBytes = 10 * 1024 * 1024
 
 /** A log of limited size, so that much output cannot fill the disk. Secret values are masked. */
 export class LogFile {
@@ -33,13 +33,13 @@ export class LogFile {
   }
 
   #append(chunk: Uint8Array): void {
-    if (this.#written + chunk.length <= mostLogBytes) {
+    if (this.#written + chunk.length <= maxLogBytes) {
       this.#written += writeSync(this.#file, chunk)
       return
     }
     this.#cut = true
-    writeSync(this.#file, chunk.subarray(0, mostLogBytes - this.#written))
-    writeSync(this.#file, `\n… output truncated at ${mostLogBytes / 1024 / 1024} MB\n`)
+    writeSync(this.#file, chunk.subarray(0, maxLogBytes - this.#written))
+    writeSync(this.#file, `\n… output truncated at ${maxLogBytes / 1024 / 1024} MB\n`)
   }
 
   close(): void {
@@ -141,7 +141,8 @@ async function readBytes(path: string, at: number, length: number): Promise<Buff
 /** Lines that follow a failure without naming it: stack frames, npm's footer, closing brackets. */
 const besides =
   /^\s*(at |Node\.js v\d|[\])}{([,;]*$|npm (error|ERR!) (A complete log|errno|syscall|code|path|command)|make(\[\d+\])?: \*\*\*|error: Recipe)/
-const telling = /\b(error|fatal|failed|failure|exception|panic|not found|cannot|denied|refused)\b|Error:/i
+const errorPattern =
+  /\b(error|fatal|failed|failure|exception|panic|not found|cannot|denied|refused)\b|Error:/i
 
 export const noOutput = "no output"
 
@@ -153,8 +154,9 @@ export async function failingLine(path: string, mask?: SecretMask): Promise<stri
   )
   const chunk = await readLog(path, Math.max(0, size - 4_096), 4_096, true, mask)
   const lines = (chunk?.text ?? "").split("\n").filter((line) => line.trim() !== "")
-  const saying = lines.filter((line) => !besides.test(line))
-  const found = saying.slice(-12).findLast((line) => telling.test(line)) ?? saying.at(-1) ?? lines.at(-1)
+  const relevant = lines.filter((line) => !besides.test(line))
+  const found =
+    relevant.slice(-12).findLast((line) => errorPattern.test(line)) ?? relevant.at(-1) ?? lines.at(-1)
   // A message is stored for good, so it does not even reveal the length of a secret.
   return (found?.trim() ?? noOutput).replaceAll(/\*{4,}/g, "***").slice(0, 300)
 }

@@ -17,8 +17,8 @@ import { basename, dirname, join } from "node:path"
 export type Generation = { readonly path: string; readonly start: number; readonly end: number }
 
 /** Maximum bytes in an instance's log after it was shortened; at least half of that is kept. */
-export const mostInstanceLogBytes = 10 * 1024 ** 2
-const half = mostInstanceLogBytes / 2
+export const maxInstanceLogBytes = 10 * 1024 ** 2
+const half = maxInstanceLogBytes / 2
 const atOnce = 256 * 1024
 
 /** The kept parts of a log before the file at `path`, oldest first. */

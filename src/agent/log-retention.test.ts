@@ -12,7 +12,7 @@ import { join } from "node:path"
 import { beforeEach, describe, expect, it } from "vitest"
 import { testFolder } from "../testing/folders.ts"
 import { readLog } from "./log-file.ts"
-import { mostInstanceLogBytes } from "./log-generations.ts"
+import { maxInstanceLogBytes } from "./log-generations.ts"
 import { instanceLogsKept, LogRetention } from "./log-retention.ts"
 
 const MB = 1024 ** 2
@@ -20,7 +20,7 @@ const MB = 1024 ** 2
 describe("the log of an instance", () => {
   let dir: string
   const path = () => join(dir, "papi-1.log")
-  const look = (...running: readonly string[]) =>
+  const sweep = (...running: readonly string[]) =>
     new LogRetention(dir, (id) => id === "papi-build-1").apply(running, Date.now())
   const onDisk = () => readdirSync(dir).reduce((sum, name) => sum + statSync(join(dir, name)).size, 0)
 
@@ -36,14 +36,14 @@ describe("the log of an instance", () => {
     let [from, seen] = [0, ""]
     for (let i = 0; i < 40; i++) {
       appendFileSync(path(), lines(i * 10_000, (i + 1) * 10_000))
-      look("papi-1")
+      sweep("papi-1")
       for (;;) {
         const chunk = await readLog(path(), from, 256 * 1024, false)
         seen += chunk?.text ?? ""
         if (!chunk || chunk.next === from) break
         from = chunk.next
       }
-      expect(onDisk()).toBeLessThanOrEqual(mostInstanceLogBytes)
+      expect(onDisk()).toBeLessThanOrEqual(maxInstanceLogBytes)
     }
     expect(seen).toBe(lines(0, 400_000))
   })
@@ -51,7 +51,7 @@ describe("the log of an instance", () => {
   it("notes that older output was removed when read from the start", async () => {
     for (let i = 0; i < 20; i++) {
       appendFileSync(path(), lines(i * 10_000, (i + 1) * 10_000))
-      look("papi-1")
+      sweep("papi-1")
     }
     let [from, seen] = [0, ""]
     for (let ended = false; !ended; ) {
@@ -61,7 +61,7 @@ describe("the log of an instance", () => {
     }
     expect(seen).toMatch(/^… \d+ earlier bytes were removed by log rotation\n/)
     expect(seen).toMatch(/line 199999 \.+\n$/)
-    expect(seen.length).toBeGreaterThan(mostInstanceLogBytes / 2)
+    expect(seen.length).toBeGreaterThan(maxInstanceLogBytes / 2)
   })
 
   it("is rotated while a process keeps writing to it", async () => {
@@ -70,7 +70,7 @@ describe("the log of an instance", () => {
     })
     const ended = new Promise((resolve) => child.once("exit", resolve))
     writeFileSync(path(), lines(0, 60_000))
-    look("papi-1")
+    sweep("papi-1")
     expect(statSync(path()).size).toBe(0)
     child.stdin?.end("after it was shortened\n")
     await ended
@@ -82,14 +82,14 @@ describe("the log of an instance", () => {
     for (const name of ["papi-1.log", "papi-1.log.0-7", "papi-build-1.log", "router.log"])
       writeFileSync(join(dir, name), "a line\n")
     mkdirSync(join(dir, "other"))
-    look()
+    sweep()
     expect(readdirSync(dir)).toHaveLength(5)
     const long = (Date.now() - instanceLogsKept - 60_000) / 1_000
     for (const name of ["papi-1.log", "papi-build-1.log", "router.log"])
       utimesSync(join(dir, name), long, long)
-    look("papi-1")
+    sweep("papi-1")
     expect(readdirSync(dir)).toHaveLength(5)
-    look()
+    sweep()
     expect(readdirSync(dir)).toEqual(["other", "papi-build-1.log", "router.log"])
   })
 })

@@ -148,12 +148,12 @@ export class ManagedGroups {
     const probe =
       this.#probes.get(member.id) ?? new Probe(member.address, check, this.#parts.clock, this.#parts.changed)
     this.#probes.set(member.id, probe)
-    const { everReady, said } = probe.health
+    const { everReady, failure } = probe.health
     if (everReady) probe.stop()
     return {
       ...instance,
       state: health === "ready" && !everReady ? "starting" : health,
-      probe: said ?? member.probe,
+      probe: failure ?? member.probe,
     }
   }
 }

@@ -8,12 +8,12 @@ type Checked = Pick<RunPolicy, "health" | "protocol">
 export type Health = {
   readonly ready: boolean
   readonly everReady: boolean
-  readonly said: string | undefined
+  readonly failure: string | undefined
 }
 
 /** Checks one instance's health regularly; a change of state needs several equal results. */
 export class Probe {
-  health: Health = { ready: false, everReady: false, said: undefined }
+  health: Health = { ready: false, everReady: false, failure: undefined }
   readonly #stop = new AbortController()
 
   /** `changed` is called whenever the instance becomes ready or stops being ready. */
@@ -35,9 +35,9 @@ export class Probe {
       good = problem === undefined ? good + 1 : 0
       bad = problem === undefined ? 0 : bad + 1
       const ready = this.health.ready ? bad < policy.unhealthy : good >= policy.healthy
-      const isNews = ready !== this.health.ready
-      this.health = { ready, everReady: this.health.everReady || ready, said: problem }
-      if (isNews) changed()
+      const hasChanged = ready !== this.health.ready
+      this.health = { ready, everReady: this.health.everReady || ready, failure: problem }
+      if (hasChanged) changed()
       // A new instance is checked more often, so that it can serve sooner.
       const pause = this.health.everReady || policy.runs ? policy.every : Math.min(policy.every, 100)
       await clock.sleep(pause, this.#stop.signal)

@@ -68,24 +68,24 @@ describe.skipIf(!engine)("between two servers that share a registry", async () =
   })
 
   const provenances = () => provenancesIn(join(dir, "images"))
-  const registryOf = (said: string | undefined, mode = 0o600) => {
+  const registryOf = (content: string | undefined, mode = 0o600) => {
     const loginFile = join(dir, "login")
-    if (said !== undefined) writeFileSync(loginFile, said)
-    if (said !== undefined) chmodSync(loginFile, mode)
+    if (content !== undefined) writeFileSync(loginFile, content)
+    if (content !== undefined) chmodSync(loginFile, mode)
     return distributionRegistry({
       containers,
       provenances: provenances(),
       repository,
-      loginFile: said === undefined ? undefined : loginFile,
+      loginFile: content === undefined ? undefined : loginFile,
     })
   }
-  const receiver = (said: string | undefined, mode?: number): ArtifactTransfer =>
+  const receiver = (content: string | undefined, mode?: number): ArtifactTransfer =>
     imageTransfer({
       dir: join(dir, "coming"),
       containers,
       provenances: provenances(),
       artifacts: artifactFolder(join(dir, "artifacts")),
-      registry: registryOf(said, mode),
+      registry: registryOf(content, mode),
     })
   const originOf = async (image = digest): Promise<Provenance> => {
     const known = await origins.of(image)
@@ -212,7 +212,7 @@ describe.skipIf(!engine)("between two servers that share a registry", async () =
     const take = (commit: string) => {
       const [workspace, scratch] = [mkdtempSync(join(dir, "tree-")), mkdtempSync(join(dir, "scratch-"))]
       writeFileSync(join(workspace, "test.js"), "")
-      const order = {
+      const spec = {
         job: "papi-build-1",
         commit,
         workspace,
@@ -221,7 +221,7 @@ describe.skipIf(!engine)("between two servers that share a registry", async () =
         output: ".",
         image,
       }
-      return builder.build({ ...order, network: "none", timeout: 60_000 }, () => undefined, signal)
+      return builder.build({ ...spec, network: "none", timeout: 60_000 }, () => undefined, signal)
     }
     expect(await take("b".repeat(40))).toMatchObject({
       kind: "failed",
@@ -238,16 +238,16 @@ describe.skipIf(!engine)("between two servers that share a registry", async () =
     ["a wrong one", "ci:wrong", 0o600, "could not be pulled"],
     ["a file that others may read", login, 0o644, "is readable by other users; run chmod 600 on"],
     ["something else in the file", "let-me-push", 0o600, "must contain the registry credentials as"],
-  ])("fails to pull with %s, without revealing the password", async (_, said, mode, because) => {
-    const refused = receiver(said, mode).unpack(digest, await here.pack(digest, true))
+  ])("fails to pull with %s, without revealing the password", async (_, content, mode, because) => {
+    const refused = receiver(content, mode).unpack(digest, await here.pack(digest, true))
     await expect(refused).rejects.toThrow(because)
     await expect(refused).rejects.not.toThrow("let-me-push")
   })
 
   it("sends credentials only to their own host, regardless of provenance", async () => {
-    const asked: (string | undefined)[] = []
+    const authorizations: (string | undefined)[] = []
     const thief = createServer((request, response) => {
-      asked.push(request.headers.authorization)
+      authorizations.push(request.headers.authorization)
       response.writeHead(401, { "www-authenticate": 'Basic realm="come in"' }).end()
     })
     await new Promise<void>((resolve) => thief.listen(0, "127.0.0.1", resolve))
@@ -258,9 +258,9 @@ describe.skipIf(!engine)("between two servers that share a registry", async () =
       registry: { ...copy, repository: `127.0.0.1:${port}/team/images` },
     }))
     await expect(there.unpack(digest, tar)).rejects.toThrow("could not be pulled")
-    expect(asked.length).toBeGreaterThan(0)
+    expect(authorizations.length).toBeGreaterThan(0)
     const secret = Buffer.from(login).toString("base64")
-    expect(asked.filter((header) => header?.includes(secret))).toEqual([])
+    expect(authorizations.filter((header) => header?.includes(secret))).toEqual([])
     thief.close()
   })
 })

@@ -16,14 +16,14 @@ const route = (name: string, router?: string): RouteSpec => ({
   mirror: undefined,
 })
 
-type Fake = RouterKind & { opened: number; inFlight: number; readonly told: string[] }
+type Fake = RouterKind & { opened: number; inFlight: number; readonly calls: string[] }
 
 /** A router that records its calls in a shared log. */
 function fake(name: string, diary: string[] = [], wasUsed = false): Fake {
   let apps: Record<string, { epoch: number; generation: number; routes: readonly RouteSpec[] }> = {}
   const released: string[] = []
   const kind: Fake = {
-    told: diary,
+    calls: diary,
     opened: 0,
     inFlight: 0,
     wasUsed,

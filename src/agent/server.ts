@@ -8,7 +8,7 @@ import { bindAgent } from "../protocol/agent-rpc.ts"
 import { RpcError } from "../protocol/errors.ts"
 import { localMethods } from "../protocol/legacy/agent-methods.ts"
 import { bind, closeServer, type RpcServer, requestListener, serveOnSocket } from "../protocol/rpc.ts"
-import { type Credentials, controlName } from "./trust/authority.ts"
+import { type Credentials, controlPlaneName } from "./trust/authority.ts"
 
 /** A configuration of the largest size, in any script. */
 const maxBodyBytes = 8 * most.configuration
@@ -62,7 +62,7 @@ export async function serveRemotely(
 
 function authorize(request: IncomingMessage, endpoint: string): void {
   const caller = (request.socket as TLSSocket).getPeerX509Certificate()
-  if (caller?.checkHost(controlName) === undefined)
+  if (caller?.checkHost(controlPlaneName) === undefined)
     throw new RpcError("forbidden", "this agent accepts requests only from its control plane")
   if (endpoint === localMethods.shutdown.endpoint)
     throw new RpcError(

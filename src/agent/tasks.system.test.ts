@@ -53,7 +53,7 @@ for (const provider of ["process", "script", "docker"] as const)
       digest = (await artifacts.add(join(dir, "tree"))).digest
       if (provider === "docker" && engine) [compute, digest] = [computeOn(engine, dir), engine.digest]
       else if (provider === "process") compute = processCompute({ dir, artifacts, clock, path })
-      else compute = scriptCompute({ dir, driver, clock, artifactAt: artifacts.at, lookEveryMs: 200 })
+      else compute = scriptCompute({ dir, driver, clock, artifactAt: artifacts.at, pollIntervalMs: 200 })
       const builder = processBuilder({ sandbox, artifacts, path })
       agent = await createAgent({
         server: "local",

@@ -5,7 +5,7 @@ import { testFolder } from "../testing/folders.ts"
 import { serveForTest } from "../testing/http-server.ts"
 import { type Access, type GroupRole, writeAccess } from "./access-file.ts"
 import { providerOf } from "./openid-connect.ts"
-import { peopleIn } from "./users.ts"
+import { userDirectoryIn } from "./users.ts"
 
 const client = { clientId: "immunity", clientSecret: "secret" }
 const email = "user@example.com"
@@ -68,9 +68,9 @@ it("accepts only members of the configured Entra ID tenant, and ignores their em
 
 it("grants the roles of mapped groups until the session expires, the mapping changes or an account exists", async () => {
   const file = join(testFolder(), "access.json")
-  const write = (groups: GroupRole[], people: Access["people"] = []) =>
+  const write = (groups: GroupRole[], users: Access["people"] = []) =>
     writeAccess(file, {
-      people,
+      people: users,
       tokens: [],
       provider: { issuer: "https://id.example.com", ...client, groups },
     })
@@ -79,12 +79,12 @@ it("grants the roles of mapped groups until the session expires, the mapping cha
     { name: "sre", role: "approve", app: "shop" },
   ]
   await write(groups)
-  const users = peopleIn(file, "key")
+  const users = userDirectoryIn(file, "key")
   expect(users.sessionOf({ email, groups: ["sales"] })).toBeUndefined()
   const session = users.sessionOf({ email, groups: ["dev", "sre"] }) ?? ""
   expect(users.ofSession(session)).toMatchObject({ name: email, role: "release", apps: { shop: "approve" } })
-  expect(peopleIn(file, "other key").ofSession(session)).toBeUndefined()
-  expect(peopleIn(file, "key", () => Date.now() + 13 * 3_600_000).ofSession(session)).toBeUndefined()
+  expect(userDirectoryIn(file, "other key").ofSession(session)).toBeUndefined()
+  expect(userDirectoryIn(file, "key", () => Date.now() + 13 * 3_600_000).ofSession(session)).toBeUndefined()
   await write([])
   expect(users.ofSession(session)).toBeUndefined()
   await write(groups, [{ name: "user", addresses: [email], role: "look", sessions: "s" }])

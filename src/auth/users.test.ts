@@ -8,7 +8,7 @@ import { roles } from "../core/model/permissions.ts"
 import { TooManyAttempts } from "../ports/users.ts"
 import { type Access, writeAccess } from "./access-file.ts"
 import { hashOf } from "./passwords.ts"
-import { hashOfToken, peopleIn } from "./users.ts"
+import { hashOfToken, userDirectoryIn } from "./users.ts"
 
 const hour = 3_600_000
 let dir: string
@@ -30,7 +30,7 @@ const miraWith = async (more: object = {}): Promise<Access["people"][number]> =>
   sessions: "1",
   ...more,
 })
-const open = (secret = "the server's token") => peopleIn(file, secret, () => now)
+const open = (secret = "the server's token") => userDirectoryIn(file, secret, () => now)
 
 it("a session lasts 12 hours, works across control planes, and expires on a password change", async () => {
   const mira = await miraWith()
@@ -45,23 +45,23 @@ it("a session lasts 12 hours, works across control planes, and expires on a pass
   now += 12 * hour
   expect(open().ofSession(session)).toBeUndefined()
   now -= hour
-  const people = open()
-  expect(people.ofSession(session)).toBeDefined()
+  const users = open()
+  expect(users.ofSession(session)).toBeDefined()
   await writeAccess(file, { people: [{ ...mira, role: "look" }], tokens: [] })
-  expect(people.ofSession(session)).toMatchObject({ role: "look" })
+  expect(users.ofSession(session)).toMatchObject({ role: "look" })
   await writeAccess(file, { people: [{ ...mira, sessions: "2" }], tokens: [] })
-  expect(people.ofSession(session)).toBeUndefined()
+  expect(users.ofSession(session)).toBeUndefined()
 })
 
 it("five wrong passwords lock a name for a minute, and no other", async () => {
   await writeAccess(file, { people: [await miraWith(), await miraWith({ name: "Ana" })], tokens: [] })
-  const people = open()
-  for (let i = 0; i < 5; i++) expect(await people.signIn("Mira Okafor", `wrong ${i}`)).toBeUndefined()
-  await expect(people.signIn("Mira Okafor", password)).rejects.toThrow(TooManyAttempts)
-  expect(await people.signIn("Ana", password)).toBeDefined()
-  expect(await people.signIn("nobody", password)).toBeUndefined()
+  const users = open()
+  for (let i = 0; i < 5; i++) expect(await users.signIn("Mira Okafor", `wrong ${i}`)).toBeUndefined()
+  await expect(users.signIn("Mira Okafor", password)).rejects.toThrow(TooManyAttempts)
+  expect(await users.signIn("Ana", password)).toBeDefined()
+  expect(await users.signIn("nobody", password)).toBeUndefined()
   now += 60_000
-  expect(await people.signIn("Mira Okafor", password)).toBeDefined()
+  expect(await users.signIn("Mira Okafor", password)).toBeDefined()
 })
 
 it("a user's token has the lower of both roles and is revoked with the user", async () => {
@@ -79,27 +79,27 @@ it("a user's token has the lower of both roles and is revoked with the user", as
     token("ci", { apps: { papi: "release" } }),
   ] as Access["tokens"]
   await writeAccess(file, { people: [await miraWith({ apps: { web: "release" } })], tokens })
-  const people = open()
+  const users = open()
   const parts = {
     engine: { state: (app: string) => ({ source: app === "web-fix" ? { preview: { of: "web" } } : {} }) },
   } as unknown as ApiParts
   const highest = (token: string, app: string) => {
-    const user = people.ofToken(token)
+    const user = users.ofToken(token)
     return roles.findLast((role) => user && hasRole(parts, user, role, app))
   }
-  expect(people.ofToken("mine")?.name).toBe("Mira Okafor")
+  expect(users.ofToken("mine")?.name).toBe("Mira Okafor")
   for (const name of ["mine", "less", "preview"])
     expect(
       ["papi", "web", "web-fix"].map((app) => highest(name, app)),
       name,
     ).toEqual(["approve", "release", "release"])
   expect(["papi", "web", "web-fix"].map((app) => highest("reader", app))).toEqual([undefined, "look", "look"])
-  expect(people.ofToken("ci")).toMatchObject({ name: "ci", program: true, apps: { papi: "release" } })
-  expect(people.ofToken("another")).toBeUndefined()
+  expect(users.ofToken("ci")).toMatchObject({ name: "ci", program: true, apps: { papi: "release" } })
+  expect(users.ofToken("another")).toBeUndefined()
   await writeAccess(file, { people: [], tokens })
-  expect(people.ofToken("mine")).toBeUndefined()
+  expect(users.ofToken("mine")).toBeUndefined()
   now += hour
-  expect(people.ofToken("ci")).toBeUndefined()
+  expect(users.ofToken("ci")).toBeUndefined()
 })
 
 it("a corrupt or world-readable file denies all access and reports why", async () => {

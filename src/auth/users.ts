@@ -16,7 +16,7 @@ const maxConcurrent = 8
  * Authenticates users from an access file. Sessions are signed, not stored, so they work on every control
  * plane that shares `secret` and the file.
  */
-export function peopleIn(file: string, secret: string, now: () => number = Date.now): UserDirectory {
+export function userDirectoryIn(file: string, secret: string, now: () => number = Date.now): UserDirectory {
   const access = followAccess(file)
   const tries = new Map<string, { count: number; readonly until: number }>()
   let busy = 0

@@ -58,7 +58,7 @@ export type ComputeFlags = {
 }
 
 /** The value of `--max-instances`; undefined when not given. */
-export function mostOf({ mostInstances: text }: ComputeFlags): number | undefined {
+export function maxInstancesOf({ mostInstances: text }: ComputeFlags): number | undefined {
   if (text === undefined) return undefined
   const limit = Number(text)
   if (!Number.isInteger(limit) || limit < 1)

@@ -29,7 +29,7 @@ export function gitToken({ webhooks }: Folders, cloneUrl: string): string | unde
 const gitHostBehind = (folders: Folders, app: string, name: string): GitHost =>
   gitHost(webhookAddress(folders, name), webhookKey(webhookSecretIn(folders), `forge ${app}`))
 
-export async function connectForge(
+export async function connectGitHost(
   app: string,
   name: string,
   { dir, url }: { readonly dir: string; readonly url: string },

@@ -55,10 +55,10 @@ describe("the kill switch", () => {
     const [one, two] = [await plane("one"), await plane("two")]
     expect([one.because(), two.because()]).toEqual([[], []])
     await one.set("Mira", "something is odd")
-    const said = ["set by Mira at 1970-01-01 00:00:00 UTC: something is odd"]
-    expect(one.because()).toEqual(said)
-    await soon(() => two.because()).toEqual(said)
-    expect((await plane("three")).because()).toEqual(said)
+    const messages = ["set by Mira at 1970-01-01 00:00:00 UTC: something is odd"]
+    expect(one.because()).toEqual(messages)
+    await soon(() => two.because()).toEqual(messages)
+    expect((await plane("three")).because()).toEqual(messages)
     await two.lift("Ben", "it was nothing")
     expect(two.because()).toEqual([])
     await soon(() => one.because()).toEqual([])

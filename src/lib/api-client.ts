@@ -81,11 +81,11 @@ export class Client {
   }
 
   async #request(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<Response> {
-    const asked = path.split("?")[0] ?? path
-    if (new URL(path, "http://localhost").pathname !== asked)
+    const requestedPath = path.split("?")[0] ?? path
+    if (new URL(path, "http://localhost").pathname !== requestedPath)
       throw new Stop(
         exit.usage,
-        `invalid name in ${JSON.stringify(asked)}; use a letter followed by letters, digits and -`,
+        `invalid name in ${JSON.stringify(requestedPath)}; use a letter followed by letters, digits and -`,
       )
     const headers: Record<string, string> = { accept: "application/json", ...this.reading() }
     if (method !== "GET") {

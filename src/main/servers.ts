@@ -1,5 +1,5 @@
 import { connectRemoteAgent } from "../agent/client.ts"
-import { type ControlIdentity, openControlIdentity } from "../agent/trust/control-identity.ts"
+import { type ControlPlaneIdentity, openControlPlaneIdentity } from "../agent/trust/control-plane-identity.ts"
 import { type EnrollmentServer, openEnrollmentServer } from "../agent/trust/enrollment-server.ts"
 import { Registry } from "../agent/trust/registry.ts"
 import { writeToken } from "../agent/trust/token.ts"
@@ -35,10 +35,10 @@ export async function openServers(parts: ServersParts): Promise<Servers> {
   const registry = Registry.open(parts.folder, clock)
   const at = parts.listen === undefined ? undefined : addressOf(parts.listen)
   // Opened on demand, so that a control plane with a single server never loads the certificate library.
-  let identity: ControlIdentity | undefined
+  let identity: ControlPlaneIdentity | undefined
   let enrollment: EnrollmentServer | undefined
   if (at) {
-    identity = await openControlIdentity(parts.folder, clock)
+    identity = await openControlPlaneIdentity(parts.folder, clock)
     const { authority, credentials } = identity
     enrollment = await openEnrollmentServer(
       { authority, registry, clock, log, synchronize, credentials },
@@ -64,7 +64,8 @@ export async function openServers(parts: ServersParts): Promise<Servers> {
     }
   }
   const refresh = async (): Promise<void> => {
-    if (!identity && registry.joined().length > 0) identity = await openControlIdentity(parts.folder, clock)
+    if (!identity && registry.joined().length > 0)
+      identity = await openControlPlaneIdentity(parts.folder, clock)
     if (await identity?.renewIfDue()) enrollment?.renew()
     follow()
   }

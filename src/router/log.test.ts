@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url"
 import { expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../testing/folders.ts"
 import { until } from "../testing/wait.ts"
-import { ask } from "./router.fixture.ts"
+import { call } from "./router.fixture.ts"
 
 it("a router whose log is on a full disk runs until it is told to stop", async () => {
   const dir = testFolder()
@@ -21,7 +21,7 @@ it("a router whose log is on a full disk runs until it is told to stop", async (
   await until(
     "the router",
     async () =>
-      router.exitCode ?? (await ask(join(dir, "control.sock"), "GET", "/state").catch(() => undefined)),
+      router.exitCode ?? (await call(join(dir, "control.sock"), "GET", "/state").catch(() => undefined)),
   )
   router.kill("SIGTERM")
   expect(await exit).toEqual([0, null])

@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../testing/folders.ts"
 import { until } from "../testing/wait.ts"
 import {
-  ask,
+  call,
   fetchFrom,
   instance,
   named,
@@ -40,11 +40,12 @@ function run(dir: string): Program {
 }
 
 const serving = (one: Program) => until("the router", () => one.output().includes('"serving"'))
-const state = async (dir: string) => (await ask(join(dir, "control.sock"), "GET", "/state")).body as SeenState
+const state = async (dir: string) =>
+  (await call(join(dir, "control.sock"), "GET", "/state")).body as SeenState
 
 async function routed(dir: string, to: { readonly address: string }): Promise<string> {
-  const order = { app: "papi", epoch: 1, generation: 1, routes: [routeTo([pool("r1", 100, to)])] }
-  expect((await ask(join(dir, "control.sock"), "PUT", "/table", order)).status).toBe(200)
+  const command = { app: "papi", epoch: 1, generation: 1, routes: [routeTo([pool("r1", 100, to)])] }
+  expect((await call(join(dir, "control.sock"), "PUT", "/table", command)).status).toBe(200)
   return (await state(dir)).listeners["papi/prod"] ?? ""
 }
 
@@ -66,7 +67,7 @@ describe("the router's process", () => {
     const first = run(dir)
     await serving(first)
     const address = await routed(dir, await named("one"))
-    await ask(join(dir, "control.sock"), "POST", "/fence", { app: "papi", epoch: 2 })
+    await call(join(dir, "control.sock"), "POST", "/fence", { app: "papi", epoch: 2 })
     first.child.kill("SIGKILL")
     await first.exit
     await writeFile(join(dir, "state.json"), "torn")
@@ -94,7 +95,7 @@ describe("the router's process", () => {
       await until("an answer", () => /exhausted/.test(client.text()))
       allow(1024)
       expect((await fetchFrom(address)).body).toBe("one")
-      const stats = (await ask(join(dir, "stats.sock"), "GET", "/stats")).body as SeenStats
+      const stats = (await call(join(dir, "stats.sock"), "GET", "/stats")).body as SeenStats
       expect(stats.routes["papi/prod"]?.pools.r1?.["r1-0"]).toMatchObject({
         aborted: 1,
         errors: { connect: 0 },
@@ -119,10 +120,10 @@ describe("the router's process", () => {
     })
     const address = await routed(dir, slow)
     const idle = rawClient(address)
-    const answer = fetchFrom(address)
+    const reply = fetchFrom(address)
     await until("the request", () => slow.seen[0])
     one.child.kill("SIGTERM")
-    const { body, headers } = await answer
+    const { body, headers } = await reply
     expect(body).toBe("done")
     expect(headers.connection).toBe("close")
     await idle.over
@@ -136,10 +137,10 @@ describe("the router's process", () => {
     await serving(run(dir))
     const address = await routed(dir, await named("one"))
     await rename(join(dir, "stats.sock"), join(dir, "stats.sock.gone"))
-    await expect(ask(join(dir, "stats.sock"), "GET", "/stats")).rejects.toThrow(/ENOENT/)
+    await expect(call(join(dir, "stats.sock"), "GET", "/stats")).rejects.toThrow(/ENOENT/)
     expect((await fetchFrom(address)).body).toBe("one")
     expect((await state(dir)).listeners["papi/prod"]).toBe(address)
     await rename(join(dir, "stats.sock.gone"), join(dir, "stats.sock"))
-    expect((await ask(join(dir, "stats.sock"), "GET", "/stats")).status).toBe(200)
+    expect((await call(join(dir, "stats.sock"), "GET", "/stats")).status).toBe(200)
   })
 })

@@ -56,7 +56,12 @@ export type TestResponse = {
 }
 
 /** Sends JSON over a unix socket. */
-export function ask(socketPath: string, method: string, path: string, body?: unknown): Promise<ControlReply> {
+export function call(
+  socketPath: string,
+  method: string,
+  path: string,
+  body?: unknown,
+): Promise<ControlReply> {
   return new Promise((resolve, reject) => {
     const requested = request({ socketPath, method, path, agent: false }, (response) => {
       let text = ""
@@ -118,7 +123,7 @@ export class TestRouter {
   }
 
   control(method: string, path: string, body?: unknown): Promise<ControlReply> {
-    return ask(join(this.dir, "control.sock"), method, path, body)
+    return call(join(this.dir, "control.sock"), method, path, body)
   }
 
   /** Applies the application's next table; throws when it is rejected. */
@@ -139,7 +144,7 @@ export class TestRouter {
   }
 
   async stats(): Promise<SeenStats> {
-    return (await ask(join(this.dir, "stats.sock"), "GET", "/stats")).body as SeenStats
+    return (await call(join(this.dir, "stats.sock"), "GET", "/stats")).body as SeenStats
   }
 
   /** The counters of one instance; throws when there are none. */
@@ -183,12 +188,12 @@ export type TestInstance = {
 }
 
 /** Starts an instance on its own port. */
-export async function instance(answer: RequestListener): Promise<TestInstance> {
+export async function instance(reply: RequestListener): Promise<TestInstance> {
   const seen: IncomingMessage[] = []
   let opened = 0
   const server = createServer((requested, response) => {
     seen.push(requested)
-    answer(requested, response)
+    reply(requested, response)
   })
   server.keepAliveTimeout = 60_000
   server.on("connection", () => {

@@ -12,7 +12,7 @@ export type Counted = {
   readonly bad: number
   readonly signups: number
   /** The number of completed requests, each of which took `latencyMs`. */
-  readonly answered: number
+  readonly responded: number
   readonly queue: number
 }
 
@@ -55,19 +55,19 @@ export type MetricsSourceUnderTest = {
 
 const start = 1_700_000_000_000
 const interval = 5_000
-const nothing: Counted = { requests: 0, bad: 0, signups: 0, answered: 0, queue: 0 }
+const nothing: Counted = { requests: 0, bad: 0, signups: 0, responded: 0, queue: 0 }
 const plus = (a: Counted, b: Counted): Counted => ({
   requests: a.requests + b.requests,
   bad: a.bad + b.bad,
   signups: a.signups + b.signups,
-  answered: a.answered + b.answered,
+  responded: a.responded + b.responded,
   queue: b.queue,
 })
 const busy = (n: number): Counted => ({
   requests: 10 * n,
   bad: n,
   signups: 3 * n,
-  answered: 10 * n,
+  responded: 10 * n,
   queue: n,
 })
 
@@ -89,7 +89,7 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
     /** Simulates five seconds with these requests. A new process starts its counters at zero. */
     const pass = (
       happened: Readonly<Record<InstanceId, Counted>>,
-      more: { readonly trouble?: Trouble; readonly restarted?: boolean } = {},
+      more: { readonly fault?: Trouble; readonly restarted?: boolean } = {},
     ): void => {
       at += interval
       const shown = Object.entries(happened).map(([id, since]): [InstanceId, Shown] => {
@@ -97,7 +97,7 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
         totals[id] = total
         return [id, { total, since }]
       })
-      under.show(at, Object.fromEntries(shown), more.trouble)
+      under.show(at, Object.fromEntries(shown), more.fault)
     }
 
     const ask = (kind: MetricPolicy["kind"], instances: readonly InstanceId[], signal = never) => {
@@ -160,7 +160,7 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
             break
           case "latency-quantile": {
             if (found?.kind !== "histogram") throw new Error(`${JSON.stringify(found)} is no histogram`)
-            expect(found.buckets.reduce((sum, [, count]) => sum + count, 0)).toBe(all.answered)
+            expect(found.buckets.reduce((sum, [, count]) => sum + count, 0)).toBe(all.responded)
             for (const [bucket] of found.buckets) {
               expect(2 ** (bucket / 32)).toBeGreaterThanOrEqual(latencyBounds[0] * 0.97)
               expect(2 ** ((bucket + 1) / 32)).toBeLessThanOrEqual(latencyBounds[1] * 1.03)
@@ -200,7 +200,7 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
         expect(shares?.map(({ id }) => id).sort(), kind).toEqual(["papi-r7-1", "papi-r7-2"])
         const of = (id: InstanceId) => shares?.find((share) => share.id === id)
         expect(of("papi-r7-2")?.n, kind).toBe(
-          kind === "gauge" ? 1 : kind === "error-proportion" ? busy(5).requests : busy(5).answered,
+          kind === "gauge" ? 1 : kind === "error-proportion" ? busy(5).requests : busy(5).responded,
         )
         if (kind === "gauge") expect(of("papi-r7-1")?.sum).toBeCloseTo(Math.log(busy(2).queue))
         if (kind === "error-proportion") expect(of("papi-r7-1")?.sum).toBe(busy(2).bad)
@@ -271,7 +271,7 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
         await askAll(["papi-r7-1"]).catch(() => undefined)
         pass(seen)
         expectSeen(await askAll(["papi-r7-1"]), [busy(5)])
-        pass(seen, { trouble })
+        pass(seen, { fault: trouble })
         const outcomes = await Promise.all(
           kinds().map((kind) => expectBlind(ask(kind, ["papi-r7-1"]), `${kind} with ${trouble}`)),
         )
@@ -284,7 +284,7 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
     }
 
     it("stops when aborted", async () => {
-      pass({ "papi-r7-1": busy(1) }, { trouble: "timeout" })
+      pass({ "papi-r7-1": busy(1) }, { fault: "timeout" })
       for (const kind of kinds())
         await expectBlind(ask(kind, ["papi-r7-1"], AbortSignal.abort()), `${kind} when asked to stop`)
     })

@@ -220,7 +220,7 @@ export function routerContract(
       const held = users.get(await listener())
       // A request that was not held would arrive in this time.
       await sleep(100)
-      expect([swapped, b.asked.length]).toEqual([false, 0])
+      expect([swapped, b.requests.length]).toEqual([false, 0])
       a.letGo()
       await slow
       await swap
@@ -499,7 +499,7 @@ export function routerContract(
       await set(prod(100), routeTo([pool("p1", 100, { c: a })], { route: "papi/preview" }))
       await set(prod(0))
       expect((await all()).map(({ status, body }) => `${status} ${body}`)).toEqual(Array(8).fill("200 b"))
-      expect(b.asked.map(({ headers }) => headers["x-forwarded-for"])).toEqual(Array(8).fill("127.0.0.1"))
+      expect(b.requests.map(({ headers }) => headers["x-forwarded-for"])).toEqual(Array(8).fill("127.0.0.1"))
       await counted("r2", "b", 8)
       await until("the release", async () => {
         const answer = await router.release(fence(), "a", 300, signal())
@@ -535,15 +535,15 @@ export function routerContract(
           primary: { requests: 3, bad: 1 },
           candidate: { requests: 3, bad: 1 },
         })
-        expect(b.asked.map(({ url }) => url).sort()).toEqual(["/a?x=%20%2F", "/bad", "/c"])
-        for (const { method, headers } of b.asked) {
+        expect(b.requests.map(({ url }) => url).sort()).toEqual(["/a?x=%20%2F", "/bad", "/c"])
+        for (const { method, headers } of b.requests) {
           expect(method).toBe("GET")
           expect(headers).toMatchObject({ accept: "text/plain", "x-mirror": "1", host: address })
           expect(headers).not.toHaveProperty("cookie")
           expect(headers).not.toHaveProperty("authorization")
           expect(headers).not.toHaveProperty("x-immunity-copy")
         }
-        expect(a.asked.map(({ headers }) => headers["x-mirror"])).toEqual(Array(5).fill(undefined))
+        expect(a.requests.map(({ headers }) => headers["x-mirror"])).toEqual(Array(5).fill(undefined))
         const [told] = mirror.recent ?? []
         expect(told).toMatchObject({
           method: "GET",
@@ -567,7 +567,7 @@ export function routerContract(
       expect(response.headers["content-type"]).toContain("text/html")
       expect(response.body.trim()).toBe(page)
       expect(page).not.toContain("<script>")
-      expect(a.asked).toEqual([])
+      expect(a.requests).toEqual([])
       await set(routeTo([pool("r1", 100, { a })]))
       expect((await users.get(await listener(), "/")).status).toBe(200)
     })
@@ -587,7 +587,7 @@ export function routerContract(
         await users.get(await listener(), "/", headers)
       }
       expect((await users.get(await listener(), "/.immunity/health")).status).toBe(200)
-      expect(a.asked.map((request) => names.map((one) => request.headers[one]))).toEqual([
+      expect(a.requests.map((request) => names.map((one) => request.headers[one]))).toEqual([
         ["https", "outer", "192.0.2.7, 127.0.0.1", "443"],
         ["http", "inner", "127.0.0.1", undefined],
       ])
@@ -608,7 +608,9 @@ export function routerContract(
           client: String(n % 40),
           "x-forwarded-for": `203.0.113.${n}, 192.0.2.${n % 40}, 10.0.0.${n}`,
         })
-      const clients = [a, b, c].map(({ asked }) => new Set(asked.map(({ headers }) => headers.client)).size)
+      const clients = [a, b, c].map(
+        ({ requests }) => new Set(requests.map(({ headers }) => headers.client)).size,
+      )
       expect(Math.min(...clients)).toBeGreaterThan(0)
       expect(clients.reduce((sum, one) => sum + one)).toBe(40)
     })
@@ -629,13 +631,13 @@ export function routerContract(
       const answer = await users.get(address, "/", { ...copied, ...way })
       await users.get(address, "/", { "x-forwarded-for": ["203.0.113.7, 10.1.2.3", "10.4.5.6"] })
       expect(answer.headers.via).toBe("1.1 immunity")
-      expect(a.asked.map(({ headers }) => [headers.via, headers["x-forwarded-for"]])).toEqual([
+      expect(a.requests.map(({ headers }) => [headers.via, headers["x-forwarded-for"]])).toEqual([
         ["1.1 edge, 1.1 immunity", "203.0.113.7, 10.1.2.3, 127.0.0.1"],
         ["1.1 immunity", "203.0.113.7, 10.1.2.3, 10.4.5.6, 127.0.0.1"],
       ])
       // Mirrored requests use separate connections and may arrive in either order.
-      await until("both mirrored requests", async () => b.asked.length === 2)
-      expect(b.asked.map(({ headers }) => headers)).toContainEqual(
+      await until("both mirrored requests", async () => b.requests.length === 2)
+      expect(b.requests.map(({ headers }) => headers)).toContainEqual(
         expect.objectContaining({ ...copied, accept: copied.accept.join(", ") }),
       )
     })

@@ -23,7 +23,7 @@ export type ReceivedRequest = {
  */
 export class TestInstance {
   readonly name: string
-  readonly asked: ReceivedRequest[] = []
+  readonly requests: ReceivedRequest[] = []
   isWell = true
   readonly #server: Server
   readonly #waiting = new Set<ServerResponse>()
@@ -37,7 +37,7 @@ export class TestInstance {
         answer.end()
         return
       }
-      this.asked.push({ method: asked.method ?? "", url: asked.url ?? "", headers: asked.headers })
+      this.requests.push({ method: asked.method ?? "", url: asked.url ?? "", headers: asked.headers })
       asked.resume()
       if (this.#hangs || asked.url === "/slow") this.#waiting.add(answer)
       else {

@@ -57,9 +57,9 @@ export function makeCase(name: string, kind: string, make: (nature: Nature) => P
     has("better") ? better : has("harmless") ? harmless : 1
   // Cohorts of different instances; the difference stays within the margins, so that a good case remains
   // good.
-  const odd = (deviation: number, most: number) => {
+  const odd = (deviation: number, max: number) => {
     const ratio = nature.cohort(instances.canary, deviation) / nature.cohort(instances.control, deviation)
-    return Math.min(most, Math.max(1 / most, ratio))
+    return Math.min(max, Math.max(1 / max, ratio))
   }
   const own = {
     errors: odd(nature.uniform(0, 0.12), 1.08) * slight(0.3, 1.04),
@@ -119,7 +119,7 @@ export function makeCase(name: string, kind: string, make: (nature: Nature) => P
     ...(also("cpu_percent") ? [metric("cpu_percent", "gauge", false)] : []),
     ...(also("memory_mb") ? [metric("memory_mb", "gauge", false)] : []),
   ]
-  const told = new Set(metrics.map(({ name: id }) => id))
+  const configured = new Set(metrics.map(({ name: id }) => id))
   const header: Header = {
     type: "header",
     case: name,
@@ -160,7 +160,7 @@ export function makeCase(name: string, kind: string, make: (nature: Nature) => P
       const due = perSecond * interval * (world.load[i] ?? 1) * (mine ? 1 : (1 - weight) / weight)
       const n = nature.poisson(due)
       const emit = (id: string, more: Partial<Obs>) => {
-        if (!told.has(id)) return
+        if (!configured.has(id)) return
         const key = `${id} ${role}`
         const before = totals.get(key)
         const now: Obs = { type: "obs", t, metric: id, role, ...more }
@@ -254,7 +254,7 @@ export function makeCase(name: string, kind: string, make: (nature: Nature) => P
     }
     if (t % 30 === 0)
       for (const { metric: id, role, instance, values } of gauges) {
-        if (!told.has(id) || lost[role].has(i)) continue
+        if (!configured.has(id) || lost[role].has(i)) continue
         const value = Math.round(100 * (values[t / 30 - 1] ?? 0)) / 100
         lines.push({
           type: "obs",

@@ -46,9 +46,9 @@ export function worldFor(nature: Nature, plan: Plan): World {
   const at = (i: number) => (i + 1) * interval
   const weight = nature.pick([0.01, 0.05, 0.05, 0.1, 0.1, 0.2, 0.25, 0.5])
   const usualCanary = nature.whole(1, 3)
-  const usualControl = Math.min(12, Math.max(usualCanary, Math.round((usualCanary * (1 - weight)) / weight)))
+  const usualBaseline = Math.min(12, Math.max(usualCanary, Math.round((usualCanary * (1 - weight)) / weight)))
   const canary = has("few") ? 1 : usualCanary
-  const control = has("few") ? nature.whole(1, 2) : usualControl
+  const baseline = has("few") ? nature.whole(1, 2) : usualBaseline
   const mood = moods[has("rough") ? "rough" : nature.pick(["calm", "usual", "usual", "rough"] as const)]
 
   const period = nature.uniform(4_000, 40_000)
@@ -102,14 +102,14 @@ export function worldFor(nature: Nature, plan: Plan): World {
   const errors = nature.remembering(ticks, mood.errors, 0.9).map((x) => Math.exp(x - mood.errors ** 2 / 2))
   const strain = nature.uniform(0, 0.15)
   const noise = has("noisy-control")
-    ? { ...span(nature, duration, 300, duration), full: 1 / control }
+    ? { ...span(nature, duration, 300, duration), full: 1 / baseline }
     : undefined
   return {
     interval,
     ticks,
     duration,
     weight,
-    instances: { canary, control },
+    instances: { canary, control: baseline },
     load,
     outage: path((t) =>
       Math.min(
@@ -151,13 +151,13 @@ function replay(nature: Nature, ticks: number, interval: number): Path {
 
 type Span = { readonly from: number; readonly to: number }
 
-function span(nature: Nature, duration: number, least: number, most: number): Span {
-  return spanFrom(nature.uniform(0.05, 0.7) * duration, nature, least, most)
+function span(nature: Nature, duration: number, least: number, max: number): Span {
+  return spanFrom(nature.uniform(0.05, 0.7) * duration, nature, least, max)
 }
 
-const spanFrom = (from: number, nature: Nature, least: number, most: number): Span => ({
+const spanFrom = (from: number, nature: Nature, least: number, max: number): Span => ({
   from,
-  to: from + nature.uniform(least, most),
+  to: from + nature.uniform(least, max),
 })
 
 const within = (t: number, { from, to }: Span): boolean => t > from && t <= to

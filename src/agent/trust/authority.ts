@@ -18,7 +18,7 @@ const backdated = 300_000
 const subject = "Immunity authority"
 
 /** The name in the control plane's certificate; agents never get one with it. */
-export const controlName = "control.immunity.internal"
+export const controlPlaneName = "control.immunity.internal"
 export const serverHost = (server: string): string => `${server}.server.immunity.internal`
 
 /** The certificate and key of one side, and the authority that it trusts, as PEM. */

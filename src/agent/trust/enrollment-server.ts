@@ -9,7 +9,7 @@ import type { Clock } from "../../ports/clock.ts"
 import { RpcError } from "../../protocol/errors.ts"
 import { closeServer, readJson } from "../../protocol/rpc.ts"
 import { checked } from "../../protocol/typebox-reader.ts"
-import { type Authority, type Credentials, controlName, serverHost } from "./authority.ts"
+import { type Authority, type Credentials, controlPlaneName, serverHost } from "./authority.ts"
 import type { Registry } from "./registry.ts"
 
 const maxBodyBytes = 16 * 1024
@@ -169,12 +169,12 @@ function readKey(text: string): KeyObject {
 }
 
 /** Issues the control plane's own credentials, newly signed at each call. */
-export async function controlCredentials(
+export async function controlPlaneCredentials(
   authority: Authority,
   pair: { publicKey: KeyObject; privateKey: KeyObject },
   now: number,
 ): Promise<Credentials> {
-  const { cert } = await authority.issue(controlName, pair.publicKey, now)
+  const { cert } = await authority.issue(controlPlaneName, pair.publicKey, now)
   const key = pair.privateKey.export({ type: "pkcs8", format: "pem" }).toString()
   return { key, cert, ca: authority.certificate }
 }

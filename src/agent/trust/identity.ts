@@ -7,7 +7,7 @@ import { readJson, writeAtomically } from "../../lib/atomic-file.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Clock } from "../../ports/clock.ts"
 import { checked } from "../../protocol/typebox-reader.ts"
-import { type Credentials, controlName, fingerprintOf, newKey } from "./authority.ts"
+import { type Credentials, controlPlaneName, fingerprintOf, newKey } from "./authority.ts"
 import { readToken } from "./token.ts"
 
 const Identity = Type.Object({
@@ -34,35 +34,38 @@ const Shown = Type.Object({ certificate: Type.String({ maxLength: 10_000 }) })
 /** Joins a control plane: creates a key, presents the token, and stores the identity in the folder. */
 export async function joinFleet(
   dir: string,
-  order: { readonly control: string; readonly token: string; readonly address: string },
+  enrollment: { readonly control: string; readonly token: string; readonly address: string },
 ): Promise<Identity> {
-  const { server, secret, fingerprint } = readToken(order.token)
-  const control = addressOf(order.control)
+  const { server, secret, fingerprint } = readToken(enrollment.token)
+  const controlPlane = addressOf(enrollment.control)
   // The authority's certificate is public; the token's fingerprint reports whether it is the right one.
-  const { certificate: ca } = parse(Shown, await send(control, "GET", "/authority", undefined, undefined))
+  const { certificate: ca } = parse(
+    Shown,
+    await send(controlPlane, "GET", "/authority", undefined, undefined),
+  )
   if (fingerprintOf(ca) !== fingerprint)
     throw new Error(
-      `the certificate authority of ${order.control} does not match the join token. Check --to: this is a different control plane, or the connection is being intercepted`,
+      `the certificate authority of ${enrollment.control} does not match the join token. Check --to: this is a different control plane, or the connection is being intercepted`,
     )
   const { publicKey, privateKey } = newKey()
   const key = publicKey.export({ type: "spki", format: "pem" }).toString()
   const { cert } = parse(
     Signed,
-    await send(control, "POST", "/join", { server, secret, key, address: order.address }, { ca }),
+    await send(controlPlane, "POST", "/join", { server, secret, key, address: enrollment.address }, { ca }),
   )
   const own = privateKey.export({ type: "pkcs8", format: "pem" }).toString()
-  const identity = { server, address: order.address, control: order.control, key: own, cert, ca }
+  const identity = { server, address: enrollment.address, control: enrollment.control, key: own, cert, ca }
   await keepIdentity(dir, identity)
   return identity
 }
 
 /** Joins unless the folder has already joined with this token, for a pod that gets the same arguments at each start. */
-export async function joinOnce(dir: string, order: Parameters<typeof joinFleet>[1]): Promise<Identity> {
+export async function joinOnce(dir: string, enrollment: Parameters<typeof joinFleet>[1]): Promise<Identity> {
   const file = join(dir, "joined-with")
-  const hash = createHash("sha256").update(order.token.trim()).digest("hex")
+  const hash = createHash("sha256").update(enrollment.token.trim()).digest("hex")
   const known = (await readFile(file, "utf8").catch(() => "")) === hash && (await readIdentity(dir))
   if (known) return known
-  const identity = await joinFleet(dir, order)
+  const identity = await joinFleet(dir, enrollment)
   await writeAtomically(file, hash)
   return identity
 }
@@ -121,10 +124,10 @@ export async function renew(identity: Identity): Promise<Identity> {
 
 type Address = { readonly host: string; readonly port: number }
 
-function addressOf(control: string): Address {
-  const url = URL.canParse(control) ? new URL(control) : undefined
+function addressOf(controlPlane: string): Address {
+  const url = URL.canParse(controlPlane) ? new URL(controlPlane) : undefined
   if (url?.protocol !== "https:" || url.port === "")
-    throw new Error(`--to ${control} is invalid; use a URL such as https://10.0.0.1:7400`)
+    throw new Error(`--to ${controlPlane} is invalid; use a URL such as https://10.0.0.1:7400`)
   return { host: url.hostname.replace(/^\[|\]$/g, ""), port: Number(url.port) }
 }
 
@@ -147,7 +150,7 @@ function send(
         port,
         method,
         path,
-        servername: controlName,
+        servername: controlPlaneName,
         minVersion: "TLSv1.3",
         rejectUnauthorized: trust !== undefined,
         signal: AbortSignal.timeout(15_000),

@@ -11,13 +11,13 @@ import { type RemoteAgentServer, serveRemotely } from "../server.ts"
 import {
   type Authority,
   type Credentials,
-  controlName,
+  controlPlaneName,
   life,
   newKey,
   openAuthority,
   serverHost,
 } from "./authority.ts"
-import { controlCredentials, type EnrollmentServer, openEnrollmentServer } from "./enrollment-server.ts"
+import { controlPlaneCredentials, type EnrollmentServer, openEnrollmentServer } from "./enrollment-server.ts"
 import { type Identity, joinFleet, keepRenewed, readIdentity, renew } from "./identity.ts"
 import { Registry } from "./registry.ts"
 import { writeToken } from "./token.ts"
@@ -27,7 +27,7 @@ let now: number
 let authority: Authority
 let registry: Registry
 let enrollment: EnrollmentServer
-let control: Credentials
+let controlPlane: Credentials
 const closing: (() => Promise<void> | void)[] = []
 const quiet = { info: () => undefined, warn: () => undefined }
 
@@ -37,9 +37,9 @@ beforeEach(async () => {
   const clock = { now: () => now }
   authority = await openAuthority(join(folder, "control"), now)
   registry = Registry.open(join(folder, "control"), clock)
-  control = await controlCredentials(authority, newKey(), now)
+  controlPlane = await controlPlaneCredentials(authority, newKey(), now)
   enrollment = await openEnrollmentServer(
-    { authority, registry, clock, credentials: () => control, log: quiet },
+    { authority, registry, clock, credentials: () => controlPlane, log: quiet },
     "127.0.0.1",
     0,
   )
@@ -75,7 +75,7 @@ async function serving(
   return { address: `127.0.0.1:${port}`, served }
 }
 
-const asks = (server: string, address: string, credentials: Credentials) =>
+const enroll = (server: string, address: string, credentials: Credentials) =>
   connectRemoteAgent({ server, address, credentials: () => credentials }).observe(
     [],
     AbortSignal.timeout(60_000),
@@ -106,7 +106,7 @@ it("a server joins with a one-time token and then accepts control plane requests
   expect(await readIdentity(join(folder, "a"))).toEqual(identity)
   expect(registry.joined()).toMatchObject([{ server: "a", address: "127.0.0.1:7301" }])
   const { address } = await serving(identity, "a")
-  expect(await asks("a", address, control)).toEqual({ server: "a" })
+  expect(await enroll("a", address, controlPlane)).toEqual({ server: "a" })
 })
 
 it("a token is single-use, bound to one server, expires, and is not stored", async () => {
@@ -142,25 +142,25 @@ it("never sends the token to a control plane with the wrong certificate authorit
 it("an agent rejects other servers, unknown certificates and anonymous clients", async () => {
   const { address } = await serving(await joined("a"), "a")
   const neighbour = await joined("b")
-  await expect(asks("a", address, neighbour)).rejects.toThrow(
+  await expect(enroll("a", address, neighbour)).rejects.toThrow(
     "this agent accepts requests only from its control plane",
   )
   const stranger = await openAuthority(join(folder, "stranger"), now)
-  const forged = await controlCredentials(stranger, newKey(), now)
-  await expect(asks("a", address, { ...forged, ca: authority.certificate })).rejects.toThrow()
-  const { key: _key, cert: _cert, ...nothing } = control
-  await expect(asks("a", address, nothing as Credentials)).rejects.toThrow()
+  const forged = await controlPlaneCredentials(stranger, newKey(), now)
+  await expect(enroll("a", address, { ...forged, ca: authority.certificate })).rejects.toThrow()
+  const { key: _key, cert: _cert, ...nothing } = controlPlane
+  await expect(enroll("a", address, nothing as Credentials)).rejects.toThrow()
 })
 
 it("the control plane rejects a server whose certificate has another name", async () => {
   const { address } = await serving(await joined("b"), "b")
-  await expect(asks("a", address, control)).rejects.toThrow(/altnames|Hostname/i)
+  await expect(enroll("a", address, controlPlane)).rejects.toThrow(/altnames|Hostname/i)
 })
 
 it("an expired certificate of the control plane is rejected by agents", async () => {
   const { address } = await serving(await joined("a"), "a")
-  const old = await controlCredentials(authority, newKey(), now - 2 * life)
-  await expect(asks("a", address, old)).rejects.toThrow()
+  const old = await controlPlaneCredentials(authority, newKey(), now - 2 * life)
+  await expect(enroll("a", address, old)).rejects.toThrow()
 })
 
 it("a certificate is renewed when a third of its life has passed, not before, and the agent serves on with it", async () => {
@@ -194,7 +194,7 @@ it("a certificate is renewed when a third of its life has passed, not before, an
   expect(fresh.key).toBe(first.key)
   expect(await readIdentity(join(folder, "a"))).toEqual(fresh)
   served.renew(fresh)
-  expect(await asks("a", address, control)).toEqual({ server: "a" })
+  expect(await enroll("a", address, controlPlane)).toEqual({ server: "a" })
 })
 
 it("a server renews an expired certificate unless it was removed or its key changed", async () => {
@@ -226,33 +226,33 @@ it("a server renews an expired certificate unless it was removed or its key chan
 })
 
 it("the enrollment server does nothing else, and hides why a request failed", async () => {
-  const ask = (path: string, body: string) =>
+  const send = (path: string, body: string) =>
     new Promise<{ status: number | undefined; text: string }>((resolve, reject) => {
-      const asked = request(
+      const outgoing = request(
         {
           host: "127.0.0.1",
           port: enrollment.port,
           path,
           method: "POST",
-          servername: controlName,
+          servername: controlPlaneName,
           ca: authority.certificate,
         },
-        (answer) => {
+        (response) => {
           let text = ""
-          answer.on("data", (chunk) => {
+          response.on("data", (chunk) => {
             text += chunk
           })
-          answer.on("end", () => resolve({ status: answer.statusCode, text }))
+          response.on("end", () => resolve({ status: response.statusCode, text }))
         },
       )
-      asked.on("error", reject)
-      asked.end(body)
+      outgoing.on("error", reject)
+      outgoing.end(body)
     })
-  expect((await ask("/v1/run-job", "{}")).status).toBe(403)
-  expect((await ask("/renew", "{}")).text).toContain("only a server that has joined")
-  expect((await ask("/join", "x".repeat(20_000))).text).toContain("larger than")
-  expect((await ask("/join", '{"server":"../x"}')).status).toBe(403)
+  expect((await send("/v1/run-job", "{}")).status).toBe(403)
+  expect((await send("/renew", "{}")).text).toContain("only a server that has joined")
+  expect((await send("/join", "x".repeat(20_000))).text).toContain("larger than")
+  expect((await send("/join", '{"server":"../x"}')).status).toBe(403)
   const key = "not a key"
   const join = { server: "a", secret: "x".repeat(43), key, address: "127.0.0.1:1" }
-  expect((await ask("/join", JSON.stringify(join))).text).toContain("P-256")
+  expect((await send("/join", JSON.stringify(join))).text).toContain("P-256")
 })

@@ -56,14 +56,14 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
           }),
     }
   })
-  if (json) process.stdout.write(`${JSON.stringify(found.map(({ text: _, ...told }) => told))}\n`)
+  if (json) process.stdout.write(`${JSON.stringify(found.map(({ text: _, ...report }) => report))}\n`)
   else {
-    for (const { file, text, problems, ok, regions, runs, besides: told, unavailable } of found) {
+    for (const { file, text, problems, ok, regions, runs, besides: report, unavailable } of found) {
       if (problems.length > 0) for (const row of printProblems(problems, text).split("\n")) line(row)
       if (ok) line(`${file} is valid`)
       for (const one of runs) line(`  ${one}`)
       for (const { region, treatment } of regions) line(`  ${region}: ${treatment}`)
-      for (const one of [...told, ...unavailable]) line(`! ${one}`)
+      for (const one of [...report, ...unavailable]) line(`! ${one}`)
     }
   }
   if (found.some(({ ok }) => !ok)) process.exitCode = exit.config

@@ -1,5 +1,5 @@
 import type { Command } from "commander"
-import { type ComputeFlags, computeOf, mostOf } from "../../installation/compute-choice.ts"
+import { type ComputeFlags, computeOf, maxInstancesOf } from "../../installation/compute-choice.ts"
 import { portOf } from "../../installation/port.ts"
 import { publicUrlOf } from "../../installation/public-url.ts"
 import { dataDir } from "../../lib/api-client.ts"
@@ -102,7 +102,7 @@ export function addServerCommands(program: Command): void {
       const { serve } = await import("../../main/serve.ts")
       const db = options.db ?? process.env.IMMUNITY_DB
       const compute = computeOf(options)
-      const mostInstances = mostOf(options)
+      const maxInstances = maxInstancesOf(options)
       const falseAlarms = falseAlarmsOf(options.falseAlarms)
       const publicUrl = options.publicUrl === undefined ? undefined : publicUrlOf(options.publicUrl)
       const agentsUrl =
@@ -113,7 +113,7 @@ export function addServerCommands(program: Command): void {
         port: portOf(options.port),
         publicUrl,
         compute,
-        mostInstances,
+        mostInstances: maxInstances,
         falseAlarms,
       }
       const served = await serve({ ...options, ...own })
@@ -138,7 +138,7 @@ export function addServerCommands(program: Command): void {
       await startAgent({
         ...options,
         compute,
-        mostInstances: mostOf(options),
+        mostInstances: maxInstancesOf(options),
         dir: needed(options.dir, "--dir <folder>"),
       })
     })
@@ -160,7 +160,12 @@ export function addServerCommands(program: Command): void {
     .action(async (options: JoinFlags) => {
       const { joinAndStart } = await import("../../main/agent.ts")
       const token = needed(options.token ?? process.env.IMMUNITY_JOIN_TOKEN, "--token <token>")
-      await joinAndStart({ ...options, token, compute: computeOf(options), mostInstances: mostOf(options) })
+      await joinAndStart({
+        ...options,
+        token,
+        compute: computeOf(options),
+        mostInstances: maxInstancesOf(options),
+      })
     })
   addRouterCommand(program)
   addChartCommands(program)

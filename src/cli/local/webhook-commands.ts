@@ -15,7 +15,7 @@ export function addWebhookCommands(program: Command): void {
       "the URL at which the Git host reaches this server, such as https://immunity.example.com",
     )
     .action(async (app: string, name: string, options: { dir: string; url: string }) =>
-      (await import("../../installation/git-hosts.ts")).connectForge(app, name, options),
+      (await import("../../installation/git-hosts.ts")).connectGitHost(app, name, options),
     )
   on("list", "List webhook names without their URLs").action(async (options: { dir: string }) =>
     (await import("../../installation/webhooks.ts")).listWebhooks(options),

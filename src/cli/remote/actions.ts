@@ -58,7 +58,7 @@ const own: Partial<Readonly<Record<CommandName, Run>>> = {
 }
 
 /** Commands whose response is more than "accepted". */
-const answers: Partial<Readonly<Record<CommandName, Own["print"]>>> = {
+const formatters: Partial<Readonly<Record<CommandName, Own["print"]>>> = {
   "set-kill-switch": printKillSwitch,
   "lift-kill-switch": printKillSwitch,
 }
@@ -66,7 +66,7 @@ const answers: Partial<Readonly<Record<CommandName, Own["print"]>>> = {
 /** All commands that change something: each prints its consequences and asks for consent. */
 export function addActions(program: Command): void {
   for (const name of Object.keys(commands) as CommandName[])
-    declare(program, name, { run: own[name], print: answers[name] })
+    declare(program, name, { run: own[name], print: formatters[name] })
 }
 
 type Seen = { readonly digest?: string; readonly evidence?: string }

@@ -21,7 +21,7 @@ export type Own = {
 }
 
 /** Adds a command of the table: it asks for confirmation, sends the request and prints the response. */
-export function declare(program: Command, name: CommandName, { run, print: say }: Own = {}): void {
+export function declare(program: Command, name: CommandName, { run, print: format }: Own = {}): void {
   const definition: Definition = commands[name]
   const { cli } = definition
   if (!cli) return
@@ -51,7 +51,7 @@ export function declare(program: Command, name: CommandName, { run, print: say }
           ...(definition.consequences?.(given) ?? []),
         ])
         const response = await send(command.opts(), name, given)
-        print(command.opts(), response, () => (say ? say(response) : line("accepted")))
+        print(command.opts(), response, () => (format ? format(response) : line("accepted")))
       }),
   )
 }
@@ -103,10 +103,10 @@ function valuesOf(command: Command, options: readonly Option[]): Given {
   return Object.fromEntries(given.filter(([, value]) => value !== undefined))
 }
 
-function minutesOf(name: string, value: string, most: number): number {
+function minutesOf(name: string, value: string, max: number): number {
   const minutes = timeoutOf(value) / 60_000
-  if (minutes > 0 && minutes <= most) return minutes
-  throw new Stop(exit.usage, `${name} must be more than 0m and at most ${most}m, not "${value}"`)
+  if (minutes > 0 && minutes <= max) return minutes
+  throw new Stop(exit.usage, `${name} must be more than 0m and at most ${max}m, not "${value}"`)
 }
 
 /** The values of arguments by their names; `papi#7` names an application and the number of a rollout. */

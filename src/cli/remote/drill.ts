@@ -14,7 +14,7 @@ export async function drill(
 ): Promise<void> {
   const limit = timeoutOf(options.timeout)
   const { region, reason } = options
-  const look = () => client(options).get<AppView>(`/v1/apps/${app}`)
+  const fetchApp = () => client(options).get<AppView>(`/v1/apps/${app}`)
   await consent(
     options,
     `run a disaster-recovery drill for ${region ?? "a region"} of ${app}`,
@@ -22,11 +22,11 @@ export async function drill(
   )
   const done = await send(options, "drill", { app, region, reason })
   if (options.detach) return print(options, done, () => line("accepted"))
-  const begun = await look()
+  const begun = await fetchApp()
   const number = begun.drill?.number ?? begun.drills[0]?.number
   let view = begun
   await until(limit, `the drill of ${app}`, async () => {
-    view = await look()
+    view = await fetchApp()
     return view.drill === undefined
   })
   const ended = view.drills.find((known) => known.number === number)

@@ -30,17 +30,17 @@ export async function followRollout(
   options: Common,
   app: string,
   number: number,
-  ordered: string,
+  requested: string,
   limit: number,
 ): Promise<void> {
   let view = await client(options).get<RolloutView>(`/v1/apps/${app}/rollouts/${number}`)
   await until(limit, `${app}#${number}`, async () => {
     view = await client(options).get<RolloutView>(`/v1/apps/${app}/rollouts/${number}`)
-    tell(options, `${app}#${number}`, view.summary)
-    return codeOf(view, ordered) !== undefined
+    report(options, `${app}#${number}`, view.summary)
+    return codeOf(view, requested) !== undefined
   })
   await printReleaseLog(options, view)
-  const code = codeOf(view, ordered) ?? exit.running
+  const code = codeOf(view, requested) ?? exit.running
   print(options, view, () => undefined)
   process.exitCode = code
 }
@@ -53,13 +53,13 @@ export async function followSearch(
   limit: number,
 ): Promise<void> {
   let view = await client(options).get<RolloutView>(`/v1/apps/${app}/rollouts/${number}`)
-  let told = ""
+  let lastReported = ""
   await until(limit, `the bisection of ${app}#${number}`, async () => {
     view = await client(options).get<RolloutView>(`/v1/apps/${app}/rollouts/${number}`)
     const sentence =
       view.search?.sentence ?? "The bisection ended without a result. Run immunity timeline for the reason."
-    if (!options.json && sentence !== told) line(sentence)
-    told = sentence
+    if (!options.json && sentence !== lastReported) line(sentence)
+    lastReported = sentence
     return view.search === undefined || view.search.commit !== undefined
   })
   print(options, view, () => undefined)
@@ -87,7 +87,7 @@ export async function followCommit(
   await until(limit, `${app} ${commit}`, async () => {
     view = await client(options).get<AppView>(`/v1/apps/${app}`)
     const mine = view.rollouts.filter(isOwn)
-    for (const rollout of mine) tell(options, `${app}#${rollout.number}`, rollout)
+    for (const rollout of mine) report(options, `${app}#${rollout.number}`, rollout)
     const found = endOfCommit(view, commit, mine)
     if (found !== undefined) code = found
     return found !== undefined
@@ -136,28 +136,28 @@ async function printReleaseLog(options: Common, { releaseCommand }: RolloutView)
 }
 
 /** A rollback is not complete while the release command that it stops is still running. */
-function codeOf({ summary, releaseCommand }: RolloutView, ordered: string): number | undefined {
+function codeOf({ summary, releaseCommand }: RolloutView, requested: string): number | undefined {
   const isStopping = releaseCommand?.stoppedBy !== undefined && releaseCommand.passed === undefined
-  return isStopping ? undefined : ended(summary, ordered)
+  return isStopping ? undefined : ended(summary, requested)
 }
 
 /** The exit code for a rollout's phase; undefined while it is in progress. */
-function ended({ phase, asks }: RolloutSummary, ordered: string): number | undefined {
+function ended({ phase, asks }: RolloutSummary, requested: string): number | undefined {
   switch (phase) {
     case "succeeded":
-      return ordered === "rollback" ? undefined : exit.ok
+      return requested === "rollback" ? undefined : exit.ok
     case "rolled-back":
     case "failed":
-      return ordered === "rollback" ? exit.ok : exit.badEnd
+      return requested === "rollback" ? exit.ok : exit.badEnd
     case "rollback-failed":
       return exit.badEnd
     case "cancelled":
-      return ordered === "halt" || ordered === "rollback" ? exit.ok : exit.refused
+      return requested === "halt" || requested === "rollback" ? exit.ok : exit.refused
     case "superseded":
     case "not-proven":
       return exit.undecided
     case "holding":
-      return ordered === "halt" ? exit.ok : asks ? exit.undecided : undefined
+      return requested === "halt" ? exit.ok : asks ? exit.undecided : undefined
     case "queued":
       return asks ? exit.undecided : undefined
     default:
@@ -165,12 +165,12 @@ function ended({ phase, asks }: RolloutSummary, ordered: string): number | undef
   }
 }
 
-const told = new Map<string, string>()
+const lastReported = new Map<string, string>()
 
 /** Prints one timestamped line per change; to stderr if the output is JSON. */
-function tell(options: Common, name: string, { phase, sentence }: RolloutSummary): void {
-  if (told.get(name) === phase) return
-  told.set(name, phase)
+function report(options: Common, name: string, { phase, sentence }: RolloutSummary): void {
+  if (lastReported.get(name) === phase) return
+  lastReported.set(name, phase)
   const text = `${new Date().toISOString()} ${name} ${sentence}`
   if (options.json) process.stderr.write(safe(`${text}\n`))
   else line(text)

@@ -19,8 +19,8 @@ describe.skipIf(nginx === undefined)("a real nginx", () => {
 
   const instance = async (name: string) => ({
     id: name,
-    address: await serveForTest((asked, response) =>
-      response.end(`${name} ${asked.url} ${asked.headers.host}`),
+    address: await serveForTest((request, response) =>
+      response.end(`${name} ${request.url} ${request.headers.host}`),
     ),
   })
   const route = (pools: RouteView["pools"], more: Partial<RouteView> = {}): RouteView => ({

@@ -2,8 +2,8 @@ import { expect, it } from "vitest"
 import type { AppView, RolloutSummary } from "../../api/contract/views.ts"
 import { relevantRollout } from "./relevant-rollout.ts"
 
-const rollout = (number: number, commit: string, tone: RolloutSummary["tone"], asks = false) =>
-  ({ number, commit, tone, asks }) as RolloutSummary
+const rollout = (number: number, commit: string, tone: RolloutSummary["tone"], needsOperator = false) =>
+  ({ number, commit, tone, asks: needsOperator }) as RolloutSummary
 const app = (rollouts: readonly RolloutSummary[], locks: readonly { readonly rollout?: number }[] = []) =>
   ({ app: "papi", sentence: "It stands.", todo: "Wait.", locks, rollouts }) as unknown as AppView
 

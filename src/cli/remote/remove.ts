@@ -14,11 +14,11 @@ export async function remove(
 ): Promise<void> {
   if (options.region !== undefined) return removeRegion(app, options.region, options)
   const limit = timeoutOf(options.timeout)
-  const view = await look(app, options)
+  const view = await fetchRemoval(app, options)
   if ("gone" in view) return print(options, { app, gone: true }, () => line(view.gone))
   const { removal, removed } = view
   // A removal that is already in progress only needs to be waited for.
-  const done = removed ? {} : await order(app, removal, options)
+  const done = removed ? {} : await requestRemoval(app, removal, options)
   if (options.detach)
     return print(options, done, () => line(removed ? `${app} is already being removed` : "accepted"))
   let gone = false
@@ -44,16 +44,20 @@ async function removeRegion(app: string, region: string, options: ActionOptions)
 }
 
 /** The application or, if it was already removed, the server's message about that. */
-function look(app: string, options: ActionOptions): Promise<AppView | { readonly gone: string }> {
-  const asked = client(options).get<AppView>(`/v1/apps/${app}`)
-  return asked.catch((error: unknown) => {
+function fetchRemoval(app: string, options: ActionOptions): Promise<AppView | { readonly gone: string }> {
+  const view = client(options).get<AppView>(`/v1/apps/${app}`)
+  return view.catch((error: unknown) => {
     if (error instanceof Stop && error.problem === "removed")
       return { gone: `Nothing to remove: ${error.message}.` }
     throw error
   })
 }
 
-async function order(app: string, removal: AppView["removal"], options: ActionOptions): Promise<object> {
+async function requestRemoval(
+  app: string,
+  removal: AppView["removal"],
+  options: ActionOptions,
+): Promise<object> {
   if (removal.refused !== undefined) throw new Stop(exit.refused, `cannot remove ${app}: ${removal.refused}`)
   await consent(options, `remove ${app}`, removal.consequences)
   return send(options, "remove-app", { app, reason: options.reason })

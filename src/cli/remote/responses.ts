@@ -12,9 +12,9 @@ type ActionOptions = Common & { readonly reason: string; readonly yes?: boolean 
 
 /** The command that lists the responses that changed since the previous release. */
 export function addResponses(program: Command): void {
-  const answers = group(program, "responses").alias("answers")
+  const responses = group(program, "responses").alias("answers")
   base(
-    answers,
+    responses,
     "list <rollout>",
     "List the responses that changed in a rollout, or in an application's latest comparison",
   ).action(async (target: string, options: Common) => {
@@ -23,9 +23,9 @@ export function addResponses(program: Command): void {
     print(options, found, () => {
       for (const path of found?.paths ?? [])
         line(`${path.state.padEnd(9)} ${`${path.endpoint} ${path.path}`.trim()}  ${path.because}`)
-      const people = new Set(found?.withdrawable)
+      const withdrawable = new Set(found?.withdrawable)
       for (const path of found?.accepted ?? [])
-        line(`accepted  ${path}${people.has(path) ? "" : "  by its commit"}`)
+        line(`accepted  ${path}${withdrawable.has(path) ? "" : "  by its commit"}`)
       if (!found)
         line(
           "No changes were found. Response bodies are not compared: that needs a mirrored region and responses: in immunity.yaml.",

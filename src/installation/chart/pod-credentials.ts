@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { type Credentials, controlName, newKey, serverHost } from "../../agent/trust/authority.ts"
+import { type Credentials, controlPlaneName, newKey, serverHost } from "../../agent/trust/authority.ts"
 import { issueCertificate } from "../../agent/trust/certificate.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 
 /** The name in each component's certificate. */
 export const certificateNames = {
-  "control-plane": controlName,
+  "control-plane": controlPlaneName,
   agent: serverHost("local"),
   router: "router.immunity.internal",
 } as const

@@ -3,7 +3,7 @@ import { pages } from "../../../web/pages.tsx"
 import { pushToken } from "../../api/access.ts"
 import { createApi } from "../../api/server.ts"
 import { exposureOf } from "../../auth/exposure.ts"
-import { peopleIn } from "../../auth/users.ts"
+import { userDirectoryIn } from "../../auth/users.ts"
 import { pinsProblem } from "../../config/read-policy.ts"
 import type { Folders } from "../../installation/folders.ts"
 import { tokenIn, webhookSecretIn } from "../../installation/folders.ts"
@@ -22,7 +22,7 @@ import type { Storage } from "./storage.ts"
 /** The credentials and the exposure of the API. */
 export type Access = {
   readonly token: string
-  readonly users: ReturnType<typeof peopleIn>
+  readonly users: ReturnType<typeof userDirectoryIn>
   readonly exposure: ReturnType<typeof exposureOf>
 }
 
@@ -30,7 +30,7 @@ export type Access = {
 export function openAccess(options: ServeOptions, folders: Folders): Access {
   const token = tokenIn(folders)
   webhookSecretIn(folders)
-  const users = peopleIn(folders.access, token)
+  const users = userDirectoryIn(folders.access, token)
   // Detect a corrupt file at startup instead of at the first sign-in.
   users.known()
   const exposure = exposureOf(folders, options.publicUrl, isOnNetwork(options))

@@ -72,8 +72,8 @@ export async function readMinutes(
  */
 function countersOf(count: (name: string) => number, loadBalancerErrors: number): Counters {
   const responses = count("responses")
-  const unanswered = Math.min(loadBalancerErrors, Math.max(0, count("requests") - responses))
-  const bad = count("5xx") + unanswered
+  const withoutResponse = Math.min(loadBalancerErrors, Math.max(0, count("requests") - responses))
+  const bad = count("5xx") + withoutResponse
   const latency: (readonly [number, number])[] = []
   let below = 0
   const add = (bucket: number, cumulative: number): void => {
@@ -83,5 +83,5 @@ function countersOf(count: (name: string) => number, loadBalancerErrors: number)
   // Trimmed counts are estimates, so they are forced to rise and to stay within the total.
   for (const edge of latencyEdges) add(edge, Math.min(responses, count(`le${edge}`)))
   add((latencyEdges.at(-1) ?? 0) + bucketsPerOctave, responses)
-  return { requests: Math.max(bad, responses + unanswered), bad, latency, edges: latencyEdges }
+  return { requests: Math.max(bad, responses + withoutResponse), bad, latency, edges: latencyEdges }
 }

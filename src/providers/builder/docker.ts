@@ -101,21 +101,25 @@ const objectionToVolumes = (volumes: readonly string[] = []): string | undefined
 
 async function image(
   parts: DockerBuilderParts,
-  order: BuildSpec,
+  containerSpec: BuildSpec,
   output: string,
   log: (chunk: Uint8Array) => void,
   signal: AbortSignal,
 ): Promise<Built> {
   const { containers } = parts
-  if (order.site)
-    await writeSiteDockerfile(output, order.site.root, order.variables?.[staticSite.imageVariable])
+  if (containerSpec.site)
+    await writeSiteDockerfile(
+      output,
+      containerSpec.site.root,
+      containerSpec.variables?.[staticSite.imageVariable],
+    )
   const dockerfile = await lstat(join(output, "Dockerfile")).catch(() => undefined)
   if (!dockerfile?.isFile())
     return failed(
-      `there is no Dockerfile in ${order.output} at this commit; add one, or correct build.output`,
+      `there is no Dockerfile in ${containerSpec.output} at this commit; add one, or correct build.output`,
     )
   const tree = await parts.artifacts.add(output)
-  const { commit, origin, network, variables, secrets } = order
+  const { commit, origin, network, variables, secrets } = containerSpec
   const spec = { context: output, commit, origin, network, variables, secrets }
   const digest = await containers.build(spec, log, signal)
   const built = await containers.image(digest, signal)
@@ -128,9 +132,9 @@ async function image(
   const known: Provenance = {
     image: digest,
     commit,
-    job: order.job,
+    job: containerSpec.job,
     tree: tree.digest,
-    command: order.command,
+    command: containerSpec.command,
     network,
     bases: await basesOf(containers, await readFile(join(output, "Dockerfile"), "utf8"), signal),
     engine: await containers.version(signal),

@@ -30,8 +30,8 @@ describe.runIf(process.getuid?.() === 0)("a server that changes how it runs inst
       },
     })
   const follow = async (refused: Promise<unknown>) => {
-    const said = await refused.then(String, (error: Error) => error.message)
-    const [, command = "false"] = /, run: (.*)$/.exec(said) ?? []
+    const message = await refused.then(String, (error: Error) => error.message)
+    const [, command = "false"] = /, run: (.*)$/.exec(message) ?? []
     execFileSync("sh", ["-c", command])
   }
   const seen = (name: string) => {

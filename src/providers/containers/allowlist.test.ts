@@ -92,8 +92,8 @@ it("data folders are shown to be written to, by all instances of their region", 
   })
 })
 
-it.each(hostile)("%s is outside of the list", (_, order) => {
-  expect(refusalOf(order)).toMatch(/^the container spec has a field or value that is not allowed: /)
+it.each(hostile)("%s is outside of the list", (_, spec) => {
+  expect(refusalOf(spec)).toMatch(/^the container spec has a field or value that is not allowed: /)
 })
 
 it("containers are read-only except for a tmpfs, unprivileged and resource-limited", () => {

@@ -3,7 +3,7 @@ import type { ContainerSpec } from "../../ports/containers.ts"
 import { Inspected, read } from "./api-schemas.ts"
 import { changedFiles, changedSettings } from "./compare.ts"
 
-const order: ContainerSpec = {
+const spec: ContainerSpec = {
   name: "immunity-abcdefabcdef-papi-prod-7-1",
   image: `sha256:${"d".repeat(64)}`,
   command: ["node", "server.js"],
@@ -22,7 +22,7 @@ const config = {
   User: "60600:60600",
 }
 const host = {
-  Memory: order.memory,
+  Memory: spec.memory,
   PidsLimit: 256,
   NanoCpus: 1.5e9,
   Privileged: false,
@@ -39,7 +39,7 @@ const found = (its: object = {}, hosts: object = {}, more: object = {}) =>
   read(Inspected, {
     Id: "f".repeat(64),
     Name: "/immunity-abcdefabcdef-papi-prod-7-1",
-    Image: order.image,
+    Image: spec.image,
     Config: { ...config, ...its },
     State: { Status: "running", Pid: 7, ExitCode: 0, StartedAt: "2026-11-21T10:59:50Z" },
     HostConfig: { ...host, ...hosts },
@@ -47,18 +47,18 @@ const found = (its: object = {}, hosts: object = {}, more: object = {}) =>
     NetworkSettings: { Ports: ports },
     ...more,
   })
-const told = (inspected: Inspected, handed?: string) =>
+const differences = (inspected: Inspected, handed?: string) =>
   changedSettings(
     inspected,
-    order,
+    spec,
     "127.0.0.1",
     handed === undefined ? [] : [{ source: handed, at: "/run/immunity", writable: false }],
   ).map(({ path, what }) => `${path} ${what}`)
 
 it("a container that matches its spec has no drift, including with CPU quota periods", () => {
-  expect(told(found())).toEqual([])
-  expect(told(found({ Entrypoint: ["node"], Cmd: ["server.js"] }))).toEqual([])
-  expect(told(found({}, { NanoCpus: 0, CpuQuota: 150_000, CpuPeriod: 100_000 }))).toEqual([])
+  expect(differences(found())).toEqual([])
+  expect(differences(found({ Entrypoint: ["node"], Cmd: ["server.js"] }))).toEqual([])
+  expect(differences(found({}, { NanoCpus: 0, CpuQuota: 150_000, CpuPeriod: 100_000 }))).toEqual([])
 })
 
 it.each([
@@ -82,7 +82,7 @@ it.each([
     found({}, { PortBindings: { ...ports, "9229/tcp": [{ HostIp: "0.0.0.0", HostPort: "9229" }] } }),
   ],
 ])("%s: reports the changed setting by name", (difference, inspected) => {
-  expect(told(inspected)).toEqual([difference])
+  expect(differences(inspected)).toEqual([difference])
 })
 
 describe("the folder with its configuration", () => {
@@ -94,14 +94,14 @@ describe("the folder with its configuration", () => {
       { Mounts: [{ Type: "bind", Source, Destination, RW }] },
     )
 
-  it("is not drift if the spec includes it", () => expect(told(shown(own), own)).toEqual([]))
+  it("is not drift if the spec includes it", () => expect(differences(shown(own), own)).toEqual([]))
 
   it("is drift if the spec omits it", () => {
-    expect(told(shown(own))).toContain("mount /run/immunity added")
+    expect(differences(shown(own))).toContain("mount /run/immunity added")
   })
 
   it("is reported when it is not there", () => {
-    expect(told(found(), own)).toEqual(["mount /run/immunity removed"])
+    expect(differences(found(), own)).toEqual(["mount /run/immunity removed"])
   })
 
   it.each([
@@ -109,8 +109,8 @@ describe("the folder with its configuration", () => {
     ["shown elsewhere", shown(own, "/etc")],
     ["one that it may write to", shown(own, "/run/immunity", true)],
   ])("is reported when it is %s", (_, inspected) => {
-    expect(told(inspected, own)).toContain("mount /run/immunity removed")
-    expect(told(inspected, own)).toContainEqual(expect.stringMatching(/^mount \S+ added$/))
+    expect(differences(inspected, own)).toContain("mount /run/immunity removed")
+    expect(differences(inspected, own)).toContainEqual(expect.stringMatching(/^mount \S+ added$/))
   })
 })
 

@@ -17,7 +17,7 @@ const [elsewhere, here] = [sum("the configuration"), sum("the manifest")]
  * manifests.
  */
 class Docker29 {
-  readonly asked: string[] = []
+  readonly requests: string[] = []
   readonly tags = new Map<string, Digest>()
   readonly created: Record<string, unknown>[] = []
   loaded = false
@@ -25,44 +25,44 @@ class Docker29 {
     const { pathname, searchParams } = new URL(request.url ?? "", "http://engine")
     const body = await text(request)
     const [, version, path = ""] = /^(?:\/v1\.(\d+))?(\/.*)$/.exec(pathname) ?? []
-    this.asked.push(`${request.method} ${pathname}`)
-    const answer = (status: number, value: unknown): void => {
+    this.requests.push(`${request.method} ${pathname}`)
+    const respond = (status: number, value: unknown): void => {
       response.writeHead(status).end(JSON.stringify(value))
     }
     if (version !== undefined && Number(version) < 44)
-      return answer(400, {
+      return respond(400, {
         message: `client version 1.${version} is too old. Minimum supported API version is 1.44, please upgrade your client to a newer version`,
       })
     if (path === "/version")
-      return answer(200, { Version: "29.1.0", ApiVersion: "1.52", MinAPIVersion: "1.44" })
+      return respond(200, { Version: "29.1.0", ApiVersion: "1.52", MinAPIVersion: "1.44" })
     if (path === "/images/load") {
       this.loaded = true
-      return answer(200, { stream: `Loaded image ID: ${here}\n` })
+      return respond(200, { stream: `Loaded image ID: ${here}\n` })
     }
-    if (path === "/images/json") return answer(200, [{ Id: here, RepoTags: [...this.tags.keys()] }])
+    if (path === "/images/json") return respond(200, [{ Id: here, RepoTags: [...this.tags.keys()] }])
     const image = /^\/images\/(.+)\/(json|tag|get)$/.exec(path)
     if (image) {
       const id = this.tags.get(image[1] ?? "") ?? image[1]
-      if (!this.loaded || id !== here) return answer(404, { message: "No such image" })
+      if (!this.loaded || id !== here) return respond(404, { message: "No such image" })
       if (image[2] === "tag") this.tags.set(`${searchParams.get("repo")}:${searchParams.get("tag")}`, here)
-      return answer(image[2] === "tag" ? 201 : 200, { Id: here, Size: 7, Config: {} })
+      return respond(image[2] === "tag" ? 201 : 200, { Id: here, Size: 7, Config: {} })
     }
     if (path === "/containers/create") {
       this.created.push(JSON.parse(body))
-      return answer(201, { Id: "c1" })
+      return respond(201, { Id: "c1" })
     }
     const [made] = this.created
-    if (path === "/containers/c1/changes") return answer(200, null)
+    if (path === "/containers/c1/changes") return respond(200, null)
     if (path === "/containers/c1/json" && made) {
       const { Image, HostConfig, ...Config } = made
       const State = { Status: "created", Pid: 0, ExitCode: 0, StartedAt: "0001-01-01T00:00:00Z" }
-      return answer(200, { Id: "c1", Name: "/c1", Image, Config, HostConfig, State, NetworkSettings: {} })
+      return respond(200, { Id: "c1", Name: "/c1", Image, Config, HostConfig, State, NetworkSettings: {} })
     }
-    answer(404, { message: `no ${path}` })
+    respond(404, { message: `no ${path}` })
   })
 }
 
-const order: ContainerSpec = {
+const spec: ContainerSpec = {
   name: "immunity-abcdefabcdef-papi-prod-7-1",
   image: elsewhere,
   command: ["node", "server.js"],
@@ -91,7 +91,7 @@ describe("Docker 29", () => {
   it("negotiates its oldest supported API version once", async () => {
     expect(await opened().version(signal)).toBe("29.1.0")
     await opened().version(signal)
-    expect(engine.asked).toEqual([
+    expect(engine.requests).toEqual([
       "GET /v1.41/version",
       "GET /version",
       "GET /v1.44/version",
@@ -103,9 +103,9 @@ describe("Docker 29", () => {
     await opened().load(elsewhere, Readable.from(["a tar"]), signal)
     const restarted = opened()
     expect(await restarted.image(elsewhere, signal)).toMatchObject({ id: elsewhere })
-    const id = await restarted.create(order, signal)
+    const id = await restarted.create(spec, signal)
     expect(engine.created).toMatchObject([{ Image: here, Entrypoint: ["node"], Cmd: ["server.js"] }])
-    expect(await restarted.differences(id, order, signal)).toEqual([])
+    expect(await restarted.differences(id, spec, signal)).toEqual([])
     expect(await restarted.image(sum("a third one"), signal)).toBeUndefined()
   })
 })

@@ -73,9 +73,9 @@ describe("images of a registry with tokens", () => {
     return { digest: sha(text) }
   }
   let realm = ""
-  let asked: string[] = []
-  const answerTo = ({ url = "", headers }: IncomingMessage) => {
-    asked.push(url)
+  let requests: string[] = []
+  const responseTo = ({ url = "", headers }: IncomingMessage) => {
+    requests.push(url)
     if (url.startsWith("/token"))
       return { status: headers.authorization?.startsWith("Basic ") ? 200 : 403, text: '{"token":"t1"}' }
     const text = documents.get(url.slice(url.lastIndexOf("/") + 1))
@@ -83,7 +83,7 @@ describe("images of a registry with tokens", () => {
     return { status: text === undefined ? 404 : 200, text: text ?? "" }
   }
   const server = createServer((request, response) => {
-    const { status, text } = answerTo(request)
+    const { status, text } = responseTo(request)
     const challenge = `Bearer realm="${realm}",service="registry",scope="repository:web:pull"`
     response.writeHead(status, status === 401 ? { "www-authenticate": challenge } : {})
     response.end(text)
@@ -95,7 +95,7 @@ describe("images of a registry with tokens", () => {
   })
   beforeEach(() => {
     realm = `http://${repository.replace("/web", "")}/token`
-    asked = []
+    requests = []
   })
   afterAll(() => void server.close())
 
@@ -114,24 +114,24 @@ describe("images of a registry with tokens", () => {
       ],
     })
     expect(await take(digest)).toBe(own.digest)
-    expect(asked).toContain("/token?service=registry&scope=repository%3Aweb%3Apull")
+    expect(requests).toContain("/token?service=registry&scope=repository%3Aweb%3Apull")
   })
 
   it("are rejected when their content is another, and never sent a login over plain HTTP", async () => {
     const { digest } = store({ config: store({ config }) })
     documents.set(digest, "{}")
     await expect(take(digest)).rejects.toThrow(/returned content with digest sha256:.*the image was rejected/)
-    asked = []
+    requests = []
     // This server by an address that does not look like this machine.
     realm = `http://[::ffff:127.0.0.1]:${repository.replace(/.*:|\/.*/g, "")}/token`
     await expect(take(digest)).rejects.toThrow(
       /refusing to send registry credentials to \[::ffff:7f00:1\]:\d+ over plain HTTP/,
     )
-    expect(asked.some((url) => url.startsWith("/token"))).toBe(false)
+    expect(requests.some((url) => url.startsWith("/token"))).toBe(false)
   })
 
   it("are never built here", async () => {
-    const order = { context: dir, commit: undefined, network: "none" } as const
-    await expect(images.build(order, () => undefined, signal)).rejects.toThrow("build: { by: ci }")
+    const spec = { context: dir, commit: undefined, network: "none" } as const
+    await expect(images.build(spec, () => undefined, signal)).rejects.toThrow("build: { by: ci }")
   })
 })

@@ -10,8 +10,8 @@ it("an aborted response reports its request and the reason", async () => {
   const socket = join(dir, "engine.sock")
   const engine = createServer((_, response) => response.write('{"begun":'))
   await new Promise<void>((resolve) => engine.listen(socket, resolve))
-  const asked = callEngine(socket, { method: "GET", path: "/version", signal: AbortSignal.timeout(500) })
-  await expect(asked).rejects.toThrow(
+  const pending = callEngine(socket, { method: "GET", path: "/version", signal: AbortSignal.timeout(500) })
+  await expect(pending).rejects.toThrow(
     "the container engine request GET /version was cancelled: TimeoutError: The operation was aborted due to timeout",
   )
   engine.closeAllConnections()

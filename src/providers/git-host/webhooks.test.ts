@@ -5,23 +5,23 @@ import { afterAll, beforeEach, describe, expect, it } from "vitest"
 import { gitHost, gitHostName } from "./index.ts"
 
 /** Responds by method and path; everything else is an empty list. */
-let answers: Readonly<Record<string, unknown>> = {}
-const asked: { readonly what: string; readonly body: unknown; readonly token: unknown }[] = []
+let responses: Readonly<Record<string, unknown>> = {}
+const requests: { readonly what: string; readonly body: unknown; readonly token: unknown }[] = []
 const server = createServer(async (request, response) => {
   const what = `${request.method} ${request.url}`
   const body = await text(request)
   const token = request.headers.authorization ?? request.headers["private-token"]
-  asked.push({ what, token, ...(body === "" ? { body: undefined } : { body: JSON.parse(body) }) })
-  const answer = answers[what] ?? (request.method === "GET" ? [] : {})
-  response.writeHead(typeof answer === "number" ? answer : 200).end(JSON.stringify(answer))
+  requests.push({ what, token, ...(body === "" ? { body: undefined } : { body: JSON.parse(body) }) })
+  const reply = responses[what] ?? (request.method === "GET" ? [] : {})
+  response.writeHead(typeof reply === "number" ? reply : 200).end(JSON.stringify(reply))
 })
 await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
 afterAll(() => {
   server.close()
 })
 beforeEach(() => {
-  asked.length = 0
-  answers = {}
+  requests.length = 0
+  responses = {}
 })
 
 const signal = new AbortController().signal
@@ -30,7 +30,7 @@ const at = (path: string, secret = "s3cret") =>
 const github = "/repos/ana/papi"
 const gitlab = "/api/v4/projects/ana%2Fpapi"
 const webhook = "https://immunity.example/webhooks/papi"
-const whats = () => asked.map(({ what }) => what)
+const whats = () => requests.map(({ what }) => what)
 
 it("a Git host is known by the path of its API", () => {
   const names = [
@@ -49,7 +49,7 @@ describe("a Git host is connected", () => {
     await at(github).connect(webhook, signal)
     await at(gitlab).connect(webhook, signal)
     const config = { url: webhook, secret: "s3cret", content_type: "json" }
-    expect(asked.filter(({ what }) => what.startsWith("POST"))).toMatchObject([
+    expect(requests.filter(({ what }) => what.startsWith("POST"))).toMatchObject([
       {
         what: `POST ${github}/hooks`,
         token: "Bearer T@ken",
@@ -64,7 +64,7 @@ describe("a Git host is connected", () => {
   })
 
   it("again, and its webhook is changed", async () => {
-    answers = {
+    responses = {
       [`GET ${github}/hooks`]: [{ id: 7, config: { url: webhook } }],
       [`GET ${gitlab}/hooks`]: [{ id: 8, url: webhook }],
     }
@@ -79,7 +79,7 @@ describe("a Git host is connected", () => {
   })
 
   it("unless the token lacks permission, and the error omits the token", async () => {
-    answers = { [`POST ${github}/hooks`]: 403 }
+    responses = { [`POST ${github}/hooks`]: 403 }
     await expect(at(github).connect(webhook, signal)).rejects.toThrow(
       /^127\.0\.0\.1:\d+ returned HTTP 403 for POST hooks; check the repository URL and the token's permissions/,
     )
@@ -121,16 +121,16 @@ describe("a comment", () => {
   it("is created once and updated only when its text changes", async () => {
     const list = `GET ${gitlab}/merge_requests/12/notes?sort=asc&per_page=100`
     await at(gitlab).comment(12, comment, signal)
-    answers = {
+    responses = {
       [list]: [
         { id: 5, body: "Nice" },
         { id: 6, body: "<!-- immunity papi -->\nOld" },
       ],
     }
     await at(gitlab).comment(12, comment, signal)
-    answers = { [list]: [{ id: 6, body }] }
+    responses = { [list]: [{ id: 6, body }] }
     await at(gitlab).comment(12, comment, signal)
-    expect(asked.filter(({ what }) => what !== list)).toMatchObject([
+    expect(requests.filter(({ what }) => what !== list)).toMatchObject([
       { what: `POST ${gitlab}/merge_requests/12/notes`, body: { body } },
       { what: `PUT ${gitlab}/merge_requests/12/notes/6`, body: { body } },
     ])

@@ -38,11 +38,11 @@ function promisedTo(column: string): MetricsSourceUnderTest["promised"] {
     .map((line) => line.split("|").map((cell) => cell.trim()))
   const place = rows[0]?.findIndex((cell) => cell.split(", ").includes(column)) ?? -1
   return Object.fromEntries(
-    troubles.map((trouble) => {
-      const cell = rows.find((row) => row[1] === trouble)?.[place] ?? ""
+    troubles.map((fault) => {
+      const cell = rows.find((row) => row[1] === fault)?.[place] ?? ""
       const found = /^(error|no data)/.exec(cell)?.[1]
-      if (!found) throw new Error(`the guide does not say what ${column} does with ${trouble}: "${cell}"`)
-      return [trouble, found]
+      if (!found) throw new Error(`the guide does not say what ${column} does with ${fault}: "${cell}"`)
+      return [fault, found]
     }),
   ) as MetricsSourceUnderTest["promised"]
 }
@@ -50,18 +50,18 @@ function promisedTo(column: string): MetricsSourceUnderTest["promised"] {
 type World = {
   at: number
   instances: Readonly<Record<string, Shown>>
-  trouble: Trouble | undefined
+  fault: Trouble | undefined
 }
 
 /** An external system whose responses the suite controls. */
 async function outside(
   type: string,
-  answer: (world: World, path: string, body: string) => string | undefined,
+  respond: (world: World, path: string, body: string) => string | undefined,
 ): Promise<Pick<MetricsSourceUnderTest, "show" | "close"> & { readonly host: string }> {
-  const world: World = { at: 0, instances: {}, trouble: undefined }
+  const world: World = { at: 0, instances: {}, fault: undefined }
   const server = createServer(async (request, response) => {
     const body = await text(request)
-    switch (world.trouble) {
+    switch (world.fault) {
       case "timeout":
         return
       case "500":
@@ -73,14 +73,14 @@ async function outside(
       case "40 MB":
         return flood(response, type)
     }
-    const said = answer(world, request.url ?? "", body)
-    response.writeHead(said === undefined ? 404 : 200, { "content-type": type }).end(said)
+    const reply = respond(world, request.url ?? "", body)
+    response.writeHead(reply === undefined ? 404 : 200, { "content-type": type }).end(reply)
   })
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
   return {
     host: `127.0.0.1:${(server.address() as AddressInfo).port}`,
-    show(at, instances, trouble) {
-      Object.assign(world, { at, instances, trouble })
+    show(at, instances, fault) {
+      Object.assign(world, { at, instances, fault })
     },
     close: () =>
       new Promise((resolve) => {
@@ -105,28 +105,28 @@ function flood(response: ServerResponse, type: string): void {
   more()
 }
 
-const timeOf = ({ at, trouble }: World): number =>
-  trouble === "stale" ? at - hour : trouble === "future" ? at + hour : at
+const timeOf = ({ at, fault }: World): number =>
+  fault === "stale" ? at - hour : fault === "future" ? at + hour : at
 
 async function scrapeUnderTest(): Promise<MetricsSourceUnderTest> {
   const { host, ...rest } = await outside("text/plain; version=0.0.4", (world, path) => {
     const id = path.split("/")[1] ?? ""
     const shown = world.instances[id]?.total
     if (!shown) return undefined
-    if (world.trouble === "empty") return ""
-    const time = world.trouble === "stale" || world.trouble === "future" ? ` ${timeOf(world)}` : ""
-    const say = (name: string, value: number) =>
-      `${world.trouble === "wrong labels" ? name.replaceAll("papi", "mapi") : name} ${world.trouble === "NaN" ? "NaN" : value}${time}`
+    if (world.fault === "empty") return ""
+    const time = world.fault === "stale" || world.fault === "future" ? ` ${timeOf(world)}` : ""
+    const line = (name: string, value: number) =>
+      `${world.fault === "wrong labels" ? name.replaceAll("papi", "mapi") : name} ${world.fault === "NaN" ? "NaN" : value}${time}`
     return [
       "# TYPE requests_total counter",
-      say('requests_total{app="papi",code="200"}', shown.requests - shown.bad),
-      ...(shown.bad > 0 ? [say('requests_total{app="papi",code="503"}', shown.bad)] : []),
-      say('signups_total{app="papi"}', shown.signups),
-      say('queue{app="papi"}', shown.queue),
+      line('requests_total{app="papi",code="200"}', shown.requests - shown.bad),
+      ...(shown.bad > 0 ? [line('requests_total{app="papi",code="503"}', shown.bad)] : []),
+      line('signups_total{app="papi"}', shown.signups),
+      line('queue{app="papi"}', shown.queue),
       ...[0.01, 0.025, 0.05, 0.1, Number.POSITIVE_INFINITY].map((le) =>
-        say(
+        line(
           `took_seconds_bucket{app="papi",le="${Number.isFinite(le) ? le : "+Inf"}"}`,
-          le * 1_000 >= latencyMs ? shown.answered : 0,
+          le * 1_000 >= latencyMs ? shown.responded : 0,
         ),
       ),
       "",
@@ -159,13 +159,13 @@ async function prometheusUnderTest(): Promise<MetricsSourceUnderTest> {
     const shown = Object.entries(world.instances).filter(([id]) => meant.test(id))
     const series = (value: number, metric: object = {}) => ({
       metric,
-      value: [timeOf(world) / 1_000, world.trouble === "NaN" ? "NaN" : String(value)],
+      value: [timeOf(world) / 1_000, world.fault === "NaN" ? "NaN" : String(value)],
     })
     const each = (of: (shown: Shown) => number, metric: object = {}, some = shown) =>
       some.map(([id, one]) => series(of(one), { instance: `${id}:9090`, ...metric }))
     const sum = (of: (shown: Shown) => number) => shown.reduce((total, [, one]) => total + of(one), 0)
-    const answer = () => {
-      if (shown.length === 0 || world.trouble === "empty" || world.trouble === "wrong labels") return []
+    const respond = () => {
+      if (shown.length === 0 || world.fault === "empty" || world.fault === "wrong labels") return []
       if (query.startsWith("queue"))
         return shown.map(([id, { since }]) => series(since.queue, { instance: id }))
       if (query.includes("signups")) return [series(sum(({ since }) => since.signups))]
@@ -174,16 +174,16 @@ async function prometheusUnderTest(): Promise<MetricsSourceUnderTest> {
       if (query.includes("code")) return [...each(({ since }) => since.bad, {}, born), series(0)]
       if (query.includes("requests")) return each(({ since }) => since.requests)
       return [lower / 1_000, upper / 1_000, Number.POSITIVE_INFINITY].flatMap((le) =>
-        each(({ since }) => (le * 1_000 >= latencyMs ? since.answered : 0), {
+        each(({ since }) => (le * 1_000 >= latencyMs ? since.responded : 0), {
           le: Number.isFinite(le) ? String(le) : "+Inf",
         }),
       )
     }
     if (path !== "/api/v1/query") return undefined
-    return JSON.stringify({ status: "success", data: { resultType: "vector", result: answer() } })
+    return JSON.stringify({ status: "success", data: { resultType: "vector", result: respond() } })
   })
   const increase = (series: string) => `sum by (instance) (increase(${series}[\${window}]))`
-  const asked = (query: string) => ({ type: "prometheus" as const, url: `http://${host}`, query })
+  const sourceOf = (query: string) => ({ type: "prometheus" as const, url: `http://${host}`, query })
   const mine = `instance="\${instance}"`
   return {
     ...rest,
@@ -191,13 +191,15 @@ async function prometheusUnderTest(): Promise<MetricsSourceUnderTest> {
     promised: promisedTo("prometheus"),
     addresses: {},
     metrics: {
-      gauge: asked(`queue{${mine}}`),
-      events: asked(increase(`signups_total{${mine}}`)),
+      gauge: sourceOf(`queue{${mine}}`),
+      events: sourceOf(increase(`signups_total{${mine}}`)),
       "error-proportion": {
-        ...asked(increase(`requests_total{${mine}}`)),
+        ...sourceOf(increase(`requests_total{${mine}}`)),
         bad: `${increase(`requests_total{${mine},code=~"5.."}`)} or vector(0)`,
       },
-      "latency-quantile": asked(`sum by (le, instance) (increase(took_seconds_bucket{${mine}}[\${window}]))`),
+      "latency-quantile": sourceOf(
+        `sum by (le, instance) (increase(took_seconds_bucket{${mine}}[\${window}]))`,
+      ),
     },
   }
 }
@@ -206,13 +208,13 @@ async function jsonUnderTest(): Promise<MetricsSourceUnderTest> {
   const { host, ...rest } = await outside("application/json", (world, path) => {
     const id = new URL(path, "http://x").searchParams.get("host") ?? ""
     const since = world.instances[id]?.since
-    if (!since || world.trouble === "empty") return JSON.stringify({ data: [] })
-    if (world.trouble === "wrong labels") return JSON.stringify({ data: [{ host: "another" }] })
-    const nan = world.trouble === "NaN"
+    if (!since || world.fault === "empty") return JSON.stringify({ data: [] })
+    if (world.fault === "wrong labels") return JSON.stringify({ data: [{ host: "another" }] })
+    const nan = world.fault === "NaN"
     const numbers = Object.fromEntries(Object.entries(since).map(([key, n]) => [key, nan ? "NaN" : n]))
     return JSON.stringify({ data: [{ ...numbers, at: timeOf(world) / 1_000 }] })
   })
-  const asked = (query: string) => ({
+  const sourceOf = (query: string) => ({
     type: "json" as const,
     url: `http://${host}/v1?host=\${instance}&over=\${window}`,
     query: `data.0.${query}`,
@@ -224,24 +226,24 @@ async function jsonUnderTest(): Promise<MetricsSourceUnderTest> {
     promised: promisedTo("json"),
     addresses: {},
     metrics: {
-      gauge: asked("queue"),
-      events: asked("signups"),
-      "error-proportion": { ...asked("requests"), bad: "data.0.bad" },
+      gauge: sourceOf("queue"),
+      events: sourceOf("signups"),
+      "error-proportion": { ...sourceOf("requests"), bad: "data.0.bad" },
     },
   }
 }
 
-/** A named metrics system; `asked` holds the settings that its source needs. */
+/** A named metrics system; `sourceOf` holds the settings that its source needs. */
 async function systemUnderTest(
   system: string,
   source: MetricsSource,
-  asked: (name: string) => { readonly query: string } & Partial<MetricSourcePolicy>,
-  answer: (world: World, path: string, body: string) => string,
+  sourceOf: (name: string) => { readonly query: string } & Partial<MetricSourcePolicy>,
+  respond: (world: World, path: string, body: string) => string,
   type = "application/json",
 ): Promise<MetricsSourceUnderTest> {
-  const { host, ...rest } = await outside(type, answer)
+  const { host, ...rest } = await outside(type, respond)
   const of = (name: string) =>
-    ({ type: "system", system, url: `http://${host}`, ...asked(name) }) as MetricSourcePolicy & object
+    ({ type: "system", system, url: `http://${host}`, ...sourceOf(name) }) as MetricSourcePolicy & object
   return {
     ...rest,
     source,
@@ -250,7 +252,7 @@ async function systemUnderTest(
     metrics: {
       gauge: of("queue"),
       events: of("signups"),
-      "error-proportion": { ...of("requests"), bad: asked("bad").query } as MetricSourcePolicy,
+      "error-proportion": { ...of("requests"), bad: sourceOf("bad").query } as MetricSourcePolicy,
     },
   }
 }
@@ -264,9 +266,9 @@ const graphiteUnderTest = () =>
       const target = new URL(path, "http://x").searchParams.get("target") ?? ""
       const [, id = "", name = ""] = /^papi\.([^.]+)\.(\w+)$/.exec(target) ?? []
       const since = world.instances[id]?.since
-      if (!since || world.trouble === "empty" || world.trouble === "wrong labels") return "[]"
+      if (!since || world.fault === "empty" || world.fault === "wrong labels") return "[]"
       const end = timeOf(world) / 1_000
-      const value = world.trouble === "NaN" ? null : since[name as keyof typeof since]
+      const value = world.fault === "NaN" ? null : since[name as keyof typeof since]
       return JSON.stringify([
         {
           target,
@@ -296,16 +298,16 @@ const datadogUnderTest = () =>
       query: `sum:papi.${name}{instance IN (\${instance})} by {instance}.as_count()`,
     }),
     (world, path) => {
-      const asked = new URL(path, "http://x").searchParams
-      const query = asked.get("query") ?? ""
+      const sourceOf = new URL(path, "http://x").searchParams
+      const query = sourceOf.get("query") ?? ""
       const name = /papi\.(\w+)/.exec(query)?.[1] as keyof Counted
       const shown = namedIn(query, world).filter(([, { since }]) => name !== "bad" || since.bad > 0)
-      const nothing = world.trouble === "empty" || world.trouble === "wrong labels"
+      const nothing = world.fault === "empty" || world.fault === "wrong labels"
       return JSON.stringify({
         status: "ok",
         res_type: "time_series",
-        from_date: Number(asked.get("from")) * 1_000,
-        to_date: Number(asked.get("to")) * 1_000,
+        from_date: Number(sourceOf.get("from")) * 1_000,
+        to_date: Number(sourceOf.get("to")) * 1_000,
         query,
         series: (nothing ? [] : shown).map(([id, { since }]) => ({
           metric: `papi.${name}`,
@@ -314,7 +316,7 @@ const datadogUnderTest = () =>
           interval: 1,
           pointlist: [
             [timeOf(world) - 2_000, null],
-            [timeOf(world) - 1_000, world.trouble === "NaN" ? null : since[name]],
+            [timeOf(world) - 1_000, world.fault === "NaN" ? null : since[name]],
             [timeOf(world), 1_000],
           ],
         })),
@@ -343,12 +345,12 @@ const influxdbUnderTest = () =>
       const name = /sum\("(\w+)"\)/.exec(query)?.[1] as keyof Counted
       const interval = [...query.matchAll(/(\d+)ms/g)].map(([, ms]) => Number(ms))
       const shown = namedIn(query, world).filter(([, { since }]) => name !== "bad" || since.bad > 0)
-      const nothing = world.trouble === "empty" || world.trouble === "wrong labels" || !holds(world, interval)
+      const nothing = world.fault === "empty" || world.fault === "wrong labels" || !holds(world, interval)
       const series = (nothing ? [] : shown).map(([id, { since }]) => ({
         name: "papi",
         tags: { instance: id },
         columns: ["time", "sum"],
-        values: [[interval[0], world.trouble === "NaN" ? null : since[name]]],
+        values: [[interval[0], world.fault === "NaN" ? null : since[name]]],
       }))
       return JSON.stringify({ results: [{ statement_id: 0, ...(series.length === 0 ? {} : { series }) }] })
     },
@@ -372,11 +374,11 @@ const newrelicUnderTest = () =>
       const name = /sum\((\w+)\)/.exec(nrql)?.[1] as keyof Counted
       const interval = /SINCE (\d+) UNTIL (\d+) LIMIT \d+$/.exec(nrql)?.slice(1).map(Number) ?? []
       const shown = namedIn(nrql, world).filter(([, { since }]) => name !== "bad" || since.bad > 0)
-      const nothing = world.trouble === "empty" || world.trouble === "wrong labels" || !holds(world, interval)
+      const nothing = world.fault === "empty" || world.fault === "wrong labels" || !holds(world, interval)
       const results = (nothing ? [] : shown).map(([id, { since }]) => ({
         facet: id,
         instance: id,
-        [`sum.${name}`]: world.trouble === "NaN" ? null : since[name],
+        [`sum.${name}`]: world.fault === "NaN" ? null : since[name],
       }))
       return JSON.stringify({ data: { actor: { account: { nrql: { results } } } } })
     },
@@ -393,7 +395,7 @@ const cloudwatchUnderTest = () =>
     (name) => ({ key: "cloudwatch", query: `["Papi", "${name}", "instance", "\${instance}"]` }),
     (world, _, body) => {
       const { MetricDataQueries: queries } = JSON.parse(body)
-      const nothing = world.trouble === "empty" || world.trouble === "wrong labels" || world.trouble === "NaN"
+      const nothing = world.fault === "empty" || world.fault === "wrong labels" || world.fault === "NaN"
       return JSON.stringify({
         MetricDataResults: queries.map(({ Id, MetricStat: { Metric } }: CloudWatchQuery) => {
           const since = world.instances[Metric.Dimensions[0]?.Value ?? ""]?.since
@@ -436,23 +438,23 @@ async function pushUnderTest(): Promise<MetricsSourceUnderTest> {
       "error-proportion": { type: "push" },
       "latency-quantile": { type: "push" },
     },
-    show(at, instances, trouble) {
-      if (!arrives.has(trouble)) return
+    show(at, instances, fault) {
+      if (!arrives.has(fault)) return
       for (const [id, { since }] of Object.entries(instances)) {
-        const tell = (metric: string, told: PushedValue) => ({
-          instance: trouble === "wrong labels" ? "papi-r3-1" : id,
+        const push = (metric: string, pushed: PushedValue) => ({
+          instance: fault === "wrong labels" ? "papi-r3-1" : id,
           metric,
-          at: timeOf({ at, instances, trouble }),
-          told,
+          at: timeOf({ at, instances, fault }),
+          told: pushed,
         })
-        const latencies = new Array<number>(since.answered).fill(latencyMs)
-        const told = [
-          tell("its_gauge", { kind: "gauge", value: since.queue }),
-          tell("its_events", { kind: "events", events: since.signups }),
-          tell("its_error_proportion", { kind: "proportion", total: since.requests, bad: since.bad }),
-          tell("its_latency_quantile", { kind: "latencies", latencies }),
+        const latencies = new Array<number>(since.responded).fill(latencyMs)
+        const pushed = [
+          push("its_gauge", { kind: "gauge", value: since.queue }),
+          push("its_events", { kind: "events", events: since.signups }),
+          push("its_error_proportion", { kind: "proportion", total: since.requests, bad: since.bad }),
+          push("its_latency_quantile", { kind: "latencies", latencies }),
         ]
-        inbox.accept("papi", told, at)
+        inbox.accept("papi", pushed, at)
       }
     },
     close: async () => undefined,

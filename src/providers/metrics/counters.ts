@@ -32,9 +32,9 @@ export class Readings {
   begin(key: string, inARow: readonly Reading[]): void {
     const last = inARow.at(-1)
     if (!last) return
-    const several = inARow.some((reading, i) => hasFallen(inARow[i - 1] ?? reading, reading))
-    this.#keep(key, { last, fell: several ? [true, true] : [] })
-    refuseFalls(several ? 2 : 0, several)
+    const hasSeveralCounters = inARow.some((reading, i) => hasFallen(inARow[i - 1] ?? reading, reading))
+    this.#keep(key, { last, fell: hasSeveralCounters ? [true, true] : [] })
+    refuseFalls(hasSeveralCounters ? 2 : 0, hasSeveralCounters)
   }
 
   /**

@@ -27,7 +27,7 @@ export function fetchResponse(
     queried.on("response", (response) => {
       const parts: Buffer[] = []
       let size = 0
-      const answer = (body: string | undefined): HttpResponse => ({
+      const responseOf = (body: string | undefined): HttpResponse => ({
         status: response.statusCode ?? 0,
         headers: Object.fromEntries(
           Object.entries(response.headers).map(([name, value]) => [name, String(value)]),
@@ -38,12 +38,12 @@ export function fetchResponse(
         size += part.length
         if (size <= maxBytes) parts.push(part)
         else {
-          resolve(answer(undefined))
+          resolve(responseOf(undefined))
           queried.destroy()
         }
       })
       response.on("error", () => resolve(undefined))
-      response.on("end", () => resolve(answer(Buffer.concat(parts).toString("utf8"))))
+      response.on("end", () => resolve(responseOf(Buffer.concat(parts).toString("utf8"))))
       response.on("close", () => resolve(undefined))
     })
     queried.end()

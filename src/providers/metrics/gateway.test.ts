@@ -64,7 +64,7 @@ it("reports missing gateway metrics", () => {
 
 it("scrapes the endpoint and resets when the gateway restarts", async () => {
   let text = page
-  const server = createServer((_, answer) => answer.end(text)).listen(0, "127.0.0.1")
+  const server = createServer((_, response) => response.end(text)).listen(0, "127.0.0.1")
   await new Promise((resolve) => server.once("listening", resolve))
   const address = server.address()
   const port = typeof address === "object" ? address?.port : 0

@@ -8,7 +8,7 @@ import { type LogReader, logMetrics } from "./log.ts"
 import { newrelicMetrics } from "./newrelic.ts"
 import { prometheusMetrics } from "./prometheus.ts"
 import type { KeyOf } from "./query-system.ts"
-import { answersMetrics } from "./responses.ts"
+import { responsesMetrics } from "./responses.ts"
 import { scrapeMetrics } from "./scrape.ts"
 
 export { gatewayCounters } from "./gateway.ts"
@@ -32,7 +32,7 @@ export function metricsSources(
 ): Readonly<Record<string, MetricsSource>> {
   const systems = systemsWith(keyOf)
   return {
-    answers: answersMetrics(),
+    answers: responsesMetrics(),
     prometheus: prometheusMetrics({}, keyOf),
     scrape: scrapeMetrics(),
     json: jsonMetrics(),

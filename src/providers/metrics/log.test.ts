@@ -31,7 +31,7 @@ beforeEach(() => {
 })
 
 const write = (instance: string, text: string) => logs.set(instance, (logs.get(instance) ?? "") + text)
-const ask = (instances: readonly string[], afterMs = 5_000, lastMs = afterMs) => {
+const query = (instances: readonly string[], afterMs = 5_000, lastMs = afterMs) => {
   now += afterMs
   return source.observe(
     {
@@ -57,41 +57,43 @@ const ask = (instances: readonly string[], afterMs = 5_000, lastMs = afterMs) =>
 it("counts each matching line once, from the second query on", async () => {
   write("a", "payment 1 failed\n")
   write("b", "")
-  expect(await ask(["a", "b"])).toBeUndefined()
+  expect(await query(["a", "b"])).toBeUndefined()
   write("a", "payment 2 failed\nfine\npayment 3 fai")
   write("b", "payment 9 failed\n")
-  expect(await ask(["a", "b"])).toEqual({ kind: "events", events: 2, exposure: 10 })
+  expect(await query(["a", "b"])).toEqual({ kind: "events", events: 2, exposure: 10 })
   write("a", "led\n")
-  expect(await ask(["a", "b"])).toEqual({ kind: "events", events: 1, exposure: 10 })
-  expect(await ask(["a", "b"])).toEqual({ kind: "events", events: 0, exposure: 10 })
+  expect(await query(["a", "b"])).toEqual({ kind: "events", events: 1, exposure: 10 })
+  expect(await query(["a", "b"])).toEqual({ kind: "events", events: 0, exposure: 10 })
 })
 
 it("continues reading after a partial agent response", async () => {
   write("a", "")
-  await ask(["a"])
+  await query(["a"])
   write("a", `${"x".repeat(262_140)}\npayment 1 failed\n${"fine\n".repeat(100_000)}payment 2 failed\n`)
-  expect(await ask(["a"])).toMatchObject({ events: 2 })
+  expect(await query(["a"])).toMatchObject({ events: 2 })
 })
 
 it("skips lines written during a polling gap", async () => {
   write("a", "")
-  await ask(["a"])
+  await query(["a"])
   write("a", "payment 1 failed\n")
-  expect(await ask(["a"], 60_000, 5_000)).toBeUndefined()
+  expect(await query(["a"], 60_000, 5_000)).toBeUndefined()
   write("a", "payment 2 failed\n")
-  expect(await ask(["a"])).toMatchObject({ events: 1 })
+  expect(await query(["a"])).toMatchObject({ events: 1 })
 })
 
 it("does not treat an unreadable log as having no matches", async () => {
-  await expect(ask(["a"])).rejects.toThrow(NoData)
+  await expect(query(["a"])).rejects.toThrow(NoData)
   write("a", "")
-  await ask(["a"])
+  await query(["a"])
   isAway = true
-  await expect(ask(["a"])).rejects.toThrow("cannot read failed from the log of a: the agent does not answer")
+  await expect(query(["a"])).rejects.toThrow(
+    "cannot read failed from the log of a: the agent does not answer",
+  )
   isAway = false
-  expect(await ask(["a"])).toBeUndefined()
+  expect(await query(["a"])).toBeUndefined()
   write("a", "fine\n".repeat(1_000_000))
-  await expect(ask(["a"])).rejects.toThrow("grew faster than it can be read")
-  expect(await ask(["a"])).toBeUndefined()
-  expect(await ask(["a"])).toMatchObject({ events: 0 })
+  await expect(query(["a"])).rejects.toThrow("grew faster than it can be read")
+  expect(await query(["a"])).toBeUndefined()
+  expect(await query(["a"])).toMatchObject({ events: 0 })
 })

@@ -87,7 +87,7 @@ scrape_configs:
     removeFolder(folder)
   })
 
-  const ask = (
+  const observe = (
     query: string,
     instances: readonly string[],
     more: { kind?: MetricQuery["metric"]["kind"]; bad?: string; interval?: number } = {},
@@ -105,26 +105,26 @@ scrape_configs:
     }
     return prometheusMetrics().observe(question, new AbortController().signal)
   }
-  const sorted = async (asked: ReturnType<typeof ask>): Promise<readonly number[] | undefined> => {
-    const seen = await asked
+  const sorted = async (requests: ReturnType<typeof observe>): Promise<readonly number[] | undefined> => {
+    const seen = await requests
     return seen?.kind === "gauge" ? seen.values.toSorted((a, b) => a - b) : undefined
   }
 
   it("is queried for exactly the instances of a cohort", async () => {
     const query = `memory{instance="\${instance}"}`
     await expect
-      .poll(() => sorted(ask(query, ["papi-7-1", "papi-7-2"])).catch(() => undefined), {
+      .poll(() => sorted(observe(query, ["papi-7-1", "papi-7-2"])).catch(() => undefined), {
         timeout: 30_000,
         interval: 250,
       })
       .toEqual([100, 200])
-    expect(await sorted(ask(query, ["papi-7-1"]))).toEqual([100])
-    await expect(ask(query, ["papi-8-1"])).rejects.toThrow(
+    expect(await sorted(observe(query, ["papi-7-1"]))).toEqual([100])
+    await expect(observe(query, ["papi-8-1"])).rejects.toThrow(
       'memory{instance=~"papi-8-1"}: the query matches no series',
     )
     expect(
       await sorted(
-        ask(`count_over_time(memory{instance="\${instance}"}[\${window}]) > bool 0`, ["papi-7-1"]),
+        observe(`count_over_time(memory{instance="\${instance}"}[\${window}]) > bool 0`, ["papi-7-1"]),
       ),
     ).toEqual([1])
   })
@@ -135,7 +135,7 @@ scrape_configs:
     const mine = `instance="\${instance}"`
     const all = increase(`requests_total{${mine}}`)
     const counted = async (kind: MetricQuery["metric"]["kind"], query: string, bad?: string) =>
-      ask(query, both, { kind, interval: 6_000, ...(bad === undefined ? {} : { bad }) })
+      observe(query, both, { kind, interval: 6_000, ...(bad === undefined ? {} : { bad }) })
     // Once Prometheus has seen the whole interval, it reports 120 requests, with a tolerance of one scrape at
     // each end.
     await expect
@@ -168,7 +168,7 @@ scrape_configs:
 
   it("shows the latencies of a native histogram", async () => {
     const query = `sum by (instance) (increase(native_seconds{instance="\${instance}"}[\${window}]))`
-    const latency = () => ask(query, ["papi-7-1"], { kind: "latency-quantile", interval: 6_000 })
+    const latency = () => observe(query, ["papi-7-1"], { kind: "latency-quantile", interval: 6_000 })
     const counted = async () => {
       const seen = await latency().catch(() => undefined)
       return seen?.kind === "histogram" ? seen.buckets.reduce((sum, [, count]) => sum + count, 0) : 0
@@ -186,17 +186,17 @@ scrape_configs:
   })
 
   it("has no data where there is not a number, and reports what is wrong with a query", async () => {
-    await expect(ask(`not_a_number{instance="\${instance}"}`, ["papi-7-1"])).rejects.toThrow(
+    await expect(observe(`not_a_number{instance="\${instance}"}`, ["papi-7-1"])).rejects.toThrow(
       /its value is "NaN", which is not a number/,
     )
-    await expect(ask("sum(", ["papi-7-1"])).rejects.toThrow(/it returned HTTP 400: .*parse error/)
+    await expect(observe("sum(", ["papi-7-1"])).rejects.toThrow(/it returned HTTP 400: .*parse error/)
   })
 
   it("has no data soon after its target died, long before its own five minutes", async () => {
     exporter.close()
     exporter.closeAllConnections()
     await expect
-      .poll(() => ask(`memory{instance="\${instance}"}`, ["papi-7-1"]).catch(String), {
+      .poll(() => observe(`memory{instance="\${instance}"}`, ["papi-7-1"]).catch(String), {
         timeout: 30_000,
         interval: 250,
       })

@@ -29,7 +29,7 @@ const question = (
 /** A monitoring system with this behaviour. */
 const stub = async (behave: RequestListener) => `http://${await serveForTest(behave)}`
 
-const answering = (body: unknown, status = 200, type = "application/json"): Promise<string> =>
+const respondingWith = (body: unknown, status = 200, type = "application/json"): Promise<string> =>
   stub((_, response) => {
     response.writeHead(status, { "content-type": type })
     response.end(typeof body === "string" ? body : JSON.stringify(body))
@@ -42,28 +42,28 @@ const matrix = (...series: (readonly (readonly [number, string])[])[]) => ({
 const now = to / 1_000
 
 describe("a query to Prometheus", () => {
-  const asked = (query: string, instances: readonly string[]) =>
+  const queryOf = (query: string, instances: readonly string[]) =>
     fillIn(query, question("http://x", { instances }))
 
   it("names the cohort's instances and the interval", () => {
     const query = `sum(rate(x{instance=~"\${instance}"}[\${window}]))`
-    expect(asked(query, ["a-1", "b.2"])).toBe(`sum(rate(x{instance=~"(?:a-1|b[.]2)"}[10s]))`)
+    expect(queryOf(query, ["a-1", "b.2"])).toBe(`sum(rate(x{instance=~"(?:a-1|b[.]2)"}[10s]))`)
   })
 
   it("turns an instance equality matcher into a match on any instance", () => {
-    expect(asked(`x{instance="\${instance}"} - x{instance != '\${instance}'}`, ["a", "b"])).toBe(
+    expect(queryOf(`x{instance="\${instance}"} - x{instance != '\${instance}'}`, ["a", "b"])).toBe(
       `x{instance=~"(?:a|b)"} - x{instance !~ '(?:a|b)'}`,
     )
   })
 
   it("applies text around the placeholder to each instance", () => {
-    expect(asked(`x{instance="\${instance}:9090"}`, ["a", "b"])).toBe(`x{instance=~"(?:a|b):9090"}`)
-    expect(asked(`x{instance="\${instance}:9090"}`, ["a"])).toBe(`x{instance=~"a:9090"}`)
+    expect(queryOf(`x{instance="\${instance}:9090"}`, ["a", "b"])).toBe(`x{instance=~"(?:a|b):9090"}`)
+    expect(queryOf(`x{instance="\${instance}:9090"}`, ["a"])).toBe(`x{instance=~"a:9090"}`)
   })
 
   it("rejects an instance id that could change the query", () => {
     for (const id of ['a"} or vector(1) #', "a|b", "a\\", "", "a b", `\${window}`])
-      expect(() => asked(`x{instance="\${instance}"}`, [id])).toThrow(
+      expect(() => queryOf(`x{instance="\${instance}"}`, [id])).toThrow(
         /contains characters that are unsafe in a query/,
       )
   })
@@ -84,7 +84,7 @@ describe("a query to Prometheus", () => {
   })
 
   it("finds a bound however it is stored", () => {
-    const bound = (text: string) => asked(`x_bucket{le${text}}`, ["a"]).slice("x_bucket{le".length, -1)
+    const bound = (text: string) => queryOf(`x_bucket{le${text}}`, ["a"]).slice("x_bucket{le".length, -1)
     expect(bound('="1"')).toBe('=~"1|1[.]0"')
     expect(bound('="1.0"')).toBe('=~"1[.]0|1"')
     expect(bound(' != "2.50"')).toBe(' !~ "2[.]50|2[.]5"')
@@ -111,11 +111,11 @@ describe("a query to Prometheus", () => {
 
 describe("a response from Prometheus", () => {
   const observed = async (body: unknown) =>
-    prometheusMetrics().observe(question(await answering(body)), signal)
+    prometheusMetrics().observe(question(await respondingWith(body)), signal)
 
   it("separates instances only if every series belongs to exactly one", async () => {
     const levels = (...labels: Record<string, string>[]) =>
-      answering({
+      respondingWith({
         status: "success",
         data: {
           resultType: "matrix",
@@ -123,8 +123,8 @@ describe("a response from Prometheus", () => {
         },
       })
     const instancesIn = async (url: string) => {
-      const asked = { instances: ["papi-prod-7-1", "papi-prod-7-10"] }
-      const seen = await prometheusMetrics().observe(question(url, asked), signal)
+      const queryOf = { instances: ["papi-prod-7-1", "papi-prod-7-10"] }
+      const seen = await prometheusMetrics().observe(question(url, queryOf), signal)
       return seen?.kind === "gauge" ? seen.instances?.map(({ id }) => id) : undefined
     }
     const [one, ten] = [{ instance: "papi-prod-7-1:9090" }, { pod: "papi-prod-7-10" }]
@@ -135,10 +135,10 @@ describe("a response from Prometheus", () => {
   })
 
   it("is reported in MB where its metric counts bytes, so that limits mean the same as for any other source", async () => {
-    const asked = question(await answering(matrix([[now, String(3 * 1024 ** 2)]])))
-    const source = { ...asked.metric.source, query: `max(rss_bytes{instance="\${instance}"})` }
-    const metric = { ...asked.metric, source } as MetricQuery["metric"]
-    expect(await prometheusMetrics().observe({ ...asked, metric }, signal)).toMatchObject({ values: [3] })
+    const queryOf = question(await respondingWith(matrix([[now, String(3 * 1024 ** 2)]])))
+    const source = { ...queryOf.metric.source, query: `max(rss_bytes{instance="\${instance}"})` }
+    const metric = { ...queryOf.metric, source } as MetricQuery["metric"]
+    expect(await prometheusMetrics().observe({ ...queryOf, metric }, signal)).toMatchObject({ values: [3] })
   })
 
   it("becomes one value per series and step", async () => {
@@ -185,9 +185,9 @@ describe("a response from Prometheus", () => {
   }
   for (const [what, [body, why]] of Object.entries(nothing))
     it(`reports no data with a reason when it contains ${what}`, async () => {
-      const asked = observed(body)
-      await expect(asked).rejects.toThrow(`returned no data for memory: up: ${why}`)
-      await expect(asked).rejects.toBeInstanceOf(NoData)
+      const queryOf = observed(body)
+      await expect(queryOf).rejects.toThrow(`returned no data for memory: up: ${why}`)
+      await expect(queryOf).rejects.toBeInstanceOf(NoData)
     })
 
   it("may begin with a byte order mark", async () => {
@@ -229,9 +229,9 @@ describe("a response from Prometheus", () => {
     ],
     "an error": [{ status: "error", error: "parse error: unexpected" }, /refused the query: parse error/],
   }
-  for (const [what, [body, said]] of Object.entries(wrong))
+  for (const [what, [body, message]] of Object.entries(wrong))
     it(`is rejected, and reports why, when it is ${what}`, async () => {
-      await expect(observed(body)).rejects.toThrow(said)
+      await expect(observed(body)).rejects.toThrow(message)
       await expect(observed(body)).rejects.toThrow(
         /^Prometheus at 127\.0\.0\.1:\d+ returned no data for memory: /,
       )
@@ -239,30 +239,32 @@ describe("a response from Prometheus", () => {
 })
 
 describe("a misbehaving Prometheus is reported as an error", () => {
-  const ask = (url: string, on = signal, timeoutMs = 30_000) =>
+  const query = (url: string, on = signal, timeoutMs = 30_000) =>
     prometheusMetrics({ timeoutMs, responseBytes: 100_000 }).observe(question(url), on)
 
   it("returns 500 or 503", async () => {
-    await expect(ask(await answering("oh no", 500, "text/plain"))).rejects.toThrow(/it returned HTTP 500$/)
-    await expect(ask(await answering({ status: "error", error: "overloaded" }, 503))).rejects.toThrow(
+    await expect(query(await respondingWith("oh no", 500, "text/plain"))).rejects.toThrow(
+      /it returned HTTP 500$/,
+    )
+    await expect(query(await respondingWith({ status: "error", error: "overloaded" }, 503))).rejects.toThrow(
       /503: overloaded/,
     )
   })
 
   it("returns 200 with a page", async () => {
-    await expect(ask(await answering("<html>log in</html>", 200, "text/html"))).rejects.toThrow(
+    await expect(query(await respondingWith("<html>log in</html>", 200, "text/html"))).rejects.toThrow(
       /expected a JSON response.*text\/html/,
     )
   })
 
   it("sends it elsewhere", async () => {
-    const there = await answering(matrix([[now, "1"]]))
+    const there = await respondingWith(matrix([[now, "1"]]))
     const here = await stub((_, response) => response.writeHead(307, { location: there }).end())
-    await expect(ask(here)).rejects.toThrow(/it returned HTTP 307/)
+    await expect(query(here)).rejects.toThrow(/it returned HTTP 307/)
   })
 
   it("returns an oversized response", async () => {
-    await expect(ask(await answering(matrix([[now, "1".repeat(200_000)]])))).rejects.toThrow(
+    await expect(query(await respondingWith(matrix([[now, "1".repeat(200_000)]])))).rejects.toThrow(
       /larger than 100,000 bytes/,
     )
     const endless = await stub((_, response) => {
@@ -273,35 +275,35 @@ describe("a misbehaving Prometheus is reported as an error", () => {
       }
       more()
     })
-    await expect(ask(endless)).rejects.toThrow(/larger than 100,000 bytes/)
+    await expect(query(endless)).rejects.toThrow(/larger than 100,000 bytes/)
   })
 
   it("hangs or responds too slowly", async () => {
-    await expect(ask(await stub(() => {}), signal, 1_000)).rejects.toThrow(/timed out after 1s/)
+    await expect(query(await stub(() => {}), signal, 1_000)).rejects.toThrow(/timed out after 1s/)
     const dripping = await stub((_, response) => {
       response.writeHead(200, { "content-type": "application/json" })
       const timer = setInterval(() => response.write(" "), 50)
       response.once("close", () => clearInterval(timer))
     })
-    await expect(ask(dripping, signal, 1_000)).rejects.toThrow(/timed out after 1s/)
+    await expect(query(dripping, signal, 1_000)).rejects.toThrow(/timed out after 1s/)
   })
 
   it("is unreachable or closes the connection", async () => {
-    await expect(ask("http://127.0.0.1:1")).rejects.toThrow(/ECONNREFUSED/)
-    await expect(ask(await stub((request) => request.socket.destroy()))).rejects.toThrow(
+    await expect(query("http://127.0.0.1:1")).rejects.toThrow(/ECONNREFUSED/)
+    await expect(query(await stub((request) => request.socket.destroy()))).rejects.toThrow(
       /returned no data for memory: ./,
     )
   })
 
   it("is disconnected when the caller cancels", async () => {
     const abort = new AbortController()
-    const asked = ask(await stub(() => abort.abort()), abort.signal)
-    await expect(asked).rejects.toThrow(/cancelled/)
+    const queryOf = query(await stub(() => abort.abort()), abort.signal)
+    await expect(queryOf).rejects.toThrow(/cancelled/)
   })
 
   it("has an invalid URL or one with credentials", async () => {
-    await expect(ask("ftp://example.com")).rejects.toThrow(/must start with http:\/\/ or https:\/\//)
-    await expect(ask("prometheus:9090")).rejects.toThrow(/must start with http:\/\/ or https:\/\//)
-    await expect(ask("http://eva:hunter2@example.com")).rejects.toThrow(/^(?!.*hunter2).*credentials/)
+    await expect(query("ftp://example.com")).rejects.toThrow(/must start with http:\/\/ or https:\/\//)
+    await expect(query("prometheus:9090")).rejects.toThrow(/must start with http:\/\/ or https:\/\//)
+    await expect(query("http://eva:hunter2@example.com")).rejects.toThrow(/^(?!.*hunter2).*credentials/)
   })
 })

@@ -5,22 +5,22 @@ import { serveForTest } from "../../testing/http-server.ts"
 import { metricOf } from "../../testing/metric.ts"
 import { prometheusMetrics } from "./prometheus.ts"
 
-type Answer = { readonly status: number; readonly body: object }
+type Reply = { readonly status: number; readonly body: object }
 
-async function system(answer: (path: string, form: URLSearchParams) => Answer): Promise<string> {
+async function system(respond: (path: string, form: URLSearchParams) => Reply): Promise<string> {
   const address = await serveForTest(async (request, response) => {
-    const { status, body } = answer(request.url ?? "", new URLSearchParams(await text(request)))
+    const { status, body } = respond(request.url ?? "", new URLSearchParams(await text(request)))
     response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body))
   })
   return `http://${address}`
 }
 
-const success = (resultType: string, result: readonly object[], more: object = {}): Answer => ({
+const success = (resultType: string, result: readonly object[], more: object = {}): Reply => ({
   status: 200,
   body: { status: "success", data: { resultType, result }, ...more },
 })
 
-function ask(url: string, kind: MetricPolicy["kind"], intervalMs: number) {
+function query(url: string, kind: MetricPolicy["kind"], intervalMs: number) {
   const to = Date.now()
   const metric = metricOf("its", kind, {
     source: { type: "prometheus", url, query: `x{instance="\${instance}"}` },
@@ -64,12 +64,12 @@ describe("VictoriaMetrics", () => {
       [30_000, 2],
       [60_000, 4],
     ] as const) {
-      const seen = await ask(url, "gauge", interval)
+      const seen = await query(url, "gauge", interval)
       if (seen?.kind !== "gauge") throw new Error(`${JSON.stringify(seen)} is no level`)
       expect(new Set(seen.values).size, `over ${interval} ms`).toBe(values)
       expect(Date.now() / 1_000 - Math.max(...seen.values)).toBeLessThan(2)
     }
-    expect(await ask(url, "events", 5_000)).toMatchObject({ kind: "events" })
+    expect(await query(url, "events", 5_000)).toMatchObject({ kind: "events" })
   })
 
   it("disables partial responses and reports no data instead", async () => {
@@ -78,7 +78,7 @@ describe("VictoriaMetrics", () => {
         ? { status: 503, body: { status: "error", error: "cannot fetch data from all the vmstorage nodes" } }
         : success("vector", [{ metric: {}, value: [Date.now() / 1_000, "1"] }], { isPartial: true }),
     )
-    await expect(ask(url, "events", 5_000)).rejects.toThrow(
+    await expect(query(url, "events", 5_000)).rejects.toThrow(
       /it returned HTTP 503: cannot fetch data from all/,
     )
   })
@@ -91,7 +91,7 @@ describe("Thanos", () => {
         ? { status: 503, body: { status: "error", error: "store-1 is unavailable" } }
         : success("vector", [{ metric: {}, value: [Date.now() / 1_000, "1"] }], { warnings: ["store-1"] }),
     )
-    await expect(ask(url, "events", 5_000)).rejects.toThrow(/it returned HTTP 503: store-1 is unavailable/)
+    await expect(query(url, "events", 5_000)).rejects.toThrow(/it returned HTTP 503: store-1 is unavailable/)
   })
 })
 
@@ -103,7 +103,7 @@ describe("a native histogram", () => {
 
   it("is read bucket by bucket, with the same bounds whichever of them are in use", async () => {
     const eighth = (i: number) => String(2 ** (i / 8))
-    const one = await ask(
+    const one = await query(
       await native([
         [0, eighth(-9), eighth(-8), "7"],
         [0, eighth(-1), eighth(0), "3"],
@@ -111,7 +111,7 @@ describe("a native histogram", () => {
       "latency-quantile",
       5_000,
     )
-    const other = await ask(await native([[0, eighth(-20), eighth(-19), "10"]]), "latency-quantile", 5_000)
+    const other = await query(await native([[0, eighth(-20), eighth(-19), "10"]]), "latency-quantile", 5_000)
     if (one?.kind !== "histogram" || other?.kind !== "histogram") throw new Error("no histogram")
     // At most 500 ms, and at most 1s.
     expect(one.buckets.map(([bucket, n]) => [Math.round(2 ** ((bucket + 1) / 32) / 10), n])).toEqual([
@@ -122,14 +122,14 @@ describe("a native histogram", () => {
   })
 
   it("reports how many it counted", async () => {
-    expect(await ask(await native([], "12"), "events", 5_000)).toMatchObject({ events: 12 })
+    expect(await query(await native([], "12"), "events", 5_000)).toMatchObject({ events: 12 })
   })
 
   it("is rejected as a gauge or with custom buckets", async () => {
-    await expect(ask(await native([]), "gauge", 5_000)).rejects.toThrow(
+    await expect(query(await native([]), "gauge", 5_000)).rejects.toThrow(
       /gauge; wrap the query in histogram_avg/,
     )
     const custom = await native([[0, "0.1", "0.25", "10"]])
-    await expect(ask(custom, "latency-quantile", 5_000)).rejects.toThrow(/has custom buckets/)
+    await expect(query(custom, "latency-quantile", 5_000)).rejects.toThrow(/has custom buckets/)
   })
 })

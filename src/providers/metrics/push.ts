@@ -41,10 +41,10 @@ export function pushMetrics(changed: Partial<PushLimits> = {}): {
           throw new Error(
             `metric ${metric.name} comes from ${metric.source.type}, not from pushed measurements`,
           )
-        const heard = boxes.get(app)?.read(metricQuery) ?? []
-        if (heard.length === 0 && metricQuery.cohort.instances.length > 0)
+        const received = boxes.get(app)?.read(metricQuery) ?? []
+        if (received.length === 0 && metricQuery.cohort.instances.length > 0)
           throw new NoData(`none of its instances pushed ${metric.name} in this interval`)
-        return observationOf(heard)
+        return observationOf(received)
       },
     },
   }
@@ -111,12 +111,12 @@ class AppMeasurements {
   /** Measurements that one cohort has not read yet, except those from long before or after the interval. */
   read({ metric, cohort, from, to }: MetricQuery): readonly Entry[] {
     const key = JSON.stringify([metric.name, cohort.route, cohort.pool, cohort.mirrored])
-    const heard = this.#readUpTo.get(key)
+    const received = this.#readUpTo.get(key)
     const found = this.#entries.filter(
       (entry) =>
         entry.metric === metric.name &&
         cohort.instances.includes(entry.instance) &&
-        (heard === undefined ? entry.arrived > from : entry.number > heard) &&
+        (received === undefined ? entry.arrived > from : entry.number > received) &&
         entry.at >= to - 2 * (to - from) &&
         entry.at <= to + (to - from),
     )

@@ -11,11 +11,11 @@ import { influxdbMetrics } from "./influxdb.ts"
 import { newrelicMetrics } from "./newrelic.ts"
 import { prometheusMetrics } from "./prometheus.ts"
 
-async function answering(answer: (request: IncomingMessage, response: ServerResponse) => void) {
+async function respondingWith(respond: (request: IncomingMessage, response: ServerResponse) => void) {
   const requests: IncomingMessage[] = []
   const address = await serveForTest((request, response) => {
     requests.push(request)
-    answer(request, response)
+    respond(request, response)
   })
   return { requests, url: `http://${address}` }
 }
@@ -41,7 +41,7 @@ const question = (url: string, more: object = {}) => {
 const { signal } = new AbortController()
 
 it("sends Datadog its keys and the interval in seconds", async () => {
-  const { requests, url } = await answering((_, response) =>
+  const { requests, url } = await respondingWith((_, response) =>
     response.writeHead(200, { "content-type": "application/json" }).end('{"series":[]}'),
   )
   const source = datadogMetrics((name, to) =>
@@ -50,9 +50,9 @@ it("sends Datadog its keys and the interval in seconds", async () => {
   await expect(source.observe(question(url), signal)).rejects.toThrow("no values for papi-r7-1")
   const [first] = requests
   expect(first?.headers).toMatchObject({ "dd-api-key": "api", "dd-application-key": "application" })
-  const asked = new URL(first?.url ?? "", url)
-  expect(asked.pathname).toBe("/api/v1/query")
-  expect(Object.fromEntries(asked.searchParams)).toEqual({
+  const requestUrl = new URL(first?.url ?? "", url)
+  expect(requestUrl.pathname).toBe("/api/v1/query")
+  expect(Object.fromEntries(requestUrl.searchParams)).toEqual({
     query: "sum:signups{instance IN (papi-r7-1,papi-r7-2)} by {instance}.as_count()",
     from: "1700000000",
     to: "1700000060",
@@ -60,14 +60,14 @@ it("sends Datadog its keys and the interval in seconds", async () => {
 })
 
 it("sends InfluxDB its token and database, and reports what is wrong with a query", async () => {
-  const { requests, url } = await answering((_, response) =>
+  const { requests, url } = await respondingWith((_, response) =>
     response
       .writeHead(200, { "content-type": "application/json" })
       .end('{"results":[{"statement_id":0,"error":"retention policy not found: x"}]}'),
   )
   const query = `SELECT sum(n) FROM signups WHERE instance =~ /^(\${instance})$/ AND \${time} GROUP BY instance`
-  const asked = question(url, { system: "influxdb", database: "papi", query })
-  await expect(influxdbMetrics(() => "t0ken").observe(asked, signal)).rejects.toThrow(
+  const pending = question(url, { system: "influxdb", database: "papi", query })
+  await expect(influxdbMetrics(() => "t0ken").observe(pending, signal)).rejects.toThrow(
     "retention policy not found: x",
   )
   const [first] = requests
@@ -82,28 +82,30 @@ it("sends InfluxDB its token and database, and reports what is wrong with a quer
 })
 
 it("sends New Relic its key, and reports what is wrong with a query", async () => {
-  const { requests, url } = await answering((_, response) =>
+  const { requests, url } = await respondingWith((_, response) =>
     response
       .writeHead(200, { "content-type": "application/json" })
       .end('{"data":{"actor":{"account":{"nrql":null}}},"errors":[{"message":"NRQL Syntax Error"}]}'),
   )
   const query = `SELECT count(*) FROM Order WHERE instance IN (\${instance}) FACET instance`
-  const asked = question(url, { system: "newrelic", account: 12, query })
-  await expect(newrelicMetrics(() => "NRAK-1").observe(asked, signal)).rejects.toThrow("NRQL Syntax Error")
+  const pending = question(url, { system: "newrelic", account: 12, query })
+  await expect(newrelicMetrics(() => "NRAK-1").observe(pending, signal)).rejects.toThrow("NRQL Syntax Error")
   expect(requests[0]).toMatchObject({ method: "POST", url: "/graphql", headers: { "api-key": "NRAK-1" } })
 })
 
 it("signs CloudWatch requests and sends one query per instance", async () => {
   let body = ""
-  const { requests, url } = await answering((request, response) => {
+  const { requests, url } = await respondingWith((request, response) => {
     request.on("data", (part) => {
       body += part
     })
     request.on("end", () => response.writeHead(400).end('{"message":"Rate exceeded"}'))
   })
   const query = `["Papi", "Signups", "instance", "\${instance}"]`
-  const asked = question(url, { system: "cloudwatch", query })
-  await expect(cloudwatchMetrics(() => "AKID secret").observe(asked, signal)).rejects.toThrow("Rate exceeded")
+  const pending = question(url, { system: "cloudwatch", query })
+  await expect(cloudwatchMetrics(() => "AKID secret").observe(pending, signal)).rejects.toThrow(
+    "Rate exceeded",
+  )
   const headers = requests[0]?.headers
   expect(headers?.["x-amz-target"]).toBe("GraniteServiceVersion20100801.GetMetricData")
   expect(headers?.["content-type"]).toBe("application/x-amz-json-1.0")
@@ -143,18 +145,18 @@ it.each([
   ["retry-after", "7", /rate limited for 7s/],
   ["retry-after", new Date(Date.now() + 3_600_000).toUTCString(), /rate limited for 3[56]\d\ds/],
   ["x-other", "1", /rate limited for 60s/],
-])("sends nothing while rate limited: %s %s", async (header, value, says) => {
-  const { requests, url } = await answering((_, response) =>
+])("sends nothing while rate limited: %s %s", async (header, value, message) => {
+  const { requests, url } = await respondingWith((_, response) =>
     response.writeHead(429, { [header]: value }).end(),
   )
   const source = datadogMetrics(() => "api application")
-  await expect(source.observe(question(url), signal)).rejects.toThrow(says)
+  await expect(source.observe(question(url), signal)).rejects.toThrow(message)
   await expect(source.observe(question(url), signal)).rejects.toThrow(/rate limited for \d+s/)
   expect(requests).toHaveLength(1)
 })
 
 it("resumes queries after the rate limit expires", async () => {
-  const { requests, url } = await answering((_, response) =>
+  const { requests, url } = await respondingWith((_, response) =>
     response.writeHead(429, { "retry-after": "1" }).end(),
   )
   const source = datadogMetrics(() => "api application")
@@ -165,7 +167,7 @@ it("resumes queries after the rate limit expires", async () => {
 })
 
 it("reports how to store a key that is missing or refused", async () => {
-  const { requests, url } = await answering((_, response) => response.writeHead(403).end())
+  const { requests, url } = await respondingWith((_, response) => response.writeHead(403).end())
   const missing = datadogMetrics(() => {
     throw new Error(
       "the metrics key our-datadog is not stored on this server; run: immunity metrics key our-datadog",
@@ -180,7 +182,9 @@ it("reports how to store a key that is missing or refused", async () => {
 })
 
 const responding = (body: object) =>
-  answering((_, response) => response.setHeader("content-type", "application/json").end(JSON.stringify(body)))
+  respondingWith((_, response) =>
+    response.setHeader("content-type", "application/json").end(JSON.stringify(body)),
+  )
 
 it.each([
   ["prometheus", prometheusMetrics, "user:password", `Basic ${btoa("user:password")}`],
@@ -188,7 +192,7 @@ it.each([
 ])(
   "sends credentials and the tenant to Prometheus and Graphite: %s",
   async (type, source, key, authorization) => {
-    const { requests, url } = await answering((_, response) => response.writeHead(401).end())
+    const { requests, url } = await respondingWith((_, response) => response.writeHead(401).end())
     await expect(source({}, () => key).observe(question(url, { type, tenant: "a" }), signal)).rejects.toThrow(
       "401",
     )

@@ -44,7 +44,7 @@ const defaultBackoffSeconds = 60
 /** A source that returns per-instance values for a cohort in one query. Sends nothing while rate limited. */
 export function querySystem(
   name: string,
-  ask: (query: SystemQuery) => Promise<readonly InstanceValue[]>,
+  observe: (query: SystemQuery) => Promise<readonly InstanceValue[]>,
   keyOf: KeyOf,
   changed: Partial<RequestLimits> = {},
 ): MetricsSource {
@@ -88,7 +88,7 @@ export function querySystem(
           to,
           send,
         }
-        return byInstance(await ask(query), metricQuery)
+        return byInstance(await observe(query), metricQuery)
       }
       try {
         const [all, bad] = await Promise.all([

@@ -4,29 +4,29 @@ import type { MirroredRequest } from "../../core/answers/copied.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { serveForTest } from "../../testing/http-server.ts"
 import { metricOf } from "../../testing/metric.ts"
-import { answersMetrics } from "./responses.ts"
+import { responsesMetrics } from "./responses.ts"
 
-const asked: IncomingMessage[] = []
+const requests: IncomingMessage[] = []
 
 const instance = (body: () => unknown): Promise<string> =>
   serveForTest((request, response) => {
-    asked.push(request)
+    requests.push(request)
     response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(body()))
   })
 
-const source = answersMetrics()
+const source = responsesMetrics()
 
 const observe = (
   candidate: string,
   stable: readonly string[],
   copied: readonly MirroredRequest[] = [],
-  ask: readonly string[] = ["/items/1"],
+  query: readonly string[] = ["/items/1"],
   app = "papi",
 ) =>
   source.observe(
     {
       app,
-      metric: metricOf("answers", "answers", { source: { type: "answers", ask, accept: [] } }),
+      metric: metricOf("answers", "answers", { source: { type: "answers", ask: query, accept: [] } }),
       cohort: { route: "papi/prod", pool: "r2", mirrored: true, instances: ["papi-r2-1"] },
       addresses: { "papi-r2-1": candidate },
       against: Object.fromEntries(stable.map((address, i) => [`papi-r1-${i + 1}`, address])),
@@ -45,7 +45,7 @@ const copy = (target: string, headers: Readonly<Record<string, string>> = {}, me
 })
 
 afterEach(() => {
-  asked.length = 0
+  requests.length = 0
 })
 
 describe("response comparison", () => {
@@ -63,8 +63,8 @@ describe("response comparison", () => {
       { endpoint: "GET /items/:id", path: "body.tax", structural: true, raw, noise: 0 },
     ])
     expect(seen.paths.find(({ structural }) => structural)?.confirmed).toBeGreaterThan(0)
-    expect(asked.every(({ method }) => method === "GET")).toBe(true)
-    expect(Object.keys(asked[0]?.headers ?? {}).sort()).toEqual([
+    expect(requests.every(({ method }) => method === "GET")).toBe(true)
+    expect(Object.keys(requests[0]?.headers ?? {}).sort()).toEqual([
       "accept",
       "connection",
       "host",
@@ -88,21 +88,21 @@ describe("response comparison", () => {
       ["GET /a", "body.price", 1],
       ["GET /c", "body.price", 1],
     ])
-    expect(asked.map(({ method, url }) => `${method} ${url}`).toSorted()).toEqual(
+    expect(requests.map(({ method, url }) => `${method} ${url}`).toSorted()).toEqual(
       ["GET /a?x=1", "GET /c", "HEAD /b"].flatMap((one) => [one, one, one]),
     )
-    expect(asked.every(({ headers }) => headers.host === "papi.example" && headers["x-mirror"] === "1")).toBe(
-      true,
-    )
-    const first = asked.filter(({ url }) => url === "/a?x=1")
+    expect(
+      requests.every(({ headers }) => headers.host === "papi.example" && headers["x-mirror"] === "1"),
+    ).toBe(true)
+    const first = requests.filter(({ url }) => url === "/a?x=1")
     expect(first.map(({ headers }) => headers.accept)).toEqual(Array(3).fill("text/plain"))
   })
 
   it("starts with one request, runs at most four concurrently, and reports in order", async () => {
-    let [underWay, most] = [0, 0]
+    let [underWay, max] = [0, 0]
     const candidate = await serveForTest((request, response) => {
-      asked.push(request)
-      most = Math.max(most, ++underWay)
+      requests.push(request)
+      max = Math.max(max, ++underWay)
       setTimeout(() => {
         underWay--
         response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify({ price: 1 }))
@@ -118,7 +118,7 @@ describe("response comparison", () => {
       [],
     )
     if (seen?.kind !== "answers") throw new Error("answers")
-    expect(most).toBeLessThanOrEqual(4)
+    expect(max).toBeLessThanOrEqual(4)
     expect(seen.paths.map(({ endpoint }) => endpoint)).toEqual(
       names.slice(0, seen.compared).map((name) => `GET ${name}`),
     )
@@ -160,13 +160,13 @@ describe("response comparison", () => {
     const rounds = [await why(), await why(), await why()]
     expect(rounds[0]).toMatch(/no request received a response from both the /)
     expect(rounds[2]).toMatch(/response comparison resumes in \d+s/)
-    expect(asked).toHaveLength(3)
+    expect(requests).toHaveLength(3)
   })
 
   it("counts a stall as one slow response and limits concurrency per instance to four", async () => {
-    let [underWay, most, stalledUntil] = [0, 0, 0]
+    let [underWay, max, stalledUntil] = [0, 0, 0]
     const stable = await serveForTest((_, response) => {
-      most = Math.max(most, ++underWay)
+      max = Math.max(max, ++underWay)
       if (underWay === 4 && stalledUntil === 0) stalledUntil = performance.now() + 800
       setTimeout(
         () => {
@@ -180,7 +180,7 @@ describe("response comparison", () => {
     const many = Array.from({ length: 20 }, (_, n) => copy(`/${n}`))
     for (let round = 0; round < 2; round++)
       expect(await observe(candidate, [stable], many, [], "stalled")).toMatchObject({ kind: "answers" })
-    expect(most).toBeLessThanOrEqual(4)
+    expect(max).toBeLessThanOrEqual(4)
   })
 
   it("loses only one round when its helper process is killed", async () => {
@@ -201,7 +201,7 @@ describe("response comparison", () => {
     const seen = await observe(await instance(same), [await instance(same)])
     if (seen?.kind !== "answers") throw new Error("answers")
     expect(seen.paths).toEqual([])
-    expect(asked).toHaveLength(3 * seen.compared)
+    expect(requests).toHaveLength(3 * seen.compared)
   })
 
   it("reports unresponsive instances, and has no data without instances", async () => {

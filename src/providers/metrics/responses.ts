@@ -6,7 +6,10 @@ import { maxRequests } from "./responses-compare.ts"
 import type { RequestToRepeat, ToCompare, ToComparer } from "./responses-wire.ts"
 
 const program = fileURLToPath(
-  new URL(import.meta.url.endsWith(".ts") ? "./answers-process.ts" : "./answers-process.js", import.meta.url),
+  new URL(
+    import.meta.url.endsWith(".ts") ? "./answers-process.ts" : "./answers-process.js",
+    import.meta.url,
+  ),
 )
 
 /** The limit of the process's heap in megabytes, without buffers. */
@@ -16,7 +19,7 @@ const maxMemory = 96
  * Compares responses of stable instances and the candidate, for requests that the router copied or the metric
  * lists. A separate process does this, so that hostile responses cannot harm the control plane.
  */
-export function answersMetrics(): MetricsSource & { readonly pid: () => number | undefined } {
+export function responsesMetrics(): MetricsSource & { readonly pid: () => number | undefined } {
   const comparer = new ComparisonProcess()
   let turn = 0
   return {

@@ -7,13 +7,13 @@ import { scrapeMetrics } from "./scrape.ts"
 /** An instance with this metrics page; counts its requests. */
 async function instance(
   page: () => string,
-): Promise<{ readonly address: string; readonly asked: () => number }> {
-  let asked = 0
+): Promise<{ readonly address: string; readonly requests: () => number }> {
+  let requestCount = 0
   const address = await serveForTest((_, response) => {
-    asked++
+    requestCount++
     response.writeHead(200, { "content-type": "text/plain" }).end(page())
   })
-  return { address, asked: () => asked }
+  return { address, requests: () => requestCount }
 }
 
 const start = 1_700_000_000_000
@@ -22,20 +22,20 @@ const metric = (kind: MetricPolicy["kind"], query: string, bad?: string): Metric
     source: { type: "scrape", path: "/metrics", query, bad },
     tolerateRatio: 0.2,
   })
-const ask = (
+const observe = (
   source: ReturnType<typeof scrapeMetrics>,
-  asked: MetricPolicy,
+  request: MetricPolicy,
   addresses: Record<string, string>,
-  look: number,
+  round: number,
 ) =>
   source.observe(
     {
       app: "papi",
-      metric: asked,
+      metric: request,
       cohort: { route: "papi/prod", pool: "r7", mirrored: false, instances: Object.keys(addresses) },
       addresses,
-      from: start + (look - 1) * 5_000,
-      to: start + look * 5_000,
+      from: start + (round - 1) * 5_000,
+      to: start + round * 5_000,
     },
     new AbortController().signal,
   )
@@ -44,40 +44,40 @@ it("scrapes the separate metrics port if configured", async () => {
   const { address } = await instance(() => "queue 3\n")
   const [host, port] = address.split(":")
   const beside = metric("gauge", "queue")
-  const asked = { ...beside, source: { ...beside.source, beside: true } } as MetricPolicy
+  const request = { ...beside, source: { ...beside.source, beside: true } } as MetricPolicy
   const users = `${host}:${Number(port) - 1}`
-  expect(await ask(scrapeMetrics(), asked, { a: users }, 1)).toMatchObject({ kind: "gauge" })
+  expect(await observe(scrapeMetrics(), request, { a: users }, 1)).toMatchObject({ kind: "gauge" })
 })
 
 it("scrapes once per poll for all metrics", async () => {
-  const { address, asked } = await instance(() => "queue 3\nmemory 5\n")
+  const { address, requests } = await instance(() => "queue 3\nmemory 5\n")
   const source = scrapeMetrics()
-  const seen = ["queue", "memory"].map((query) => ask(source, metric("gauge", query), { a: address }, 1))
+  const seen = ["queue", "memory"].map((query) => observe(source, metric("gauge", query), { a: address }, 1))
   expect(await Promise.all(seen)).toMatchObject([
     { kind: "gauge", values: [3] },
     { kind: "gauge", values: [5] },
   ])
-  expect(asked()).toBe(1)
-  await ask(source, metric("gauge", "queue"), { a: address }, 2)
-  expect(asked()).toBe(2)
+  expect(requests()).toBe(1)
+  await observe(source, metric("gauge", "queue"), { a: address }, 2)
+  expect(requests()).toBe(2)
 })
 
 it("ignores counter increases during a long polling gap", async () => {
   let total = 10
   const { address } = await instance(() => `signups_total ${total}\n`)
   const source = scrapeMetrics()
-  const look = (n: number) => ask(source, metric("events", "signups_total"), { a: address }, n)
-  expect(await look(1)).toBeUndefined()
+  const round = (n: number) => observe(source, metric("events", "signups_total"), { a: address }, n)
+  expect(await round(1)).toBeUndefined()
   total = 1_000
-  expect(await look(9)).toBeUndefined()
+  expect(await round(9)).toBeUndefined()
   total = 1_003
-  expect(await look(10)).toEqual({ kind: "events", events: 3, exposure: 5 })
+  expect(await round(10)).toEqual({ kind: "events", events: 3, exposure: 5 })
 })
 
 it("reports a missing label instead of zero errors", async () => {
   const { address } = await instance(() => 'requests_total{status="200"} 9\n')
-  const asked = metric("error-proportion", "requests_total", 'requests_total{code=~"5.."}')
-  await expect(ask(scrapeMetrics(), asked, { a: address }, 1)).rejects.toThrow(
+  const pending = metric("error-proportion", "requests_total", 'requests_total{code=~"5.."}')
+  await expect(observe(scrapeMetrics(), pending, { a: address }, 1)).rejects.toThrow(
     '/metrics of a returned no data for error-proportion requests_total: requests_total{code=~"5.."} selects nothing: no series of requests_total has a label code',
   )
 })
@@ -86,23 +86,25 @@ it("reports when errors exceed the total", async () => {
   let n = 0
   const { address } = await instance(() => `requests_total ${n}\nerrors_total ${2 * n}\n`)
   const source = scrapeMetrics()
-  const asked = metric("error-proportion", "requests_total", "errors_total")
-  expect(await ask(source, asked, { a: address }, 1)).toBeUndefined()
+  const pending = metric("error-proportion", "requests_total", "errors_total")
+  expect(await observe(source, pending, { a: address }, 1)).toBeUndefined()
   n = 5
-  await expect(ask(source, asked, { a: address }, 2)).rejects.toThrow(/`bad` \(10\) exceeds `query` \(5\)/)
+  await expect(observe(source, pending, { a: address }, 2)).rejects.toThrow(
+    /`bad` \(10\) exceeds `query` \(5\)/,
+  )
 })
 
 it("reports no data with a reason if several processes share a port", async () => {
   const workers = [6_000, 6_038, 5_990]
-  let asked = 0
+  let requestCount = 0
   const { address } = await instance(() => {
-    const worker = asked++ % workers.length
+    const worker = requestCount++ % workers.length
     workers[worker] = (workers[worker] ?? 0) + 1
     return `signups_total ${workers[worker]}\n`
   })
   const source = scrapeMetrics()
-  for (let look = 1; look <= 6; look++)
-    await expect(ask(source, metric("events", "signups_total"), { a: address }, look)).rejects.toThrow(
+  for (let round = 1; round <= 6; round++)
+    await expect(observe(source, metric("events", "signups_total"), { a: address }, round)).rejects.toThrow(
       /several processes share the port; expose counters aggregated across/,
     )
 })
@@ -112,24 +114,24 @@ it("leaves out the one interval in which a counter began again", async () => {
   let total = 0
   const { address } = await instance(() => `signups_total ${total}\n`)
   const source = scrapeMetrics()
-  const look = async (n: number) => {
+  const round = async (n: number) => {
     total = totals[n - 1] ?? 0
-    return ask(source, metric("events", "signups_total"), { a: address }, n)
+    return observe(source, metric("events", "signups_total"), { a: address }, n)
   }
-  expect(await look(1)).toBeUndefined()
-  expect(await look(2)).toMatchObject({ events: 5 })
-  await expect(look(3)).rejects.toThrow(/were reset since the last scrape/)
-  expect(await look(4)).toMatchObject({ events: 4 })
+  expect(await round(1)).toBeUndefined()
+  expect(await round(2)).toMatchObject({ events: 5 })
+  await expect(round(3)).rejects.toThrow(/were reset since the last scrape/)
+  expect(await round(4)).toMatchObject({ events: 4 })
 })
 
 /** The observation between two polls, where `page(0)` was replaced by `page(1)`. */
-async function seenBetween(page: (n: number) => string, asked: MetricPolicy) {
+async function seenBetween(page: (n: number) => string, request: MetricPolicy) {
   let n = 0
   const { address } = await instance(() => page(n))
   const source = scrapeMetrics()
-  await ask(source, asked, { a: address }, 1)
+  await observe(source, request, { a: address }, 1)
   n = 1
-  return ask(source, asked, { a: address }, 2)
+  return observe(source, request, { a: address }, 2)
 }
 
 it("finds a bound however the page writes it, and reports which bounds there are", async () => {
@@ -168,30 +170,30 @@ it("treats an absent error series as zero and an absent metric as no data", asyn
 
 it("uses _count for overflow without a +Inf bucket, and otherwise has no data", async () => {
   const buckets = (n: number) => `took_seconds_bucket{path="/",le="0.128"} ${6 * n}\n`
-  const asked = metric("latency-quantile", "took_seconds")
-  const seen = await seenBetween((n) => `${buckets(n)}took_seconds_count{path="/"} ${10 * n}\n`, asked)
+  const pending = metric("latency-quantile", "took_seconds")
+  const seen = await seenBetween((n) => `${buckets(n)}took_seconds_count{path="/"} ${10 * n}\n`, pending)
   expect(seen).toMatchObject({
     buckets: [
       [223, 6],
       [255, 4],
     ],
   })
-  await expect(seenBetween(buckets, asked)).rejects.toThrow(/no le="\+Inf" and no took_seconds_count/)
+  await expect(seenBetween(buckets, pending)).rejects.toThrow(/no le="\+Inf" and no took_seconds_count/)
 })
 
 it("reports that a native histogram has no bounds in text", async () => {
   const page = (n: number) =>
     `# TYPE took histogram\ntook_bucket{le="+Inf"} ${n}\ntook_count ${n}\ntook_sum ${n}\n`
-  const asked = metric("latency-quantile", "took")
-  await expect(seenBetween(page, asked)).rejects.toThrow(/has no buckets/)
+  const pending = metric("latency-quantile", "took")
+  await expect(seenBetween(page, pending)).rejects.toThrow(/has no buckets/)
   const ranges = () => 'took_bucket{vmrange="0...1.000e-09"} 5\ntook_count 5\n'
-  await expect(seenBetween(ranges, asked)).rejects.toThrow(/took_bucket uses vmrange instead of le/)
+  await expect(seenBetween(ranges, pending)).rejects.toThrow(/took_bucket uses vmrange instead of le/)
 })
 
 it("parses quoted names and tolerates unrelated invalid lines", async () => {
   const { address } = await instance(() => '{"queue.length",shard="a"} 3\nodd one 1\nmemory 5\nx y\n')
   const source = scrapeMetrics()
-  const read = (query: string) => ask(source, metric("gauge", query), { a: address }, 1)
+  const read = (query: string) => observe(source, metric("gauge", query), { a: address }, 1)
   expect(await read('{"queue.length",shard="a"}')).toMatchObject({ values: [3] })
   expect(await read("memory")).toMatchObject({ values: [5] })
   await expect(read("x")).rejects.toThrow(/line 4 of the response is not a valid metric: "x y"/)

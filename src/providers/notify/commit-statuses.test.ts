@@ -6,19 +6,19 @@ import type { CommitStatus } from "../../ports/commit-status.ts"
 import { DeliveryRejected, type OutboundNotification } from "../../ports/notifier.ts"
 import { channels } from "./index.ts"
 
-type Asked = {
+type ReceivedRequest = {
   readonly method: string | undefined
   readonly path: string
   readonly headers: IncomingHttpHeaders
   readonly body: Readonly<Record<string, string>>
 }
-type Answer = readonly [status: number, body?: object]
+type Reply = readonly [status: number, body?: object]
 
 const commit = "7be2d4e".padEnd(40, "0")
 const token = "s3cret/token"
 
 /** The responses that the documentation of each Git host names. A mock of a repository with one commit. */
-const forges: Readonly<Record<string, (asked: Asked) => Answer>> = {
+const gitHosts: Readonly<Record<string, (request: ReceivedRequest) => Reply>> = {
   /** https://docs.github.com/rest/commits/statuses#create-a-commit-status */
   github({ path, headers, body }) {
     if (headers.authorization !== `Bearer ${token}`) return [401]
@@ -51,14 +51,14 @@ const addresses: Readonly<Record<string, string>> = {
 
 /** The states in the repository, by context. */
 const shown = new Map<string, string>()
-const asked: Asked[] = []
-let forge = "github"
+const requests: ReceivedRequest[] = []
+let gitHost = "github"
 
 /**
  * https://docs.github.com/rest/deployments and https://docs.gitlab.com/api/deployments: found by commit and
  * environment, created once, then changed.
  */
-function deployments({ method, path, body }: Asked): Answer {
+function deployments({ method, path, body }: ReceivedRequest): Reply {
   if (!deployed) return [403, {}]
   const { environment = "", state = "", status = "" } = body
   const wanted = new URL(path, "http://localhost").searchParams.get("environment") ?? ""
@@ -75,7 +75,7 @@ function deployments({ method, path, body }: Asked): Answer {
 let deployed: Map<string, string[]> | undefined
 const server = createServer(async (request, response) => {
   const written = await text(request)
-  const body = JSON.parse(written || "{}") as Asked["body"]
+  const body = JSON.parse(written || "{}") as ReceivedRequest["body"]
   const one = { method: request.method, path: request.url ?? "", headers: request.headers, body }
   const json = { "content-type": "application/json" }
   if (one.path.includes("/deployments")) {
@@ -83,26 +83,26 @@ const server = createServer(async (request, response) => {
     response.writeHead(code, json).end(JSON.stringify(result))
     return
   }
-  asked.push(one)
-  const [status, answer = {}] = request.method === "POST" ? (forges[forge]?.(one) ?? [500]) : [405]
+  requests.push(one)
+  const [status, reply = {}] = request.method === "POST" ? (gitHosts[gitHost]?.(one) ?? [500]) : [405]
   if (status === 201) shown.set(body.name ?? body.context ?? "", body.state ?? "")
-  response.writeHead(status, json).end(JSON.stringify(answer))
+  response.writeHead(status, json).end(JSON.stringify(reply))
 })
 beforeAll(() => new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve)))
 afterAll(() => server.close())
 beforeEach(() => {
   shown.clear()
   deployed = undefined
-  asked.length = 0
+  requests.length = 0
 })
 
 function send(state: CommitStatus["state"], more: Partial<CommitStatus> = {}, key = token): Promise<void> {
   const { port } = server.address() as AddressInfo
-  const address = `http://${encodeURIComponent(key)}@127.0.0.1:${port}${addresses[forge]}`
+  const address = `http://${encodeURIComponent(key)}@127.0.0.1:${port}${addresses[gitHost]}`
   const data = { commit, context: "immunity/papi/prod4", state, description: "in progress", ...more }
   const notice: OutboundNotification = {
     to: "my-forge",
-    channel: forge,
+    channel: gitHost,
     id: "1",
     at: 0,
     app: "papi",
@@ -117,9 +117,9 @@ function send(state: CommitStatus["state"], more: Partial<CommitStatus> = {}, ke
 
 const failure = (sent: Promise<void>): Promise<unknown> => sent.then(() => undefined).catch((error) => error)
 
-describe.each(Object.keys(forges))("a commit status for %s", (name) => {
+describe.each(Object.keys(gitHosts))("a commit status for %s", (name) => {
   beforeEach(() => {
-    forge = name
+    gitHost = name
   })
 
   it("has each state, a link to the rollout, and a description of a length that the Git host takes", async () => {
@@ -127,7 +127,7 @@ describe.each(Object.keys(forges))("a commit status for %s", (name) => {
       await send(state, { context: `immunity/papi/${state}`, description: "x".repeat(500) })
     const words = name === "gitlab" ? ["running", "success", "failed", "canceled"] : undefined
     expect([...shown.values()]).toEqual(words ?? ["pending", "success", "failure", "error"])
-    expect(asked[0]?.body).toMatchObject({
+    expect(requests[0]?.body).toMatchObject({
       target_url: "https://immunity.example/a/papi/r/7",
       description: `${"x".repeat(139)}…`,
     })
@@ -154,7 +154,7 @@ describe.each(["github", "gitlab"])("a deployment at %s", (name) => {
   const deployment = { environment: "papi/prod4", branch: "main", production: true }
 
   it("follows the rollout in its environment", async () => {
-    forge = name
+    gitHost = name
     deployed = new Map()
     await send("pending", { deployment })
     await send("success", { deployment })
@@ -164,7 +164,7 @@ describe.each(["github", "gitlab"])("a deployment at %s", (name) => {
   })
 
   it("is left out where the token may only write statuses", async () => {
-    forge = name
+    gitHost = name
     await send("success", { deployment })
     expect([...shown.values()]).toEqual(["success"])
   })

@@ -17,13 +17,13 @@ const question: HookRequest = {
   rollout: 7,
 }
 
-let answer: readonly [status: number, text: string] = [204, ""]
+let reply: readonly [status: number, text: string] = [204, ""]
 const got: { readonly headers: IncomingHttpHeaders; readonly body: string }[] = []
 const server = createServer(async (request, response) => {
   let body = ""
   for await (const part of request) body += String(part)
   got.push({ headers: request.headers, body })
-  response.writeHead(answer[0]).end(answer[1])
+  response.writeHead(reply[0]).end(reply[1])
 })
 beforeAll(() => new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve)))
 afterAll(() => {
@@ -36,14 +36,14 @@ const hooks = webhookHooks({
   addressOf: () => `http://127.0.0.1:${(server.address() as AddressInfo).port}/secret`,
   keysOf: () => ["whsec_a2V5"],
 })
-const ask = (status: number, text = "") => {
-  answer = [status, text]
+const send = (status: number, text = "") => {
+  reply = [status, text]
   return hooks.ask("board", question, AbortSignal.timeout(slowMinute))
 }
 
 describe("a webhook hook", () => {
   it("is signed like a notification, reports what it is about, and links to the rollout", async () => {
-    expect(await ask(204)).toBeUndefined()
+    expect(await send(204)).toBeUndefined()
     expect(got[0]?.headers).toMatchObject({
       "webhook-id": question.id,
       "webhook-timestamp": "1700000000",
@@ -63,6 +63,6 @@ describe("a webhook hook", () => {
     [302, "", "the webhook board returned HTTP 302"],
     [409, "x".repeat(70_000), "x".repeat(300)],
   ])("blocks on any non-2xx response: %i %s", async (status, text, because) => {
-    expect(await ask(status, text)).toBe(because)
+    expect(await send(status, text)).toBe(because)
   })
 })

@@ -50,8 +50,8 @@ it("reports which instances refuse its connections, so that this counts as evide
     await gone.stop()
     const router = embeddedRouter({ dir })
     const signal = () => AbortSignal.timeout(30_000)
-    const order = { app: "papi", epoch: 1, generation: 1 }
-    await router.setRoutes(order, [route], signal())
+    const command = { app: "papi", epoch: 1, generation: 1 }
+    await router.setRoutes(command, [route], signal())
     expect((await router.state(signal())).refusing).toEqual([])
     const address = (await router.state(signal())).listeners["papi/prod"] ?? ""
     const refusing = await until("it to be left alone", async () => {

@@ -2,7 +2,7 @@ import { most } from "../../core/model/most.ts"
 /** Limits for git; durations in milliseconds. */
 export type GitLimits = {
   /** For a request to the repository or to the mirror. */
-  readonly askMs: number
+  readonly queryMs: number
   /** For a fetch, which includes the whole history at first, and for sending a tree. */
   readonly fetchMs: number
   /** Maximum changed paths of one commit; others are omitted. */
@@ -17,7 +17,7 @@ export type GitLimits = {
 }
 
 export const defaultLimits: GitLimits = {
-  askMs: 20_000,
+  queryMs: 20_000,
   fetchMs: 300_000,
   paths: 5_000,
   configBytes: most.fileBytes,

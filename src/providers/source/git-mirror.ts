@@ -216,7 +216,7 @@ const send = (
   args: readonly string[],
   signal: AbortSignal,
   limit: number,
-): Promise<GitResult> => run({ args, dir, timeoutMs: limits.askMs, limit, signal })
+): Promise<GitResult> => run({ args, dir, timeoutMs: limits.queryMs, limit, signal })
 
 /** Shortens untrusted text to one line. */
 const line = (text: string, length: number): string =>

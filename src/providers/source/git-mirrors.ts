@@ -29,8 +29,14 @@ export class Mirrors {
   async defaultBranch(url: string, signal: AbortSignal): Promise<string> {
     const address = readAddress(url)
     const args = ["ls-remote", "--quiet", "--symref", "--", address.url, "HEAD", "refs/heads/main"]
-    const { askMs } = this.#limits
-    const { out } = await this.#remote(address, { args, address, timeoutMs: askMs, limit: megabyte, signal })
+    const { queryMs } = this.#limits
+    const { out } = await this.#remote(address, {
+      args,
+      address,
+      timeoutMs: queryMs,
+      limit: megabyte,
+      signal,
+    })
     const text = out.toString("utf8")
     if (text.includes("\trefs/heads/main")) return "main"
     return /^ref: refs\/heads\/(.+)\tHEAD$/m.exec(text)?.[1] ?? "main"
@@ -132,13 +138,13 @@ export class Mirrors {
   }
 
   async #fetchOnce(mirror: string, { address, refs, commit }: Wanted, signal: AbortSignal): Promise<void> {
-    const { askMs, fetchMs } = this.#limits
+    const { queryMs, fetchMs } = this.#limits
     if (!existsSync(mirror)) {
       await mkdir(this.#dir, { recursive: true, mode: 0o700 })
       // Without a template, the mirror has no hooks.
       const format = commit.length === 64 ? "sha256" : "sha1"
       const init = ["init", "--quiet", "--bare", "--template=", `--object-format=${format}`, "--", mirror]
-      const made = await this.#starter.run({ args: init, timeoutMs: askMs, limit: megabyte, signal })
+      const made = await this.#starter.run({ args: init, timeoutMs: queryMs, limit: megabyte, signal })
       if (made.code !== 0)
         throw new Error(
           `git could not create the mirror ${mirror}: ${made.said}; check the server's free disk space and permissions`,
@@ -157,11 +163,11 @@ export class Mirrors {
     kind: "--heads" | "--tags" = "--heads",
   ): Promise<ReadonlyMap<string, string>> {
     const args = ["ls-remote", "--quiet", kind, "--", address.url, pattern]
-    const { askMs } = this.#limits
+    const { queryMs } = this.#limits
     const result = await this.#remote(address, {
       args,
       address,
-      timeoutMs: askMs,
+      timeoutMs: queryMs,
       limit: 4 * megabyte,
       signal,
     })

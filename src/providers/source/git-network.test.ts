@@ -31,11 +31,11 @@ const headOf = (url: string): Promise<string> =>
 
 describe("a repository behind a proxy with a private certificate authority", () => {
   /** A git server with static files, under a name that only the proxy can resolve. */
-  async function forge(): Promise<{
+  async function gitHost(): Promise<{
     readonly head: string
     readonly secure: number
     readonly proxy: string
-    readonly asked: string[]
+    readonly requests: string[]
   }> {
     const repo = join(folder, "papi.git")
     const git = (...args: string[]): string =>
@@ -51,16 +51,16 @@ describe("a repository behind a proxy with a private certificate authority", () 
         response.end(path.includes("..") ? undefined : readFileSync(join(folder, path)))
       }),
     )
-    const asked: string[] = []
+    const requests: string[] = []
     const proxy = createProxy()
     proxy.on("connect", (request, client) => {
-      asked.push(request.url ?? "")
+      requests.push(request.url ?? "")
       const to = connect(secure, "127.0.0.1", () => client.write("HTTP/1.1 200 OK\r\n\r\n"))
       for (const socket of [to, client]) socket.on("error", () => undefined)
       to.pipe(client).pipe(to)
     })
     writeFileSync(join(folder, "authority.pem"), first.cert)
-    return { head, secure, proxy: `http://127.0.0.1:${await listening(proxy)}`, asked }
+    return { head, secure, proxy: `http://127.0.0.1:${await listening(proxy)}`, requests }
   }
 
   it.each([
@@ -68,17 +68,17 @@ describe("a repository behind a proxy with a private certificate authority", () 
     ["HTTPS_PROXY", "SSL_CERT_FILE"],
     ["ALL_PROXY", "SSL_CERT_FILE"],
   ])("is read with %s and %s of the control plane", async (proxyName, authorityName) => {
-    const { head, secure, proxy, asked } = await forge()
+    const { head, secure, proxy, requests } = await gitHost()
     for (const name of Object.keys(process.env))
       if (/_proxy$|^(GIT_)?SSL_/i.test(name)) delete process.env[name]
     process.env[proxyName] = proxy
     process.env[authorityName] = join(folder, "authority.pem")
     expect(await headOf("https://first.test/papi.git")).toBe(head)
-    expect(asked).toContain("first.test:443")
-    const last = asked.length
+    expect(requests).toContain("first.test:443")
+    const last = requests.length
     process.env.no_proxy = "127.0.0.1"
     expect(await headOf(`https://127.0.0.1:${secure}/papi.git`)).toBe(head)
-    expect(asked).toHaveLength(last)
+    expect(requests).toHaveLength(last)
   })
 })
 

@@ -43,15 +43,15 @@ describe("a process that has grown", () => {
   /** A pending run, with the pid of git's child process. */
   async function underWay(
     signal: AbortSignal,
-  ): Promise<{ readonly asked: Promise<unknown>; readonly pid: number }> {
+  ): Promise<{ readonly pending: Promise<unknown>; readonly pid: number }> {
     const there = join(folder, "pid")
-    const asked = starter.run(forEver(signal, there))
-    asked.catch(() => undefined)
+    const pending = starter.run(forEver(signal, there))
+    pending.catch(() => undefined)
     const pid = (): number => (existsSync(there) ? Number(readFileSync(there, "utf8")) : 0)
     await expect.poll(pid, { timeout: 30_000 }).toBeGreaterThan(0)
     // Git can start before the helper has reported it. Messages are ordered, so a second run awaits the report.
     await starter.run(version)
-    return { asked, pid: pid() }
+    return { pending, pid: pid() }
   }
 
   it("runs git through a helper process and returns its output and exit code", async () => {
@@ -69,27 +69,27 @@ describe("a process that has grown", () => {
   it("kills git on cancellation", async () => {
     await starter.run(version)
     const stop = new AbortController()
-    const asked = starter.run(forEver(stop.signal))
+    const pending = starter.run(forEver(stop.signal))
     setTimeout(() => stop.abort(), 200)
-    await expect(asked).rejects.toThrow("the operation was cancelled")
+    await expect(pending).rejects.toThrow("the operation was cancelled")
   })
 
   it.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)(
     "keeps git running after a %s to the process group",
     async (signal) => {
       const stop = new AbortController()
-      const { asked, pid } = await underWay(stop.signal)
+      const { pending, pid } = await underWay(stop.signal)
       kill(starter, signal)
       stop.abort()
-      await expect(asked).rejects.toThrow("the operation was cancelled")
+      await expect(pending).rejects.toThrow("the operation was cancelled")
       await expect.poll(() => lives(pid), { timeout: 30_000 }).toBe(false)
     },
   )
 
   it("kills git without retrying when the helper dies", async () => {
-    const { asked, pid } = await underWay(version.signal)
+    const { pending, pid } = await underWay(version.signal)
     kill(starter)
-    await expect(asked).rejects.toThrow("its parent process exited")
+    await expect(pending).rejects.toThrow("its parent process exited")
     await expect.poll(() => lives(pid), { timeout: 30_000 }).toBe(false)
     expect((await starter.run(version)).code).toBe(0)
   })
@@ -97,10 +97,10 @@ describe("a process that has grown", () => {
   it("stops waiting for an unresponsive helper on cancellation or timeout", async () => {
     starter = new GitStarter(0, 500)
     const stop = new AbortController()
-    const { asked, pid } = await underWay(stop.signal)
+    const { pending, pid } = await underWay(stop.signal)
     const first = kill(starter, "SIGSTOP")
     stop.abort()
-    await expect(asked).rejects.toThrow("its parent process exited")
+    await expect(pending).rejects.toThrow("its parent process exited")
     await expect.poll(() => lives(pid), { timeout: 30_000 }).toBe(false)
     await starter.run(version)
     expect(starter.pid).not.toBe(first)
@@ -113,8 +113,8 @@ describe("a process that has grown", () => {
     await starter.run(version)
     const first = kill(starter)
     expect(first).toBeGreaterThan(0)
-    const answers = await Promise.all([starter.run(version), starter.run(version)])
-    expect(answers.map(({ code }) => code)).toEqual([0, 0])
+    const responses = await Promise.all([starter.run(version), starter.run(version)])
+    expect(responses.map(({ code }) => code)).toEqual([0, 0])
     await expect.poll(() => starter.pid, { timeout: 30_000 }).not.toBe(first)
     expect((await starter.run(version)).code).toBe(0)
     expect([undefined, first]).not.toContain(starter.pid)

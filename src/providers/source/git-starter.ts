@@ -22,7 +22,7 @@ type HelperReply =
   | { readonly id: number; readonly result: GitResult }
   | { readonly id: number; readonly because: string }
 
-type Waiting = { readonly hear: (output: FromStarter) => void; readonly lose: () => void }
+type Waiting = { readonly onOutput: (output: FromStarter) => void; readonly lose: () => void }
 
 /** How long after its timeout or a stop the process may take to respond, in ms. */
 const timeoutMs = 5_000
@@ -81,11 +81,11 @@ export class GitStarter {
         killGroup(git)
         reject(new Error(`git ${run.args[0]} was killed: its parent process exited`))
       }
-      const hear = (output: FromStarter): void => {
+      const onOutput = (output: FromStarter): void => {
         if ("git" in output) git = output.git
         else resolve(output)
       }
-      this.#waiting.set(id, { hear, lose })
+      this.#waiting.set(id, { onOutput, lose })
       signal.addEventListener("abort", stop)
       send({ id, run }, lose)
     }).finally(() => {
@@ -110,7 +110,7 @@ export class GitStarter {
     this.#child = child
     child.unref()
     child.on("message", (output) =>
-      this.#waiting.get((output as FromStarter).id)?.hear(output as FromStarter),
+      this.#waiting.get((output as FromStarter).id)?.onOutput(output as FromStarter),
     )
     const end = (): void => this.#end(child)
     child.on("error", end)

@@ -371,11 +371,11 @@ describe("a hostile repository", () => {
     const port = typeof address === "object" && address ? address.port : 0
     const slow = { url: `https://127.0.0.1:${port}/x.git`, branch: "main" }
     try {
-      await expect(source({ askMs: 1_000 }).head(slow, signal)).rejects.toThrow(/timed out after 1s/)
+      await expect(source({ queryMs: 1_000 }).head(slow, signal)).rejects.toThrow(/timed out after 1s/)
       const abort = new AbortController()
-      const asked = source().head(slow, abort.signal)
+      const pending = source().head(slow, abort.signal)
       abort.abort()
-      await expect(asked).rejects.toThrow(/cancelled/)
+      await expect(pending).rejects.toThrow(/cancelled/)
       const left = (): string[] =>
         readdirSync("/proc").filter((pid) => {
           if (!/^\d+$/.test(pid)) return false

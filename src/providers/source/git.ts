@@ -29,8 +29,8 @@ export function gitSource(options: GitSourceOptions): CommitSource {
       const mirror = await mirrors.find(source, readCommitId(head), signal)
       const from = since === undefined ? undefined : readCommitId(since)
       const known = from !== undefined && (await hasCommit(mirror, from, signal))
-      const between = (after: CommitId | undefined, most: number) =>
-        commitsBetween(mirror, after, head, most, signal, folder)
+      const between = (after: CommitId | undefined, max: number) =>
+        commitsBetween(mirror, after, head, max, signal, folder)
       // A tag is released as a single commit, regardless of those since the last tag.
       const ids = isTags(source)
         ? [head]

@@ -25,7 +25,7 @@ export async function lfsFiles(
 ): Promise<ReadonlyMap<string, string>> {
   const { dir, limits } = mirror
   const send = async (run: Partial<GitRun> & Pick<GitRun, "args">): Promise<Buffer> => {
-    const result = await mirror.run({ dir, timeoutMs: limits.askMs, limit: 256 * megabyte, signal, ...run })
+    const result = await mirror.run({ dir, timeoutMs: limits.queryMs, limit: 256 * megabyte, signal, ...run })
     if (result.code !== 0) throw new Error(`git ${run.args[0]} failed in ${dir}: ${result.said}`)
     return result.out
   }
@@ -36,7 +36,7 @@ export async function lfsFiles(
 
   const { code: missing } = await mirror.run({
     args: ["lfs", "version"],
-    timeoutMs: limits.askMs,
+    timeoutMs: limits.queryMs,
     limit: megabyte,
     signal,
   })
@@ -126,7 +126,7 @@ async function ownSettings(
 ): Promise<readonly string[]> {
   const args = ["config", "-z", "--blob", `${commit}:.lfsconfig`, "--get-regexp", "^lfs\\."]
   const { dir, limits } = mirror
-  const { out } = await mirror.run({ args, dir, timeoutMs: limits.askMs, limit: megabyte, signal })
+  const { out } = await mirror.run({ args, dir, timeoutMs: limits.queryMs, limit: megabyte, signal })
   const settings = [`remote.origin.url=${address.url}`]
   for (const entry of out.toString("utf8").split("\0")) {
     const [, key = "", value = ""] = /^(lfs\.(?:url|fetchinclude|fetchexclude))\n(.*)$/s.exec(entry) ?? []

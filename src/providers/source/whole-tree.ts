@@ -157,16 +157,16 @@ class WholeTree {
   async commit({ mirror, commit }: MirroredCommit): Promise<CommitId> {
     const apart = this.apart(mirror)
     const run = async (args: readonly string[], input?: string): Promise<string> => {
-      const order: GitRun = {
+      const run: GitRun = {
         args,
         dir: mirror.dir,
         apart,
-        timeoutMs: mirror.limits.askMs,
+        timeoutMs: mirror.limits.queryMs,
         limit: megabyte,
         signal: this.#signal,
         ...(input !== undefined && { input: Buffer.from(input, "latin1") }),
       }
-      const { code, out, said } = await mirror.run(order)
+      const { code, out, said } = await mirror.run(run)
       if (code !== 0) throw new Error(`git ${args[0]} failed in ${mirror.dir}: ${said}`)
       return out.toString("latin1").trim()
     }
@@ -192,7 +192,7 @@ async function entriesOf({ mirror, commit }: MirroredCommit, signal: AbortSignal
   const { code, out, said } = await mirror.run({
     args,
     dir,
-    timeoutMs: limits.askMs,
+    timeoutMs: limits.queryMs,
     limit: 256 * megabyte,
     signal,
   })

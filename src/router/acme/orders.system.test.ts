@@ -10,7 +10,7 @@ import { giveAccount, hasPebble, pebble } from "./pebble.fixture.ts"
 async function shop() {
   const shared = { http: await nobody(), https: await nobody() }
   const router = await TestRouter.open({}, { shared })
-  const echo = await instance((asked, response) => response.end(asked.headers["x-forwarded-proto"]))
+  const echo = await instance((request, response) => response.end(request.headers["x-forwarded-proto"]))
   await router.route(routeTo([pool("r1", 100, echo)], { hosts: ["shop.test"] }))
   return { router, certificates: join(router.dir, "certificates"), ...shared }
 }
@@ -29,14 +29,14 @@ describe.skipIf(!hasPebble)("certificates from an authority", () => {
     })
     // The first certificate may be about to be renewed already; the second is used for all of its time.
     const serials = new Set<string>()
-    let asked = 0
+    let requestCount = 0
     while (serials.size < 3) {
-      const answer = await secureFetch(https, "shop.test")
-      expect(answer).toMatchObject({ status: 200, body: "https" })
-      serials.add(answer.serial)
-      asked += 1
+      const response = await secureFetch(https, "shop.test")
+      expect(response).toMatchObject({ status: 200, body: "https" })
+      serials.add(response.serial)
+      requestCount += 1
     }
-    expect(asked).toBeGreaterThan(20)
+    expect(requestCount).toBeGreaterThan(20)
     for (const file of ["acme-shop.test.pem", "acme/account.key"])
       expect((await stat(join(certificates, file))).mode & 0o077).toBe(0)
     expect(await readdir(acmeFiles(certificates).tokens)).toEqual([])
@@ -56,8 +56,8 @@ describe.skipIf(!hasPebble)("certificates from an authority", () => {
     const hosts = { "shop.test": { count: 1, because: "", nextAt: 0 } }
     await writeFile(failures, JSON.stringify({ account: JSON.stringify(account), hosts }))
     await router.start()
-    const answer = await until("TLS", () => secureFetch(https, "shop.test").catch(() => undefined))
-    expect(answer.status).toBe(200)
+    const response = await until("TLS", () => secureFetch(https, "shop.test").catch(() => undefined))
+    expect(response.status).toBe(200)
     await until("no report", async () => (await router.state()).certificateTroubles === undefined)
   })
 })
@@ -66,7 +66,7 @@ it("a certificate authority outage is reported and does not affect traffic", asy
   const { router, certificates, http } = await shop()
   const directory = `https://${await nobody()}/dir`
   await giveAccount(certificates, { mail: "ops@shop.test", termsAcceptedAt: "2026-12-01", directory })
-  const said = await until("a report", async () => (await router.state()).certificateTroubles?.[0]?.problem)
-  expect(said).toContain("shop.test has no certificate yet: connect ECONNREFUSED")
+  const output = await until("a report", async () => (await router.state()).certificateTroubles?.[0]?.problem)
+  expect(output).toContain("shop.test has no certificate yet: connect ECONNREFUSED")
   expect((await fetchFrom(http, { headers: { host: "shop.test" } })).body).toBe("http")
 })

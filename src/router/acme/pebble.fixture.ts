@@ -68,11 +68,11 @@ export async function pebble({
   )
   start("pebble", "-config", config, "-dnsserver", dns)
   const directory = `https://${acme}/dir`
-  await until("pebble", () => answers(directory))
+  await until("pebble", () => responds(directory))
   return { mail: "ops@shop.test", termsAcceptedAt: "2026-12-01", directory, directoryCa: cert }
 }
 
-const answers = (url: string): Promise<true | undefined> =>
+const responds = (url: string): Promise<true | undefined> =>
   new Promise((resolve) => {
     request(url, { rejectUnauthorized: false }, (response) => {
       response.resume()

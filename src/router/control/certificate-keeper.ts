@@ -33,7 +33,7 @@ export class CertificateKeeper {
   readonly #folder: CertificateFolder
   readonly #orders: Orders
   #problems: readonly string[] = []
-  #troubles: readonly CertificateProblem[] = []
+  #certificateProblems: readonly CertificateProblem[] = []
   #served: readonly ServedCertificate[] = []
 
   constructor(dir: string, log: Log) {
@@ -47,8 +47,8 @@ export class CertificateKeeper {
     return this.#problems
   }
 
-  get troubles(): readonly CertificateProblem[] {
-    return this.#troubles
+  get certificateProblems(): readonly CertificateProblem[] {
+    return this.#certificateProblems
   }
 
   get served(): readonly ServedCertificate[] {
@@ -96,10 +96,10 @@ export class CertificateKeeper {
   }
 
   /** `hasReplicas`: challenges must reach other routers before they are validated. */
-  async look(hosts: readonly string[], hasReplicas = false): Promise<void> {
+  async refresh(hosts: readonly string[], hasReplicas = false): Promise<void> {
     if (hosts.length === 0) {
       this.#problems = []
-      this.#troubles = []
+      this.#certificateProblems = []
       this.#served = []
       return
     }
@@ -117,7 +117,7 @@ export class CertificateKeeper {
       return known ? [{ host, from: known.from, until: known.until }] : []
     })
     this.#problems = [...this.#folder.problems, ...damaged]
-    this.#troubles = hosts.flatMap((host) => {
+    this.#certificateProblems = hosts.flatMap((host) => {
       const problem = this.#problemOf(host)
       const known = this.#folder.find(host)
       return problem === undefined

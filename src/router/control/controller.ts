@@ -55,7 +55,7 @@ export class Controller {
   #saved: RoutingState = emptyRoutingState
   #degraded: string | undefined
   #unsaved: string | undefined
-  #unheard: string | undefined
+  #listenProblem: string | undefined
   readonly #queue = new SerialQueue()
   readonly #deadMan: number | undefined
   readonly #releasesFrom: number
@@ -90,7 +90,7 @@ export class Controller {
       ? "lost contact with the control plane; all traffic is routed to the stable pools"
       : undefined
     const certificates = this.#certificates?.problems ?? []
-    const all = [this.#degraded, this.#unsaved, this.#unheard, silent, ...certificates].filter(
+    const all = [this.#degraded, this.#unsaved, this.#listenProblem, silent, ...certificates].filter(
       (one) => one !== undefined,
     )
     return all.length > 0 ? all.join("; ") : undefined
@@ -101,7 +101,7 @@ export class Controller {
   }
 
   get certificateTroubles(): readonly CertificateProblem[] {
-    return this.#certificates?.troubles ?? []
+    return this.#certificates?.certificateProblems ?? []
   }
 
   /** Applies the stored state, without an agent or a control plane. */
@@ -113,7 +113,7 @@ export class Controller {
     if (degraded) this.#log("error", "started without the latest routing state", { degraded })
     await this.#health.setRoutes(allRoutes(book), true)
     await this.#dataPlane.apply(allRoutes(book))
-    await this.#certificates?.look(hostsOf(book), replicated(book).length > 0)
+    await this.#certificates?.refresh(hostsOf(book), replicated(book).length > 0)
     await this.listen()
   }
 
@@ -127,7 +127,7 @@ export class Controller {
     const { prepared, problems } = await this.#prepareWhatIsPossible(wanted)
     await prepared.commit(this.#effective())
     this.#routingState = withPorts(this.#routingState, prepared.addresses)
-    this.#noteUnheard([...problems, ...prepared.failed.values()])
+    this.#noteListenProblems([...problems, ...prepared.failed.values()])
   }
 
   /** Catches up with another router. Tables that are newer here stay. */
@@ -136,7 +136,7 @@ export class Controller {
       const before = allRoutes(this.#routingState)
       this.#routingState = mergeSnapshot(this.#routingState, snapshot)
       if (snapshot.certificates) await this.#certificates?.import(snapshot.certificates)
-      await this.#certificates?.look(hostsOf(this.#routingState), true)
+      await this.#certificates?.refresh(hostsOf(this.#routingState), true)
       await this.#health.setRoutes(this.#effective(), before.length === 0)
       await this.#openListeners()
       this.#logShares(before)
@@ -172,11 +172,11 @@ export class Controller {
     }
   }
 
-  #noteUnheard(problems: readonly string[]): void {
-    const unheard = problems.length > 0 ? problems.join("; ") : undefined
-    if (unheard !== undefined && unheard !== this.#unheard)
-      this.#log("error", "cannot listen", { because: unheard })
-    this.#unheard = unheard
+  #noteListenProblems(problems: readonly string[]): void {
+    const problem = problems.length > 0 ? problems.join("; ") : undefined
+    if (problem !== undefined && problem !== this.#listenProblem)
+      this.#log("error", "cannot listen", { because: problem })
+    this.#listenProblem = problem
   }
 
   /**
@@ -185,9 +185,9 @@ export class Controller {
    */
   async checkEverySecond(): Promise<void> {
     const hosts = hostsOf(this.#routingState)
-    await this.#certificates?.look(hosts, replicated(this.#routingState).length > 0)
+    await this.#certificates?.refresh(hosts, replicated(this.#routingState).length > 0)
     const isFirst = this.#hasHttps(hosts) && !this.#dataPlane.addresses.has("https")
-    if (this.#unheard !== undefined || isFirst) await this.listen()
+    if (this.#listenProblem !== undefined || isFirst) await this.listen()
     if (this.#discovery.members) await this.#followMembers()
     if (this.#deadMan === undefined || this.#isSilent) return
     const deadMan = this.#deadMan
@@ -241,7 +241,7 @@ export class Controller {
       await prepared.commit(this.#effective())
       this.#degraded = undefined
       this.#logShares(before)
-      this.#noteUnheard([...prepared.failed.values()])
+      this.#noteListenProblems([...prepared.failed.values()])
       const problem = await saved
       if (problem !== undefined) throw problem
     })

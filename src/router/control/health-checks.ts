@@ -24,7 +24,7 @@ type CheckedInstance = {
   /** The number of successive results that contradict the current state. */
   contrary: number
   nextAt: number
-  isAsking: boolean
+  isChecking: boolean
   /** Whether the workers know the result of a check. */
   isChecked: boolean
 }
@@ -85,7 +85,7 @@ export class HealthChecks {
         isSilent: false,
         contrary: 0,
         nextAt: 0,
-        isAsking: false,
+        isChecking: false,
         isChecked: hadTraffic,
       })
     }
@@ -121,26 +121,26 @@ export class HealthChecks {
 
   #tick(now: number): void {
     for (const [id, one] of this.#watched) {
-      if (one.isAsking || now < one.nextAt) continue
-      one.isAsking = true
+      if (one.isChecking || now < one.nextAt) continue
+      one.isChecking = true
       void send(one).then(async (result) => {
-        await this.#heard(id, one, result)
+        await this.#record(id, one, result)
         const current = this.#watched.get(id)
         if (current?.address === one.address) current.isChecked = true
       })
     }
   }
 
-  async #heard(id: string, one: CheckedInstance, result: CheckResult): Promise<void> {
+  async #record(id: string, one: CheckedInstance, result: CheckResult): Promise<void> {
     const well = result === "well"
     const { intervalMs, rise, fall } = one.health
-    one.isAsking = false
+    one.isChecking = false
     // Random intervals spread the checks over instances and routers.
     one.nextAt = performance.now() + intervalMs * (0.9 + 0.2 * Math.random())
     if (this.#watched.get(id)?.address !== one.address) return
     // `setRoutes` may have replaced the record during the check.
     const current = this.#watched.get(id) ?? one
-    Object.assign(current, { isAsking: false, nextAt: one.nextAt })
+    Object.assign(current, { isChecking: false, nextAt: one.nextAt })
     if (well === current.isWell) {
       current.contrary = 0
       return

@@ -11,43 +11,43 @@ const health = { path: "/health", intervalMs: 50, timeoutMs: 5_000, rise: 2, fal
 
 /** An instance that responds with its name; the test sets the result of its health checks. */
 async function patient(name: string) {
-  const says = { status: 200, asked: 0 }
-  const copy = await instance((asked, response) => {
-    if (asked.url === "/health") {
-      says.asked += 1
-      response.writeHead(says.status).end()
+  const health = { status: 200, checks: 0 }
+  const copy = await instance((request, response) => {
+    if (request.url === "/health") {
+      health.checks += 1
+      response.writeHead(health.status).end()
     } else response.end(name)
   })
-  return { ...copy, says, users: () => copy.seen.filter(({ url }) => url !== "/health").length }
+  return { ...copy, health, users: () => copy.seen.filter(({ url }) => url !== "/health").length }
 }
 
-async function askedAgain(copy: { readonly says: { asked: number } }, times: number): Promise<void> {
-  const enough = copy.says.asked + times
-  await until(`${times} checks`, () => copy.says.asked >= enough)
+async function checkedAgain(copy: { readonly health: { checks: number } }, times: number): Promise<void> {
+  const enough = copy.health.checks + times
+  await until(`${times} checks`, () => copy.health.checks >= enough)
 }
 
 describe("active health", () => {
   it("sends no traffic to an instance before its first passing check", async () => {
     const [old, fresh] = [await patient("old"), await patient("fresh")]
-    fresh.says.status = 503
+    fresh.health.status = 503
     const router = await TestRouter.open()
     await router.route(routeTo([pool("r1", 100, old, fresh)], { health }))
     const address = await router.address()
     await until("the first pass of the old one", async () => (await fetchFrom(address)).body === "old")
-    await askedAgain(fresh, 4)
+    await checkedAgain(fresh, 4)
     for (let n = 0; n < 20; n++) expect((await fetchFrom(address)).body).toBe("old")
     expect(fresh.users()).toBe(0)
-    fresh.says.status = 200
+    fresh.health.status = 200
     await until("the fresh one", async () => (await fetchFrom(address)).body === "fresh")
   })
 
   it("fails requests instead of using an instance that never passed", async () => {
     const fresh = await patient("fresh")
-    fresh.says.status = 500
+    fresh.health.status = 500
     const router = await TestRouter.open()
     await router.route(routeTo([pool("r1", 100, fresh)], { health }))
-    const answered = await fetchFrom(await router.address())
-    expect(answered).toMatchObject({ status: 503, headers: { "x-immunity-router": "no-instance" } })
+    const response = await fetchFrom(await router.address())
+    expect(response).toMatchObject({ status: 503, headers: { "x-immunity-router": "no-instance" } })
     expect(fresh.users()).toBe(0)
   })
 
@@ -64,8 +64,8 @@ describe("active health", () => {
     await router.route(routeTo([pool("r1", 100, await patient("old"))], { health }))
     const address = await router.address()
     const checks: ServerResponse[] = []
-    const fresh = await instance((asked, response) =>
-      asked.url === "/health" ? checks.push(response) : response.end("fresh"),
+    const fresh = await instance((request, response) =>
+      request.url === "/health" ? checks.push(response) : response.end("fresh"),
     )
     const routed = router.route(routeTo([pool("r2", 100, fresh)], { health }))
     await until("the first check", () => checks.length > 0)
@@ -77,7 +77,7 @@ describe("active health", () => {
 
   it("keeps serving from instances that had traffic before their route got health checks", async () => {
     const router = await TestRouter.open()
-    const live = await instance((asked, response) => asked.url === "/health" || response.end("live"))
+    const live = await instance((request, response) => request.url === "/health" || response.end("live"))
     await router.route(routeTo([pool("r1", 100, live)]))
     await router.route(routeTo([pool("r1", 100, live)], { health: { ...health, timeoutMs: 3_600_000 } }))
     expect((await fetchFrom(await router.address())).body).toBe("live")
@@ -86,7 +86,7 @@ describe("active health", () => {
   it("checks an instance first if it was only on another route without health checks", async () => {
     const router = await TestRouter.open()
     const fresh = await patient("fresh")
-    fresh.says.status = 500
+    fresh.health.status = 500
     const pools = [pool("r1", 100, fresh)]
     const forTests = routeTo(pools, { route: "papi/prod/preview" })
     await router.route(forTests)
@@ -96,8 +96,8 @@ describe("active health", () => {
 
   it("gives a check its whole timeout once it has connected", async () => {
     const router = await TestRouter.open()
-    const slow = await instance((asked, response) =>
-      setTimeout(() => response.end("slow"), asked.url === "/health" ? 1_300 : 0),
+    const slow = await instance((request, response) =>
+      setTimeout(() => response.end("slow"), request.url === "/health" ? 1_300 : 0),
     )
     await router.route(routeTo([pool("r1", 100, slow)], { health: { ...health, timeoutMs: 60_000 } }))
     const address = await router.address()
@@ -132,22 +132,22 @@ describe("active health", () => {
       return seen
     }
     await until("all three", async () => (await bodies()).size === 3)
-    three.says.status = 503
-    await askedAgain(three, 1)
-    three.says.status = 200
-    await askedAgain(three, 2)
+    three.health.status = 503
+    await checkedAgain(three, 1)
+    three.health.status = 200
+    await checkedAgain(three, 2)
     expect(router.log.filter((line) => line.startsWith("an instance is unhealthy"))).toEqual([])
-    three.says.status = 503
+    three.health.status = 503
     await until("three out", async () => !(await bodies()).has("three"))
-    three.says.status = 200
+    three.health.status = 200
     await until("three back", async () => (await bodies()).has("three"))
   })
 
   it("counts a response that does not come in time as a bad one", async () => {
     const well = await patient("well")
     let hangs = false
-    const stuck = await instance((asked, response) => {
-      if (asked.url !== "/health" || !hangs) response.end("stuck")
+    const stuck = await instance((request, response) => {
+      if (request.url !== "/health" || !hangs) response.end("stuck")
     })
     const router = await TestRouter.open()
     const patience = { ...health, timeoutMs: 200 }
@@ -170,8 +170,8 @@ describe("active health", () => {
       await fetchFrom(address)
       return one.users() * two.users() > 0
     })
-    one.says.status = 503
-    two.says.status = 503
+    one.health.status = 503
+    two.health.status = 503
     await until("both are marked", () => router.log.filter((line) => line.includes("unhealthy")).length >= 2)
     const [ofOne, ofTwo] = [one.users(), two.users()]
     for (let n = 0; n < 40; n++) expect(["one", "two"]).toContain((await fetchFrom(address)).body)
@@ -186,7 +186,7 @@ describe("active health", () => {
     await router.route(routeTo([pool("r7", 100, canary), pool("r6", 0, stable)], { stable: "r6", health }))
     const address = await router.address()
     await until("the canary", async () => (await fetchFrom(address)).body === "canary")
-    canary.says.status = 503
+    canary.health.status = 503
     await until("the stable one", async () => (await fetchFrom(address)).body === "stable")
     const before = (await router.stats()).routes["papi/prod"]?.fellBack.r7 ?? 0
     for (let n = 0; n < 5; n++) expect((await fetchFrom(address)).body).toBe("stable")
@@ -194,8 +194,8 @@ describe("active health", () => {
   })
 
   it("resumes serving after a restart without waiting for health checks", async () => {
-    const slow = await instance((asked, response) => {
-      if (asked.url !== "/health" || slowly === 0) response.end("here")
+    const slow = await instance((request, response) => {
+      if (request.url !== "/health" || slowly === 0) response.end("here")
     })
     let slowly = 0
     const router = await TestRouter.open()

@@ -175,8 +175,8 @@ describe("a table", () => {
     ["a sample above 1", { mirror: { to: "x", sample: 2, timeoutMs: 1 } }],
   ])("with %s is rejected entirely, naming the field", async (_, wrong) => {
     const router = await TestRouter.open()
-    const told = await put(router, 1, 1, [{ ...routeTo([]), ...wrong }])
-    expect(code(told)).toEqual([422, "invalid"])
+    const result = await put(router, 1, 1, [{ ...routeTo([]), ...wrong }])
+    expect(code(result)).toEqual([422, "invalid"])
     expect((await router.state()).apps).toEqual({})
   })
 
@@ -203,9 +203,9 @@ describe("an address", () => {
       routeTo([]),
       routeTo([], { route: "papi/busy", listen: `127.0.0.1:${port}` }),
     ]
-    const told = await put(router, 1, 2, routes)
-    expect(code(told)).toEqual([409, "address-in-use"])
-    expect(JSON.stringify(told.body)).toContain(`127.0.0.1:${port}`)
+    const result = await put(router, 1, 2, routes)
+    expect(code(result)).toEqual([409, "address-in-use"])
+    expect(JSON.stringify(result.body)).toContain(`127.0.0.1:${port}`)
     expect(Object.keys((await router.state()).listeners)).toEqual(["papi/prod"])
     expect((await fetchFrom(await router.address())).body).toBe("one")
   })
@@ -303,8 +303,8 @@ describe("the release of an instance", () => {
   it("is rejected to an older writer", async () => {
     const router = await TestRouter.open()
     await router.control("POST", "/fence", { app: "papi", epoch: 5 })
-    const order = { app: "papi", epoch: 4, generation: 1, instance: "r1-0" }
-    expect(code(await router.control("POST", "/release", order))).toEqual([409, "stale"])
+    const command = { app: "papi", epoch: 4, generation: 1, instance: "r1-0" }
+    expect(code(await router.control("POST", "/release", command))).toEqual([409, "stale"])
     expect((await router.state()).tombstones).toEqual([])
   })
 

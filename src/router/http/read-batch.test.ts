@@ -16,8 +16,8 @@ describe("the reads of one round of the event loop", () => {
     })
     const { address } = await inFrontOf([one])
     for (let round = 0; round < 5; round++) {
-      const answers = await Promise.all(Array.from({ length: 60 }, () => fetchFrom(address)))
-      expect(new Set(answers.map(({ status, body }) => `${status} ${body}`))).toEqual(
+      const responses = await Promise.all(Array.from({ length: 60 }, () => fetchFrom(address)))
+      expect(new Set(responses.map(({ status, body }) => `${status} ${body}`))).toEqual(
         new Set(["200 first half, "]),
       )
     }

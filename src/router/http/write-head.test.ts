@@ -20,7 +20,7 @@ const sent = (...lines: readonly string[]) =>
     origin,
   )
 
-const answered = (...lines: readonly string[]) => {
+const written = (...lines: readonly string[]) => {
   const text = `HTTP/1.1 200 Fine\r\n${lines.map((l) => `${l}\r\n`).join("")}\r\n`
   const read = readResponseHead(Buffer.from(text, "latin1"), 0, "GET")
   if (!read) throw new Error("not a whole head")
@@ -93,7 +93,7 @@ describe("a copy of a request", () => {
 
 describe("a response towards a client", () => {
   it("strips hop-by-hop and router-reserved headers", () => {
-    const text = answered(
+    const text = written(
       "Connection: x-hop",
       "X-Hop: 1",
       "Keep-Alive: 5",

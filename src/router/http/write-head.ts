@@ -142,13 +142,13 @@ const nothing: readonly string[] = []
 const isNamed = (lower: string, connection: readonly string[]): boolean =>
   connection.length > 0 && connection.includes(lower) && !neverNamed.has(lower)
 
-function framingLine(framing: Framing, sayNone: boolean): string {
+function framingLine(framing: Framing, declaresEmpty: boolean): string {
   switch (framing.kind) {
     case "length":
       return `Content-Length: ${framing.bytes}\r\n`
     case "chunked":
       return "Transfer-Encoding: chunked\r\n"
     default:
-      return sayNone ? "Content-Length: 0\r\n" : ""
+      return declaresEmpty ? "Content-Length: 0\r\n" : ""
   }
 }

@@ -56,17 +56,17 @@ describe("clients", () => {
   })
 
   it("that half-close are probed and still receive their response", async () => {
-    let asked: Socket | undefined
+    let connection: Socket | undefined
     const slow = await rawInstance((socket) => {
       socket.on("data", () => {
-        asked = socket
+        connection = socket
       })
     })
     const { address } = await inFrontOf([slow])
     const client = rawClient(address, `${head}\r\n`)
     client.socket.end()
     await until("both questions", () => client.text().split("100 Continue").length === 3)
-    asked?.write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+    connection?.write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
     expect(await client.over).toBe("ended")
     expect(client.text()).toMatch(/^(HTTP\/1\.1 100 Continue\r\n\r\n){2}HTTP\/1\.1 200 OK\r\n.*\r\n\r\nok$/s)
   })

@@ -19,11 +19,11 @@ const never = 3_600_000
 /** Removes the weight of an instance with a slow response, an event stream and an upgrade in flight. */
 async function leaving(limits: { readonly [name: string]: number }) {
   let finish = () => {}
-  const old = await instance((asked, response) => {
-    if (asked.url === "/events") {
+  const old = await instance((request, response) => {
+    if (request.url === "/events") {
       response.writeHead(200, { "content-type": "text/event-stream" })
       response.write("data: 1\n\n")
-    } else if (asked.url === "/slow") finish = () => response.end("at last")
+    } else if (request.url === "/slow") finish = () => response.end("at last")
     else response.end("old")
   })
   const sockets: Socket[] = []

@@ -28,25 +28,25 @@ describe("routes with host names", () => {
       const toBlog = routeTo([pool("b1", 100, blog)], { route: "papi/blog", hosts: ["blog.test"] })
       await router.route(toShop, toBlog)
       expect(await router.address("http")).toBe(http)
-      const ask = async (host: string) => {
+      const send = async (host: string) => {
         const { status, body } = await fetchFrom(http, { headers: { host } })
         return status === 200 ? body : status
       }
-      expect(await ask("shop.test")).toBe("shop")
-      expect(await ask("WWW.shop.test:80")).toBe("shop")
-      expect(await ask("blog.test")).toBe("blog")
-      expect(await ask("other.test")).toBe(404)
+      expect(await send("shop.test")).toBe("shop")
+      expect(await send("WWW.shop.test:80")).toBe("shop")
+      expect(await send("blog.test")).toBe("blog")
+      expect(await send("other.test")).toBe(404)
       // Its own address stays open for tests on the server, whatever the host.
       expect((await fetchFrom(await router.address("papi/blog"))).body).toBe("blog")
       expect((await router.stats()).routes["papi/prod"]?.pools.s1?.["s1-0"]?.requests).toBe(2)
 
       await router.route(toShop)
-      expect(await ask("blog.test")).toBe(404)
+      expect(await send("blog.test")).toBe(404)
       await router.kill()
       await router.start()
-      expect(await ask("shop.test")).toBe("shop")
+      expect(await send("shop.test")).toBe("shop")
       await router.route(routeTo([pool("s1", 100, shop)]))
-      await expect(ask("shop.test")).rejects.toThrow("ECONNREFUSED")
+      await expect(send("shop.test")).rejects.toThrow("ECONNREFUSED")
     })
 
   it("are chosen again for each request of a connection", async () => {
@@ -97,8 +97,8 @@ describe("routes with host names", () => {
     const router = await TestRouter.open({}, { shared: { http: await nobody(), https: undefined } })
     await router.route(routeTo([], { hosts: ["shop.test"] }))
     const routes = [routeTo([], { route: "blog/prod", hosts: ["shop.test"] })]
-    const order = { app: "blog", epoch: 1, generation: 1, routes }
-    const refused = await router.control("PUT", "/table", order)
+    const command = { app: "blog", epoch: 1, generation: 1, routes }
+    const refused = await router.control("PUT", "/table", command)
     expect(refused).toMatchObject({
       status: 409,
       body: { error: { message: expect.stringContaining("papi/prod") } },

@@ -71,9 +71,9 @@ export class Instance {
 
   /** Notes a response that could not be forwarded; returns whether this is a new problem. */
   couldNotBeRead(because: string, now: number): boolean {
-    const isNews = this.unreadable(now) !== because
+    const hasChanged = this.unreadable(now) !== because
     this.#unreadable = { because, until: now + reported }
-    return isNews
+    return hasChanged
   }
 
   unreadable(now: number): string | undefined {

@@ -37,7 +37,7 @@ describe("a mirror", () => {
     for (const method of ["POST", "PUT", "DELETE"]) await fetchFrom(address, { method, headers, body: "x" })
     await fetchFrom(address, { headers: { "content-length": "1" }, body: "x" })
     await settled(router)
-    expect(candidate.seen.map((asked) => `${asked.method} ${asked.url}`).sort()).toEqual(
+    expect(candidate.seen.map((request) => `${request.method} ${request.url}`).sort()).toEqual(
       ["HEAD /", ...[0, 1, 2, 3, 4].map((n) => `GET /${n}?q`)].sort(),
     )
     for (const { headers: seen } of candidate.seen) {
@@ -45,7 +45,7 @@ describe("a mirror", () => {
       expect(seen["x-mirror"]).toBe("1")
     }
     expect(primary.seen).toHaveLength(10)
-    expect(primary.seen.every((asked) => asked.headers["x-mirror"] === undefined)).toBe(true)
+    expect(primary.seen.every((request) => request.headers["x-mirror"] === undefined)).toBe(true)
   })
 
   it("leaves out denied paths, even if they are written in another way", async () => {
@@ -67,15 +67,15 @@ describe("a mirror", () => {
     await fetchFrom(quiet.address, { path: "/items?page=2", headers })
     await settled(quiet.router)
     expect((await quiet.router.mirrored()).recent).toEqual([])
-    const telling = await mirroring(primary, await named("candidate"), {
+    const sampling = await mirroring(primary, await named("candidate"), {
       tell: true,
       headers: ["x-tenant"],
     })
-    for (let n = 0; n < 30; n++) await fetchFrom(telling.address, { path: "/items?page=2", headers })
-    await settled(telling.router)
-    const { recent = [] } = await telling.router.mirrored()
+    for (let n = 0; n < 30; n++) await fetchFrom(sampling.address, { path: "/items?page=2", headers })
+    await settled(sampling.router)
+    const { recent = [] } = await sampling.router.mirrored()
     expect(recent[0]).toMatchObject({ method: "GET", target: "/items?page=2" })
-    expect(recent[0]?.headers).toEqual({ host: telling.address, accept: "d", "x-tenant": "t" })
+    expect(recent[0]?.headers).toEqual({ host: sampling.address, accept: "d", "x-tenant": "t" })
     expect(recent.length).toBeLessThan(30)
   })
 
@@ -111,8 +111,8 @@ describe("a mirror", () => {
     const primary = await named("primary")
     const hanging = await instance(() => undefined)
     const { router, address } = await mirroring(primary, hanging, { timeoutMs: 2_000 })
-    const answers = await Promise.all(Array.from({ length: 100 }, () => fetchFrom(address)))
-    expect(answers.every((answer) => answer.body === "primary")).toBe(true)
+    const responses = await Promise.all(Array.from({ length: 100 }, () => fetchFrom(address)))
+    expect(responses.every((response) => response.body === "primary")).toBe(true)
     const before = await router.mirrored()
     expect(before.sent + before.dropped).toBe(100)
     expect(before.dropped).toBeGreaterThanOrEqual(1)

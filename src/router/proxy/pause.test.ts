@@ -11,9 +11,14 @@ async function slowly(name: string) {
   return { ...copy, waiting, finish: () => waiting.splice(0).forEach((end) => void end()) }
 }
 
-async function order(router: TestRouter, generation: number, routes: readonly unknown[], pauseMs?: number) {
-  const told = await router.control("PUT", "/table", { app: "papi", epoch: 1, generation, routes, pauseMs })
-  expect(told).toMatchObject({ status: 200 })
+async function putTable(
+  router: TestRouter,
+  generation: number,
+  routes: readonly unknown[],
+  pauseMs?: number,
+) {
+  const result = await router.control("PUT", "/table", { app: "papi", epoch: 1, generation, routes, pauseMs })
+  expect(result).toMatchObject({ status: 200 })
 }
 
 /** A router reports the second table as soon as it holds requests for it. */
@@ -25,12 +30,12 @@ for (const workers of [0, 2])
     it("lets the new release respond only after the old one has drained, without failures", async () => {
       const [old, fresh] = [await slowly("old"), await named("fresh")]
       const router = await TestRouter.open({}, { workers })
-      await order(router, 1, [routeTo([pool("r1", 100, old)])])
+      await putTable(router, 1, [routeTo([pool("r1", 100, old)])])
       const address = await router.address()
       const under = fetchFrom(address)
       await until("the request", () => old.seen.length === 1)
       let swapped = false
-      const swap = order(router, 2, [routeTo([pool("r2", 100, fresh)])], 30_000).then(() => {
+      const swap = putTable(router, 2, [routeTo([pool("r2", 100, fresh)])], 30_000).then(() => {
         swapped = true
       })
       await untilPaused(router)
@@ -48,11 +53,11 @@ for (const workers of [0, 2])
     it("waits no longer than the configured limit", async () => {
       const [old, fresh] = [await slowly("old"), await named("fresh")]
       const router = await TestRouter.open({}, { workers })
-      await order(router, 1, [routeTo([pool("r1", 100, old)])])
+      await putTable(router, 1, [routeTo([pool("r1", 100, old)])])
       const address = await router.address()
       const under = fetchFrom(address)
       await until("the request", () => old.seen.length === 1)
-      await order(router, 2, [routeTo([pool("r2", 100, fresh)])], 300)
+      await putTable(router, 2, [routeTo([pool("r2", 100, fresh)])], 300)
       expect((await fetchFrom(address)).body).toBe("fresh")
       old.finish()
       expect((await under).body).toBe("old")
@@ -63,20 +68,20 @@ describe("requests that wait for a swap", () => {
   it("are limited, and excess requests are rejected immediately", async () => {
     const [old, fresh] = [await slowly("old"), await named("fresh")]
     const router = await TestRouter.open({ mostHeld: 2 })
-    await order(router, 1, [routeTo([pool("r1", 100, old)])])
+    await putTable(router, 1, [routeTo([pool("r1", 100, old)])])
     const address = await router.address()
     const under = fetchFrom(address)
     await until("the request", () => old.seen.length === 1)
-    const swap = order(router, 2, [routeTo([pool("r2", 100, fresh)])], 30_000)
+    const swap = putTable(router, 2, [routeTo([pool("r2", 100, fresh)])], 30_000)
     await untilPaused(router)
-    const asked = Array.from({ length: 5 }, () => fetchFrom(address))
+    const requests = Array.from({ length: 5 }, () => fetchFrom(address))
     await until("a refusal", async () => {
       const own = (await router.stats()).routes["papi/prod"]?.own
       return own?.paused === 3
     })
     old.finish()
-    const answers = (await Promise.all(asked)).map(({ status }) => status).sort()
-    expect(answers).toEqual([200, 200, 503, 503, 503])
+    const responses = (await Promise.all(requests)).map(({ status }) => status).sort()
+    expect(responses).toEqual([200, 200, 503, 503, 503])
     await Promise.all([under, swap])
   })
 })

@@ -18,8 +18,8 @@ const get = (path = "/", more = "") => `GET ${path} HTTP/1.1\r\nHost: x\r\n${mor
 
 describe("a request through the router", () => {
   it("reaches an instance and its response comes back; both connections are kept", async () => {
-    const one = await instance((asked, response) => {
-      response.setHeader("X-Seen", `${asked.method} ${asked.url} ${asked.headers["x-forwarded-for"]}`)
+    const one = await instance((request, response) => {
+      response.setHeader("X-Seen", `${request.method} ${request.url} ${request.headers["x-forwarded-for"]}`)
       response.end("hello")
     })
     const { address } = await inFrontOf([one])
@@ -28,12 +28,12 @@ describe("a request through the router", () => {
     onTestFinished(() => agent.destroy())
     for (let n = 0; n < 20; n++) {
       const body = await new Promise<string>((resolve, reject) => {
-        const asked = request({ host, port, path: `/${n}`, agent }, (answer) => {
-          expect(answer.headers["x-seen"]).toBe(`GET /${n} 127.0.0.1`)
-          expect(answer.headers["x-immunity-pool"]).toBeUndefined()
-          answer.on("data", (chunk) => resolve(String(chunk)))
+        const outgoing = request({ host, port, path: `/${n}`, agent }, (response) => {
+          expect(response.headers["x-seen"]).toBe(`GET /${n} 127.0.0.1`)
+          expect(response.headers["x-immunity-pool"]).toBeUndefined()
+          response.on("data", (chunk) => resolve(String(chunk)))
         })
-        asked.on("error", reject).end()
+        outgoing.on("error", reject).end()
       })
       expect(body).toBe("hello")
     }
@@ -41,9 +41,10 @@ describe("a request through the router", () => {
   })
 
   it("carries bodies of a known length and in chunks, both ways, unchanged", async () => {
-    const one = await instance((asked, response) => {
-      if (asked.url === "/length") response.setHeader("Content-Length", asked.headers["content-length"] ?? "")
-      asked.pipe(response)
+    const one = await instance((request, response) => {
+      if (request.url === "/length")
+        response.setHeader("Content-Length", request.headers["content-length"] ?? "")
+      request.pipe(response)
     })
     const { address } = await inFrontOf([one])
     const body = randomBytes(3_000_000)
@@ -76,8 +77,8 @@ describe("a request through the router", () => {
   })
 
   it("receives its response after the client half-closes", async () => {
-    const one = await instance((asked, response) => {
-      setTimeout(() => response.end(`<${asked.url}>`), 50)
+    const one = await instance((request, response) => {
+      setTimeout(() => response.end(`<${request.url}>`), 50)
     })
     const { address } = await inFrontOf([one])
     const client = rawClient(address)
@@ -103,8 +104,8 @@ describe("a message that breaks", () => {
     ["30 in chunks", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n"],
     ["30 in the middle of a chunk", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nff\r\nhello"],
     ["31 with a broken chunk", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhelloXX"],
-  ])("is never presented as complete: %s", async (_, answer) => {
-    const one = await canned(answer, true)
+  ])("is never presented as complete: %s", async (_, response) => {
+    const one = await canned(response, true)
     const { router, address } = await inFrontOf([one])
     await expect(fetchFrom(address)).rejects.toThrow()
     const client = rawClient(address, get())
@@ -120,13 +121,13 @@ describe("a message that breaks", () => {
     ["HTTP/1.1 200 OK\r\nA: b\r\n c\r\n\r\n"],
     ["hello world, this is not HTTP\r\n\r\n"],
     ["HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\n\r\n"],
-  ])("from an instance becomes a router error: %j", async (answer) => {
-    const one = await canned(answer)
+  ])("from an instance becomes a router error: %j", async (response) => {
+    const one = await canned(response)
     const { address } = await inFrontOf([one])
-    const answered = await fetchFrom(address)
-    expect(answered.status).toBe(502)
-    expect(answered.headers["x-immunity-router"]).toBe("bad-response")
-    expect(answered.headers["x-immunity-pool"]).toBe("r1")
+    const reply = await fetchFrom(address)
+    expect(reply.status).toBe(502)
+    expect(reply.headers["x-immunity-router"]).toBe("bad-response")
+    expect(reply.headers["x-immunity-pool"]).toBe("r1")
   })
 
   it.each([0, 1])(
@@ -160,7 +161,7 @@ describe("a message that breaks", () => {
   })
 
   it("of a client with a broken chunk ends the request, and is not the instance's fault", async () => {
-    const one = await instance((asked) => asked.resume())
+    const one = await instance((request) => request.resume())
     const { router, address } = await inFrontOf([one])
     const client = rawClient(
       address,
@@ -186,8 +187,8 @@ describe("time", () => {
     const { router, address } = await inFrontOf([await instance(() => undefined)], {
       answer: 100,
     })
-    const answered = await fetchFrom(address)
-    expect(answered).toMatchObject({ status: 504, headers: { "x-immunity-router": "timeout" } })
+    const response = await fetchFrom(address)
+    expect(response).toMatchObject({ status: 504, headers: { "x-immunity-router": "timeout" } })
     expect(await router.counted("r1", "r1-0")).toMatchObject({
       requests: 1,
       errors: { timeout: 1 },
@@ -249,10 +250,10 @@ describe("a response before the end of the request", () => {
 describe("a client that disconnects", () => {
   it("cancels its request without counting against the instance", async () => {
     let gone = false
-    const one = await instance((asked, response) => {
+    const one = await instance((request, response) => {
       response.write("a")
       const more = setInterval(() => response.write("a"), 10)
-      asked.on("close", () => {
+      request.on("close", () => {
         clearInterval(more)
         gone = true
       })

@@ -26,14 +26,14 @@ const closesAfter = (delay: number) =>
 
 /** An instance that reads requests and closes without a response. */
 async function mute() {
-  const heard: string[] = []
+  const received: string[] = []
   const one = await rawInstance((socket: Socket) => {
     socket.on("data", (chunk) => {
-      heard.push(chunk.toString("latin1").split(" ")[0] ?? "")
+      received.push(chunk.toString("latin1").split(" ")[0] ?? "")
       socket.destroy()
     })
   })
-  return { address: one.address, heard }
+  return { address: one.address, heard: received }
 }
 
 describe("an instance that dies before it responds", () => {
@@ -43,8 +43,8 @@ describe("an instance that dies before it responds", () => {
       const one = await mute()
       const two = await mute()
       const { router, address } = await inFrontOf([one, two])
-      const answered = await fetchFrom(address, { method, body: method === "POST" ? "x" : "" })
-      expect(answered).toMatchObject({ status: 502, headers: { "x-immunity-router": "reset" } })
+      const response = await fetchFrom(address, { method, body: method === "POST" ? "x" : "" })
+      expect(response).toMatchObject({ status: 502, headers: { "x-immunity-router": "reset" } })
       expect(one.heard.length + two.heard.length).toBe(1)
       const [a, b] = [await router.counted("r1", "r1-0"), await router.counted("r1", "r1-1")]
       expect(a.errors.reset + b.errors.reset).toBe(1)
@@ -113,8 +113,8 @@ describe("an instance that cannot be reached", () => {
   it("is never ejected as the last of its pool, and the response names the cause", async () => {
     const { router, address } = await inFrontOf([{ address: await nobody() }])
     for (let n = 0; n < 8; n++) {
-      const answered = await fetchFrom(address)
-      expect(answered).toMatchObject({
+      const response = await fetchFrom(address)
+      expect(response).toMatchObject({
         status: 502,
         headers: { "x-immunity-router": "connect", "x-immunity-pool": "r1" },
       })
@@ -141,8 +141,8 @@ describe("a pool without usable instances", () => {
     const canary = await named("canary")
     const router = await TestRouter.open()
     await router.route(routeTo([pool("r6", 100), pool("r7", 0, canary)], { stable: "r6" }))
-    const answered = await fetchFrom(await router.address())
-    expect(answered).toMatchObject({
+    const response = await fetchFrom(await router.address())
+    expect(response).toMatchObject({
       status: 503,
       headers: { "x-immunity-router": "no-instance", "retry-after": "1" },
     })

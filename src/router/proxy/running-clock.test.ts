@@ -19,9 +19,9 @@ it("a suspended router does not count the delay as an instance timeout", async (
   })
   const router = await TestRouter.open({ answer: 1_000 })
   await router.route(routeTo([pool("r1", 100, slow)]))
-  const asked = fetchFrom(await router.address())
+  const pending = fetchFrom(await router.address())
   await until("the request", () => slow.seen.length === 1)
   // Blocks the whole process: instance, router and user.
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000)
-  expect(await asked).toMatchObject({ status: 200, body: "well" })
+  expect(await pending).toMatchObject({ status: 200, body: "well" })
 })

@@ -9,10 +9,10 @@ const health = { path: "/health", intervalMs: 50, timeoutMs: 300, rise: 1, fall:
 /** An instance that responds with its name until it is cut off, and then accepts requests but hangs. */
 async function cuttable(name: string) {
   const cable = { isCut: false, hanging: 0, refuses: false }
-  const copy = await instance((asked, response) => {
-    if (cable.refuses && asked.url === "/health") return void response.writeHead(503).end()
+  const copy = await instance((request, response) => {
+    if (cable.refuses && request.url === "/health") return void response.writeHead(503).end()
     if (!cable.isCut) return void response.end(name)
-    if (asked.url !== "/health") cable.hanging += 1
+    if (request.url !== "/health") cable.hanging += 1
     return undefined
   })
   return { ...copy, cable }
@@ -74,14 +74,14 @@ describe("an instance that falls silent", () => {
       fetchFrom(address, { method: "POST", path: "/order", body: "x" }),
     )
     const reads = Array.from({ length: 12 }, () => fetchFrom(address, { path: "/item" }))
-    const answered: string[] = []
-    for (const write of writes) void write.then(({ body }) => answered.push(body)).catch(() => undefined)
+    const responses: string[] = []
+    for (const write of writes) void write.then(({ body }) => responses.push(body)).catch(() => undefined)
     const bodies = await Promise.all(reads)
     expect(bodies.map(({ status }) => status)).toEqual(reads.map(() => 200))
     expect(bodies.every(({ body }) => body === "near")).toBe(true)
     const orders = far.seen.filter(({ url }) => url === "/order").length
     expect(orders).toBeGreaterThan(0)
-    await until("the other orders", () => answered.length === writes.length - orders)
+    await until("the other orders", () => responses.length === writes.length - orders)
     expect(near.seen.filter(({ url }) => url === "/order").length).toBe(writes.length - orders)
   })
 
@@ -99,12 +99,12 @@ describe("an instance that falls silent", () => {
     far.cable.refuses = true
     far.cable.isCut = true
     const reads = Array.from({ length: 12 }, () => fetchFrom(address, { path: "/item" }))
-    let answered = 0
-    for (const read of reads) void read.then(() => answered++).catch(() => undefined)
+    let responses = 0
+    for (const read of reads) void read.then(() => responses++).catch(() => undefined)
     await until("some to hang", () => far.cable.hanging > 0)
     await until("it to be left", async () => (await fetchFrom(address)).body === "near")
-    await until("all others to be answered", () => answered === reads.length - far.cable.hanging)
+    await until("all others to be answered", () => responses === reads.length - far.cable.hanging)
     await new Promise((resolve) => setTimeout(resolve, 500))
-    expect(answered).toBe(reads.length - far.cable.hanging)
+    expect(responses).toBe(reads.length - far.cable.hanging)
   })
 })

@@ -100,18 +100,18 @@ export class Upstream implements InstanceSide, SocketReader {
   /** Handles an event after all earlier ones. */
   #inOrder(what: SocketEvent): void {
     if (this.#queued > 0) this.#queue(what)
-    else this.#heard(what)
+    else this.#onEvent(what)
   }
 
   arrive(what: SocketEvent): void {
     this.#queued -= 1
-    if (!this.#isTaken) this.#heard(what)
+    if (!this.#isTaken) this.#onEvent(what)
     // The socket has become a tunnel, which must not miss events of the same round.
     else if (Buffer.isBuffer(what)) this.socket.emit("data", what)
     else if (what === "end") this.socket.emit("end")
   }
 
-  #heard(what: SocketEvent): void {
+  #onEvent(what: SocketEvent): void {
     if (Buffer.isBuffer(what)) this.#arrived(what)
     else if (what === "end") this.#finished()
     else if (what === "close")

@@ -16,8 +16,8 @@ async function place(router: TestRouter, file: string, ...parts: readonly string
 async function namedRouter(workers = 0) {
   const shared = { http: await nobody(), https: await nobody() }
   const router = await TestRouter.open({}, { workers, shared })
-  const echo = await instance((asked, response) =>
-    response.end(`${asked.headers["x-forwarded-proto"]} ${asked.headers.host}`),
+  const echo = await instance((request, response) =>
+    response.end(`${request.headers["x-forwarded-proto"]} ${request.headers.host}`),
   )
   const route = routeTo([pool("r1", 100, echo)], { hosts: ["first.test", "second.test"] })
   await router.route(route)
@@ -41,8 +41,8 @@ describe("hosts over TLS", () => {
         presented: "first.test",
       })
       const led = await until("the redirect", async () => {
-        const answer = await plainly(`first.test:${http.split(":")[1]}`)
-        return answer.status === 308 ? answer : undefined
+        const response = await plainly(`first.test:${http.split(":")[1]}`)
+        return response.status === 308 ? response : undefined
       })
       expect(led.headers.location).toBe(`https://first.test:${https.split(":")[1]}/a?b`)
       // Behind a mapping of ports, the usual one is outside.

@@ -10,10 +10,10 @@ describe("files that a router may open", () => {
 
   it.runIf(process.platform === "linux")("match the process's open file limit", () => {
     const code = `import("${new URL("./descriptors.ts", import.meta.url)}").then((m) => console.log(m.maxDescriptors()))`
-    const told = execFileSync("prlimit", ["--nofile=200:200", process.execPath, "-e", code], {
+    const output = execFileSync("prlimit", ["--nofile=200:200", process.execPath, "-e", code], {
       encoding: "utf8",
     })
-    expect(Number(told)).toBe(200)
+    expect(Number(output)).toBe(200)
     expect(maxDescriptors()).toBeGreaterThan(0)
   })
 })

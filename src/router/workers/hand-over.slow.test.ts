@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../../testing/folders.ts"
 import { until } from "../../testing/wait.ts"
-import { ask, fetchFrom, instance, named, pool, routeTo, type SeenState } from "../router.fixture.ts"
+import { call, fetchFrom, instance, named, pool, routeTo, type SeenState } from "../router.fixture.ts"
 
 /** Restarts the router whenever it ends, and keeps its listening socket meanwhile, as systemd does. */
 async function supervised(isShared = false) {
@@ -23,7 +23,7 @@ async function supervised(isShared = false) {
   })
   server.close()
   const control = join(dir, "control.sock")
-  const state = async () => (await ask(control, "GET", "/state")).body as SeenState
+  const state = async () => (await call(control, "GET", "/state")).body as SeenState
   // The whole process group, because workers outlive their router and write to its folder.
   onTestFinished(async () => {
     process.kill(-(loop.pid as number), "SIGKILL")
@@ -46,10 +46,10 @@ describe("a router that hands over", () => {
     const isShared = whose === "host names"
     const { address, control, pid } = await supervised(isShared)
     const quick = await named("quick")
-    const order = { app: "papi", epoch: 1, generation: 1 }
+    const command = { app: "papi", epoch: 1, generation: 1 }
     const at = isShared ? { hosts: ["127.0.0.1"] } : { listen: address }
     const routes = [routeTo([pool("r1", 100, quick)], at)]
-    expect((await ask(control, "PUT", "/table", { ...order, routes })).status).toBe(200)
+    expect((await call(control, "PUT", "/table", { ...command, routes })).status).toBe(200)
     const keepAlive = new Agent({ keepAlive: true, maxSockets: 4 })
     const failures: string[] = []
     let requests = 0
@@ -82,28 +82,28 @@ describe("a router that hands over", () => {
     const slow = await instance((_, response) => {
       finish = () => response.end("slow")
     })
-    const order = { app: "papi", epoch: 1, generation: 1 }
+    const command = { app: "papi", epoch: 1, generation: 1 }
     const routes = [routeTo([pool("r1", 100, slow)], { listen: address })]
-    await ask(control, "PUT", "/table", { ...order, routes })
-    const answer = fetchFrom(address)
+    await call(control, "PUT", "/table", { ...command, routes })
+    const reply = fetchFrom(address)
     await until("the request", () => slow.seen.length > 0)
     const before = await pid()
     process.kill(before, "SIGTERM")
     await until("the next router", async () => (await pid()) !== before)
-    await ask(control, "PUT", "/table", { ...order, generation: 2, routes: [] })
-    const release = { ...order, generation: 2, instance: "r1-0" }
-    expect((await ask(control, "POST", "/release", release)).body).toMatchObject({ released: false })
+    await call(control, "PUT", "/table", { ...command, generation: 2, routes: [] })
+    const release = { ...command, generation: 2, instance: "r1-0" }
+    expect((await call(control, "POST", "/release", release)).body).toMatchObject({ released: false })
     finish()
-    expect((await answer).body).toBe("slow")
+    expect((await reply).body).toBe("slow")
   })
 })
 
 const get = (address: string, agent: Agent | false): Promise<void> =>
   new Promise((resolve, reject) => {
     const [host, port] = address.split(":")
-    const asked = request({ host, port, agent }, (answer) => {
-      answer.resume().on("end", resolve).on("error", reject)
-      if (answer.statusCode !== 200) reject(new Error(String(answer.statusCode)))
+    const outgoing = request({ host, port, agent }, (response) => {
+      response.resume().on("end", resolve).on("error", reject)
+      if (response.statusCode !== 200) reject(new Error(String(response.statusCode)))
     })
-    asked.on("error", reject).end()
+    outgoing.on("error", reject).end()
   })

@@ -19,8 +19,8 @@ async function secureRouter(workers = 0) {
   const tls = { cert: join(dir, "cert.pem"), key: join(dir, "key.pem") }
   await place(tls.cert, first.cert)
   await place(tls.key, first.key)
-  const echo = await instance((asked, response) =>
-    response.end(`${asked.headers["x-forwarded-proto"]} ${asked.url}`),
+  const echo = await instance((request, response) =>
+    response.end(`${request.headers["x-forwarded-proto"]} ${request.url}`),
   )
   return { ...(await inFrontOf([echo], {}, { tls, workers })), tls, echo }
 }
@@ -28,7 +28,7 @@ async function secureRouter(workers = 0) {
 type Client = {
   readonly socket: TLSSocket
   readonly name: string
-  readonly ask: (path: string) => Promise<string>
+  readonly send: (path: string) => Promise<string>
 }
 
 async function secureClient(address: string): Promise<Client> {
@@ -47,12 +47,12 @@ async function secureClient(address: string): Promise<Client> {
   socket.on("error", () => undefined)
   await once(socket, "secureConnect")
   const { CN } = socket.getPeerCertificate().subject
-  const ask = async (path: string) => {
+  const send = async (path: string) => {
     text = ""
     socket.write(`GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`)
     return until(`the answer to ${path}`, () => (text.endsWith(path) ? text : undefined))
   }
-  return { socket, name: String(CN), ask }
+  return { socket, name: String(CN), send }
 }
 
 const nameAt = async (address: string): Promise<string> => {
@@ -66,8 +66,8 @@ describe("clients over TLS", () => {
     const { address } = await secureRouter()
     const client = await secureClient(address)
     expect(client.socket.alpnProtocol).toBe("http/1.1")
-    expect(await client.ask("/a")).toContain("https /a")
-    expect(await client.ask("/b")).toContain("https /b")
+    expect(await client.send("/a")).toContain("https /a")
+    expect(await client.send("/b")).toContain("https /b")
   })
 
   it("clients without TLS are disconnected without affecting others", async () => {
@@ -75,7 +75,7 @@ describe("clients over TLS", () => {
     const plain = rawClient(address, "GET / HTTP/1.1\r\nHost: a\r\n\r\n")
     await plain.over
     expect(plain.text()).not.toContain("HTTP/1.1 200")
-    expect(await (await secureClient(address)).ask("/a")).toContain("https /a")
+    expect(await (await secureClient(address)).send("/a")).toContain("https /a")
   })
 
   for (const workers of [0, 2])
@@ -97,11 +97,11 @@ describe("clients over TLS", () => {
       expect(await plainly()).not.toContain("HTTP/1.1 200")
       await router.route(outside, { ...inside, plain: true })
       expect(await plainly()).toContain("http /in")
-      expect(await (await secureClient(address)).ask("/a")).toContain("https /a")
+      expect(await (await secureClient(address)).send("/a")).toContain("https /a")
       await router.kill()
       await router.start()
       expect(await plainly()).toContain("http /in")
-      expect(await (await secureClient(address)).ask("/a")).toContain("https /a")
+      expect(await (await secureClient(address)).send("/a")).toContain("https /a")
     })
 
   for (const workers of [0, 2])
@@ -116,7 +116,7 @@ describe("clients over TLS", () => {
       expect(await nameAt(address)).toBe("first.test")
       await place(tls.key, second.key)
       await until("the new one", async () => (await nameAt(address)) === "second.test")
-      expect(await before.ask("/still")).toContain("https /still")
+      expect(await before.send("/still")).toContain("https /still")
     })
 
   it("require a certificate, or the table is rejected with a reason", async () => {

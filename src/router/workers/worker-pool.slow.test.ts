@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../../testing/folders.ts"
 import { until } from "../../testing/wait.ts"
 import {
-  ask,
+  call,
   fetchFrom,
   inFrontOf,
   instance,
@@ -27,17 +27,17 @@ function underLoad(address: string, clients: number) {
   const failures: string[] = []
   const one = () =>
     new Promise<void>((resolve) => {
-      const asked = request({ host, port, agent }, (answer) => {
-        answer.resume()
-        answer.on("error", (error) => failures.push(error.message))
-        if (answer.statusCode !== 200) failures.push(String(answer.statusCode))
-        answer.on("close", resolve)
+      const outgoing = request({ host, port, agent }, (response) => {
+        response.resume()
+        response.on("error", (error) => failures.push(error.message))
+        if (response.statusCode !== 200) failures.push(String(response.statusCode))
+        response.on("close", resolve)
       })
-      asked.on("error", (error) => {
+      outgoing.on("error", (error) => {
         failures.push(error.message)
         resolve()
       })
-      asked.end()
+      outgoing.end()
     })
   const client = async () => {
     while (running) {
@@ -57,10 +57,10 @@ function underLoad(address: string, clients: number) {
 }
 
 const workersOf = async (router: TestRouter) => {
-  const told = (await router.control("GET", "/state")).body as SeenState & {
+  const result = (await router.control("GET", "/state")).body as SeenState & {
     readonly workers: readonly number[]
   }
-  return told.workers
+  return result.workers
 }
 
 describe("several workers", () => {
@@ -132,11 +132,11 @@ describe("several workers", () => {
       return { child, exit: new Promise((resolve) => child.on("exit", resolve)) }
     }
     const control = (method: string, path: string, body?: unknown) =>
-      ask(join(dir, "control.sock"), method, path, body)
+      call(join(dir, "control.sock"), method, path, body)
     const state = () =>
       until("the router", async () => {
-        const told = await control("GET", "/state").catch(() => undefined)
-        return told?.body as (SeenState & { readonly workers: readonly number[] }) | undefined
+        const result = await control("GET", "/state").catch(() => undefined)
+        return result?.body as (SeenState & { readonly workers: readonly number[] }) | undefined
       })
     const first = run()
     const before = await state()

@@ -31,8 +31,8 @@ export async function buildBaseImage(socket: string, more: readonly string[] = [
   try {
     await fill(root)
     for (const path of more) await copyWithLibraries(path, root)
-    const order = { context: root, commit: undefined, network: "none" } as const
-    const digest = await buildImage(socket, order, () => undefined, AbortSignal.timeout(600_000))
+    const spec = { context: root, commit: undefined, network: "none" } as const
+    const digest = await buildImage(socket, spec, () => undefined, AbortSignal.timeout(600_000))
     return digest.slice("sha256:".length)
   } finally {
     rmSync(root, { recursive: true, force: true })

@@ -48,7 +48,7 @@ export async function startEngine(
   }
   try {
     await engine.launch()
-    await answered(engine)
+    await untilResponding(engine)
     return { kind, socket, command, env, close }
   } catch (error) {
     const output = lastLine(engine.logFile)
@@ -58,7 +58,7 @@ export async function startEngine(
   }
 }
 
-async function answered(engine: StartedEngine): Promise<void> {
+async function untilResponding(engine: StartedEngine): Promise<void> {
   const { socket } = engine
   const containers = dockerEngine({ socket, owner: "nobody" })
   for (let tries = 0; ; tries++) {

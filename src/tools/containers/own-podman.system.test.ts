@@ -69,11 +69,11 @@ function podman({ command: [file, ...own], env }: OwnEngine, ...args: readonly s
 /** The firewall rules of an engine's network. */
 function rulesOf(engine: OwnEngine): readonly string[] {
   const [file, ...own] = engine.command
-  const ask = (...args: readonly string[]) =>
+  const run = (...args: readonly string[]) =>
     execFileSync(file, [...own, "network", ...args], { env: engine.env, encoding: "utf8" }).trim()
-  const subnet = ask(
+  const subnet = run(
     "inspect",
-    ask("ls", "--format", "{{.Name}}"),
+    run("ls", "--format", "{{.Name}}"),
     "--format",
     "{{(index .Subnets 0).Subnet}}",
   )

@@ -27,9 +27,9 @@ const perSecond = 150
 
 /** Shows a good release and an automatic rollback, with real components and short intervals. */
 export async function demo(options: DemoOptions): Promise<void> {
-  const asked = kindOf(options.bad)
+  const requested = kindOf(options.bad)
   const interactive = process.stdin.isTTY && process.stdout.isTTY && !options.yes
-  if (asked === "drift" && options.compute === "kubernetes")
+  if (requested === "drift" && options.compute === "kubernetes")
     throw new Stop(
       exit.usage,
       "--bad drift edits a local file, so it does not work with --compute kubernetes; choose another fault",
@@ -50,7 +50,7 @@ export async function demo(options: DemoOptions): Promise<void> {
   try {
     display.line(`Dashboard: ${stage.served.url}/a/papi`)
     const good = await promoteGoodRelease(stage, display)
-    const kind = asked ?? (interactive ? await choose() : "errors")
+    const kind = requested ?? (interactive ? await choose() : "errors")
     const bad = await runBadRelease(stage, kind, display)
     const ramp = bad.rollout === undefined ? undefined : rampStepsOf(await stage.rollout(bad.rollout))
     if (bad.rollout !== undefined) await why(stage, bad.rollout, display)

@@ -7,7 +7,7 @@ import { until } from "../../testing/wait.ts"
 const here = (name: string) => JSON.stringify(fileURLToPath(new URL(name, import.meta.url)))
 
 /** Creates a folder with a process that outlives its parent, reports both, and runs until it is killed. */
-const program = (askedFirst: boolean) => `
+const program = (promptsFirst: boolean) => `
 import { spawn } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -27,8 +27,8 @@ const elsewhere = spawn(forever[0], forever.slice(1), { stdio: "ignore" })
 closeBeforeCleanup(() => new Promise((resolve) => setTimeout(() => {
   process.stdout.write("asked\\n")
   resolve()
-}, 200)), ${askedFirst})
-closeBeforeCleanup(() => Promise.reject(new Error("deaf")), ${askedFirst})
+}, 200)), ${promptsFirst})
+closeBeforeCleanup(() => Promise.reject(new Error("deaf")), ${promptsFirst})
 onInterruption(() => process.stdout.write("first\\n"))
 onInterruption(() => process.stdout.write("second\\n"))
 const isDown = onInterruption(() => process.stdout.write("never\\n"))
@@ -45,8 +45,8 @@ it.each([
   ["SIGINT", 130, "asks it to end before", true],
 ] as const)(
   "a program that receives %s (%d) and %s releases all its resources in reverse order",
-  async (signal, code, _, askedFirst) => {
-    const child = spawn(process.execPath, ["--input-type=module", "-e", program(askedFirst)], {
+  async (signal, code, _, promptsFirst) => {
+    const child = spawn(process.execPath, ["--input-type=module", "-e", program(promptsFirst)], {
       stdio: ["ignore", "pipe", "pipe"],
     })
     let [output, complained] = ["", ""]
@@ -65,10 +65,14 @@ it.each([
     child.kill(signal)
     expect(await ended).toBe(code)
     await until("its last line", async () => output.endsWith("first\n"))
-    expect(output.trim().split("\n").slice(1)).toEqual([...(askedFirst ? ["asked"] : []), "second", "first"])
+    expect(output.trim().split("\n").slice(1)).toEqual([
+      ...(promptsFirst ? ["asked"] : []),
+      "second",
+      "first",
+    ])
     expect(complained.trim().split("\n")).toEqual([
       "interrupted: removing everything that was started",
-      ...(askedFirst ? ["cleanup failed: deaf"] : []),
+      ...(promptsFirst ? ["cleanup failed: deaf"] : []),
       "cleanup failed: busy",
     ])
     expect([existsSync(dir), ...pids.map(lives)]).toEqual([false, false, false])

@@ -5,14 +5,14 @@ export async function pollWhileChanging<T>(
   timeout: number,
 ): Promise<T | undefined> {
   let last = await mark()
-  let asked = performance.now()
-  let moved = asked
+  let startedAt = performance.now()
+  let moved = startedAt
   for (;;) {
     const found = await poll()
     if (found !== undefined) return found
     const now = performance.now()
-    if (now - asked > timeout / 20) {
-      asked = now
+    if (now - startedAt > timeout / 20) {
+      startedAt = now
       const next = await mark()
       if (next !== last) moved = now
       last = next

@@ -147,7 +147,7 @@ export class Stage {
   }
 
   async #request<T>(method: string, path: string, body?: unknown): Promise<T> {
-    const answer = await fetch(`${this.served.url}${path}`, {
+    const response = await fetch(`${this.served.url}${path}`, {
       method,
       headers: {
         authorization: `Bearer ${this.served.token}`,
@@ -156,7 +156,7 @@ export class Stage {
       },
       body: body === undefined ? null : JSON.stringify(body),
     })
-    if (!answer.ok) throw new Error(`${method} ${path}: ${await answer.text()}`)
-    return (await answer.json()) as T
+    if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`)
+    return (await response.json()) as T
   }
 }

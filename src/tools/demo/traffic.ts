@@ -61,19 +61,23 @@ export class Traffic {
     const body = method === "POST" ? '{"items":[1,2,3]}' : undefined
     const headers =
       body === undefined ? {} : { "content-type": "application/json", "content-length": String(body.length) }
-    const asked = request(
+    const outgoing = request(
       { host, port, method, path: "/items", agent: this.#agent, headers, timeout: 10_000 },
-      (answer) => {
-        answer.resume()
-        const { "x-release": release, "x-immunity-router": router, "x-immunity-pool": pool } = answer.headers
-        const good = answer.statusCode === 200
-        answer.on("end", () => end(good, text(release), text(router), text(pool)))
-        answer.on("error", () => end(false, text(release), text(router) ?? "broken", text(pool)))
+      (response) => {
+        response.resume()
+        const {
+          "x-release": release,
+          "x-immunity-router": router,
+          "x-immunity-pool": pool,
+        } = response.headers
+        const good = response.statusCode === 200
+        response.on("end", () => end(good, text(release), text(router), text(pool)))
+        response.on("error", () => end(false, text(release), text(router) ?? "broken", text(pool)))
       },
     )
-    asked.on("timeout", () => asked.destroy())
-    asked.on("error", (error) => end(false, undefined, error.message, undefined))
-    asked.end(body)
+    outgoing.on("timeout", () => outgoing.destroy())
+    outgoing.on("error", (error) => end(false, undefined, error.message, undefined))
+    outgoing.end(body)
   }
 }
 

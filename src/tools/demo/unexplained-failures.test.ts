@@ -25,9 +25,14 @@ describe("a request that failed", () => {
     expect(unexplainedFailures([request({})], blame)).toEqual([])
     const before = request({ at: 90_000 })
     const after = request({ at: 101_500 })
-    const told = request({ router: "reset", pool: "r1" })
+    const reported = request({ router: "reset", pool: "r1" })
     const refused = request({ router: "connect ECONNREFUSED" })
-    expect(unexplainedFailures([before, after, told, refused], blame)).toEqual([before, after, told, refused])
+    expect(unexplainedFailures([before, after, reported, refused], blame)).toEqual([
+      before,
+      after,
+      reported,
+      refused,
+    ])
     expect(unexplainedFailures([request({})], { ...blame, isSilent: false })).toHaveLength(1)
     expect(unexplainedFailures([request({})], { ...blame, crashes: [] })).toHaveLength(1)
   })

@@ -84,8 +84,8 @@ async function artifacts({ dir }: Where): Promise<readonly Finding[]> {
   if (!existsSync(folder)) return []
   try {
     const { count, bytes } = await sizeOfArtifacts(folder)
-    const says = `${count} take ${Math.ceil(bytes / 1024 / 1024)} MiB; those that no release needs are removed automatically`
-    return [{ about: "artifacts", state: "well", says }]
+    const message = `${count} take ${Math.ceil(bytes / 1024 / 1024)} MiB; those that no release needs are removed automatically`
+    return [{ about: "artifacts", state: "well", says: message }]
   } catch (error) {
     return [{ about: "artifacts", state: "unknown", says: errorText(error) }]
   }
@@ -137,7 +137,7 @@ async function store(where: Where): Promise<readonly Finding[]> {
       whole,
       ...failOver(await opened.timeline()),
       ...standby(await opened.waitsFor()),
-      ...room(diskFree),
+      ...diskSpace(diskFree),
       ...notices(health),
       ...killSwitchIn(where, await opened.killSwitch.read()),
     ]
@@ -177,42 +177,42 @@ function failOver(timeline: Timeline): readonly Finding[] {
 
 function standby(awaited: string | undefined): readonly Finding[] {
   if (awaited === undefined) return []
-  const [says = "", next] = awaited.split(". ")
-  return [{ about: "standby", state: "problem", says, next }]
+  const [message = "", next] = awaited.split(". ")
+  return [{ about: "standby", state: "problem", says: message, next }]
 }
 
 /** The row that all control planes share, and the file in this folder. */
 function killSwitchIn({ dir }: Where, killed: Killed | undefined): readonly Finding[] {
   const about = "kill switch"
   const file = join(dir, "kill-switch")
-  const says = "it is set, so all deployments and rollbacks are stopped"
+  const message = "it is set, so all deployments and rollbacks are stopped"
   return [
     ...(killed
       ? [
           {
             about,
             state: "problem",
-            says: `${says}; ${killed.by}: ${killed.reason}`,
+            says: `${message}; ${killed.by}: ${killed.reason}`,
             next: "when it is safe, run: immunity kill-switch lift --reason WHY",
           } as const,
         ]
       : []),
     ...(existsSync(file)
-      ? [{ about, state: "problem", says: `${says} by this server; ${file}`, next: `rm ${file}` } as const]
+      ? [{ about, state: "problem", says: `${message} by this server; ${file}`, next: `rm ${file}` } as const]
       : []),
   ]
 }
 
-function room(free: number | undefined): readonly Finding[] {
+function diskSpace(free: number | undefined): readonly Finding[] {
   if (free === undefined) return []
-  const says = `${Math.floor(free / 1024 / 1024)} MiB free on the store's disk`
+  const message = `${Math.floor(free / 1024 / 1024)} MiB free on the store's disk`
   return [
     free >= minFreeBytes
-      ? { about: "disk", state: "well", says }
+      ? { about: "disk", state: "well", says: message }
       : {
           about: "disk",
           state: "problem",
-          says,
+          says: message,
           next: "free disk space; new deployments do not start while the disk is full",
         },
   ]

@@ -8,7 +8,7 @@ export async function instanceFindings(dir: string): Promise<readonly Finding[]>
   const warnings = await Promise.all(
     [join(dir, "agent"), dir].map((folder) => warningsOf(folder).catch(() => [])),
   )
-  return warnings.flat().map((says) => ({ about: "instances", state: "note", says }))
+  return warnings.flat().map((message) => ({ about: "instances", state: "note", says: message }))
 }
 
 async function warningsOf(folder: string): Promise<readonly string[]> {

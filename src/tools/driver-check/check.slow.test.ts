@@ -12,19 +12,19 @@ const planted: readonly {
   readonly family: string
   readonly flaw: string
   readonly instead: readonly [from: string, to: string]
-  readonly says: RegExp
+  readonly message: RegExp
 }[] = [
   {
     family: "protocol",
     flaw: "it takes a document of any version",
     instead: ["if (order.version !== 1) refuse", "if (order.version === 0) refuse"],
-    says: /exited with code 0/,
+    message: /exited with code 0/,
   },
   {
     family: "protocol",
     flaw: "it claims more free memory than there is",
     instead: ["free: freemem()", "free: 2 * totalmem()"],
-    says: /memory: \d+ are free of \d+/,
+    message: /memory: \d+ are free of \d+/,
   },
   {
     family: "start",
@@ -33,19 +33,19 @@ const planted: readonly {
       "...order.env,",
       "...Object.fromEntries(Object.entries(order.env).map(([key, value]) => [key, value.split('\\n')[0]])),",
     ],
-    says: /exit 9/,
+    message: /exit 9/,
   },
   {
     family: "stop",
     flaw: "it never asks, it kills",
     instead: ['signal(record, "SIGTERM")', 'signal(record, "SIGKILL")'],
-    says: /last output/,
+    message: /last output/,
   },
   {
     family: "end",
     flaw: "it calls every end a good one",
     instead: ["return by ? { signal: by } : { code }", "return { code: 0 }"],
-    says: /7/,
+    message: /7/,
   },
   {
     family: "survival",
@@ -54,25 +54,25 @@ const planted: readonly {
       "  child.unref()",
       '  child.unref()\n  process.on("exit", () => process.kill(-child.pid, "SIGKILL"))',
     ],
-    says: /waiting for papi-prod-1 to respond/,
+    message: /waiting for papi-prod-1 to respond/,
   },
   {
     family: "drift",
     flaw: "it never compares",
     instead: ["return found.slice(0, 100)", "return []"],
-    says: /waiting for the difference/,
+    message: /waiting for the difference/,
   },
   {
     family: "refusal",
     flaw: "it does not stop whom it does not know",
     instead: ["if (!record) return {}", 'if (!record) refuse("who is that?")'],
-    says: /who is that/,
+    message: /who is that/,
   },
   {
     family: "forget",
     flaw: "it never forgets",
     instead: ["    discard(of(id))\n    return {}", "    return {}"],
-    says: /papi-prod-1/,
+    message: /papi-prod-1/,
   },
 ]
 
@@ -90,14 +90,14 @@ describe("a custom driver", () => {
     expect(new Set(findings.map(({ family }) => family))).toEqual(new Set(families))
   })
 
-  it.each(planted)("has its defect reported: $flaw", async ({ family, flaw, instead, says }) => {
+  it.each(planted)("has its defect reported: $flaw", async ({ family, flaw, instead, message }) => {
     const file = join(dir, `${flaw.replaceAll(/\W+/g, "-")}.mjs`)
     const source = readFileSync(example, "utf8")
     expect(source).toContain(instead[0])
     writeFileSync(file, source.replace(...instead), { mode: 0o755 })
     const findings = await checkDriver({ file, only: [family], patienceMs: 5_000 })
     const broken = findings.filter(({ result }) => result === "broken")
-    expect(broken.map(({ found }) => found).join("\n")).toMatch(says)
+    expect(broken.map(({ found }) => found).join("\n")).toMatch(message)
     for (const { because, advice } of broken) expect([because, advice]).not.toContain("")
   })
 

@@ -56,8 +56,9 @@ export async function checkDriver(
     for (const { title, because, advice, keep } of chosen("protocol") ? protocolRules : [])
       note({ family: "protocol", rule: title, because, advice, ...(await tried(() => keep(driver))) })
     const rules = computeRules.filter(({ family }) => chosen(family))
-    const told = await callDriver(driver, "capabilities", {}, soon()).catch(() => undefined)
-    if (told) for (const rule of rules) note(await asked(rule, await worldOf(dir, driver, told, options)))
+    const capabilities = await callDriver(driver, "capabilities", {}, soon()).catch(() => undefined)
+    if (capabilities)
+      for (const rule of rules) note(await checkRule(rule, await worldOf(dir, driver, capabilities, options)))
     else for (const rule of rules) note(skipped(rule, "the driver does not respond to `capabilities`"))
   } finally {
     await discard(dir)
@@ -65,7 +66,7 @@ export async function checkDriver(
   return findings
 }
 
-async function asked(rule: ComputeRule, world: ComputeWorld): Promise<Finding> {
+async function checkRule(rule: ComputeRule, world: ComputeWorld): Promise<Finding> {
   const cannot = rule.cannot?.(world)
   if (cannot !== undefined) return skipped(rule, cannot)
   const { family, title, because, advice } = rule
@@ -112,7 +113,7 @@ async function worldOf(
   const artifacts = artifactFolder(join(dir, "artifacts"))
   const { digest } = await artifacts.add(tree)
   const open = () =>
-    scriptCompute({ dir, driver, clock: systemClock, artifactAt: artifacts.at, lookEveryMs: 200 })
+    scriptCompute({ dir, driver, clock: systemClock, artifactAt: artifacts.at, pollIntervalMs: 200 })
   const edit = async (id: string, file: string, text: string) => {
     await callDriver(driver, "edit", { id, file, text }, soon())
   }
@@ -124,7 +125,7 @@ async function worldOf(
     log: (id) => readFileSync(join(dir, "logs", `${id}.log`), "utf8"),
     close: async () => undefined,
     reach: /^\S+:\d+$/,
-    blindTo: { memory: !memory, differences: !differences },
+    cannotObserve: { memory: !memory, differences: !differences },
     patienceMs,
   })
 }

@@ -31,7 +31,7 @@ export const computeRules: readonly ComputeRule[] = [
       process.env.IMMUNITY_SECRET_OF_THE_AGENT = "do not tell"
       try {
         await world.start("papi-prod-1", { GREETING: "hello" })
-        const { env } = JSON.parse(await world.ask("papi-prod-1", "/who"))
+        const { env } = JSON.parse(await world.get("papi-prod-1", "/who"))
         assert.deepEqual(
           [env.GREETING, env.IMMUNITY_INSTANCE, env.IMMUNITY_REGION, env.IMMUNITY_RELEASE],
           ["hello", "papi-prod-1", "prod", "c".repeat(40)],
@@ -43,14 +43,14 @@ export const computeRules: readonly ComputeRule[] = [
       } finally {
         delete process.env.IMMUNITY_SECRET_OF_THE_AGENT
       }
-      const { address, differences, state } = await world.look("papi-prod-1")
+      const { address, differences, state } = await world.inspect("papi-prod-1")
       assert.deepEqual([state, differences], ["running", []])
       assert.match(String(address), world.under.reach ?? /^127\.0\.0\.1:\d+$/)
-      if (world.under.blindTo?.memory) return
+      if (world.under.cannotObserve?.memory) return
       // A driver may sample memory, and an early sample shows only the shell that starts the instance.
       await world.until(
         "papi-prod-1 to be reported with more than 1 MiB of memory",
-        async () => ((await world.look("papi-prod-1")).memory ?? 0) > 1024 ** 2,
+        async () => ((await world.inspect("papi-prod-1")).memory ?? 0) > 1024 ** 2,
       )
     },
   },
@@ -63,7 +63,7 @@ export const computeRules: readonly ComputeRule[] = [
     async keep(world) {
       const hostile = ` $(exit 9) \`id\` "'\\ ;&|<>\nsecond line\tä%s*`
       await world.start("papi-prod-1", { HOSTILE: hostile })
-      const { env } = JSON.parse(await world.ask("papi-prod-1", "/who"))
+      const { env } = JSON.parse(await world.get("papi-prod-1", "/who"))
       assert.equal(env.HOSTILE, hostile)
     },
   },
@@ -74,10 +74,10 @@ export const computeRules: readonly ComputeRule[] = [
     advice: "check whether the id exists first, and if so report success",
     async keep(world) {
       await world.start("papi-prod-1")
-      const before = (await world.look("papi-prod-1")).startedAt
+      const before = (await world.inspect("papi-prod-1")).startedAt
       await world.start("papi-prod-1")
       assert.deepEqual(await world.ids(), ["papi-prod-1"])
-      assert.equal((await world.look("papi-prod-1")).startedAt, before)
+      assert.equal((await world.inspect("papi-prod-1")).startedAt, before)
     },
   },
   {
@@ -88,9 +88,9 @@ export const computeRules: readonly ComputeRule[] = [
     async keep(world) {
       const all = ["papi-prod-1", "papi-prod-2", "papi-prod-3"]
       await Promise.all(all.map((id) => world.start(id)))
-      await Promise.all(all.map((id) => world.ask(id, "/")))
+      await Promise.all(all.map((id) => world.get(id, "/")))
       assert.deepEqual([...(await world.ids())].sort(), all)
-      const addresses = await Promise.all(all.map(async (id) => (await world.look(id)).address))
+      const addresses = await Promise.all(all.map(async (id) => (await world.inspect(id)).address))
       assert.equal(new Set(addresses).size, all.length, `they share an address: ${addresses.join(", ")}`)
     },
   },
@@ -102,9 +102,9 @@ export const computeRules: readonly ComputeRule[] = [
     advice: "send SIGTERM (or the platform's own request) and wait; keep its output until it is forgotten",
     async keep(world) {
       await world.start("papi-prod-1")
-      await world.ask("papi-prod-1", "/")
+      await world.get("papi-prod-1", "/")
       await world.stop("papi-prod-1", 20_000)
-      assert.equal((await world.look("papi-prod-1")).state, "ended")
+      assert.equal((await world.inspect("papi-prod-1")).state, "ended")
       await world.until("its last output in the log", async () => {
         await world.ids()
         return world.under.log("papi-prod-1").includes("leaving")
@@ -118,9 +118,9 @@ export const computeRules: readonly ComputeRule[] = [
     advice: "after the grace period, kill the instance (SIGKILL, terminate), and respond once it has exited",
     async keep(world) {
       await world.start("papi-prod-1", { STUBBORN: "yes" })
-      await world.ask("papi-prod-1", "/")
+      await world.get("papi-prod-1", "/")
       await world.stop("papi-prod-1", 200)
-      assert.equal((await world.look("papi-prod-1")).state, "ended")
+      assert.equal((await world.inspect("papi-prod-1")).state, "ended")
     },
   },
   {
@@ -130,13 +130,13 @@ export const computeRules: readonly ComputeRule[] = [
     advice: "switch every restart policy of the platform off, and keep the exit code until it is forgotten",
     async keep(world) {
       await world.start("papi-prod-1")
-      await world.ask("papi-prod-1", "/")
+      await world.get("papi-prod-1", "/")
       await world.provoke("papi-prod-1", "/crash")
       const { exit } = await world.ended("papi-prod-1")
       assert.deepEqual([exit?.code, exit?.because], [7, "exited with code 7"])
       await world.start("papi-prod-1")
       assert.equal(
-        (await world.look("papi-prod-1")).state,
+        (await world.inspect("papi-prod-1")).state,
         "ended",
         "an instance was restarted after it exited",
       )
@@ -149,7 +149,7 @@ export const computeRules: readonly ComputeRule[] = [
     advice: "list the instances that the kernel or the platform has now, not those that were started once",
     async keep(world) {
       await world.start("papi-prod-1")
-      await world.ask("papi-prod-1", "/")
+      await world.get("papi-prod-1", "/")
       await world.kill("papi-prod-1")
       assert.match((await world.ended("papi-prod-1")).exit?.because ?? "", /SIGKILL|exit|ended/)
     },
@@ -162,14 +162,14 @@ export const computeRules: readonly ComputeRule[] = [
       "detach it from the process that starts it; keep what is needed to find it on disk or with the platform",
     async keep(world) {
       await world.start("papi-prod-1")
-      await world.ask("papi-prod-1", "/")
-      const before = await world.look("papi-prod-1")
+      await world.get("papi-prod-1", "/")
+      const before = await world.inspect("papi-prod-1")
       world.compute = world.under.reopen()
-      const { address, state } = await world.look("papi-prod-1")
+      const { address, state } = await world.inspect("papi-prod-1")
       assert.deepEqual([state, address], ["running", before.address])
-      assert.equal(await world.ask("papi-prod-1", "/"), "well")
+      assert.equal(await world.get("papi-prod-1", "/"), "well")
       await world.stop("papi-prod-1", 5_000)
-      assert.equal((await world.look("papi-prod-1")).state, "ended")
+      assert.equal((await world.inspect("papi-prod-1")).state, "ended")
     },
   },
   {
@@ -179,7 +179,7 @@ export const computeRules: readonly ComputeRule[] = [
     advice:
       "run each instance from its own read-only copy, compare it with the artifact on every `list`, and report the differences",
     cannot: ({ under }) =>
-      under.blindTo?.differences
+      under.cannotObserve?.differences
         ? "the driver does not report differences, so modified instances will not be detected"
         : under.edit === undefined
           ? "the driver has no `edit` verb, which this check needs to modify an instance"
@@ -188,16 +188,16 @@ export const computeRules: readonly ComputeRule[] = [
       await world.start("papi-prod-1")
       await world.start("papi-prod-2")
       // Root in a plain process may write where other users may not; in a container, no user may.
-      if (JSON.parse(await world.ask("papi-prod-1", "/who")).uid !== 0)
-        assert.match(await world.ask("papi-prod-1", "/write"), /^(EACCES|EROFS)$/)
+      if (JSON.parse(await world.get("papi-prod-1", "/who")).uid !== 0)
+        assert.match(await world.get("papi-prod-1", "/write"), /^(EACCES|EROFS)$/)
       await world.under.edit?.("papi-prod-1", "papi.json", '{"flaw":"none","edited":true}')
       const found = await world.until("the difference", async () => {
-        const { differences } = await world.look("papi-prod-1")
+        const { differences } = await world.inspect("papi-prod-1")
         return differences.length > 0 && differences
       })
       assert.equal(found.length, 1)
       assert.match(found.map(({ path, what }) => `${path} ${what}`).join(), /papi\.json changed$/)
-      assert.deepEqual((await world.look("papi-prod-2")).differences, [])
+      assert.deepEqual((await world.inspect("papi-prod-2")).differences, [])
     },
   },
   {
@@ -234,7 +234,7 @@ export const computeRules: readonly ComputeRule[] = [
     advice: "on `forget`, remove the copy, the record and the platform's resources",
     async keep(world) {
       await world.start("papi-prod-1")
-      await world.ask("papi-prod-1", "/")
+      await world.get("papi-prod-1", "/")
       await world.stop("papi-prod-1", 5_000)
       await world.compute.forget("papi-prod-1")
       assert.deepEqual(await world.ids(), [])

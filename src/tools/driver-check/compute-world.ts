@@ -58,7 +58,7 @@ export type ComputeUnderTest = {
   /** The address of its instances; absent: loopback alone. */
   readonly reach?: RegExp | undefined
   /** Facts that the driver does not report. */
-  readonly blindTo?: { readonly memory?: boolean; readonly differences?: boolean } | undefined
+  readonly cannotObserve?: { readonly memory?: boolean; readonly differences?: boolean } | undefined
   /** The timeout for each step; two minutes when absent, for machines that may be suspended. */
   readonly patienceMs?: number | undefined
 }
@@ -97,25 +97,25 @@ export class ComputeWorld {
     return (await this.compute.list(this.signal())).map(({ id }) => id)
   }
 
-  async look(id: string): Promise<RunningInstance> {
+  async inspect(id: string): Promise<RunningInstance> {
     const found = (await this.compute.list(this.signal())).find((running) => running.id === id)
     if (!found) throw new Error(`${id} is not in the list`)
     return found
   }
 
-  ask(id: string, path: string): Promise<string> {
+  get(id: string, path: string): Promise<string> {
     return this.until(`${id} to respond to ${path}`, async () => {
-      const { address } = await this.look(id)
+      const { address } = await this.inspect(id)
       if (address === undefined) return undefined
-      const answer = await fetch(`http://${address}${path}`).catch(() => undefined)
+      const response = await fetch(`http://${address}${path}`).catch(() => undefined)
       // Another program may have taken the free port first.
-      return answer?.headers.get("x-instance") === id ? answer.text() : undefined
+      return response?.headers.get("x-instance") === id ? response.text() : undefined
     })
   }
 
   /** Sends a request that makes the instance exit before it responds. */
   async provoke(id: string, path: string): Promise<void> {
-    await fetch(`http://${(await this.look(id)).address}${path}`).catch(() => undefined)
+    await fetch(`http://${(await this.inspect(id)).address}${path}`).catch(() => undefined)
   }
 
   async kill(id: string): Promise<void> {
@@ -125,7 +125,7 @@ export class ComputeWorld {
 
   ended(id: string): Promise<RunningInstance> {
     return this.until(`${id} to be reported as exited`, async () => {
-      const found = await this.look(id)
+      const found = await this.inspect(id)
       return found.state === "ended" ? found : undefined
     })
   }

@@ -52,6 +52,6 @@ async function get(
   { kind, name }: Reference,
   signal: AbortSignal,
 ): Promise<readonly KubernetesObject[]> {
-  const answer = await api.ask({ method: "GET", path: `${paths[kind]}/${name}`, signal })
-  return readObjects(JSON.stringify(answer))
+  const response = await api.ask({ method: "GET", path: `${paths[kind]}/${name}`, signal })
+  return readObjects(JSON.stringify(response))
 }

@@ -28,9 +28,9 @@ const cluster: Readonly<Record<string, object>> = {
     spec: { targetRef, service: { port: 80, targetPort: 8080 }, analysis: { stepWeight: 50 } },
   }),
 }
-let asked: string[] = []
+let requests: string[] = []
 const server = createServer((request, response) => {
-  asked.push(`${request.method} ${request.url}`)
+  requests.push(`${request.method} ${request.url}`)
   const found = cluster[request.url ?? ""]
   response.statusCode = found ? 200 : 404
   response.end(JSON.stringify(found ?? { message: `${request.url} not found` }))
@@ -46,7 +46,7 @@ beforeAll(async () => {
   writeFileSync(kubeconfig, JSON.stringify(config))
 })
 beforeEach(() => {
-  asked = []
+  requests = []
 })
 afterAll(() => {
   server.close()
@@ -54,10 +54,10 @@ afterAll(() => {
 
 /** Runs the command in the test's folder; `input` is its standard input. */
 const run = (args: readonly string[], input = "") =>
-  new Promise<{ readonly code: number; readonly out: string; readonly said: string }>((done) => {
+  new Promise<{ readonly code: number; readonly out: string; readonly output: string }>((done) => {
     const argv = [resolve("src/main.ts"), "import", "kubernetes", ...args]
     const child = execFile(process.execPath, argv, { cwd: dir }, (error, out, output) =>
-      done({ code: Number(error?.code ?? 0), out, said: output }),
+      done({ code: Number(error?.code ?? 0), out, output }),
     )
     child.stdin?.end(input)
   })
@@ -65,15 +65,15 @@ const run = (args: readonly string[], input = "") =>
 describe("immunity import kubernetes", () => {
   it("reads a workload from the cluster with the objects that it refers to, and changes nothing there", async () => {
     const found = await run(["canary/web", "--kubeconfig", kubeconfig])
-    expect(found).toMatchObject({ code: 0, said: expect.stringContaining("dropped: 0") })
+    expect(found).toMatchObject({ code: 0, output: expect.stringContaining("dropped: 0") })
     expect(found.out).toContain("WORD: hello")
     expect(found.out).toContain("listen: :80")
-    expect(asked.filter((request) => !request.startsWith("GET "))).toEqual([])
+    expect(requests.filter((request) => !request.startsWith("GET "))).toEqual([])
   })
 
   it("reports the cluster's error when a workload cannot be read", async () => {
-    const { code, said } = await run(["deploy/web", "--kubeconfig", kubeconfig, "--namespace", "other"])
-    expect([code, said]).toEqual([
+    const { code, output } = await run(["deploy/web", "--kubeconfig", kubeconfig, "--namespace", "other"])
+    expect([code, output]).toEqual([
       1,
       expect.stringMatching(/deploy\/web cannot be read: .*other.* not found/),
     ])
@@ -81,12 +81,12 @@ describe("immunity import kubernetes", () => {
 
   it("reads standard input, and writes a new file with a report", async () => {
     const text = JSON.stringify(object("apps/v1", "Deployment", "web", { spec }))
-    const { code, out, said } = await run(["-", "--out", "immunity.yaml"], text)
+    const { code, out, output } = await run(["-", "--out", "immunity.yaml"], text)
     expect([code, out]).toEqual([0, ""])
-    expect(said).toContain("run.pod: requires --pod-fields")
+    expect(output).toContain("run.pod: requires --pod-fields")
     expect(readFileSync(join(dir, "immunity.yaml"), "utf8")).toContain("start: ./web")
     const again = await run(["-", "--out", "immunity.yaml"], text)
-    expect([again.code, again.said]).toEqual([2, expect.stringContaining("already exists")])
+    expect([again.code, again.output]).toEqual([2, expect.stringContaining("already exists")])
     const json = JSON.parse((await run(["-", "--json"], text)).out)
     expect(json).toMatchObject({ yaml: expect.stringContaining("app: web"), report: expect.any(Array) })
   })
@@ -105,7 +105,10 @@ describe("immunity import kubernetes", () => {
       ],
     ] as const
     for (const [args, code, sentence] of refusals)
-      expect(await run(args), args.join(" ")).toMatchObject({ code, said: expect.stringContaining(sentence) })
+      expect(await run(args), args.join(" ")).toMatchObject({
+        code,
+        output: expect.stringContaining(sentence),
+      })
     expect(existsSync(join(dir, "new.yaml"))).toBe(false)
   })
 
@@ -115,8 +118,11 @@ describe("immunity import kubernetes", () => {
     const text = JSON.stringify(
       object("apps/v1", "Deployment", "web", { spec: { template: { spec: { containers: long } } } }),
     )
-    const { code, said } = await run(["-", "--out", "new.yaml"], text)
-    expect([code, said.slice(0, 200)]).toEqual([3, expect.stringContaining("would be invalid: start: ./web")])
+    const { code, output } = await run(["-", "--out", "new.yaml"], text)
+    expect([code, output.slice(0, 200)]).toEqual([
+      3,
+      expect.stringContaining("would be invalid: start: ./web"),
+    ])
     expect(existsSync(join(dir, "new.yaml"))).toBe(false)
   })
 })

@@ -38,7 +38,7 @@ async function init(options: Options): Promise<void> {
     throw new Stop(exit.usage, "immunity.yaml already exists and was not changed; delete it to start again")
   const project = projectIn(".")
   const app = options.app ?? nameOf(project)
-  const found: Found = detect(project, options.start) ?? (await asked(project))
+  const found: Found = detect(project, options.start) ?? (await promptFor(project))
   const browser = found.isFrontend && "executable" in findBrowser()
   const file = pipelineFile({
     ...found,
@@ -96,7 +96,7 @@ function nextSteps(
 }
 
 /** If no file has the start command, prompts for it, or assumes the usual file name and reports that. */
-async function asked(project: Project): Promise<Found> {
+async function promptFor(project: Project): Promise<Found> {
   const procfile = parseProcfile(project.read("Procfile"))
   const usual = "node server.js"
   const found = (command: string, notes: readonly string[]) => ({
@@ -110,12 +110,12 @@ async function asked(project: Project): Promise<Found> {
   })
   if (!process.stdin.isTTY || !process.stdout.isTTY)
     return found(usual, [`no start command was found; "${usual}" is a guess: set it with --start`])
-  const answer = await text({
+  const input = await text({
     message: "Which command starts the application? It must listen on $PORT.",
     placeholder: usual,
   })
-  if (isCancel(answer)) throw new Stop(exit.interrupted, "cancelled; nothing was written")
-  return detect(project, answer || usual) ?? found(answer || usual, [])
+  if (isCancel(input)) throw new Stop(exit.interrupted, "cancelled; nothing was written")
+  return detect(project, input || usual) ?? found(input || usual, [])
 }
 
 /** A valid name, from the folder or else from the package. */

@@ -17,10 +17,10 @@ export async function deployedApps(): Promise<readonly AppView[]> {
 
 async function read<T>(path: string): Promise<T> {
   const server = new Client(serverUrl(undefined))
-  const asked = { headers: server.reading(), signal: AbortSignal.timeout(timeout) }
-  const answer = await fetch(`${server.url}${path}`, asked)
-  if (!answer.ok) throw new Error(`${path}: ${answer.status}`)
-  return (await answer.json()) as T
+  const requestOptions = { headers: server.reading(), signal: AbortSignal.timeout(timeout) }
+  const response = await fetch(`${server.url}${path}`, requestOptions)
+  if (!response.ok) throw new Error(`${path}: ${response.status}`)
+  return (await response.json()) as T
 }
 
 /**

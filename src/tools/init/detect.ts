@@ -40,9 +40,9 @@ function detectStart(project: Project, start: string | undefined, web?: string):
   const command = declared ?? commandOf(project.read("Dockerfile"))
   if (command === undefined) return plainSite(project)
   const source = sourceOf(project, project.files)
-  const heard = start === undefined ? listening(command, source) : { start, env: {}, notes: [] }
+  const listener = start === undefined ? listening(command, source) : { start, env: {}, notes: [] }
   const by = start !== undefined ? "" : declared === undefined ? "Dockerfile" : "Procfile"
-  return { by, ...heard, build: undefined, health: healthPath(source) }
+  return { by, ...listener, build: undefined, health: healthPath(source) }
 }
 
 /** Without a web process, the first process type becomes `start`. */

@@ -16,16 +16,16 @@ export function goProject(project: Project, given?: string): Found | undefined {
   const folder = folders.includes(".") ? "." : folders[0]
   if (folder === undefined) return undefined
   const source = sourceOf(project, project.files)
-  const heard = listening(given ?? `./${binary}`, source)
+  const listener = listening(given ?? `./${binary}`, source)
   const name = given?.match(/^(?:\.\/)?(?:bin\/)?([\w-]+)/)?.[0] ?? binary
   return {
     by: "go.mod",
-    start: heard.start,
-    env: heard.env,
+    start: listener.start,
+    env: listener.env,
     build: `PATH=$PATH:/usr/local/go/bin go build -o ${name} ${folder === "." ? "." : `./${folder}`}`,
     health: healthPath(source),
     notes: [
-      ...heard.notes,
+      ...listener.notes,
       ...(folders.length > 1 && folder !== "."
         ? [`there are several programs (${folders.join(", ")}); this builds ${folder}`]
         : []),

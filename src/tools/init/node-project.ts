@@ -61,15 +61,15 @@ export function nodeProject(project: Project, given?: string): Found | undefined
   if (site !== undefined)
     return { ...common, start: { static: site }, env: {}, health: "/healthz", isFrontend: true }
   if (!program) return undefined
-  const heard = listening(program.command, program.source)
+  const listener = listening(program.command, program.source)
   return {
     ...common,
-    start: heard.start,
-    env: heard.env,
+    start: listener.start,
+    env: listener.env,
     health: healthPath(program.isOwn ? (program.source ?? "") : ""),
     writable: "next" in packages ? nextCaches(project) : [],
     isFrontend: frontendPackages.some((name) => name in packages),
-    notes: [...heard.notes, ...common.notes],
+    notes: [...listener.notes, ...common.notes],
   }
 }
 

@@ -13,8 +13,8 @@ export type Project = {
   readonly read: (path: string) => string | undefined
 }
 
-const mostFiles = 2_000
-const mostBytes = 1024 ** 2
+const maxFiles = 2_000
+const maxBytes = 1024 ** 2
 
 export function projectIn(folder: string): Project {
   const installed = (below: string): readonly string[] => filesBelow(folder, below)
@@ -24,7 +24,7 @@ export function projectIn(folder: string): Project {
     read(path) {
       try {
         const file = join(folder, path)
-        return statSync(file).size > mostBytes ? undefined : decodeText(readFileSync(file))
+        return statSync(file).size > maxBytes ? undefined : decodeText(readFileSync(file))
       } catch {
         return undefined
       }
@@ -39,7 +39,7 @@ function keptByGit(folder: string): readonly string[] | undefined {
     const output = execFileSync("git", args, {
       cwd: folder,
       encoding: "utf8",
-      maxBuffer: 64 * mostBytes,
+      maxBuffer: 64 * maxBytes,
       stdio: ["ignore", "pipe", "ignore"],
     })
     return output.split("\0").filter((path) => path !== "" && !isInstalled(path))
@@ -59,7 +59,7 @@ function filesBelow(root: string, below: string): readonly string[] {
       if (entry.isDirectory()) {
         if (!isInstalled(`${entry.name}/`)) folders.push(path)
       } else found.push(path)
-      if (found.length >= mostFiles) return found
+      if (found.length >= maxFiles) return found
     }
   }
   return found

@@ -20,7 +20,7 @@ export function pythonProject(project: Project, given?: string): Found | undefin
   const command = given ?? serving(project, dependencies)
   if (command === undefined) return undefined
   const source = sourceOf(project, project.files)
-  const heard = listening(asModule(withBind(command)), source)
+  const listener = listening(asModule(withBind(command)), source)
   const missing = [
     ...(isDeclared ? [] : ["django"]),
     ...(/\bgunicorn\b/.test(command) && !/\bgunicorn\b/i.test(dependencies) ? ["gunicorn"] : []),
@@ -28,12 +28,12 @@ export function pythonProject(project: Project, given?: string): Found | undefin
   const build = installing(requirements, pyproject ?? "")
   return {
     by: ["requirements.txt", "pyproject.toml"].find((file) => project.files.includes(file)) ?? "manage.py",
-    start: heard.start,
-    env: { ...heard.env, PYTHONPATH: folder },
+    start: listener.start,
+    env: { ...listener.env, PYTHONPATH: folder },
     build: missing.length === 0 ? build : [build ?? install, ...missing].join(" "),
     health: healthPath(source),
     adapt: asModule,
-    notes: [...heard.notes, ...buildNotes(project, missing)],
+    notes: [...listener.notes, ...buildNotes(project, missing)],
   }
 }
 

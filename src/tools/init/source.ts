@@ -2,7 +2,7 @@ import type { Project } from "./project.ts"
 
 const isSource = /\.([cm]?[jt]sx?|py|go|rb|rs|php)$|(^|\/)bin\/[\w-]+$/
 const isTest = /(^|\/)(tests?|__tests__|spec|docs?|examples?|benchmarks?)\/|[._-](test|spec)\.|\.d\.[cm]?ts$/
-const mostCharacters = 8 * 1024 ** 2
+const maxCharacters = 8 * 1024 ** 2
 
 /** The concatenated text of all source files, without tests. */
 export function sourceOf(project: Project, files: readonly string[]): string {
@@ -13,7 +13,7 @@ export function sourceOf(project: Project, files: readonly string[]): string {
     const text = project.read(file) ?? ""
     parts.push(text)
     length += text.length
-    if (length > mostCharacters) break
+    if (length > maxCharacters) break
   }
   return parts.join("\n")
 }

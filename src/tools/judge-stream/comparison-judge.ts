@@ -3,9 +3,9 @@ import { Comparison } from "../../engine/analysis/comparison.ts"
 import type { ComparisonLine } from "../../engine/analysis/comparison-export.ts"
 import { type ComparisonHeader, reevaluate } from "../../engine/analysis/reevaluate.ts"
 import { isObject, written } from "./fields.ts"
-import { type Answer, summaryOf } from "./stream-judge.ts"
+import { type Judgement, summaryOf } from "./stream-judge.ts"
 
-type Told = Exclude<ComparisonLine, ComparisonHeader>
+type InputLine = Exclude<ComparisonLine, ComparisonHeader>
 
 /** Repeats the judgement of a comparison that `immunity export comparison` wrote. */
 export class ComparisonJudge {
@@ -18,7 +18,7 @@ export class ComparisonJudge {
   }
 
   /** One result for each evaluation of the live comparison. */
-  hear(line: Told): (Answer & { readonly verdicts: unknown }) | undefined {
+  observe(line: InputLine): (Judgement & { readonly verdicts: unknown }) | undefined {
     const poll = reevaluate(this.#comparison, line)
     if (!poll) return undefined
     const { verdicts, sourceBroken } = poll
@@ -28,7 +28,7 @@ export class ComparisonJudge {
   }
 }
 
-export const isOfComparison = (line: { readonly type: string }): line is Told =>
+export const isOfComparison = (line: { readonly type: string }): line is InputLine =>
   line.type !== "comparison" && types.includes(line.type)
 
 const types = ["comparison", "control-before", "earlier-attempt", "interval"]

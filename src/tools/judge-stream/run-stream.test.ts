@@ -22,9 +22,9 @@ const header = {
 }
 
 /** The output for counters of both sides, where `bad` of the canary's 100 requests fail in each interval. */
-const output = (lines: readonly unknown[]) => saidOf(lines.map((line) => JSON.stringify(line)))
+const output = (lines: readonly unknown[]) => outputOf(lines.map((line) => JSON.stringify(line)))
 
-async function saidOf(lines: readonly string[]): Promise<readonly { decision: string; t: number }[]> {
+async function outputOf(lines: readonly string[]): Promise<readonly { decision: string; t: number }[]> {
   const out: string[] = []
   const output = new Writable({
     write(chunk, _, done) {
@@ -55,15 +55,15 @@ function rollout(bad: (i: number) => number, reset?: number): readonly unknown[]
 
 describe("a stream of measurements", () => {
   it("produces one decision per tick, and promotes a good release only at the end", async () => {
-    const answers = await output(rollout(() => 0))
-    expect(answers).toHaveLength(60)
-    expect(answers.slice(0, -1).every(({ decision }) => decision === "hold")).toBe(true)
-    expect(answers.at(-1)).toMatchObject({ case: "a", t: 600, decision: "promote" })
+    const responses = await output(rollout(() => 0))
+    expect(responses).toHaveLength(60)
+    expect(responses.slice(0, -1).every(({ decision }) => decision === "hold")).toBe(true)
+    expect(responses.at(-1)).toMatchObject({ case: "a", t: 600, decision: "promote" })
   })
 
   it("is rolled back where the canary fails, after its warm-up when that might explain it", async () => {
-    const first = (answers: readonly { decision: string; t: number }[]) =>
-      answers.find(({ decision }) => decision === "rollback")?.t
+    const first = (responses: readonly { decision: string; t: number }[]) =>
+      responses.find(({ decision }) => decision === "rollback")?.t
     expect(first(await output(rollout(() => 2)))).toBeGreaterThan(60)
     expect(first(await output(rollout((i) => (i > 30 ? 8 : 0))))).toBeGreaterThan(300)
     expect(first(await output(rollout(() => 50)))).toBeLessThanOrEqual(60)
@@ -71,26 +71,26 @@ describe("a stream of measurements", () => {
 
   it("is not confused by a counter that began anew, nor by ticks without data, which are never promoted", async () => {
     expect((await output(rollout(() => 0, 30))).at(-1)).toMatchObject({ decision: "promote" })
-    const blind = rollout(() => 0).filter((line) => (line as { type: string }).type !== "obs")
-    expect((await output(blind)).every(({ decision }) => decision === "hold")).toBe(true)
+    const withoutData = rollout(() => 0).filter((line) => (line as { type: string }).type !== "obs")
+    expect((await output(withoutData)).every(({ decision }) => decision === "hold")).toBe(true)
   })
 
   it("may name instances, whose counters reset separately; the baseline's provide the spread", async () => {
     // Failures of each control instance in a hundred requests; the canary's rate equals that of one of them.
-    const run = (control: readonly number[]) => {
+    const run = (baseline: readonly number[]) => {
       const lines: unknown[] = [header]
       const counters = new Map<string, { errors: number; total: number }>()
       for (let t = 0; t <= 600; t += 10) {
-        const say = (role: string, instance: string, bad: number) => {
+        const line = (role: string, instance: string, bad: number) => {
           const began = instance === "b" && t === 300
           const before = (began ? undefined : counters.get(instance)) ?? { errors: 0, total: 0 }
           const now = { errors: before.errors + bad, total: before.total + 100 }
           counters.set(instance, now)
           lines.push({ type: "obs", t, metric: "http_errors", role, instance, ...now })
         }
-        for (const id of ["x", "y"]) say("canary", id, 10)
-        control.forEach((bad, i) => {
-          say("control", "abcdef"[i] ?? "", bad)
+        for (const id of ["x", "y"]) line("canary", id, 10)
+        baseline.forEach((bad, i) => {
+          line("control", "abcdef"[i] ?? "", bad)
         })
         if (t > 0) lines.push({ type: "tick", t, ...(t === 600 ? { end: true } : {}) })
       }
@@ -144,8 +144,8 @@ describe("a stream of measurements", () => {
 
   it("may begin with a byte order mark, and gets a hint for values that JSON cannot express", async () => {
     const first = `\uFEFF${JSON.stringify(header)}`
-    expect(await saidOf([first, '{"type":"tick","t":10}'])).toHaveLength(1)
-    await expect(saidOf([first, '{"type":"obs","value": NaN}'])).rejects.toThrow(
+    expect(await outputOf([first, '{"type":"tick","t":10}'])).toHaveLength(1)
+    await expect(outputOf([first, '{"type":"obs","value": NaN}'])).rejects.toThrow(
       /line 2: .*; write "NaN", in quotes/,
     )
   })

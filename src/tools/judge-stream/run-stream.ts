@@ -26,9 +26,9 @@ export async function runStream(input: NodeJS.ReadableStream, output: NodeJS.Wri
     }
     if (isOfComparison(line)) {
       if (!compared) throw new Error(`line ${number}: ${line.type} before the line of type comparison`)
-      const answer = compared.judge.hear(line)
-      const said = answer && { case: compared.header.case, t: "to" in line ? line.to : 0, ...answer }
-      if (said) output.write(`${JSON.stringify(said)}\n`)
+      const judgement = compared.judge.observe(line)
+      const text = judgement && { case: compared.header.case, t: "to" in line ? line.to : 0, ...judgement }
+      if (text) output.write(`${JSON.stringify(text)}\n`)
       continue
     }
     if (line.type === "header") {

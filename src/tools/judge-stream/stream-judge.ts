@@ -7,7 +7,7 @@ import type { Verdict } from "../../core/model/verdict.ts"
 import type { Decision, Header, Obs } from "./contract.ts"
 import { observationOf, policyOf } from "./translate.ts"
 
-export type Answer = { readonly decision: Decision; readonly reason: string }
+export type Judgement = { readonly decision: Decision; readonly reason: string }
 
 /**
  * The stream's contract allows one false alarm in a hundred rollouts; the product's default is half of that.
@@ -25,10 +25,10 @@ export class StreamJudge {
   }
 
   /** Ends one interval; `added`: the increments of each metric and role in it. */
-  tick(t: number, end: boolean, added: readonly Obs[]): Answer {
+  tick(t: number, end: boolean, added: readonly Obs[]): Judgement {
     const { interval_s, metrics, warmup_s } = this.#header
     const by = Map.groupBy(added, ({ metric, role }) => `${metric} ${role}`)
-    const hear = t <= warmup_s ? observeWarmUp : observe
+    const observeInterval = t <= warmup_s ? observeWarmUp : observe
     for (const metric of metrics) {
       const measurement: Measurement = {
         metric: metric.name,
@@ -37,7 +37,7 @@ export class StreamJudge {
         canary: observationOf(metric, by.get(`${metric.name} canary`)),
         control: observationOf(metric, by.get(`${metric.name} control`)),
       }
-      this.#judge = hear(this.#judge, measurement)
+      this.#judge = observeInterval(this.#judge, measurement)
     }
     const found = verdicts(this.#judge)
     const facts = { sourceBroken: sourceBroken(this.#judge), probesFailing: false, reversible: true }
@@ -50,7 +50,7 @@ export class StreamJudge {
  * A stream cannot halt or wait for an operator, so any stop becomes a rollback. Promotion happens only at the
  * end.
  */
-export function summaryOf(action: string, end: boolean, found: readonly Verdict[]): Answer {
+export function summaryOf(action: string, end: boolean, found: readonly Verdict[]): Judgement {
   const reason = found
     .filter(({ kind }) => kind === "worse")
     .map(({ metric, because }) => `${metric}: ${because}`)

@@ -18,11 +18,11 @@ export type Chart = {
 export type Dot = { readonly at: number; readonly value: number }
 
 /** The most dots on each side; neighbours are combined, errors as a fraction of all their requests. */
-const mostDots = 400
+const maxDots = 400
 
 export function chartOf(metric: string, pairs: readonly Pair[], proved: number | undefined): Chart {
   const [first, last] = [pairs[0], pairs.at(-1)]
-  const each = Math.max(1, Math.ceil(pairs.length / mostDots))
+  const each = Math.max(1, Math.ceil(pairs.length / maxDots))
   const groups = Array.from({ length: Math.ceil(pairs.length / each) }, (_, i) =>
     pairs.slice(i * each, (i + 1) * each),
   )
@@ -32,13 +32,13 @@ export function chartOf(metric: string, pairs: readonly Pair[], proved: number |
       const value = metric === "errors" ? share(rows) : mean(rows)
       return value === undefined ? [] : [{ at: group.at(-1)?.to ?? 0, value }]
     })
-  const [canary, control] = [dots("canary"), dots("control")]
-  const top = [...canary, ...control].reduce((most, { value }) => Math.max(most, value), 0)
+  const [canary, baseline] = [dots("canary"), dots("control")]
+  const top = [...canary, ...baseline].reduce((max, { value }) => Math.max(max, value), 0)
   return {
     title: metric,
     unit: metric === "errors" ? "%" : "ms",
     canary,
-    control,
+    control: baseline,
     proved,
     from: first?.from ?? 0,
     to: last?.to ?? 1,

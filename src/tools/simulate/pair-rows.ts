@@ -12,13 +12,13 @@ export type Pair = {
  * Pairs rows that end within half a step of each other; a side without such a row counts as not seen. A row
  * covers the time since the previous one, but one step at most.
  */
-export function pairRows(canary: Table, control: Table): readonly Pair[] {
+export function pairRows(canary: Table, baseline: Table): readonly Pair[] {
   const step = stepOf(canary.rows)
   const pairs: Pair[] = []
   let [i, j] = [0, 0]
   let until = Number.NEGATIVE_INFINITY
-  while (i < canary.rows.length || j < control.rows.length) {
-    const [mine, other] = [canary.rows[i], control.rows[j]]
+  while (i < canary.rows.length || j < baseline.rows.length) {
+    const [mine, other] = [canary.rows[i], baseline.rows[j]]
     const together = mine && other && Math.abs(mine.at - other.at) <= step / 2
     const first = together || !other || (mine && mine.at < other.at)
     const takes = { canary: first ? mine : undefined, control: together || !first ? other : undefined }

@@ -16,14 +16,15 @@ const latencies = (count: number, latency: (minute: number) => number): Table =>
     `time,latency\n${Array.from({ length: count }, (_, i) => `${i},${latency(i)}`).join("\n")}`,
     "x.csv",
   )
-const ran = (canary: Table, control: Table) => replay(pairRows(canary, control), [canary, control], tolerated)
+const ran = (canary: Table, baseline: Table) =>
+  replay(pairRows(canary, baseline), [canary, baseline], tolerated)
 const chance = (i: number) => 8 + ((i * 7919) % 5)
 
 describe("rows of two files", () => {
   it("are put together by their time, within half a step", () => {
     const canary = minutes(3, () => 0)
-    const control = readCsv("time,requests,errors\n55,1,0\n125,2,0\n240,3,0\n", "y.csv")
-    const pairs = pairRows(canary, control)
+    const baseline = readCsv("time,requests,errors\n55,1,0\n125,2,0\n240,3,0\n", "y.csv")
+    const pairs = pairRows(canary, baseline)
     expect(
       pairs.map(({ from, to, canary: mine, control: other }) => [from, to, mine?.at, other?.requests]),
     ).toEqual([
@@ -66,17 +67,17 @@ describe("the judge over two files", () => {
   })
 
   it("judges latency by rows, as one number each", () => {
-    const control = latencies(200, (i) => 100 + ((i * 7919) % 23))
+    const baseline = latencies(200, (i) => 100 + ((i * 7919) % 23))
     expect(
       ran(
         latencies(200, (i) => 103 + ((i * 104_729) % 23)),
-        control,
+        baseline,
       ).end,
     ).toBe("good")
     expect(
       ran(
         latencies(200, (i) => 240 + ((i * 104_729) % 23)),
-        control,
+        baseline,
       ),
     ).toMatchObject({
       end: "worse",

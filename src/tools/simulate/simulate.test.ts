@@ -17,7 +17,7 @@ const file = (name: string, errors: (minute: number) => number): string => {
   writeFileSync(path, `time,requests,errors,latency\n${rows.join("\n")}\n`)
   return path
 }
-const control = file("control.csv", (i) => 8 + ((i * 7919) % 5))
+const baseline = file("control.csv", (i) => 8 + ((i * 7919) % 5))
 const good = file("good.csv", (i) => 8 + (((i + 2) * 7919) % 5))
 const bad = file("bad.csv", (i) => (i < 20 ? 10 : 80))
 
@@ -29,7 +29,7 @@ const run = (canary: string, more: object = {}) => {
   })
   const tolerate = { tolerateErrors: "20%,0.5pp", tolerateLatency: "25%,20ms" }
   try {
-    simulate({ canary, control, ...tolerate, ...more })
+    simulate({ canary, control: baseline, ...tolerate, ...more })
   } catch (error) {
     if (!(error instanceof Stop)) throw error
     return { printed: "", code: error.code, said: error.message }
@@ -41,8 +41,8 @@ describe("immunity simulate", () => {
   it("prints a one-sentence verdict, plots both sides, and sets the exit code", () => {
     const worse = run(bad)
     expect(worse.code).toBe(5)
-    const [answer, ...plot] = worse.printed.split("\n")
-    expect(answer).toMatch(
+    const [conclusion, ...plot] = worse.printed.split("\n")
+    expect(conclusion).toMatch(
       /^Worse: Immunity would have rolled back after 2\d min, at row 2\d of 60 \(errors: .* failed, baseline .* is tolerated\)\.$/,
     )
     expect(plot.join("\n")).toMatch(/errors {3}● canary[\s\S]*│[\s\S]*▲ proved worse[\s\S]*latency/)

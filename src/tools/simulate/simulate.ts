@@ -22,13 +22,13 @@ export type SimulateOptions = {
 
 /** Judges two files of measurements; prints one sentence and a plot, and sets the exit code. */
 export function simulate(options: SimulateOptions): void {
-  const [canary, control] = [tableIn(options.canary), tableIn(options.control)]
+  const [canary, baseline] = [tableIn(options.canary), tableIn(options.control)]
   const tolerated = {
     errors: toleranceOf("--tolerate-errors", options.tolerateErrors),
     latency: toleranceOf("--tolerate-latency", options.tolerateLatency),
   }
-  const pairs = pairRows(canary, control)
-  const found = replay(pairs, [canary, control], tolerated)
+  const pairs = pairRows(canary, baseline)
+  const found = replay(pairs, [canary, baseline], tolerated)
   if (found.metrics.length === 0)
     throw new Stop(
       exit.usage,
@@ -37,15 +37,15 @@ export function simulate(options: SimulateOptions): void {
   if (found.seen === 0)
     throw new Stop(
       exit.usage,
-      `${options.canary} and ${options.control} have no times in common: the first times are ${shown(canary)} and ${shown(control)}`,
+      `${options.canary} and ${options.control} have no times in common: the first times are ${shown(canary)} and ${shown(baseline)}`,
     )
-  const answer = summaryOf(found, pairs)
+  const conclusion = summaryOf(found, pairs)
   const charts = found.metrics.map(({ name }) => chartOf(name, pairs, provedAt(name, found, pairs)))
-  if (options.svg !== undefined) writeFileSync(options.svg, inSvg(answer, charts))
-  if (options.json) process.stdout.write(`${JSON.stringify(forPrograms(found, pairs, answer))}\n`)
+  if (options.svg !== undefined) writeFileSync(options.svg, inSvg(conclusion, charts))
+  if (options.json) process.stdout.write(`${JSON.stringify(forPrograms(found, pairs, conclusion))}\n`)
   else
     process.stdout.write(
-      `${answer}\n${forPeople(charts, pairs, found, [...canary.ignored, ...control.ignored])}`,
+      `${conclusion}\n${formatReport(charts, pairs, found, [...canary.ignored, ...baseline.ignored])}`,
     )
   process.exitCode = { good: exit.ok, worse: exit.badEnd, "cannot tell": exit.undecided }[found.end]
 }
@@ -98,11 +98,11 @@ function provedAt(metric: string, found: Replay, pairs: readonly Pair[]): number
   return worse ? pairs[found.at]?.to : undefined
 }
 
-function forPrograms(found: Replay, pairs: readonly Pair[], answer: string): object {
+function forPrograms(found: Replay, pairs: readonly Pair[], conclusion: string): object {
   const seconds = ((pairs[found.at]?.to ?? 0) - (pairs[0]?.from ?? 0)) / 1_000
   return {
     answer: found.end,
-    sentence: answer,
+    sentence: conclusion,
     ...(found.end === "worse" ? { row: found.at + 1, afterSeconds: seconds } : {}),
     rows: pairs.length,
     seen: found.seen,
@@ -110,14 +110,14 @@ function forPrograms(found: Replay, pairs: readonly Pair[], answer: string): obj
   }
 }
 
-function forPeople(
+function formatReport(
   charts: readonly Chart[],
   pairs: readonly Pair[],
   found: Replay,
   ignored: readonly string[],
 ): string {
   const columns = process.stdout.columns ?? 100
-  const alone = pairs.filter(({ canary, control }) => !canary || !control).length
+  const alone = pairs.filter(({ canary, control: baseline }) => !canary || !baseline).length
   const notes = [
     ...(alone > 0 && found.end !== "worse"
       ? [

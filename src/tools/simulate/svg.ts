@@ -5,13 +5,13 @@ const plot = { left: 70, right: 20, height: 200, gap: 70 }
 const head = 60
 
 /** All charts below the result, as a self-contained SVG image. */
-export function inSvg(answer: string, charts: readonly Chart[]): string {
-  const lines = wrapped(answer, 100)
+export function inSvg(conclusion: string, charts: readonly Chart[]): string {
+  const lines = wrapped(conclusion, 100)
   const top = head + lines.length * 20
   const height = top + charts.length * (plot.height + plot.gap)
   const body = charts.map((chart, i) => drawn(chart, top + i * (plot.height + plot.gap)))
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" font-family="system-ui, sans-serif" font-size="13">
-<title>${escaped(answer)}</title>
+<title>${escaped(conclusion)}</title>
 <rect width="100%" height="100%" fill="#ffffff"/>
 ${lines.map((line, i) => `<text x="20" y="${30 + i * 20}" font-weight="600" fill="#111827">${escaped(line)}</text>`).join("\n")}
 ${body.join("\n")}
@@ -48,11 +48,11 @@ function drawn(chart: Chart, top: number): string {
   ].join("\n")
 }
 
-function wrapped(text: string, most: number): readonly string[] {
+function wrapped(text: string, max: number): readonly string[] {
   const lines: string[] = []
   for (const word of text.split(" ")) {
     const last = lines.at(-1)
-    if (last !== undefined && last.length + word.length < most) lines[lines.length - 1] = `${last} ${word}`
+    if (last !== undefined && last.length + word.length < max) lines[lines.length - 1] = `${last} ${word}`
     else lines.push(word)
   }
   return lines

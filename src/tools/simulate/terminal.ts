@@ -51,8 +51,8 @@ function draw(grid: readonly string[][], found: readonly (number | undefined)[],
 
 function marked(width: number, proved: number | undefined, end: string): string {
   const output = proved === undefined ? "" : `${" ".repeat(proved)}▲ proved worse`
-  const room = width - end.length
-  if (output.length >= room - 1)
+  const available = width - end.length
+  if (output.length >= available - 1)
     return output.length > width ? `${" ".repeat(Math.max(0, (proved ?? 0) - 14))}proved worse ▲` : output
-  return output.padEnd(room) + end
+  return output.padEnd(available) + end
 }

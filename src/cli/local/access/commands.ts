@@ -2,10 +2,10 @@ import type { Command } from "commander"
 import { durationOf, durationPattern } from "../../../api/contract/durations.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 import { gather, onDataFolder } from "../command-options.ts"
-import type { Asked, Where } from "./editing.ts"
+import type { AccessOptions, Where } from "./editing.ts"
 import type { ProviderOptions } from "./users.ts"
 
-type Options<More = object> = Asked & More
+type Options<More = object> = AccessOptions & More
 
 /** Commands on the data folder, which also work while a server runs. Modules are loaded on demand. */
 export function addAccessCommands(program: Command): void {

@@ -5,7 +5,7 @@ import { foldersIn } from "../../../installation/folders.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 
 export type Where = { readonly dir: string }
-export type Asked = Where & { readonly role?: string; readonly app?: readonly string[] }
+export type AccessOptions = Where & { readonly role?: string; readonly app?: readonly string[] }
 
 export const line = (text: string): void => void process.stdout.write(`${text}\n`)
 export const randomText = (): string => randomBytes(24).toString("base64url")
@@ -30,7 +30,7 @@ export function unknown(kind: string, name: string, command: string): never {
 /** Adds a role, for the named applications or as the default. */
 export function withRole(
   before: Permissions,
-  { role, app }: Asked,
+  { role, app }: AccessOptions,
 ): { role?: Role; apps?: Record<string, Role> } {
   const { role: general, apps = {} } = before
   const kept = { ...(general && { role: general }), apps: { ...apps } as Record<string, Role> }

@@ -2,7 +2,7 @@ import { hashOfToken } from "../../../auth/users.ts"
 import { roles } from "../../../core/model/permissions.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 import {
-  type Asked,
+  type AccessOptions,
   accessIn,
   accountOf,
   change,
@@ -15,7 +15,7 @@ import {
   withRole,
 } from "./editing.ts"
 
-export type NewToken = Asked & { readonly until: number; readonly user?: string }
+export type NewToken = AccessOptions & { readonly until: number; readonly user?: string }
 
 /** Prints a new token, which is stored nowhere. */
 export async function createToken(name: string, options: NewToken): Promise<void> {

@@ -7,7 +7,7 @@ import { fromInput } from "../../../installation/secret-files.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 import { readStandardInput } from "../../../lib/standard-input.ts"
 import {
-  type Asked,
+  type AccessOptions,
   accessIn,
   accountOf,
   change,
@@ -23,7 +23,7 @@ import {
 /** Adds a user, or changes their roles and email addresses. */
 export async function setUser(
   name: string,
-  options: Asked & { readonly email?: readonly string[] },
+  options: AccessOptions & { readonly email?: readonly string[] },
 ): Promise<void> {
   const before = accountOf(accessIn(options), name)
   if (!isName(name) || name.length > 80)
@@ -122,8 +122,8 @@ export async function setProvider(issuer: string, options: ProviderOptions): Pro
       `--tenant "${tenant}" is invalid; use the directory (tenant) ID, which is a GUID`,
     )
   const groups = (options.group ?? []).map(groupRoleOf)
-  const order = `immunity user provider ${issuer} --client-id ${options.clientId}`
-  const clientSecret = fromInput("the client secret", order)
+  const command = `immunity user provider ${issuer} --client-id ${options.clientId}`
+  const clientSecret = fromInput("the client secret", command)
   if (clientSecret === "")
     throw new Stop(exit.usage, "standard input is empty; pipe the client secret into this command")
   await change(options, (access) => ({

@@ -6,7 +6,12 @@ import { fileURLToPath } from "node:url"
 import { shutdownAgent } from "../../../agent/client.ts"
 import { socketPath } from "../../../agent/server.ts"
 import { listenOf } from "../../../config/units.ts"
-import { type ComputeFlags, computeFlags, computeOf, mostOf } from "../../../installation/compute-choice.ts"
+import {
+  type ComputeFlags,
+  computeFlags,
+  computeOf,
+  maxInstancesOf,
+} from "../../../installation/compute-choice.ts"
 import { agentFolderMode, foldersIn, makeFolder } from "../../../installation/folders.ts"
 import { portOf } from "../../../installation/port.ts"
 import { publicUrlOf } from "../../../installation/public-url.ts"
@@ -93,7 +98,7 @@ export async function removeService({
 function settingsOf(options: ServiceOptions, user: boolean): ServiceSettings {
   const dir = resolve(options.dir ?? (user ? dataDir() : "/var/lib/immunity"))
   const flags = { compute: "process", engine: "/var/run/docker.sock", ...options }
-  const most = mostOf(flags)
+  const max = maxInstancesOf(flags)
   return {
     program: programPath(),
     dir,
@@ -105,7 +110,7 @@ function settingsOf(options: ServiceOptions, user: boolean): ServiceSettings {
     ],
     agentFlags: [
       ...computeFlags(computeOf(flags)),
-      ...(most === undefined ? [] : ["--most-instances", String(most)]),
+      ...(max === undefined ? [] : ["--most-instances", String(max)]),
     ],
     user,
     joined: existsSync(join(dir, "identity.json")),

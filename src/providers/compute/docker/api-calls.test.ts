@@ -21,7 +21,7 @@ describe("container engine API calls", () => {
   /** The number of starts that find their port taken. */
   let taken: number
   /** Comparisons that the engine has not responded yet. */
-  let comparing: { readonly answer: (paths: readonly string[]) => void; readonly refuse: () => void }[]
+  let comparing: { readonly response: (paths: readonly string[]) => void; readonly refuse: () => void }[]
   let compute: Compute
 
   beforeEach(() => {
@@ -62,7 +62,7 @@ describe("container engine API calls", () => {
       differences: () =>
         new Promise<readonly Difference[]>((resolve, reject) => {
           comparing.push({
-            answer: (paths) => resolve(paths.map((path) => ({ path, what: "changed" }))),
+            response: (paths) => resolve(paths.map((path) => ({ path, what: "changed" }))),
             refuse: () => reject(new Error("the engine does not answer")),
           })
         }),
@@ -83,7 +83,7 @@ describe("container engine API calls", () => {
     const [instance] = await compute.list(signal)
     return instance?.differences.map(({ path }) => path)
   }
-  const asked = (times: number) =>
+  const untilCompared = (times: number) =>
     until(`comparison ${times}`, async () => {
       await found()
       return comparing.length === times
@@ -110,24 +110,24 @@ describe("container engine API calls", () => {
 
   it("one comparison of a container at a time, however long it takes", async () => {
     await compute.start(spec, by, signal)
-    await asked(1)
+    await untilCompared(1)
     for (let i = 0; i < 5; i++) expect(await found()).toEqual([])
     await others()
     expect(comparing.length).toBe(1)
-    comparing[0]?.answer(["/early"])
-    await asked(2)
+    comparing[0]?.response(["/early"])
+    await untilCompared(2)
     expect(await found()).toEqual(["/early"])
     comparing[1]?.refuse()
-    await asked(3)
-    comparing[2]?.answer(["/late"])
+    await untilCompared(3)
+    comparing[2]?.response(["/late"])
     await until("the later finding", async () => String(await found()) === "/late")
   })
 
   it("the next comparison two seconds after the last one ended, not after it began", async () => {
     await compute.start(spec, by, signal)
-    await asked(1)
+    await untilCompared(1)
     now += 10_000
-    comparing[0]?.answer(["/a"])
+    comparing[0]?.response(["/a"])
     await until("the finding", async () => {
       const [instance] = await compute.list(signal)
       return instance?.differences.length === 1

@@ -76,30 +76,30 @@ describe.skipIf(!engine)("the configuration of a container", () => {
     const found = (await compute.list(signal)).find((one) => one.id === id)
     return found?.differences.map(({ path, what }) => `${path} ${what}`)
   }
-  const ask = (id: string, path: string) =>
+  const send = (id: string, path: string) =>
     until(`${id} to answer ${path}`, async () => {
       const found = (await compute.list(signal)).find((one) => one.id === id)
       return fetch(`http://${found?.address}${path}`).then(
-        (answer) => answer.text(),
+        (response) => response.text(),
         () => undefined,
       )
     })
-  const configurationOf = async (id: string) => JSON.parse(await ask(id, "/configuration")) as unknown
+  const configurationOf = async (id: string) => JSON.parse(await send(id, "/configuration")) as unknown
 
   it("is read from a file, with separate values for each release", async () => {
     await start("papi-prod-1", 3, { TIMEOUT_MS: "500" })
     await start("papi-prod-2", 4, { TIMEOUT_MS: "900" })
     await start("papi-prod-3")
-    const told = { app: "papi", region: "prod" }
-    const of = (version: number) => ({ ...told, release: `${"c".repeat(40)}.c${version}`, version })
+    const placement = { app: "papi", region: "prod" }
+    const of = (version: number) => ({ ...placement, release: `${"c".repeat(40)}.c${version}`, version })
     expect(await configurationOf("papi-prod-1")).toEqual({ ...of(3), values: { TIMEOUT_MS: "500" } })
     expect(await configurationOf("papi-prod-2")).toEqual({ ...of(4), values: { TIMEOUT_MS: "900" } })
-    expect(await ask("papi-prod-3", "/configuration")).toBe("nothing")
+    expect(await send("papi-prod-3", "/configuration")).toBe("nothing")
   })
 
   it("is read-only in the container and is not drift, even after an agent restart", async () => {
     await start("papi-prod-1", 3, { TIMEOUT_MS: "500" })
-    expect(JSON.parse(await ask("papi-prod-1", "/"))).toEqual(["EROFS", "EROFS", "EROFS"])
+    expect(JSON.parse(await send("papi-prod-1", "/"))).toEqual(["EROFS", "EROFS", "EROFS"])
     expect(await differencesOf("papi-prod-1")).toEqual([])
     compute = open()
     expect(await differencesOf("papi-prod-1")).toEqual([])
@@ -109,8 +109,8 @@ describe.skipIf(!engine)("the configuration of a container", () => {
     await start("papi-prod-1", 3, { PASSWORD: secret })
     expect(await configurationOf("papi-prod-1")).toMatchObject({ values: { PASSWORD: secret } })
     const name = `immunity-${key}-papi-prod-1`
-    const told = [
-      await ask("papi-prod-1", "/environment"),
+    const placement = [
+      await send("papi-prod-1", "/environment"),
       JSON.stringify(await engine.ask("GET", `/containers/${name}/json`)),
       engine.command("inspect", name),
       engine.command("image", "inspect", image.slice(7)),
@@ -118,7 +118,7 @@ describe.skipIf(!engine)("the configuration of a container", () => {
       engine.command("logs", name),
       engine.command("top", name, ...(engine.kind === "podman" ? ["args"] : ["-o", "pid,args"])),
     ]
-    for (const text of told) expect(text).not.toContain(secret)
+    for (const text of placement) expect(text).not.toContain(secret)
     // Among all files of the engine and the agent, exactly one contains the secret.
     const { stdout: found } = spawnSync("grep", ["-rlFs", "--devices=skip", secret, join(handed, "..")], {
       encoding: "utf8",

@@ -58,10 +58,10 @@ describe.skipIf(!engine)("data folders of containers", () => {
       signal,
     )
   const found = async (id: string) => (await compute.list(signal)).find((one) => one.id === id)
-  const ask = (id: string, path: string) =>
+  const send = (id: string, path: string) =>
     until(`${id} to answer ${path}`, async () =>
       fetch(`http://${(await found(id))?.address}${path}`).then(
-        (answer) => answer.text(),
+        (response) => response.text(),
         () => undefined,
       ),
     )
@@ -69,23 +69,23 @@ describe.skipIf(!engine)("data folders of containers", () => {
   it("are seeded from the first image, shared by a region, and persist across releases", async () => {
     const folders = ["data", "public/uploads"]
     await Promise.all([start("papi-prod-1", image, folders), start("papi-prod-2", image, folders)])
-    expect(await ask("papi-prod-1", "/data/one")).toBe("shipped one ")
-    expect(await ask("papi-prod-2", "/data/two")).toBe("shipped one two ")
-    expect(await ask("papi-prod-2", "/uploads/picture")).toBe("picture ")
+    expect(await send("papi-prod-1", "/data/one")).toBe("shipped one ")
+    expect(await send("papi-prod-2", "/data/two")).toBe("shipped one two ")
+    expect(await send("papi-prod-2", "/uploads/picture")).toBe("picture ")
     for (const id of ["papi-prod-1", "papi-prod-2"]) {
       await compute.stop(id, 0, signal)
       await compute.forget(id)
     }
     compute = computeOn(engine, dir)
     await start("papi-prod-3", next, folders)
-    expect(await ask("papi-prod-3", "/data/three")).toBe("shipped one two three ")
-    expect(await ask("papi-prod-3", "/uploads")).toBe("picture ")
+    expect(await send("papi-prod-3", "/data/three")).toBe("shipped one two three ")
+    expect(await send("papi-prod-3", "/uploads")).toBe("picture ")
     expect(readFileSync(join(engine.data, "papi/prod/public__uploads/notes.txt"), "utf8")).toBe("picture ")
     expect((await found("papi-prod-3"))?.warnings).toEqual([
       expect.stringContaining("hides this release's data/notes.txt"),
     ])
     await start("papi-sandbox-1", next, folders, "sandbox")
-    expect(await ask("papi-sandbox-1", "/data/own")).toBe("newer own ")
+    expect(await send("papi-sandbox-1", "/data/own")).toBe("newer own ")
   })
 
   it("can be combined with writable folders, which are private copies of the image's", async () => {
@@ -96,9 +96,9 @@ describe.skipIf(!engine)("data folders of containers", () => {
         region: "own",
       }
       await compute.start(spec, { app: "papi", epoch: 3, generation: 1 }, signal)
-      expect([await ask(id, "/data/a"), await ask(id, "/public/b")]).toEqual(["newer a ", "b "])
+      expect([await send(id, "/data/a"), await send(id, "/public/b")]).toEqual(["newer a ", "b "])
       if (id === "papi-own-1") writeFileSync(restored, "restored ", { mode: 0o600 })
-      else expect(await ask(id, "/uploads/c")).toBe("restored c ")
+      else expect(await send(id, "/uploads/c")).toBe("restored c ")
       await compute.forget(id)
     }
     expect(readdirSync(join(engine.data, "writable.tmp"))).toEqual([])
@@ -106,16 +106,16 @@ describe.skipIf(!engine)("data folders of containers", () => {
 
   it("do not count as drift, and everything else stays read-only", async () => {
     await start("papi-prod-1", image, ["data", "public/uploads"])
-    await ask("papi-prod-1", "/data/more")
-    await ask("papi-prod-1", "/uploads/more")
+    await send("papi-prod-1", "/data/more")
+    await send("papi-prod-1", "/uploads/more")
     // Two comparisons, of which each takes a moment; the first one starts with a poll.
-    for (let look = 0; look < 2; look++) {
+    for (let attempt = 0; attempt < 2; attempt++) {
       expect((await found("papi-prod-1"))?.differences).toEqual([])
       await new Promise((resolve) => setTimeout(resolve, 2_500))
     }
     expect((await found("papi-prod-1"))?.differences).toEqual([])
     await start("papi-prod-2", image, undefined)
-    expect(await ask("papi-prod-2", "/data/more")).toBe("EACCES")
+    expect(await send("papi-prod-2", "/data/more")).toBe("EACCES")
   })
 
   it("are rejected, with the reason, where the engine does not see the agent's folders", async () => {
@@ -144,6 +144,6 @@ describe.skipIf(!engine)("data folders of containers", () => {
     const [, command = ""] = /, run: (.*)$/.exec(String(refused)) ?? []
     execFileSync("sh", ["-c", command])
     await start("papi-old-1", image, ["data"], "old")
-    expect(await ask("papi-old-1", "/data/new")).toBe("old new ")
+    expect(await send("papi-old-1", "/data/new")).toBe("old new ")
   })
 })

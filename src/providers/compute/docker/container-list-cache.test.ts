@@ -20,19 +20,19 @@ const container = (name: string): Container => ({
 describe("the engine's list of containers", () => {
   let now: number
   /** Requests that the engine has not responded yet. */
-  let asked: { readonly answer: (names: readonly string[]) => void; readonly refuse: () => void }[]
+  let requests: { readonly response: (names: readonly string[]) => void; readonly refuse: () => void }[]
   let questions: number
   let word: ContainerListCache
 
   beforeEach(() => {
     now = 0
-    asked = []
+    requests = []
     questions = 0
     const list = () => {
       questions++
       return new Promise<readonly Container[]>((resolve, reject) => {
-        asked.push({
-          answer: (names) => resolve(names.map(container)),
+        requests.push({
+          response: (names) => resolve(names.map(container)),
           refuse: () => reject(new Error("the engine does not answer")),
         })
       })
@@ -45,14 +45,14 @@ describe("the engine's list of containers", () => {
 
   it("is fetched once for concurrent callers", async () => {
     const all = [word.list(signal), word.list(signal), word.list(signal)]
-    asked[0]?.answer(["a"])
+    requests[0]?.response(["a"])
     for (const one of all) expect(names(await one)).toEqual(["a"])
     expect(questions).toBe(1)
   })
 
   it("is cached for one second", async () => {
     const first = word.list(signal)
-    asked[0]?.answer(["a"])
+    requests[0]?.response(["a"])
     await first
     now = 999
     expect(names(word.recent)).toEqual(["a"])
@@ -64,16 +64,16 @@ describe("the engine's list of containers", () => {
     const before = word.list(signal)
     await word.change(async () => undefined)
     const after = word.list(signal)
-    asked[1]?.answer(["a", "b"])
+    requests[1]?.response(["a", "b"])
     expect(names(await after)).toEqual(["a", "b"])
-    asked[0]?.answer(["a"])
+    requests[0]?.response(["a"])
     await before
     expect(names(word.recent)).toEqual(["a", "b"])
   })
 
   it("is also invalidated by a failed change", async () => {
     const first = word.list(signal)
-    asked[0]?.answer(["a"])
+    requests[0]?.response(["a"])
     await first
     await expect(word.change(() => Promise.reject(new Error("lost")))).rejects.toThrow("lost")
     expect(word.recent).toBeUndefined()
@@ -81,14 +81,14 @@ describe("the engine's list of containers", () => {
 
   it("is reused while the engine is down, and fails if none was ever fetched", async () => {
     const never = word.list(signal)
-    asked[0]?.refuse()
+    requests[0]?.refuse()
     await expect(never).rejects.toThrow("the engine does not answer")
     const first = word.list(signal)
-    asked[1]?.answer(["a"])
+    requests[1]?.response(["a"])
     await first
     now = 5_000
     const silent = word.list(signal)
-    asked[2]?.refuse()
+    requests[2]?.refuse()
     expect(names(await silent)).toEqual(["a"])
   })
 
@@ -98,7 +98,7 @@ describe("the engine's list of containers", () => {
     const patient = word.list(signal)
     patience.abort(new Error("no patience"))
     await expect(hasty).rejects.toThrow("no patience")
-    asked[0]?.answer(["a"])
+    requests[0]?.response(["a"])
     expect(names(await patient)).toEqual(["a"])
   })
 })

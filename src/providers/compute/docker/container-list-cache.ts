@@ -17,7 +17,7 @@ export class ContainerListCache {
   readonly #clock: Clock
   #changes = 0
   #cached: CachedList | undefined
-  #pending: { readonly changes: number; readonly answer: Promise<readonly Container[]> } | undefined
+  #pending: { readonly changes: number; readonly response: Promise<readonly Container[]> } | undefined
 
   constructor(containers: Containers, clock: Clock) {
     this.#containers = containers
@@ -45,7 +45,7 @@ export class ContainerListCache {
   async list(signal: AbortSignal): Promise<readonly Container[]> {
     if (this.#pending?.changes !== this.#changes) this.#send()
     try {
-      return await unless(signal, this.#pending?.answer ?? [])
+      return await unless(signal, this.#pending?.response ?? [])
     } catch (error) {
       if (this.#cached === undefined) throw error
       return this.#cached.containers
@@ -60,7 +60,7 @@ export class ContainerListCache {
         this.#cached = { at, changes, containers }
       return containers
     })
-    const pending = { changes, answer: response }
+    const pending = { changes, response }
     this.#pending = pending
     const over = () => {
       if (this.#pending === pending) this.#pending = undefined

@@ -70,7 +70,7 @@ describe.skipIf(!engine)("on a real engine", () => {
     until(`${id} to serve`, async () => {
       const { address } = await only(id)
       return fetch(`http://${address}/`).then(
-        (answer) => answer.ok,
+        (response) => response.ok,
         () => false,
       )
     })
@@ -165,7 +165,7 @@ describe.skipIf(!engine)("on a real engine", () => {
   })
 
   it("reports a port conflict", async () => {
-    const order = {
+    const spec = {
       image: engine.digest,
       command: ["node", "server.js"],
       env: {},
@@ -174,7 +174,7 @@ describe.skipIf(!engine)("on a real engine", () => {
     }
     const about = { app: "papi", region: "prod", release: "c".repeat(40), instance: "papi-prod-1", epoch: 1 }
     const name = `immunity-${key}-papi-prod-1`
-    const id = await containers.create({ ...order, name, memory: 64 * 1024 ** 2, cpus: 1, about }, signal)
+    const id = await containers.create({ ...spec, name, memory: 64 * 1024 ** 2, cpus: 1, about }, signal)
     const { HostConfig: host } = (await engine.ask("GET", `/containers/${id}/json`)) as {
       readonly HostConfig: {
         readonly PortBindings: Readonly<Record<string, readonly { HostPort: string }[]>>
@@ -201,7 +201,7 @@ describe.skipIf(!engine)("on a real engine", () => {
   it("an image that was given another one's digest for a name is not taken for it", async () => {
     const digest: Digest = `sha256:${"1".repeat(64)}`
     engine.command("tag", engine.base.slice(7), `localhost/${digest}`)
-    const order = {
+    const spec = {
       name: `immunity-${key}-papi-prod-1`,
       image: digest,
       command: ["node"],
@@ -210,7 +210,7 @@ describe.skipIf(!engine)("on a real engine", () => {
     }
     const about = { app: "papi", region: "prod", release: "c".repeat(40), instance: "papi-prod-1", epoch: 1 }
     await expect(
-      containers.create({ ...order, memory: 64 * 1024 ** 2, cpus: 1, about }, signal),
+      containers.create({ ...spec, memory: 64 * 1024 ** 2, cpus: 1, about }, signal),
     ).rejects.toThrow(/there is no image|no longer on this server|image was rejected|was not started/)
     expect(await containers.list(signal)).toEqual([])
     engine.command("rmi", `localhost/${digest}`)

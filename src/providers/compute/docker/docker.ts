@@ -123,11 +123,11 @@ class DockerCompute implements Compute {
     const reported = payloadFor(by.app, spec)
     const configuration = reported && (await this.#configurations.put(name, reported))
     const { mounts, warnings = [] } = await this.#foldersOf(spec, by, signal)
-    const order = specOf(name, spec, by, configuration, mounts)
+    const containerSpec = specOf(name, spec, by, configuration, mounts)
     // Stored first, so that every running container has a known spec even after a crash.
-    await this.#specs.remember(spec.id, { ...order, warnings })
+    await this.#specs.remember(spec.id, { ...containerSpec, warnings })
     this.#warnings.set(spec.id, warnings)
-    return this.#parts.containers.create(order, signal)
+    return this.#parts.containers.create(containerSpec, signal)
   }
 
   async #foldersOf(

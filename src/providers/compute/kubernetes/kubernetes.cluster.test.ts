@@ -57,7 +57,7 @@ const patient = (compute: Compute): Compute => ({
 })
 
 /** Responds with what it finds in its pod. */
-const askingBeside = `
+const sidecarScript = `
 const { readFileSync } = require("fs")
 require("http").createServer(async (q, a) => {
   const beside = await fetch("http://127.0.0.1:9000" + q.url).then((answer) => answer.text(), String)
@@ -115,7 +115,7 @@ describe.skipIf(!engine)("with a real cluster", () => {
       log: (id) => readFileSync(`${dir}/logs/${id}.log`, "utf8"),
       close: async () => ending.abort(),
       reach: /^10\.\d+\.\d+\.\d+:8080$/,
-      blindTo: { memory: true, differences: true },
+      cannotObserve: { memory: true, differences: true },
       patienceMs: 60_000,
     }
   })
@@ -261,8 +261,8 @@ describe.skipIf(!engine)("with a real cluster", () => {
       const address = await serving("papi-prod-1")
       const body = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name: "papi-prod-1" } }
       await admin.ask({ method: "POST", path: "pods/papi-prod-1/eviction", body, signal })
-      const told = await until("the eviction", async () => (await only("papi-prod-1"))?.exit, 2_000)
-      expect(told).toMatchObject({ lost: true, because: expect.stringContaining("evicted from") })
+      const eviction = await until("the eviction", async () => (await only("papi-prod-1"))?.exit, 2_000)
+      expect(eviction).toMatchObject({ lost: true, because: expect.stringContaining("evicted from") })
       expect((await fetch(`http://${address}/`)).status).toBe(200)
     })
 
@@ -295,8 +295,8 @@ describe.skipIf(!engine)("with a real cluster", () => {
         'console.log(require("fs").readFileSync(process.env.IMMUNITY_CONFIGURATION_FILE, "utf8"))'
       const printing = await engine.build({ "server.js": program })
       if (printing.kind === "failed") throw new Error(printing.because)
-      const told = { ...spec("papi-prod-1"), digest: printing.digest, configuration }
-      await compute.start(told, by, signal)
+      const eviction = { ...spec("papi-prod-1"), digest: printing.digest, configuration }
+      await compute.start(eviction, by, signal)
       const log = await until("its output", async () => {
         await compute.list(signal)
         return readFileSync(`${dir}/logs/papi-prod-1.log`, "utf8") || undefined
@@ -313,7 +313,7 @@ describe.skipIf(!engine)("with a real cluster", () => {
       const login = { metadata: { name: "login" }, stringData: { password: "open" } }
       await admin.ask({ method: "POST", path: "configmaps", body: texts, signal })
       await admin.ask({ method: "POST", path: "secrets", body: login, signal })
-      const built = await engine.build({ "server.js": askingBeside })
+      const built = await engine.build({ "server.js": sidecarScript })
       if (built.kind === "failed") throw new Error(built.because)
       const secretKeyRef = { name: "login", key: "password" }
       const apart = {

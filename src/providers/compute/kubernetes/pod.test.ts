@@ -189,12 +189,12 @@ describe("a pod with more containers than the application", () => {
 })
 
 it("a running pod differs once its image was changed or a container entered", () => {
-  const ordered = { annotations: { "immunity.image": "r.example.com/a@sha256:1" } }
+  const requested = { annotations: { "immunity.image": "r.example.com/a@sha256:1" } }
   const image = (name: string) => ({ containers: [{ name: "app", image: name }] })
-  const mirrored = podWith({ metadata: ordered, spec: image("mirror.example.com/a@sha256:1") })
+  const mirrored = podWith({ metadata: requested, spec: image("mirror.example.com/a@sha256:1") })
   expect(differencesOf(mirrored)).toEqual([])
   const changed = podWith({
-    metadata: ordered,
+    metadata: requested,
     spec: { ...image("r.example.com/a:latest"), ephemeralContainers: [{ name: "debugger" }] },
   })
   expect(differencesOf(changed)).toEqual([

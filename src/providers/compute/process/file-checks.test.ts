@@ -8,10 +8,10 @@ const changed = [{ path: "server.js", what: "changed" }] as const
 it("responds immediately during a large check and reports the result when it is ready", async () => {
   const checks = new FileChecks(systemClock)
   const found = Promise.withResolvers<typeof changed>()
-  const look = () => checks.differences("large", async () => ({ differences: () => found.promise }))
-  expect(await look()).toEqual([])
+  const inspect = () => checks.differences("large", async () => ({ differences: () => found.promise }))
+  expect(await inspect()).toEqual([])
   found.resolve(changed)
-  await until("the finding", async () => ((await look()).length > 0 ? true : undefined))
+  await until("the finding", async () => ((await inspect()).length > 0 ? true : undefined))
 })
 
 /** Checks of three instances that take `ms` each on a fake clock, requested every 50 ms for `forMs`. */
@@ -44,8 +44,8 @@ it("cancels the check of a removed instance and continues with the next", async 
     new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(new Error("ended"))))
   await checks.differences("gone", async () => ({ differences: endless }))
   checks.forget("gone")
-  const look = () => checks.differences("next", async () => ({ differences: async () => changed }))
-  await until("the next one", async () => ((await look()).length > 0 ? true : undefined))
+  const inspect = () => checks.differences("next", async () => ({ differences: async () => changed }))
+  await until("the next one", async () => ((await inspect()).length > 0 ? true : undefined))
 })
 
 it("waits for the very first check only, if checks are slow", async () => {

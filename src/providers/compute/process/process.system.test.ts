@@ -81,41 +81,41 @@ describe("instances as processes", () => {
   const spec = (id: string, start = "node server.js") =>
     specOf(id, digest, { start, env: { GREETING: "hello" } })
 
-  const look = async (id: string): Promise<RunningInstance> => {
+  const inspect = async (id: string): Promise<RunningInstance> => {
     const found = (await compute.list(signal)).find((running) => running.id === id)
     if (!found) throw new Error(`${id} is not there`)
     return found
   }
 
-  const ask = async (id: string, path: string): Promise<string> => {
-    const { address } = await look(id)
+  const send = async (id: string, path: string): Promise<string> => {
+    const { address } = await inspect(id)
     return until(`${id} to answer ${path}`, () =>
       fetch(`http://${address}${path}`).then(
         // Another program may have taken the free port first.
-        (answer) => (answer.headers.get("x-home")?.startsWith(dir) ? answer.text() : undefined),
+        (response) => (response.headers.get("x-home")?.startsWith(dir) ? response.text() : undefined),
         () => undefined,
       ),
     )
   }
 
   const ended = (id: string) =>
-    until(`${id} to end`, async () => ((await look(id)).state === "ended" ? look(id) : undefined))
+    until(`${id} to end`, async () => ((await inspect(id)).state === "ended" ? inspect(id) : undefined))
 
   it("keeps what is written into a data folder, for every instance of its region and the release after it", async () => {
     const keeping = (id: string, data?: readonly string[]) =>
       specOf(id, digest, { start: "node server.js", ...(data ? { data } : {}) })
     await compute.start(keeping("prod-1", ["data"]), by, signal)
     await compute.start(keeping("prod-2", ["data"]), by, signal)
-    expect(await ask("prod-1", "/note/one")).toBe("one ")
-    expect(await ask("prod-2", "/note/two")).toBe("one two ")
+    expect(await send("prod-1", "/note/one")).toBe("one ")
+    expect(await send("prod-2", "/note/two")).toBe("one two ")
     await compute.stop("prod-1", 0, signal)
     await compute.forget("prod-1")
     compute = open()
     await compute.start(keeping("prod-3", ["data"]), by, signal)
-    expect(await ask("prod-3", "/note/three")).toBe("one two three ")
-    expect((await look("prod-3")).differences).toEqual([])
+    expect(await send("prod-3", "/note/three")).toBe("one two three ")
+    expect((await inspect("prod-3")).differences).toEqual([])
     await compute.start(keeping("prod-4"), by, signal)
-    expect(await ask("prod-4", "/note/four")).toBe("ENOENT")
+    expect(await send("prod-4", "/note/four")).toBe("ENOENT")
   })
 
   it.runIf(process.getuid?.() === 0)(
@@ -123,11 +123,11 @@ describe("instances as processes", () => {
     async () => {
       await compute.start(spec("prod-1"), by, signal)
       await compute.start(spec("prod-2"), by, signal)
-      const one = JSON.parse(await ask("prod-1", "/who"))
-      const two = JSON.parse(await ask("prod-2", "/who"))
+      const one = JSON.parse(await send("prod-1", "/who"))
+      const two = JSON.parse(await send("prod-2", "/who"))
       expect(one.uid).not.toBe(0)
       expect(one.uid).not.toBe(two.uid)
-      expect(await ask("prod-1", "/write")).toBe("EACCES")
+      expect(await send("prod-1", "/write")).toBe("EACCES")
       const home = statSync(join(dir, "agent", "run", "prod-1"))
       expect([home.uid, home.gid, home.mode & 0o777]).toEqual([0, one.uid, 0o710])
     },
@@ -140,7 +140,7 @@ describe("instances as processes", () => {
       signal,
     )
     await compute.stop("prod-1", 200, signal)
-    expect((await look("prod-1")).state).toBe("ended")
+    expect((await inspect("prod-1")).state).toBe("ended")
     expect(processesIn(join(dir, "agent", "run", "prod-1"))).toEqual([])
   })
 
@@ -154,7 +154,7 @@ describe("instances as processes", () => {
     const grace = new AbortController()
     const stopped = compute.stop("prod-1", 600_000, grace.signal)
     await until("the signal", async () => log().includes("draining"))
-    expect([(await look("prod-1")).state, ...pids.map(lives)]).toEqual(["running", true, true])
+    expect([(await inspect("prod-1")).state, ...pids.map(lives)]).toEqual(["running", true, true])
     grace.abort()
     await stopped
     expect(pids.map(lives)).toEqual([false, false])
@@ -162,8 +162,8 @@ describe("instances as processes", () => {
 
   it("reports a crash with its exit code and kills leftover daemons", async () => {
     await compute.start(spec("prod-1"), by, signal)
-    const daemon = Number(await ask("prod-1", "/fork"))
-    await fetch(`http://${(await look("prod-1")).address}/crash`).catch(() => undefined)
+    const daemon = Number(await send("prod-1", "/fork"))
+    await fetch(`http://${(await inspect("prod-1")).address}/crash`).catch(() => undefined)
     expect((await ended("prod-1")).exit).toMatchObject({ code: 7, because: "exited with code 7" })
     await until("the daemon to be gone", async () => !lives(daemon))
   })
@@ -182,14 +182,14 @@ describe("instances as processes", () => {
 
   it("neither reports nor kills a process that reused an instance's PID", async () => {
     await compute.start(spec("prod-1"), by, signal)
-    await ask("prod-1", "/")
+    await send("prod-1", "/")
     const file = join(dir, "agent", "run", "prod-1", "instance.json")
     const record = JSON.parse(readFileSync(file, "utf8"))
     await compute.stop("prod-1", 0, signal)
     // After a restart of the machine, another process may have the instance's pid; here it is our own.
     writeFileSync(file, JSON.stringify({ ...record, pid: process.pid, exit: undefined }))
     compute = open()
-    expect((await look("prod-1")).state).toBe("ended")
+    expect((await inspect("prod-1")).state).toBe("ended")
     await compute.stop("prod-1", 0, signal)
     expect(lives(process.pid)).toBe(true)
   })
@@ -204,14 +204,14 @@ describe("instances as processes", () => {
 
   it("reports files changed, added or removed on a running instance", async () => {
     await compute.start(spec("prod-1"), by, signal)
-    expect((await look("prod-1")).differences).toEqual([])
+    expect((await inspect("prod-1")).differences).toEqual([])
     const app = join(dir, "agent", "run", "prod-1", "app")
     chmodSync(app, 0o755)
     chmodSync(join(app, "papi.json"), 0o644)
     writeFileSync(join(app, "papi.json"), '{"flaw":"some"}')
     writeFileSync(join(app, "debug.js"), "")
     const differences = await until("the difference", async () => {
-      const found = (await look("prod-1")).differences
+      const found = (await inspect("prod-1")).differences
       return found.length === 2 ? found : undefined
     })
     expect([...differences].sort((a, b) => a.path.localeCompare(b.path))).toEqual([
@@ -223,12 +223,12 @@ describe("instances as processes", () => {
   it("includes child processes in memory usage", async () => {
     const hog = `node -e "const b = Buffer.alloc(150e6, 1); setInterval(() => b.length, 1000)"`
     await compute.start(spec("prod-1", `${hog} & wait`), by, signal)
-    await until("the memory", async () => ((await look("prod-1")).memory ?? 0) > 150e6)
+    await until("the memory", async () => ((await inspect("prod-1")).memory ?? 0) > 150e6)
   })
 
   it("forgotten means gone: folder, processes, record; only its log is kept", async () => {
     await compute.start(spec("prod-1"), by, signal)
-    await ask("prod-1", "/")
+    await send("prod-1", "/")
     await compute.stop("prod-1", 1_000, signal)
     await compute.forget("prod-1")
     expect(await compute.list(signal)).toEqual([])

@@ -59,7 +59,7 @@ describe.skipIf(!canBe)(
         { app: "papi", epoch: 1, generation: 1 },
         signal,
       )
-      await ask("/")
+      await send("/")
       await until("it to have settled", async () => {
         await differences()
         return record().settled !== undefined
@@ -85,20 +85,20 @@ describe.skipIf(!canBe)(
         const now = await differences()
         return now.length > 0 ? now : undefined
       })
-    const ask = (path: string) =>
+    const send = (path: string) =>
       until(`an answer to ${path}`, async () => {
         const address = (await compute.list(signal))[0]?.address
         return fetch(`http://${address}${path}`).then(
-          (answer) => answer.ok,
+          (response) => response.ok,
           () => undefined,
         )
       })
 
     it("child processes, their loopback ports and files in the instance's folder are not drift", async () => {
-      await ask("/child")
-      await ask("/helper")
-      await ask("/own")
-      for (let looks = 0; looks < 5; looks++) {
+      await send("/child")
+      await send("/helper")
+      await send("/own")
+      for (let checks = 0; checks < 5; checks++) {
         await new Promise((resolve) => setTimeout(resolve, 600))
         expect(await differences()).toEqual([])
       }
@@ -112,12 +112,12 @@ describe.skipIf(!canBe)(
     })
 
     it("a debugger that is opened on it is a port that it did not have", async () => {
-      await ask("/debug")
+      await send("/debug")
       expect(await found()).toEqual([expect.stringMatching(/^port 127\.0\.0\.1:\d+ added$/)])
     })
 
     it("reports files written outside its folder", async () => {
-      await ask("/write")
+      await send("/write")
       expect(await found()).toEqual([`${state} written`])
       expect(existsSync(state)).toBe(true)
     })

@@ -34,7 +34,7 @@ export type DriverRun = {
   readonly signal: string | null
   readonly out: string
   /** The end of its output on stderr. */
-  readonly said: string
+  readonly stderr: string
   /** Why the driver was stopped early. */
   readonly stopped: string | undefined
 }
@@ -76,7 +76,7 @@ export async function callDriver<V extends Verb>(
     throw new Error(`${who} responded to \`${verb}\` with invalid JSON: ${start(run.out)}${words(run)}`)
   const found = read(responseSchemas[verb], document)
   if ("wrong" in found) throw new Error(`${who} returned an invalid response to \`${verb}\`: ${found.wrong}`)
-  return found.answer as DriverResponse<V>
+  return found.response as DriverResponse<V>
 }
 
 /**
@@ -136,7 +136,13 @@ export function runDriver(
       const done = () => {
         child.stdout.destroy()
         child.stderr.destroy()
-        resolve({ code, signal: by, out: Buffer.concat(out).toString("utf8"), said: output.trim(), stopped })
+        resolve({
+          code,
+          signal: by,
+          out: Buffer.concat(out).toString("utf8"),
+          stderr: output.trim(),
+          stopped,
+        })
       }
       const late = setTimeout(done, lateMs)
       child.once("close", () => {
@@ -165,4 +171,4 @@ function parsed(text: string): unknown {
 }
 
 const start = (text: string): string => (text.trim() === "" ? "nothing" : JSON.stringify(text.slice(0, 200)))
-const words = ({ said }: DriverRun): string => (said === "" ? "" : `; stderr: ${said.slice(-500)}`)
+const words = ({ stderr }: DriverRun): string => (stderr === "" ? "" : `; stderr: ${stderr.slice(-500)}`)

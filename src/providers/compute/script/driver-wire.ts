@@ -75,8 +75,8 @@ export const refusalIn = (document: unknown): Static<typeof Refusal> | undefined
 export function read<S extends TSchema>(
   schema: S,
   document: unknown,
-): { readonly answer: Static<S> } | { readonly wrong: string } {
-  if (Value.Check(schema, document)) return { answer: document as Static<S> }
+): { readonly response: Static<S> } | { readonly wrong: string } {
+  if (Value.Check(schema, document)) return { response: document as Static<S> }
   const [first] = Value.Errors(schema, document)
   return { wrong: first ? `${first.instancePath || "/"} ${first.message}` : "it is malformed" }
 }

@@ -57,16 +57,16 @@ describe("a driver is an executable that may be anything", () => {
   })
 
   it("does not wait for child processes that keep its output open", async () => {
-    const answer = await list(`sleep 600 & echo $! >pid; echo '{"version":1,"instances":[]}'`)
+    const response = await list(`sleep 600 & echo $! >pid; echo '{"version":1,"instances":[]}'`)
     process.kill(Number(readFileSync(join(dir, "driver", "pid"), "utf8")), "SIGKILL")
-    expect(answer.instances).toEqual([])
+    expect(response.instances).toEqual([])
   })
 
   it("is killed when the caller cancels", async () => {
     const leaving = new AbortController()
-    const asked = callDriver(driver("sleep 600"), "list", {}, leaving.signal)
+    const pending = callDriver(driver("sleep 600"), "list", {}, leaving.signal)
     leaving.abort()
-    await expect(asked).rejects.toThrow("the operation was cancelled")
+    await expect(pending).rejects.toThrow("the operation was cancelled")
   })
 
   it("is not called for specs with data folders or pod fields", async () => {
@@ -102,8 +102,8 @@ describe("a driver is an executable that may be anything", () => {
       `echo '{"version":1,"refused":"the quota of the region is used up","code":"no-capacity"}'; exit 1`,
       /refused `list`: the quota of the region is used up/,
     ],
-  ])("that %s is reported", async (_, script, says) => {
-    await expect(list(script)).rejects.toThrow(says)
+  ])("that %s is reported", async (_, script, message) => {
+    await expect(list(script)).rejects.toThrow(message)
   })
 
   it("whose list call fails falls back to the last result, so rollback is not blocked", async () => {

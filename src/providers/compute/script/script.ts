@@ -31,7 +31,7 @@ export type ScriptComputeParts = {
   /** The address at which other servers reach instances; absent: loopback is enough. */
   readonly host?: string | undefined
   /** How long a result of `list` is shared, in ms; a second when absent. */
-  readonly lookEveryMs?: number | undefined
+  readonly pollIntervalMs?: number | undefined
 }
 
 /** Runs instances through an external driver: an executable that reads and writes JSON. */
@@ -69,7 +69,7 @@ class ScriptCompute implements Compute {
       )
     const artifact = await this.#parts.artifactAt(spec.digest)
     const { app, epoch, generation } = by
-    const order = {
+    const containerSpec = {
       id: checked(spec.id),
       region: spec.region,
       release: spec.release,
@@ -92,7 +92,7 @@ class ScriptCompute implements Compute {
       writable: spec.run.writable,
       by: { app, epoch, generation },
     }
-    await this.#change(() => callDriver(this.#parts.driver, "start", order, signal)).catch(
+    await this.#change(() => callDriver(this.#parts.driver, "start", containerSpec, signal)).catch(
       (error: unknown) => {
         throw error instanceof DriverRefusal && error.code === "no-capacity"
           ? new InsufficientCapacity(error.message)
@@ -149,7 +149,7 @@ class ScriptCompute implements Compute {
     const now = this.#parts.clock.mono()
     if (
       this.#poll === undefined ||
-      now - this.#poll.at >= (this.#parts.lookEveryMs ?? defaultPollIntervalMs)
+      now - this.#poll.at >= (this.#parts.pollIntervalMs ?? defaultPollIntervalMs)
     ) {
       const found = callDriver(this.#parts.driver, "list", {}, AbortSignal.timeout(60_000))
       this.#poll = { at: now, found }

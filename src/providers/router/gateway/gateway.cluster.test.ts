@@ -113,16 +113,16 @@ describe.skipIf(!gateway)("with a real gateway", () => {
   it("counts abandoned requests, including those that reached no pod", async () => {
     const { router, users, start, close } = await open()
     const a = await start("a")
-    const order = { app: "papi", epoch: 1, generation: 1 }
-    await router.setRoutes(order, [routeTo([pool("r1", 100, { a })])], signal())
+    const command = { app: "papi", epoch: 1, generation: 1 }
+    await router.setRoutes(command, [routeTo([pool("r1", 100, { a })])], signal())
     const counted = async () => {
       const { pools, all } = (await router.counters(signal())).routes["papi/prod"] ?? {}
       return [pools?.r1?.[allInstances]?.bad, all?.bad]
     }
     a.hang()
-    const asked = get({ port: gateway.port, headers: { host } }).on("error", () => undefined)
+    const outgoing = get({ port: gateway.port, headers: { host } }).on("error", () => undefined)
     await new Promise((resolve) => setTimeout(resolve, 5_500))
-    asked.destroy()
+    outgoing.destroy()
     await until("the user who left", async () => (await counted())[0] === 1)
     const status = { conditions: [{ type: "Ready", status: "False" }] }
     await api.ask({ method: "PATCH", path: "pods/a/status", body: { status }, signal: signal() })

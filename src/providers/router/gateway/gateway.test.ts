@@ -70,7 +70,7 @@ it("defaults that the server adds are no change, and a changed weight is one", (
 })
 
 it("an HTTPRoute counts once its Gateway has accepted this very generation", () => {
-  const said = (status: string, observedGeneration: number, type = "Accepted"): HttpRoute => ({
+  const condition = (status: string, observedGeneration: number, type = "Accepted"): HttpRoute => ({
     metadata: { name: "shop-production", namespace: "shop", generation: 2 },
     spec: {},
     status: {
@@ -83,10 +83,10 @@ it("an HTTPRoute counts once its Gateway has accepted this very generation", () 
       ],
     },
   })
-  expect(obstacleOf(said("True", 2), gateway)).toBeUndefined()
-  expect(obstacleOf(said("True", 1), gateway)).toContain("has not reported a status")
-  expect(obstacleOf(said("False", 2), gateway)).toContain("traefik/web rejected")
-  expect(obstacleOf(said("False", 2, "ResolvedRefs"), gateway)).toContain("no such listener")
+  expect(obstacleOf(condition("True", 2), gateway)).toBeUndefined()
+  expect(obstacleOf(condition("True", 1), gateway)).toContain("has not reported a status")
+  expect(obstacleOf(condition("False", 2), gateway)).toContain("traefik/web rejected")
+  expect(obstacleOf(condition("False", 2, "ResolvedRefs"), gateway)).toContain("no such listener")
 })
 
 it("pods that are ready are those to which a Service leads", () => {

@@ -7,7 +7,7 @@ import { logFormat } from "./log-line.ts"
 import { allFrontends, backendOf, type Frontend, type RoutingState } from "./routing-state.ts"
 import { firstField, holdField, poolRowsOf, poolsFile, rowsFile, rowsOf } from "./rows.ts"
 import { defaultLimits, type Limits } from "./settings.ts"
-import { strictAnswerRules, strictRules, unnamingProgram } from "./strict.ts"
+import { strictResponseRules, strictRules, unnamingProgram } from "./strict.ts"
 import { tlsFile } from "./tls.ts"
 
 /** The parameters of HAProxy's configuration besides the routing state. */
@@ -169,7 +169,7 @@ function frontendLines(
     ...forwardedRules(secure),
     "  http-response set-var(txn.answered) bool(true)",
     "  http-response allow if { var(txn.next) -m found }",
-    ...strictAnswerRules(lua),
+    ...strictResponseRules(lua),
     "  http-response set-var(txn.us) date(0,us),sub(txn.began)",
     "  http-response del-header X-Immunity-Router",
     '  http-response add-header Via "%[res.ver] immunity"',

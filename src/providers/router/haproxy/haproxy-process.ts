@@ -49,12 +49,12 @@ export class HaproxyProcess {
     await this.#until("HAProxy to start", async () => {
       const why = ended()
       if (why !== undefined) throw new Error(`HAProxy failed to start: ${why}`)
-      return this.answers()
+      return this.responds()
     })
   }
 
   /** Whether HAProxy responds on its socket. */
-  async answers(): Promise<boolean> {
+  async responds(): Promise<boolean> {
     try {
       await this.#socket.description()
       await this.#socket.processes()
@@ -77,7 +77,7 @@ export class HaproxyProcess {
     const staying = routing.placements.filter((one) => !one.leaving)
     const [seen, fresh] = await Promise.all([
       this.#inShape(routing, holds),
-      this.#answering(
+      this.#responding(
         routing,
         staying.filter((one) => !one.ready),
       ),
@@ -182,13 +182,13 @@ export class HaproxyProcess {
     const wanted = descriptionOf(routing, this.#setup)
     await this.#until("HAProxy to load its new configuration (see haproxy.log)", async () => {
       const description = await this.#socket.description().catch(() => "")
-      if (description !== wanted || !(await this.answers())) return false
+      if (description !== wanted || !(await this.responds())) return false
       const { old } = await this.#socket.processes()
       return (await Promise.all(old.map((pid) => this.#socket.isStopping(pid)))).every(Boolean)
     })
   }
 
-  async #answering(routing: RoutingState, placements: readonly Placement[]): Promise<ReadonlySet<number>> {
+  async #responding(routing: RoutingState, placements: readonly Placement[]): Promise<ReadonlySet<number>> {
     const found = await Promise.all(
       placements.map(async (one) => {
         const isReady = await isUp(one.address, routing.doors[one.route]?.health)

@@ -74,22 +74,22 @@ describe.skipIf(findHaproxy() === undefined)("HAProxy's driver", () => {
     const free = await freePort()
     const prod = routeTo([pool("r1", 100, { a })], { listen: `127.0.0.1:${free}` })
     const preview = routeTo([pool("p", 100, { p: a })], { route: "papi/preview", plain: true })
-    const order = { app: "papi", epoch: 1, generation: 1 }
-    expect(await router.setRoutes(order, [prod, preview])).toEqual({ kind: "applied" })
+    const command = { app: "papi", epoch: 1, generation: 1 }
+    expect(await router.setRoutes(command, [prod, preview])).toEqual({ kind: "applied" })
     const meet = () =>
       new Promise<string>((resolve, reject) => {
-        const asked = get(
+        const outgoing = get(
           `https://127.0.0.1:${free}/`,
           { rejectUnauthorized: false, agent: false },
-          (answer) => {
-            const { subject } = (answer.socket as TLSSocket).getPeerCertificate()
-            answer.resume().on("end", () => resolve(`${answer.statusCode} ${subject.CN}`))
+          (response) => {
+            const { subject } = (response.socket as TLSSocket).getPeerCertificate()
+            response.resume().on("end", () => resolve(`${response.statusCode} ${subject.CN}`))
           },
         )
-        asked.on("error", reject)
+        outgoing.on("error", reject)
       })
     expect(await meet()).toBe("200 first.test")
-    expect(a.asked.at(-1)?.headers["x-forwarded-proto"]).toBe("https")
+    expect(a.requests.at(-1)?.headers["x-forwarded-proto"]).toBe("https")
     expect((await users.get((await router.state()).listeners["papi/preview"] ?? "")).body).toBe("a")
     const before = await reloads()
     await writeFile(cert, "half of a renewal")
@@ -131,7 +131,7 @@ describe.skipIf(findHaproxy() === undefined)("HAProxy's driver", () => {
       return sum === 10 && found
     })) as { pools: Record<string, Record<string, { requests: number }>> }
     expect([pools.r1?.a?.requests, pools.r2?.b?.requests]).toContain(10)
-    for (const { headers } of a.asked) {
+    for (const { headers } of a.requests) {
       expect(headers).not.toHaveProperty("x-immunity-copy")
       expect(headers).not.toHaveProperty("x-mirror")
       expect(headers["x-forwarded-for"]).toBe("10.0.0.1, 127.0.0.1")
@@ -225,29 +225,29 @@ describe.skipIf(findHaproxy() === undefined)("HAProxy's driver", () => {
     const b = await TestInstance.start("b")
     const to = (old: number, more: Partial<RouteSpec>) =>
       routeTo([pool("old", old, { a }), pool("new", 100 - old, { b })], more)
-    const order = (generation: number, route: RouteSpec) =>
+    const command = (generation: number, route: RouteSpec) =>
       router.setRoutes({ app: "papi", epoch: 1, generation }, [route])
-    await order(1, to(100, {}))
+    await command(1, to(100, {}))
     const address = (await router.state()).listeners["papi/prod"] ?? ""
     const slow = users.get(address, "/slow")
     await until("the slow request", async () => a.waiting === 1)
     const before = await reloads()
     const more = { sticky: { by: "address" }, holdRequests: 8_000 } as const
-    const swap = order(2, to(0, more))
+    const swap = command(2, to(0, more))
     const held = await until("a request that waits", async () => {
-      const asked = users.get(address)
-      const body = await Promise.race([asked, sleep(300)])
+      const pending = users.get(address)
+      const body = await Promise.race([pending, sleep(300)])
       expect(body?.body ?? "a").toBe("a")
-      return body === undefined && { asked }
+      return body === undefined && { request: pending }
     })
-    expect(b.asked).toEqual([])
+    expect(b.requests).toEqual([])
     a.letGo()
-    expect((await held.asked).body).toBe("b")
+    expect((await held.request).body).toBe("b")
     expect([await swap, await reloads()]).toEqual([{ kind: "applied" }, before + 1])
     expect((await slow).body).toBe("a")
     const again = users.get(address, "/slow")
     await until("a slow request", async () => b.waiting === 1)
-    expect(await order(3, to(100, { ...more, holdRequests: 200 }))).toEqual({ kind: "applied" })
+    expect(await command(3, to(100, { ...more, holdRequests: 200 }))).toEqual({ kind: "applied" })
     expect((await users.get(address)).body).toBe("a")
     b.letGo()
     expect((await again).body).toBe("b")
@@ -259,13 +259,13 @@ describe.skipIf(findHaproxy() === undefined)("HAProxy's driver", () => {
     const address = (await router.state()).listeners["papi/prod"] ?? ""
     const connection = "keep-alive, X-Hop , host"
     await users.get(address, "/", { connection, "x-hop": "1", "x-kept": "2", "keep-alive": "timeout=5" })
-    const [seen] = a.asked
+    const [seen] = a.requests
     expect(seen?.headers).toMatchObject({ "x-kept": "2", host: address })
     expect(seen?.headers).not.toHaveProperty("x-hop")
     expect(seen?.headers).not.toHaveProperty("keep-alive")
-    const answer = await users.get(address, "/hop")
-    expect(answer.headers).toMatchObject({ "x-kept": "2" })
-    expect(answer.headers).not.toHaveProperty("x-hop")
+    const response = await users.get(address, "/hop")
+    expect(response.headers).toMatchObject({ "x-kept": "2" })
+    expect(response.headers).not.toHaveProperty("x-hop")
   })
 
   it("reports why it cannot work in a folder whose name is too long for its sockets", async () => {

@@ -225,7 +225,7 @@ export class Haproxy implements RouterConnection {
   async #poll(): Promise<void> {
     await this.#renewCertificate()
     const leaving = this.#routing.placements.filter((one) => one.leaving)
-    if (leaving.length === 0 && this.#isSettled && (await this.#running.answers())) return
+    if (leaving.length === 0 && this.#isSettled && (await this.#running.responds())) return
     await this.#follow()
     const gone = await this.#running.remove(await this.#idle(leaving))
     if (gone.size === 0) return
@@ -237,7 +237,7 @@ export class Haproxy implements RouterConnection {
   async #renewCertificate(): Promise<void> {
     this.#certificate = this.#tls.renewed() ?? this.#certificate
     // A HAProxy that is not running will read the new file at its start.
-    if (this.#certificate === undefined || !(await this.#running.answers())) return
+    if (this.#certificate === undefined || !(await this.#running.responds())) return
     try {
       await this.#running.certify(this.#certificate)
       this.#certificate = undefined
@@ -250,7 +250,7 @@ export class Haproxy implements RouterConnection {
   /** `before`: the previous state, from which requests may have to be held. */
   async #follow(before: RoutingState = this.#routing): Promise<void> {
     this.#isSettled = false
-    if (!this.#hasRoutes && !(await this.#running.answers())) return
+    if (!this.#hasRoutes && !(await this.#running.responds())) return
     const fresh = await this.#running.apply(this.#routing, holdsBetween(before, this.#routing))
     if (fresh.size > 0) {
       this.#become(withReady(this.#routing, fresh))

@@ -41,7 +41,7 @@ type Sums = {
 type UnderWay = {
   readonly sums: Sums
   readonly primary: Outcome
-  readonly asked: ClientRequest
+  readonly request: ClientRequest
   readonly deadline: number
   /** The result as seen here; the log's result takes precedence, since it measures both sides alike. */
   seen: Outcome | undefined
@@ -84,7 +84,7 @@ export class RequestMirror {
     const underWay: UnderWay = {
       sums,
       primary,
-      asked: outgoing,
+      request: outgoing,
       deadline: now + mirrored.timeout,
       seen: undefined,
     }
@@ -130,7 +130,7 @@ export class RequestMirror {
     for (const [id, underWay] of this.#underWay) {
       if (now < underWay.deadline + (underWay.seen ? timeoutMs : 0)) continue
       this.#underWay.delete(id)
-      underWay.asked.destroy()
+      underWay.request.destroy()
       this.#count(underWay, underWay.seen ?? { bad: true, ms: undefined })
     }
   }

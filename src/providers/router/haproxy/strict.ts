@@ -17,7 +17,7 @@ export const strictRules = (lua: boolean): readonly string[] => [
   "  http-request disable-l7-retry if !{ method GET HEAD OPTIONS }",
 ]
 
-export const strictAnswerRules = (lua: boolean): readonly string[] => [
+export const strictResponseRules = (lua: boolean): readonly string[] => [
   "  http-response deny deny_status 502 if { res.hdrs -m reg '\\x00' }",
   ...(lua ? unnaming("res") : []),
   "  http-response del-header Keep-Alive",

@@ -147,10 +147,10 @@ describe("a canary config of Kayenta", () => {
       return Object.values(list).map((found) => (found as { query?: string }).query)
     }
     const whole = `PromQL:sum(rate(x{pod="\${scope}"}[5m]))`
-    const asked = [`sum(rate(x{pod="\${instance}"}[5m]))`]
-    expect(queryOf({ customInlineTemplate: whole })).toEqual(asked)
-    expect(queryOf({ customInlineTemplate: whole.replace("$", "$\\") })).toEqual(asked)
-    expect(queryOf({ customFilterTemplate: "errors" }, { errors: whole })).toEqual(asked)
+    const queries = [`sum(rate(x{pod="\${instance}"}[5m]))`]
+    expect(queryOf({ customInlineTemplate: whole })).toEqual(queries)
+    expect(queryOf({ customInlineTemplate: whole.replace("$", "$\\") })).toEqual(queries)
+    expect(queryOf({ customFilterTemplate: "errors" }, { errors: whole })).toEqual(queries)
     expect(queryOf({ customInlineTemplate: `pod="\${scope}",mode="user"` })).toEqual([
       `avg(cpu{pod="\${instance}",mode="user"})`,
     ])

@@ -38,7 +38,7 @@ const source = "prometheus"
 export function importKayenta(body: string, prometheusUrl: string | undefined): Imported {
   const config = readCanaryConfig(body)
   const report: ReportLine[] = []
-  const tell = (kind: ReportLine["kind"], what: string, how: string) => report.push({ kind, what, how })
+  const addLine = (kind: ReportLine["kind"], what: string, how: string) => report.push({ kind, what, how })
   const mapped: Mapped[] = []
   for (const metric of config.metrics) {
     const found = mapMetric(
@@ -46,7 +46,7 @@ export function importKayenta(body: string, prometheusUrl: string | undefined): 
       config,
       mapped.map(({ name }) => name),
     )
-    if ("problem" in found) tell("dropped", metric.name, found.problem)
+    if ("problem" in found) addLine("dropped", metric.name, found.problem)
     else {
       mapped.push(found)
       report.push(...found.report)
@@ -57,27 +57,28 @@ export function importKayenta(body: string, prometheusUrl: string | undefined): 
       `none of its ${config.metrics.length} metrics can be imported:\n${report.map(({ what, how }) => `  ${what}: ${how}`).join("\n")}`,
     )
   if (prometheusUrl === undefined)
-    tell(
+    addLine(
       "changed",
       "address",
       "the file contains no Prometheus URL; edit metrics.sources, or pass --prometheus",
     )
   const judgeName = config.judge?.name ?? "none"
-  if (judgeName === "NetflixACAJudge-v1.0") tell("mapped", "judge", "NetflixACAJudge-v1.0 is judge: kayenta")
+  if (judgeName === "NetflixACAJudge-v1.0")
+    addLine("mapped", "judge", "NetflixACAJudge-v1.0 is judge: kayenta")
   else
-    tell(
+    addLine(
       "changed",
       "judge",
       `${judgeName} is not supported; judge: kayenta uses NetflixACAJudge-v1.0 instead`,
     )
-  const limits = thresholds(config, tell)
-  const groups = weights(config, mapped, tell)
-  tell(
+  const limits = thresholds(config, addLine)
+  const groups = weights(config, mapped, addLine)
+  addLine(
     "changed",
     "looks",
     "evaluated every 50 samples of 5s, over all data since the start; compare.for sets the duration",
   )
-  tell("changed", "actions", "autonomy is dry-run: verdicts are recorded, but no action is taken")
+  addLine("changed", "actions", "autonomy is dry-run: verdicts are recorded, but no action is taken")
   return {
     yaml: {
       metrics: {

@@ -71,7 +71,7 @@ function blueGreen(strategy: Manifest, report: Report): Found {
 
 function canary(strategy: Manifest, report: Report): Found {
   const at = strategy.at("steps")
-  const most = strategy.take("trafficRouting.maxTrafficWeight", Type.Integer({ minimum: 1 })) ?? 100
+  const max = strategy.take("trafficRouting.maxTrafficWeight", Type.Integer({ minimum: 1 })) ?? 100
   const background = strategy.take("analysis", Analysis)
   const weights: number[] = []
   /** The length of the pauses at each weight, in seconds; infinite for a manual pause. */
@@ -80,7 +80,7 @@ function canary(strategy: Manifest, report: Report): Found {
   for (const step of strategy.parts("steps")) {
     const weight = step.take("setWeight", Type.Integer({ minimum: 0 }))
     if (weight !== undefined) {
-      weights.push(Math.round((weight * 100) / most))
+      weights.push(Math.round((weight * 100) / max))
       pauses.push(0)
     } else if (step.has("pause")) {
       const duration = step.take("pause.duration", Pause)
@@ -122,8 +122,8 @@ function withPauses(
     if (new Set(timed).size > 1) report.changed(`${at} pause ${timed.map(durationText).join(", ")}`, how)
     else report.mapped(`${at} pause ${longest}`, how)
   }
-  const isAsked = endless > 0 && timed.length === 0
-  if (isAsked)
+  const needsApproval = endless > 0 && timed.length === 0
+  if (needsApproval)
     report.mapped(
       `${at} pause without duration`,
       "autonomy.advance: manual: each step waits for immunity approve",
@@ -137,9 +137,9 @@ function withPauses(
     region: {
       canary,
       ...(timed.length > 0 ? { compare: { for: longest } } : {}),
-      ...(endless > 0 && !isAsked ? { gate: "button" } : {}),
+      ...(endless > 0 && !needsApproval ? { gate: "button" } : {}),
     },
-    ...(isAsked ? { autonomy: { advance: "manual" } } : {}),
+    ...(needsApproval ? { autonomy: { advance: "manual" } } : {}),
   }
 }
 

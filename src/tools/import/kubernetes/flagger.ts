@@ -64,7 +64,7 @@ function steps(analysis: Manifest, interval: string, report: Report): Strategy["
   const iterations = analysis.take("iterations", Type.Integer())
   const list = analysis.take("stepWeights", Type.Array(Percent))
   const step = analysis.take("stepWeight", Percent)
-  const most = analysis.take("maxWeight", Percent) ?? 100
+  const max = analysis.take("maxWeight", Percent) ?? 100
   if (iterations) {
     const bake = durationText((durationOf(interval) * iterations) / 1_000)
     report.changed(
@@ -82,12 +82,10 @@ function steps(analysis: Manifest, interval: string, report: Report): Strategy["
   }
   const weights =
     list ??
-    Array.from({ length: Math.ceil(most / (step ?? most)) }, (_, i) =>
-      Math.min(most, (i + 1) * (step ?? most)),
-    )
+    Array.from({ length: Math.ceil(max / (step ?? max)) }, (_, i) => Math.min(max, (i + 1) * (step ?? max)))
   const canary = risingWeights(weights)
   report.mapped(
-    analysis.at(list ? `stepWeights ${list.join(", ")}` : `stepWeight ${step}, maxWeight ${most}`),
+    analysis.at(list ? `stepWeights ${list.join(", ")}` : `stepWeight ${step}, maxWeight ${max}`),
     `canary: ${canary.join(", ")}`,
   )
   report.mapped(analysis.at(`interval ${interval}`), "compare.for: the minimum analysis time at each weight")
@@ -134,16 +132,16 @@ function metrics(
       else report.mapped(what, metrics.add(metric.name, { ...found, worse, min, max }))
     } else if (metric.name === "request-success-rate") {
       const least = min ?? 0
-      const most = `${Number((100 - least).toFixed(3))}pp`
-      metrics.change("error_rate", { max: most })
+      const max = `${Number((100 - least).toFixed(3))}pp`
+      metrics.change("error_rate", { max: max })
       report.mapped(
         `${what} at least ${least}%`,
-        `metrics.list.error_rate: at most ${most} of the requests fail`,
+        `metrics.list.error_rate: at most ${max} of the requests fail`,
       )
     } else if (metric.name === "request-duration") {
-      const most = max ?? metric.threshold
-      metrics.change("latency_p99", { ...(most === undefined ? {} : { max: `${most}ms` }), critical: true })
-      report.mapped(`${what}${most === undefined ? "" : ` at most ${most} ms`}`, "metrics.list.latency_p99")
+      const limit = max ?? metric.threshold
+      metrics.change("latency_p99", { ...(limit === undefined ? {} : { max: `${limit}ms` }), critical: true })
+      report.mapped(`${what}${limit === undefined ? "" : ` at most ${limit} ms`}`, "metrics.list.latency_p99")
     } else report.dropped(what, "it has no templateRef, and Flagger has no metric of that name")
   }
   return metrics.keys

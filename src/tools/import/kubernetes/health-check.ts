@@ -65,9 +65,9 @@ export function healthCheckOf(container: Manifest, port: Port | undefined, repor
     return { path: "/" }
   }
   const { at, probe } = chosen
-  const { path = "/", scheme = "HTTP", port: asked, httpHeaders = [], host } = http
-  if (asked !== port.name && Number(asked) !== port.number)
-    report.changed(`${at}.httpGet.port ${asked}`, "the health check uses the port that receives traffic")
+  const { path = "/", scheme = "HTTP", port: probePort, httpHeaders = [], host } = http
+  if (probePort !== port.name && Number(probePort) !== port.number)
+    report.changed(`${at}.httpGet.port ${probePort}`, "the health check uses the port that receives traffic")
   if (scheme.toUpperCase() !== "HTTP")
     report.changed(
       `${at}.httpGet.scheme ${scheme}`,

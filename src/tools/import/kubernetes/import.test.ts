@@ -723,9 +723,9 @@ describe("a file that cannot be imported", () => {
     expect(refusal(stringify(text))).toBe('spec.replicas must be integer, not "three": correct it')
     const map = "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: a }\ndata: { word: 7 }\n"
     const env = [{ name: "WORD", valueFrom: { configMapKeyRef: { name: "a", key: "word" } } }]
-    const asking = web()
-    container({ env })(asking)
-    expect(refusal(`${stringify(asking)}---\n${map}`)).toBe(
+    const withEnv = web()
+    container({ env })(withEnv)
+    expect(refusal(`${stringify(withEnv)}---\n${map}`)).toBe(
       "the ConfigMap a is not as expected: data.word must be string; correct it",
     )
     text.spec.replicas = 1

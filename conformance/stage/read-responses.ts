@@ -1,4 +1,4 @@
-export type Answer = {
+export type Reply = {
   readonly version: string
   readonly status: number
   /** Name in lower case and value. */
@@ -11,7 +11,7 @@ export type Answer = {
 }
 
 /** The value of a field; several are joined by a comma. */
-export function fieldOf(message: Pick<Answer, "fields">, name: string): string | undefined {
+export function fieldOf(message: Pick<Reply, "fields">, name: string): string | undefined {
   const values = message.fields.filter(([one]) => one === name).map(([, value]) => value)
   return values.length === 0 ? undefined : values.join(", ")
 }
@@ -20,10 +20,10 @@ export function fieldOf(message: Pick<Answer, "fields">, name: string): string |
  * Parses answers strictly, including 1xx. `methods`: those of the requests, in order; `isOver`: no more bytes
  * will come. Throws on invalid answers.
  */
-export function readAnswers(text: string, methods: readonly string[], isOver: boolean): readonly Answer[] {
-  const answers: Answer[] = []
+export function readResponses(text: string, methods: readonly string[], isOver: boolean): readonly Reply[] {
+  const responses: Reply[] = []
   let at = 0
-  let asked = 0
+  let requestIndex = 0
   while (at < text.length) {
     const end = text.indexOf("\r\n\r\n", at)
     if (end === -1) break
@@ -36,24 +36,24 @@ export function readAnswers(text: string, methods: readonly string[], isOver: bo
       return [one.slice(0, colon).toLowerCase(), one.slice(colon + 1).trim()] as const
     })
     const isInterim = status < 200 && status !== 101
-    const method = isInterim ? "GET" : (methods[asked] ?? "GET")
+    const method = isInterim ? "GET" : (methods[requestIndex] ?? "GET")
     const body = readBody(text, end + 4, { status, fields, method, isOver })
-    answers.push({ version: match[1] ?? "", status, fields, ...body })
-    if (!isInterim) asked += 1
+    responses.push({ version: match[1] ?? "", status, fields, ...body })
+    if (!isInterim) requestIndex += 1
     at = body.end
     if (!body.isWhole || status === 101) break
   }
-  return answers
+  return responses
 }
 
 type Shape = {
   readonly status: number
-  readonly fields: Answer["fields"]
+  readonly fields: Reply["fields"]
   readonly method: string
   readonly isOver: boolean
 }
 
-type Body = Pick<Answer, "body" | "isWhole" | "framing" | "trailers"> & { readonly end: number }
+type Body = Pick<Reply, "body" | "isWhole" | "framing" | "trailers"> & { readonly end: number }
 
 function readBody(text: string, from: number, { status, fields, method, isOver }: Shape): Body {
   const nothing = { body: "", trailers: "", framing: "none" as const, isWhole: true, end: from }

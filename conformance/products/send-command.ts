@@ -1,5 +1,5 @@
-// A control plane that gives one order and keeps its connection open until it is killed: `order.ts SOCKET
-// BASE64`.
+// A control plane that sends one command and keeps its connection open until it is killed.
+// Usage: send-command.ts SOCKET BASE64
 import { connect } from "node:net"
 
 const [path = "", bytes = ""] = process.argv.slice(2)

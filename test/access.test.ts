@@ -266,7 +266,7 @@ describe("the table of docs/reference/access.md", () => {
 })
 
 describe("users with a role", () => {
-  const until = Date.now() + 60_000
+  const until = Date.now() + 3_600_000
   const shown = (role: string, place: string) => `imm_${role}-${place}`
   const tokens = rights.flatMap((role) => [
     { name: role, role, hash: hashOfToken(shown(role, "everywhere")), until },
@@ -296,7 +296,7 @@ describe("users with a role", () => {
 })
 
 it("when sign-in is required, anonymous clients see nothing and users see only their applications", async () => {
-  const until = Date.now() + 60_000
+  const until = Date.now() + 3_600_000
   const shown = (apps: object, role?: "look") => {
     const secret = JSON.stringify([apps, role])
     return { secret, entry: { name: "a", ...(role && { role }), apps, hash: hashOfToken(secret), until } }

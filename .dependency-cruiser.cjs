@@ -45,7 +45,7 @@ const layers = {
 /** The folders of the core. Each may import only those before it; `decide.ts` and its neighbours follow `learning`. */
 const core = [
   "model/",
-  "answers/",
+  "responses/",
   "judge/",
   "state/",
   "conditions/",
@@ -67,7 +67,7 @@ const core = [
 const anchored = (paths) => paths.map((path) => `^${path}`)
 const rule = (name, comment, from, to) => ({ name, comment, severity: "error", from, to })
 const judge = { path: "^src/core/judge/" }
-const rollout = { path: "^src/core/(?!judge/|model/|answers/)" }
+const rollout = { path: "^src/core/(?!judge/|model/|responses/)" }
 
 module.exports = {
   forbidden: [

@@ -55,7 +55,7 @@ async function captureStates(): Promise<void> {
     { key: "CURRENCY", value: "EUR" },
     { key: "PAYMENT_KEY", value: "example", secret: true },
   ]
-  await cluster.ask("POST", "/v1/apps/shop/configuration", { changes, reason: "accept euros" })
+  await cluster.call("POST", "/v1/apps/shop/configuration", { changes, reason: "accept euros" })
   const tabs = ["logs", "configuration", "servers", "timeline", "record", "settings"]
   await capture({
     "app-locked": "/a/shop",

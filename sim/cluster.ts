@@ -83,8 +83,8 @@ export class Cluster extends World {
   }
 
   #recordFault(fault: Fired): void {
-    this.trouble()
-    this.callTroubleAt = this.timeline.now
+    this.markFault()
+    this.callFaultAt = this.timeline.now
     if (this.tracing)
       this.note(fault.site.split(">")[0] ?? "", `FAULT ${fault.kind} on ${fault.site}#${fault.count}`)
     this.digest.add(`!${fault.kind}`)
@@ -92,10 +92,10 @@ export class Cluster extends World {
 
   #crash(plane: ControlPlane, life: number, fault: Fired): boolean {
     if (!plane.up || plane.life !== life) return false
-    this.trouble()
+    this.markFault()
     plane.crash(`${fault.kind} at ${fault.site}`)
     this.timeline.in(fault.forMs, () => {
-      this.trouble()
+      this.markFault()
       plane.start()
       return true
     })

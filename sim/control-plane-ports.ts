@@ -15,7 +15,7 @@ const simPace: Pace = {
   poll: 6_000,
   push: 10_000,
   call: 5_000,
-  tell: 5_000,
+  notify: 5_000,
   // A world is at rest within minutes.
   triesApart: [1, 2, 4, 8, 16, 32, 60, 60, 60].map((seconds) => seconds * 1_000),
 }
@@ -83,26 +83,26 @@ export function controlPlanePorts(cluster: Connected, plane: ControlPlane, life:
     },
     leases: {
       acquire: (key, owner, ttl) => {
-        const asked = plane.mono()
+        const requestedAt = plane.mono()
         return stored("acquire", () => {
           const before = { ...store.leases.get(key) }
           const lease = store.acquire(key, owner, ttl)
           cluster.check.acquired(key, owner, before, lease)
           return lease
         }).then((lease) => {
-          if (lease) cluster.check.leased(plane.name, lease, asked)
+          if (lease) cluster.check.leased(plane.name, lease, requestedAt)
           return lease
         })
       },
       renew: (lease, owner, ttl) => {
-        const asked = plane.mono()
+        const requestedAt = plane.mono()
         return stored("renew", () => store.renew(lease, owner, ttl)).then((ours) => {
-          if (ours) cluster.check.leased(plane.name, lease, asked)
+          if (ours) cluster.check.leased(plane.name, lease, requestedAt)
           return ours
         })
       },
       take: (keys, owner) => {
-        const asked = plane.mono()
+        const requestedAt = plane.mono()
         return stored("take-leases", () => {
           const before = new Map(
             keys.map((key) => {
@@ -114,7 +114,7 @@ export function controlPlanePorts(cluster: Connected, plane: ControlPlane, life:
           for (const lease of taken) cluster.check.taken(lease, owner, before.get(lease.key))
           return taken
         }).then((taken) => {
-          for (const lease of taken) cluster.check.leased(plane.name, lease, asked)
+          for (const lease of taken) cluster.check.leased(plane.name, lease, requestedAt)
           return taken
         })
       },
@@ -138,10 +138,10 @@ export function controlPlanePorts(cluster: Connected, plane: ControlPlane, life:
       get: (hash) => stored("get-evidence", () => store.get(hash)),
     },
     policies: { get: () => stored("policy", () => undefined), set: () => Promise.resolve() },
-    orders: {
-      leave: (order) => stored("leave-order", () => store.leave(order)),
+    commandQueue: {
+      leave: (command) => stored("leave-order", () => store.leave(command)),
       waiting: (limit) => stored("waiting-orders", () => store.waiting(limit)),
-      answer: (id, answer) => stored("answer-order", () => store.answer(id, answer)),
+      respond: (id, response) => stored("answer-order", () => store.respond(id, response)),
       take: (id) => stored("take-order", () => store.take(id)),
     },
     source: {
@@ -192,7 +192,7 @@ export function controlPlanePorts(cluster: Connected, plane: ControlPlane, life:
           })
           .then(() => undefined),
     },
-    hooks: { ask: async () => undefined },
+    hooks: { call: async () => undefined },
     agents: new Map([[cluster.server.name, agentOf(cluster, plane, life)]]),
     readPolicy: (text) => {
       const policy = text === undefined ? undefined : cluster.policies.get(text)
@@ -201,7 +201,7 @@ export function controlPlanePorts(cluster: Connected, plane: ControlPlane, life:
     log: { info: log, warn: log, error: log },
     owner: plane.name,
     killed: () => cluster.killSwitch,
-    room: () => cluster.noRoom,
+    diskProblem: () => cluster.diskProblem,
     // The simulated journal never loses events, so this report is always wrong.
     wentBack: (error) => cluster.check.violated("I14", error.message),
     pace: simPace,
@@ -210,9 +210,9 @@ export function controlPlanePorts(cluster: Connected, plane: ControlPlane, life:
 
 function agentOf(cluster: Connected, plane: ControlPlane, life: number): Agent {
   const { server } = cluster
-  const ask = <T>(verb: string, signal: AbortSignal, act: () => T): Promise<T> =>
+  const call = <T>(verb: string, signal: AbortSignal, act: () => T): Promise<T> =>
     cluster.call({ plane, life, target: "agent", verb, signal, act })
-  const order = <T>(
+  const command = <T>(
     verb: string,
     fence: Fence,
     what: unknown,
@@ -220,17 +220,17 @@ function agentOf(cluster: Connected, plane: ControlPlane, life: number): Agent {
     act: () => T,
   ): Promise<T> => {
     if (plane.up && plane.life === life) cluster.check.sent(plane, verb, fence, what)
-    const answered = ask(verb, signal, () => {
+    const response = call(verb, signal, () => {
       cluster.check.arriving(verb, fence, what)
-      const answer = act()
-      cluster.check.arrived(verb, fence, what, answer)
-      return answer
+      const reply = act()
+      cluster.check.arrived(verb, fence, what, reply)
+      return reply
     })
-    if (verb !== "routes") return answered
-    return answered.then(
-      (answer) => {
+    if (verb !== "routes") return response
+    return response.then(
+      (reply) => {
         cluster.check.acknowledgedTable(fence, what)
-        return answer
+        return reply
       },
       (error: unknown) => {
         cluster.check.unknown(plane, fence)
@@ -240,37 +240,37 @@ function agentOf(cluster: Connected, plane: ControlPlane, life: number): Agent {
   }
   return {
     server: server.name,
-    fence: (app, epoch, signal) => ask("fence", signal, () => server.fence(app, epoch)),
+    fence: (app, epoch, signal) => call("fence", signal, () => server.fence(app, epoch)),
     observe: (apps, signal) =>
-      ask("observe", signal, () => server.observe(apps)).then((observed) => {
+      call("observe", signal, () => server.observe(apps)).then((observed) => {
         cluster.check.observed(plane.name, apps, observed)
         return observed
       }),
-    news: (since, signal) => ask("news", signal, () => server.news(since)),
+    news: (since, signal) => call("news", signal, () => server.news(since)),
     putSource: (fence, _commit, _tar, signal) =>
-      order("put-source", fence, undefined, signal, () => server.putSource(fence)),
+      command("put-source", fence, undefined, signal, () => server.putSource(fence)),
     // Without a call: it takes no time and no fault, so that worlds stay as they were before it was there.
     keepArtifacts: (fence, keep) =>
       plane.up && plane.life === life && !cluster.cut.has(`${plane.name}>agent`)
         ? Promise.resolve(server.keepArtifacts(fence, keep))
         : Promise.reject(new Error("agent: no answer")),
     runJob: (fence, job, _url, signal) =>
-      order("run-job", fence, job, signal, () => server.runJob(fence, job)),
+      command("run-job", fence, job, signal, () => server.runJob(fence, job)),
     stopTask: (fence, job, reason, signal) =>
-      order("stop-task", fence, job, signal, () => server.stopTask(fence, job, reason)),
+      command("stop-task", fence, job, signal, () => server.stopTask(fence, job, reason)),
     startInstance: (fence, spec, signal) =>
-      order("start", fence, spec, signal, () => server.startInstance(fence, spec)),
+      command("start", fence, spec, signal, () => server.startInstance(fence, spec)),
     stopInstance: (fence, id, _grace, signal) =>
-      order("stop", fence, id, signal, () => server.stopInstance(fence, id)),
+      command("stop", fence, id, signal, () => server.stopInstance(fence, id)),
     applyGroup: (fence, spec, signal) =>
-      order("apply-group", fence, spec, signal, () => server.applyGroup(fence, spec)),
+      command("apply-group", fence, spec, signal, () => server.applyGroup(fence, spec)),
     removeGroup: (fence, id, _reason, signal) =>
-      order("remove-group", fence, id, signal, () => server.removeGroup(fence, id)),
+      command("remove-group", fence, id, signal, () => server.removeGroup(fence, id)),
     setRoutes: (fence, routes, signal) =>
-      order("routes", fence, routes, signal, () => server.setRoutes(fence, routes)),
+      command("routes", fence, routes, signal, () => server.setRoutes(fence, routes)),
     releaseInstance: (fence, id, drain, signal) =>
-      order("release", fence, id, signal, () => server.releaseInstance(fence, id, drain)),
-    counters: (_apps, signal) => ask("counters", signal, () => server.counters()),
+      command("release", fence, id, signal, () => server.releaseInstance(fence, id, drain)),
+    counters: (_apps, signal) => call("counters", signal, () => server.counters()),
     log: () => Promise.resolve(undefined),
   }
 }

@@ -37,7 +37,7 @@ export class ControlPlane {
     this.life++
     this.up = true
     this.pausedUntil = 0
-    this.#world.tell(this.name, "starts")
+    this.#world.log(this.name, "starts")
     const engine = this.#parts.engine(this, this.life)
     this.engine = engine
     const { life } = this
@@ -54,17 +54,17 @@ export class ControlPlane {
 
   crash(because: string): void {
     if (!this.up) return
-    this.#world.tell(this.name, `dies: ${because}`)
-    this.#world.callTroubleAt = this.#world.timeline.now
+    this.#world.log(this.name, `dies: ${because}`)
+    this.#world.callFaultAt = this.#world.timeline.now
     this.up = false
     this.engine = undefined
     this.#parts.died(this)
   }
 
   pause(forMs: number): void {
-    this.#world.callTroubleAt = this.#world.timeline.now + forMs
+    this.#world.callFaultAt = this.#world.timeline.now + forMs
     this.pausedUntil = Math.max(this.pausedUntil, this.#world.timeline.now + forMs)
-    this.#world.tell(this.name, `stands still for ${forMs} ms`)
+    this.#world.log(this.name, `stands still for ${forMs} ms`)
   }
 
   /** Runs a callback of this life: after a pause if there is one, and never after a crash. */

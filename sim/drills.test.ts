@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { at, tell, world } from "./edge-cases.ts"
+import { at, runScenario, world } from "./edge-cases.ts"
 import type { Scenario } from "./scenario.ts"
 
 /** A world with frequent planned failures and drills. */
@@ -14,7 +14,7 @@ const rehearsing = (): Scenario => {
 
 it("planned failures and drills violate no invariant and leave nothing behind when the control plane is killed", async () => {
   let killed = 0
-  const told = await tell(rehearsing(), [], (cluster) => {
+  const result = await runScenario(rehearsing(), [], (cluster) => {
     for (let moment = 1_000; moment < 190_000; moment += 500)
       at(cluster, moment, () => {
         const state = cluster.check.log.state("papi")
@@ -28,7 +28,7 @@ it("planned failures and drills violate no invariant and leave nothing behind wh
       })
   })
   expect(killed).toBeGreaterThan(0)
-  expect(told.happened("failure-planned")).toBeGreaterThan(1)
-  expect(told.happened("drill-cleared")).toBe(told.happened("drill-started"))
-  expect(told.second).toBe("succeeded")
+  expect(result.happened("failure-planned")).toBeGreaterThan(1)
+  expect(result.happened("drill-cleared")).toBe(result.happened("drill-started"))
+  expect(result.second).toBe("succeeded")
 })

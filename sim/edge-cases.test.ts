@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { isGone } from "../src/core/operations/remove.ts"
 import type { Cluster } from "./cluster.ts"
-import { at, haltProduction, secondAt, tell, world } from "./edge-cases.ts"
+import { at, haltProduction, runScenario, secondAt, world } from "./edge-cases.ts"
 import type { Fired } from "./faults.ts"
 import { submit } from "./operators.ts"
 import type { ReleasePlan, ScenarioEvent } from "./scenario.ts"
@@ -16,12 +16,12 @@ const fault = (site: string, count: number, kind: Fired["kind"], forMs = 3_000):
 describe("control plane faults", () => {
   it("a command whose response is lost is retried with its ID and takes effect once", async () => {
     const lost = [fault("plane1>store.append", 1, "lost-ack")]
-    const { happened } = await tell(world("good"), lost)
+    const { happened } = await runScenario(world("good"), lost)
     expect(happened("app-added")).toBe(1)
   })
 
   it("a stored halt is applied by the next control plane if the first one crashes", async () => {
-    await tell(world("good"), [], (cluster) => {
+    await runScenario(world("good"), [], (cluster) => {
       at(cluster, secondAt + 10_000, () => haltProduction(cluster, "halt-1"))
       at(cluster, secondAt + 10_200, () => cluster.planes[0]?.crash("kill -9"))
       at(cluster, secondAt + 14_000, () => cluster.planes[0]?.start())
@@ -38,7 +38,7 @@ describe("control plane faults", () => {
   })
 
   it("an unreachable router keeps its table, no instance stops, and the rollout continues afterwards", async () => {
-    const told = await tell(
+    const result = await runScenario(
       world("good", [{ at: secondAt + 6_000, kind: "router-unreachable", forMs: 20_000 }]),
       [],
       (cluster) => {
@@ -52,11 +52,11 @@ describe("control plane faults", () => {
         })
       },
     )
-    expect(told.second).toBe("succeeded")
+    expect(result.second).toBe("succeeded")
   })
 
   it("a router that lost its routes receives them again immediately", async () => {
-    await tell(world("good"), [], (cluster) => {
+    await runScenario(world("good"), [], (cluster) => {
       at(cluster, secondAt - 3_000, () => {
         cluster.server.tables = {}
       })
@@ -75,7 +75,7 @@ describe("control plane faults", () => {
       ...more,
       apps: apps.map((app) => ({ ...app, mirror: true, releases: app.releases.map(later) })),
     }
-    const told = await tell(mirrored, [], (cluster) => {
+    const result = await runScenario(mirrored, [], (cluster) => {
       at(cluster, 66_000, () => {
         const rollouts = Object.values(cluster.check.log.state("papi")?.rollouts ?? {})
         const mirroring = rollouts.filter(({ region }) => region === "sandbox")[1]
@@ -89,7 +89,7 @@ describe("control plane faults", () => {
         if (!copied) cluster.check.violated("scenario", "the world does not copy then; move the fault")
       })
     })
-    expect(told.second).toBe("succeeded")
+    expect(result.second).toBe("succeeded")
   })
 
   it("of two concurrent releases, only the bad one is rolled back and locked", async () => {
@@ -100,10 +100,10 @@ describe("control plane faults", () => {
       { at: 0, nature: "good", irreversible: false },
       { at: secondAt, nature: "errors", irreversible: false },
     ] as const
-    const told = await tell({ ...more, apps: [app, { ...app, name: "mami", releases }] })
-    expect(told.second).toBe("succeeded")
-    expect(told.happened("locked")).toBe(0)
-    const others = told.cluster.store.streams.get("mami")?.map(({ event }) => event.type)
+    const result = await runScenario({ ...more, apps: [app, { ...app, name: "mami", releases }] })
+    expect(result.second).toBe("succeeded")
+    expect(result.happened("locked")).toBe(0)
+    const others = result.cluster.store.streams.get("mami")?.map(({ event }) => event.type)
     expect(others).toContain("rolled-back")
   })
 
@@ -111,8 +111,8 @@ describe("control plane faults", () => {
     "after a %s of any routing table, the router matches the decided state",
     async (kind) => {
       for (let nth = 4; nth <= 16; nth += 2) {
-        const told = await tell(world("good"), [fault("plane1>agent.routes", nth, kind)])
-        expect(told.second).toBe("succeeded")
+        const result = await runScenario(world("good"), [fault("plane1>agent.routes", nth, kind)])
+        expect(result.second).toBe("succeeded")
       }
     },
   )
@@ -121,7 +121,7 @@ describe("control plane faults", () => {
     "a %s at any start of an instance leaves no orphan",
     async (kind) => {
       for (let nth = 1; nth <= 6; nth++) {
-        const { cluster, second } = await tell(world("good"), [fault("plane1>agent.start", nth, kind)])
+        const { cluster, second } = await runScenario(world("good"), [fault("plane1>agent.start", nth, kind)])
         const running = [...cluster.server.instances].flatMap(([id, { stopped }]) => (stopped ? [] : [id]))
         const recorded = cluster.check.log
           .state("papi")
@@ -133,17 +133,17 @@ describe("control plane faults", () => {
   )
 
   it("a control plane that was paused for longer than its lease takes no further action", async () => {
-    const told = await tell(
+    const result = await runScenario(
       world("errors", [{ at: secondAt + 3_000, kind: "pause", replica: 0, forMs: 20_000 }], 2),
     )
-    expect(told.second).toBe("rolled-back")
-    const epochs = told.cluster.store.leases.get("app/papi")?.epoch ?? 0
+    expect(result.second).toBe("rolled-back")
+    const epochs = result.cluster.store.leases.get("app/papi")?.epoch ?? 0
     expect(epochs).toBeGreaterThan(1)
   })
 
   it("hours without a control plane change no route, and the analysis resumes", async () => {
     const away = { at: secondAt + 18_000, kind: "crash", replica: 0, forMs: 3 * 3_600_000 } as const
-    const told = await tell(world("good", [away]), [], (cluster) => {
+    const result = await runScenario(world("good", [away]), [], (cluster) => {
       let before = ""
       const weights = () => JSON.stringify(cluster.server.tables.papi?.routes)
       at(cluster, away.at + 100, () => {
@@ -153,14 +153,16 @@ describe("control plane faults", () => {
         if (weights() !== before) cluster.check.violated("scenario", "the routes changed")
       })
     })
-    expect(told.second).toBe("succeeded")
+    expect(result.second).toBe("succeeded")
   })
 
   it.each(["nan", "reset", "frozen", "zero"] as const)(
     "incorrect counters (%s) neither pass nor fail a release",
     async (lie) => {
-      const told = await tell(world("good", [{ at: secondAt + 7_000, kind: "metrics", lie, forMs: 18_000 }]))
-      expect(told.happened("quarantined")).toBe(0)
+      const result = await runScenario(
+        world("good", [{ at: secondAt + 7_000, kind: "metrics", lie, forMs: 18_000 }]),
+      )
+      expect(result.happened("quarantined")).toBe(0)
     },
   )
 
@@ -168,9 +170,9 @@ describe("control plane faults", () => {
     "a wall clock jump of %i ms neither ends a bake nor fails a release",
     async (byMs) => {
       const jump = { at: secondAt + 26_000, kind: "clock-jump", replica: 0, byMs } as const
-      const told = await tell(world("good", [jump]))
-      expect(told.happened("quarantined")).toBe(0)
-      expect(told.second).toBe("succeeded")
+      const result = await runScenario(world("good", [jump]))
+      expect(result.happened("quarantined")).toBe(0)
+      expect(result.second).toBe("succeeded")
     },
   )
 
@@ -180,45 +182,49 @@ describe("control plane faults", () => {
       { at: 0, nature: "errors", irreversible: false },
       { at: 30_000, nature: "good", irreversible: false },
     ] as const
-    const told = await tell({ ...more, calmFrom: 20_000, apps: apps.map((app) => ({ ...app, releases })) })
-    expect(told.second).toBe("succeeded")
+    const result = await runScenario({
+      ...more,
+      calmFrom: 20_000,
+      apps: apps.map((app) => ({ ...app, releases })),
+    })
+    expect(result.second).toBe("succeeded")
   })
 
   it("a notifier that never responds changes no verdict", async () => {
     const outage = { at: 100, kind: "partition", replica: 0, from: "notifier", forMs: 60_000 } as const
-    const told = await tell(world("errors", [outage]))
-    expect(told.second).toBe("rolled-back")
+    const result = await runScenario(world("errors", [outage]))
+    expect(result.second).toBe("rolled-back")
   })
 
   it("a hanging repository times out and is polled again, while rollouts continue", async () => {
     const hangs = Array.from({ length: 4 }, (_, n) => fault("plane1>source.head", n + 3, "drop"))
-    const told = await tell(world("good"), hangs)
-    expect(told.second).toBe("succeeded")
+    const result = await runScenario(world("good"), hangs)
+    expect(result.second).toBe("succeeded")
   })
 
   it("a full store blocks new work, changes no route, and loses nothing", async () => {
     const full = { at: secondAt + 5_000, kind: "store", lie: "full", forMs: 15_000 } as const
-    const told = await tell(world("errors", [full]))
-    expect(told.second).toBe("rolled-back")
+    const result = await runScenario(world("errors", [full]))
+    expect(result.second).toBe("rolled-back")
   })
 })
 
 describe("a restarted control plane", () => {
   /** When the servers answered and the repository was asked, after it was started again at 91 s, before 190 s. */
-  const asked = async (silentFor: number) => {
-    const heard: number[] = []
+  const pollsDuring = async (silentFor: number) => {
+    const reported: number[] = []
     const polled: number[] = []
     const restarts: readonly ScenarioEvent[] = [
       { at: 90_000, kind: "crash", replica: 0, forMs: 1_000 },
       { at: 90_500, kind: "partition", replica: 0, from: "agent", forMs: silentFor },
     ]
-    const _told = await tell(world("good", restarts), [], ({ server, source, timeline }) => {
+    const _result = await runScenario(world("good", restarts), [], ({ server, source, timeline }) => {
       const noted = (times: number[]) => {
         if (timeline.now > 91_000 && timeline.now < 190_000) times.push(timeline.now)
       }
       const observe = server.observe.bind(server)
       server.observe = (apps) => {
-        noted(heard)
+        noted(reported)
         return observe(apps)
       }
       const head = source.head.bind(source)
@@ -227,34 +233,34 @@ describe("a restarted control plane", () => {
         return head(app)
       }
     })
-    return { heard: heard[0], polled: polled[0] ?? Number.NaN }
+    return { onEvents: reported[0], polled: polled[0] ?? Number.NaN }
   }
 
   it("assigns no rollout number until its servers have reported the numbers that they know", async () => {
-    const { heard, polled } = await asked(15_000)
-    expect(heard).toBeGreaterThan(105_000)
-    expect(polled).toBeGreaterThan(heard ?? Number.NaN)
+    const { onEvents, polled } = await pollsDuring(15_000)
+    expect(onEvents).toBeGreaterThan(105_000)
+    expect(polled).toBeGreaterThan(onEvents ?? Number.NaN)
   })
 
   it("waits 30 seconds for unresponsive servers", async () => {
-    const { heard, polled } = await asked(110_000)
-    expect(heard).toBe(undefined)
+    const { onEvents, polled } = await pollsDuring(110_000)
+    expect(onEvents).toBe(undefined)
     expect(polled).toBeGreaterThan(121_000)
     expect(polled).toBeLessThan(135_000)
   })
 })
 
 it("a webhook that arrives during a poll triggers another poll immediately", async () => {
-  const asked: number[] = []
-  const _told = await tell(world("good"), [], ({ source, planes, timeline }) => {
+  const pollsDuring: number[] = []
+  const _result = await runScenario(world("good"), [], ({ source, planes, timeline }) => {
     const head = source.head.bind(source)
     source.head = (app) => {
-      asked.push(timeline.now)
-      if (asked.length === 3) planes[0]?.engine?.hint("papi")
+      pollsDuring.push(timeline.now)
+      if (pollsDuring.length === 3) planes[0]?.engine?.hint("papi")
       return head(app)
     }
   })
-  const [, , hinted = 0, next = Number.NaN, later = Number.NaN] = asked
+  const [, , hinted = 0, next = Number.NaN, later = Number.NaN] = pollsDuring
   expect(next - hinted).toBeLessThan(500)
   expect(later - next).toBeGreaterThan(500)
 })
@@ -272,7 +278,7 @@ describe("an application that is removed", () => {
     submit(cluster, "papi", { type: "remove-app", reason: "nobody uses it" }, "Mira", "remove-1")
 
   it("leaves nothing behind despite a control plane crash, and serves again once it is added again", async () => {
-    const told = await tell(world("good", [], 2), [], (cluster) => {
+    const result = await runScenario(world("good", [], 2), [], (cluster) => {
       at(cluster, 48_000, () => removal(cluster))
       at(cluster, 49_000, () => cluster.planes[0]?.crash("kill -9"))
       at(cluster, 69_000, () => cluster.planes[0]?.start())
@@ -283,12 +289,12 @@ describe("an application that is removed", () => {
         if (routes?.length !== 0) cluster.check.violated("L2", `${routes?.length} routes are left`)
       })
     })
-    expect(told.happened("app-added")).toBe(2)
-    expect(runs(told.cluster).length).toBeGreaterThan(0)
+    expect(result.happened("app-added")).toBe(2)
+    expect(runs(result.cluster).length).toBeGreaterThan(0)
   })
 
   it("cannot be added again until its last instance has stopped, and drains requests first", async () => {
-    const told = await tell(world("good"), [], (cluster) => {
+    const result = await runScenario(world("good"), [], (cluster) => {
       at(cluster, 48_000, () => {
         removal(cluster)
         submit(
@@ -300,7 +306,7 @@ describe("an application that is removed", () => {
         )
       })
     })
-    const types = told.cluster.store.streams.get("papi")?.map(({ event }) => event.type) ?? []
+    const types = result.cluster.store.streams.get("papi")?.map(({ event }) => event.type) ?? []
     expect(types.indexOf("app-cleared")).toBeGreaterThan(types.indexOf("app-removed"))
     expect(types.lastIndexOf("app-added")).toBeGreaterThan(types.indexOf("app-cleared"))
   })

@@ -31,7 +31,7 @@ export type Result = {
 }
 
 /** Runs a world to its end, with additional events. Throws when it breaks a promise. */
-export async function tell(
+export async function runScenario(
   scenario: Scenario,
   faults: readonly Fired[] = [],
   also: (cluster: Cluster) => void = () => {},

@@ -13,17 +13,17 @@ export type Fired = {
 export interface Faults {
   readonly fired: readonly Fired[]
   /** The number of calls so far. */
-  readonly asked: number
+  readonly draws: number
   /** `count`: the number of the call at its site, from 1. */
   next(site: string, count: number, now: number): Fired | undefined
 }
 
 abstract class Counted implements Faults {
   readonly fired: Fired[] = []
-  asked = 0
+  draws = 0
 
   next(site: string, count: number, now: number): Fired | undefined {
-    this.asked++
+    this.draws++
     const fault = this.choose(site, count, now)
     if (fault) this.fired.push(fault)
     return fault
@@ -86,7 +86,7 @@ export class NthFault extends Counted {
   }
 
   protected choose(site: string, count: number): Fired | undefined {
-    return this.asked === this.#nth ? fired(site, count, this.#kind, 0.65) : undefined
+    return this.draws === this.#nth ? fired(site, count, this.#kind, 0.65) : undefined
   }
 }
 
@@ -117,13 +117,13 @@ export class FaultsDuring extends Counted {
  * A delay lasts up to 15 s, a copy comes up to 20 s later, a restart takes up to 8 s; `longest` limits all.
  */
 function fired(site: string, count: number, kind: CallFault, long: number, longest = 20_000): Fired {
-  const most = {
+  const max = {
     delay: 15_000,
     "slow-ack": 15_000,
     duplicate: 20_000,
     "crash-before": 8_000,
     "crash-after": 8_000,
   }
-  const limit = Math.min(longest, kind in most ? most[kind as keyof typeof most] : 0)
+  const limit = Math.min(longest, kind in max ? max[kind as keyof typeof max] : 0)
   return { site, count, kind, forMs: Math.floor(500 + long * Math.max(0, limit - 500)) }
 }

@@ -5,7 +5,7 @@ import {
   callFaults,
   type MetricsLie,
   type Nature,
-  type OperatorOrder,
+  type OperatorCommand,
   type ReleasePlan,
   type Scenario,
   type ScenarioEvent,
@@ -45,7 +45,7 @@ const kinds: readonly ScenarioEvent["kind"][] = [
   "kill-switch",
   "operator",
 ]
-const orders: readonly OperatorOrder[] = [
+const commands: readonly OperatorCommand[] = [
   "halt",
   "halt",
   "rollback",
@@ -292,6 +292,6 @@ function happeningOf(chance: Chance, kind: ScenarioEvent["kind"], site: string, 
     case "traffic":
       return { at, kind, factor: chance.pick(`${site} factor`, [0.01, 0.1, 3]), forMs }
     case "operator":
-      return { at, kind, order: chance.pick(`${site} order`, orders), pick }
+      return { at, kind, order: chance.pick(`${site} order`, commands), pick }
   }
 }

@@ -39,7 +39,7 @@ const stale: string[] = []
 const runMutant = (mutant: Mutant): Promise<Found> =>
   new Promise((resolve) => {
     const file = new URL("mutants/run-mutant.ts", import.meta.url).pathname
-    const most = mutant.equivalent === undefined ? options.worlds : "15"
+    const max = mutant.equivalent === undefined ? options.worlds : "15"
     const curious = options.learn ? "4" : "0"
     const began = performance.now()
     const done = (hunted: MutantResult): void =>
@@ -48,7 +48,7 @@ const runMutant = (mutant: Mutant): Promise<Found> =>
     const node = [process.execPath, "--disable-warning=ExperimentalWarning"]
     execFile(
       "/bin/sh",
-      ["-c", limited, "sh", ...node, file, mutant.name, most, curious, seedsOf(mutant)],
+      ["-c", limited, "sh", ...node, file, mutant.name, max, curious, seedsOf(mutant)],
       (error, stdout, stderr) => {
         const last = stdout.trim().split("\n").at(-1) ?? ""
         if (last.startsWith("{")) return done(JSON.parse(last) as MutantResult)

@@ -85,7 +85,7 @@ export class NetworkCall<T> {
     if (fault?.kind === "duplicate") timeline.in(takes + fault.forMs, () => this.#arrive(false))
   }
 
-  #arrive(answers: boolean): EventEffect {
+  #arrive(isResponse: boolean): EventEffect {
     const { cut, timeline } = this.#network
     const link = this.#link
     const fault = this.#fault
@@ -99,7 +99,7 @@ export class NetworkCall<T> {
       settle = () => this.#reject(error)
     }
     if (fault?.kind === "crash-after") return this.#network.diesOf(fault, this.#call)
-    if (!answers || fault?.kind === "lost-ack") return "unheard"
+    if (!isResponse || fault?.kind === "lost-ack") return "unheard"
     const back = link.back.between(1, 15) + (fault?.kind === "slow-ack" ? fault.forMs : 0)
     timeline.in(back, () => !cut.has(link.cut) && this.#close(settle))
     return "unheard"

@@ -4,14 +4,14 @@ import type { Application } from "../src/core/state/application.ts"
 import type { Command } from "../src/core/state/input.ts"
 import { type Rollout, terminal } from "../src/core/state/rollout.ts"
 import type { Cluster } from "./cluster.ts"
-import type { OperatorOrder } from "./scenario.ts"
+import type { OperatorCommand } from "./scenario.ts"
 import { author } from "./source.ts"
 
 /** The time after which a person repeats an order with the same id at another control plane. */
 const patience = 10_000
 const tries = 4
 /** These can make their sender an author of a release, who may then not approve it. */
-const configuring: readonly OperatorOrder[] = [
+const configuring: readonly OperatorCommand[] = [
   "configure",
   "deploy",
   "hotfix",
@@ -31,15 +31,15 @@ export function submit(
   door: number | undefined = undefined,
   attempt = 0,
 ): void {
-  cluster.asking.add(id)
+  cluster.pendingCommands.add(id)
   cluster.check.intents.submitted(id, command)
   const doors = cluster.planes.filter(({ up }) => up)
   const plane = doors[(door ?? attempt) % Math.max(1, doors.length)]
-  let answered = false
+  let isAcknowledged = false
   const again = (): void => {
-    if (attempt + 1 >= tries) cluster.asking.delete(id)
-    if (answered || attempt + 1 >= tries) return
-    answered = true
+    if (attempt + 1 >= tries) cluster.pendingCommands.delete(id)
+    if (isAcknowledged || attempt + 1 >= tries) return
+    isAcknowledged = true
     submit(cluster, app, command, by, id, door, attempt + 1)
   }
   const retry = (): boolean => {
@@ -52,40 +52,40 @@ export function submit(
       (result) => {
         if (result.kind === "not-leader") cluster.timeline.in(1_000, retry)
         else {
-          answered = true
-          cluster.asking.delete(id)
-          cluster.check.answered(app, id, command, result)
+          isAcknowledged = true
+          cluster.pendingCommands.delete(id)
+          cluster.check.responded(app, id, command, result)
         }
       },
       () => cluster.timeline.in(1_000, retry),
     )
     return true
   })
-  cluster.timeline.in(patience, () => (answered ? false : retry()))
+  cluster.timeline.in(patience, () => (isAcknowledged ? false : retry()))
 }
 
 /** Submits a person's order at an unfavourable moment. */
-export function operate(cluster: Cluster, order: OperatorOrder, pick: number): void {
+export function operate(cluster: Cluster, request: OperatorCommand, pick: number): void {
   const apps = cluster.scenario.apps
   const app = apps[pick % apps.length]?.name ?? ""
   const state = cluster.check.log.state(app)
-  const command = state && commandFor(order, state, pick)
+  const command = state && commandFor(request, state, pick)
   if (!command) return
-  const by = order === "approve-as-author" ? author : configuring.includes(order) ? "operator-2" : "Mira"
-  submit(cluster, app, command, by, `op-${cluster.timeline.now}-${order}-${pick}`)
+  const by = request === "approve-as-author" ? author : configuring.includes(request) ? "operator-2" : "Mira"
+  submit(cluster, app, command, by, `op-${cluster.timeline.now}-${request}-${pick}`)
 }
 
-function commandFor(order: OperatorOrder, state: Application, pick: number): Command | undefined {
+function commandFor(command: OperatorCommand, state: Application, pick: number): Command | undefined {
   const rollouts = Object.values(state.rollouts)
   const running = rollouts.filter(({ phase }) => !terminal(phase))
   const some = (of: readonly Rollout[]): number | undefined => of[pick % Math.max(1, of.length)]?.number
   const rollout = some(running) ?? some(rollouts)
   const reason = "because I say so"
   if (rollout === undefined) return undefined
-  switch (order) {
+  switch (command) {
     case "halt":
     case "rollback":
-      return { type: order, rollout, reason }
+      return { type: command, rollout, reason }
     case "retry":
       return { type: "retry", rollout: rollouts.at(-1)?.number ?? rollout, reason }
     case "bisect": {
@@ -112,7 +112,7 @@ function commandFor(order: OperatorOrder, state: Application, pick: number): Com
         type: "deploy",
         commit: state.commits[pick % Math.max(1, state.commits.length)]?.id,
         reason,
-        hotfix: order === "hotfix",
+        hotfix: command === "hotfix",
       }
     case "rollback-app":
       return { type: "rollback-app", reason }
@@ -158,17 +158,17 @@ function commandFor(order: OperatorOrder, state: Application, pick: number): Com
 /** The people on duty approve waiting rollouts and, once all faults are over, end pauses, locks and holds. */
 export function scheduleOperators(cluster: Cluster): void {
   let round = 0
-  const look = (): boolean => {
+  const check = (): boolean => {
     round++
     for (const { name } of cluster.scenario.apps) {
       const state = cluster.check.log.state(name)
       if (state) attend(cluster, state, round)
       else if (isCalm(cluster)) addAgain(cluster, name, round)
     }
-    cluster.timeline.in(3_000, look)
+    cluster.timeline.in(3_000, check)
     return true
   }
-  cluster.timeline.in(3_000, look)
+  cluster.timeline.in(3_000, check)
 }
 
 const isCalm = ({ scenario, timeline }: Cluster): boolean => timeline.now > scenario.calmFrom + 5_000

@@ -43,7 +43,7 @@ export class Chance {
 /** One site and its count of draws. */
 export class RandomSite {
   readonly #name: number
-  #asked = 0
+  #draws = 0
 
   constructor(seed: number, site: string) {
     this.#name = named(seed, site)
@@ -51,7 +51,7 @@ export class RandomSite {
 
   /** Its next number, 0 ≤ x < 1. */
   draw(): number {
-    return numbered(this.#name, ++this.#asked)
+    return numbered(this.#name, ++this.#draws)
   }
 
   /** A whole number, `from` ≤ n ≤ `to`. */

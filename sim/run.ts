@@ -36,7 +36,7 @@ const longRest = 8_100
 /** Only the holder of an application pushes its unchanged table, every 10 s. */
 const pushedEvery = 9_000
 /** The time after which a lost call has timed out and the engine has taken its next turn. */
-const answerLost = 9_000
+const responseLost = 9_000
 /** The time after the last fault within which people end their pauses and locks. */
 const cleanUp = 8_100
 /** The longest transit time of an order without a fault. */
@@ -86,7 +86,7 @@ export async function run(
     fired: faults.fired,
     happened: scenario.happenings.length,
     events: timeline.events,
-    calls: faults.asked,
+    calls: faults.draws,
     violations: check.violations,
     hash: cluster.digest.hex(),
     lines: cluster.lines,
@@ -111,9 +111,9 @@ async function beAtRest(
   const table = (): string => JSON.stringify(Object.values(cluster.server.tables).map(({ routes }) => routes))
   // A control plane that waits for a lost answer knows all facts, but has not acted on them yet.
   const waits = (): boolean =>
-    timeline.now < cluster.callTroubleAt + answerLost ||
+    timeline.now < cluster.callFaultAt + responseLost ||
     timeline.now < check.mutatedAt + onItsWay ||
-    cluster.asking.size > 0 ||
+    cluster.pendingCommands.size > 0 ||
     (timeline.now < scenario.calmFrom + cleanUp && scenario.apps.some(({ name }) => isStopped(cluster, name)))
   let tables: string
   do {

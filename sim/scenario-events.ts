@@ -7,8 +7,8 @@ import type { ScenarioEvent } from "./scenario.ts"
 export function scheduleEvents(cluster: Cluster): void {
   for (const happening of cluster.scenario.happenings) {
     cluster.timeline.at(happening.at, () => {
-      if (happening.kind !== "operator") cluster.trouble()
-      cluster.tell("world", happening.kind)
+      if (happening.kind !== "operator") cluster.markFault()
+      cluster.log("world", happening.kind)
       applyEvent(cluster, happening)
       return true
     })
@@ -19,7 +19,7 @@ function applyEvent(cluster: Cluster, happening: ScenarioEvent): void {
   const { server, source, store, timeline } = cluster
   const after = (forMs: number, undo: () => void): void =>
     timeline.in(forMs, () => {
-      cluster.trouble()
+      cluster.markFault()
       undo()
       return true
     })
@@ -71,10 +71,10 @@ function applyEvent(cluster: Cluster, happening: ScenarioEvent): void {
     }
     case "sick-world":
       server.traffic.advance(timeline.now)
-      server.traffic.sick = true
+      server.traffic.isUnhealthy = true
       return after(happening.forMs, () => {
         server.traffic.advance(timeline.now)
-        server.traffic.sick = false
+        server.traffic.isUnhealthy = false
       })
     case "router-restart":
       return server.traffic.restart(timeline.now)
@@ -97,10 +97,10 @@ function applyEvent(cluster: Cluster, happening: ScenarioEvent): void {
     case "store":
       store.problem =
         happening.lie === "full" ? "disk I/O error: the disk is full" : "attempt to write a readonly database"
-      if (happening.lie === "full") cluster.noRoom = "the disk of the store is full"
+      if (happening.lie === "full") cluster.diskProblem = "the disk of the store is full"
       return after(happening.forMs, () => {
         store.problem = undefined
-        cluster.noRoom = undefined
+        cluster.diskProblem = undefined
       })
     case "traffic":
       server.traffic.advance(timeline.now)

@@ -126,14 +126,14 @@ export type ScenarioEvent = { readonly at: number } & (
   | { readonly kind: "store"; readonly lie: "read-only" | "full"; readonly forMs: number }
   | { readonly kind: "traffic"; readonly factor: number; readonly forMs: number }
   | { readonly kind: "kill-switch"; readonly forMs: number }
-  | { readonly kind: "operator"; readonly order: OperatorOrder; readonly pick: number }
+  | { readonly kind: "operator"; readonly order: OperatorCommand; readonly pick: number }
 )
 
 export type Target = "store" | "agent" | "source" | "notifier"
 
 export type MetricsLie = "blind" | "frozen" | "reset" | "zero" | "nan"
 
-export type OperatorOrder =
+export type OperatorCommand =
   | "halt"
   | "rollback"
   | "lock"

@@ -42,7 +42,7 @@ export class Server {
   #shown:
     | { readonly tables: Server["tables"]; readonly released: number; readonly state: Observed["router"] }
     | undefined
-  #looks = 0
+  #observations = 0
   readonly traffic: Traffic
   /** Absent unless pools run as managed groups. */
   platform: Platform | undefined
@@ -87,7 +87,7 @@ export class Server {
 
   /** The applications that changed since a mark. Like a real agent, it compares with the last question. */
   news(since: string | undefined): AgentChanges {
-    this.#looks++
+    this.#observations++
     this.platform?.converge()
     const now = this.#now()
     const seen = new Map<string, (number | string)[]>()
@@ -113,9 +113,10 @@ export class Server {
     for (const app of [...this.#lastSeen.keys()]) if (!seen.has(app)) seen.set(app, [])
     for (const [app, essential] of seen) {
       const last = this.#lastSeen.get(app)
-      if (!same(last?.essential, essential)) this.#lastSeen.set(app, { essential, changedIn: this.#looks })
+      if (!same(last?.essential, essential))
+        this.#lastSeen.set(app, { essential, changedIn: this.#observations })
     }
-    const mark = `${this.#looks}`
+    const mark = `${this.#observations}`
     if (since === undefined) return { mark, changed: "all" }
     const changed: string[] = []
     for (const [app, { changedIn }] of this.#lastSeen) if (changedIn > Number(since)) changed.push(app)
@@ -127,10 +128,10 @@ export class Server {
     if (known !== undefined) return known
     const { epoch, routes } = table
     const pools = routes.flatMap((route) => route.pools.map((pool) => ({ route: route.route, ...pool })))
-    const told = pools.map(({ route, pool, weight, instances }) =>
+    const reported = pools.map(({ route, pool, weight, instances }) =>
       [route, pool, weight, instances.map(({ id }) => id)].join(" "),
     )
-    const made = [epoch, ...told].join(" ")
+    const made = [epoch, ...reported].join(" ")
     this.#essentials.set(table, made)
     return made
   }

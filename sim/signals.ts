@@ -45,12 +45,12 @@ class VirtualSignal {
     if (this.#aborted) return
     if (this.#listeners.length === 0 && this.#sources.length > 0) {
       this.#follow ??= () => void this.abort(this.#abortedSource()?.reason)
-      for (const source of this.#sources) source.#hear(this.#follow)
+      for (const source of this.#sources) source.#subscribe(this.#follow)
     }
-    this.#hear(listener)
+    this.#subscribe(listener)
   }
 
-  #hear(listener: Listener): void {
+  #subscribe(listener: Listener): void {
     if (!this.#listeners.includes(listener)) this.#listeners.push(listener)
   }
 
@@ -74,9 +74,9 @@ class VirtualSignal {
     this.#aborted = true
     this.#reason = reason
     if (this.#listeners.length === 0) return false
-    const heard = this.#listeners
+    const listeners = this.#listeners
     this.#listeners = []
-    for (const listener of heard) listener()
+    for (const listener of listeners) listener()
     return true
   }
 

@@ -198,9 +198,10 @@ export class StoreModel {
     return this.#bundles.get(hash)
   }
 
-  leave(order: QueuedCommand): void {
+  leave(command: QueuedCommand): void {
     this.#writable()
-    if (!this.#commandRules.has(order.id)) this.#commandRules.set(order.id, { order, answer: undefined })
+    if (!this.#commandRules.has(command.id))
+      this.#commandRules.set(command.id, { order: command, answer: undefined })
   }
 
   waiting(limit: number): readonly QueuedCommand[] {
@@ -208,15 +209,15 @@ export class StoreModel {
     return open.slice(0, limit).map(({ order }) => order)
   }
 
-  answer(id: string, answer: unknown): void {
+  respond(id: string, response: unknown): void {
     const known = this.#commandRules.get(id)
-    if (known) known.answer = answer
+    if (known) known.answer = response
   }
 
   take(id: string): unknown {
-    const answer = this.#commandRules.get(id)?.answer
-    if (answer !== undefined) this.#commandRules.delete(id)
-    return answer
+    const response = this.#commandRules.get(id)?.answer
+    if (response !== undefined) this.#commandRules.delete(id)
+    return response
   }
 
   #writable(): void {

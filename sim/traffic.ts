@@ -12,7 +12,7 @@ export class Traffic {
   /** Requests per millisecond of a region's route. */
   rate = 0.3
   /** Whether a dependency of all instances is broken. */
-  sick = false
+  isUnhealthy = false
   /** The requests that each instance really answered, regardless of its counters. */
   readonly truth = new Map<string, Count>()
   readonly #behind: Behind
@@ -62,7 +62,8 @@ export class Traffic {
         const share = (sent * pool.weight) / 100 / takers.length
         const nature = this.#behind(id)?.nature
         const first = this.#firstUsers.get(`${route.route}|${pool.pool}`) ?? now
-        const fails = alive.length === 0 ? 1 : this.sick ? 0.33 : failing(nature, pool.weight, now - first)
+        const fails =
+          alive.length === 0 ? 1 : this.isUnhealthy ? 0.33 : failing(nature, pool.weight, now - first)
         this.#add(this.#counts, `${route.route}|${pool.pool}|${id}`, share, share * fails)
         this.#add(this.truth, id, share, share * fails)
       }

@@ -27,13 +27,13 @@ export class World {
   /** The links that a partition has cut. */
   readonly cut = new Set<string>()
   /** Orders of people that have no answer yet and may be repeated. */
-  readonly asking = new Set<string>()
+  readonly pendingCommands = new Set<string>()
   killSwitch = false
-  noRoom: string | undefined
+  diskProblem: string | undefined
   /** The time of the last fault of any kind; time limits do not hold right after it. */
-  troubleAt = Number.NEGATIVE_INFINITY
+  faultAt = Number.NEGATIVE_INFINITY
   /** The same for faults of calls, and for crashes and pauses of control planes. */
-  callTroubleAt = Number.NEGATIVE_INFINITY
+  callFaultAt = Number.NEGATIVE_INFINITY
 
   constructor(scenario: Scenario, faults: Faults, tracing = false) {
     this.scenario = scenario
@@ -48,7 +48,7 @@ export class World {
   }
 
   /** Something noteworthy that is not a call. */
-  tell(who: string, text: string): void {
+  log(who: string, text: string): void {
     this.digest.add(`${this.timeline.now}${who}${who}${text}`)
     this.note(who, text)
   }
@@ -58,7 +58,7 @@ export class World {
     if (this.tracing) this.lines.push({ at: this.timeline.now, from: who, to: who, text })
   }
 
-  trouble(): void {
-    this.troubleAt = this.timeline.now
+  markFault(): void {
+    this.faultAt = this.timeline.now
   }
 }

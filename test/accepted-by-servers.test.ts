@@ -11,8 +11,8 @@ const mostly = <T>(valid: readonly T[], odd: readonly T[]) =>
   fc.oneof({ weight: 12, arbitrary: fc.constantFrom(...valid) }, fc.constantFrom(...odd))
 const duration = mostly(["1ms", "10ms", "5s", "1h", "24h"], ["0s", "25h", "30d"])
 const times = mostly([1, 100, 101, 1_000], [1_001, 10_000])
-const text = (most: number) =>
-  mostly(["a", "a".repeat(Math.min(most, 301)), "a".repeat(most)], ["a".repeat(most + 1)])
+const text = (max: number) =>
+  mostly(["a", "a".repeat(Math.min(max, 301)), "a".repeat(max)], ["a".repeat(max + 1)])
 const label = "a".repeat(63)
 const some = { requiredKeys: [] }
 const file = fc.record(

@@ -33,7 +33,7 @@ world.push("a", {
 })
 world.settle()
 const file = join(folder, "access.json")
-const { api, changed } = await apiAlone(world, { people: userDirectoryIn(file, token) })
+const { api, changed } = await apiAlone(world, { users: userDirectoryIn(file, token) })
 const url = await api.listen({ host: "127.0.0.1", port: 0 })
 afterAll(async () => {
   await api.close()
@@ -109,17 +109,17 @@ function outcome(code: string | undefined): string {
 
 type Headers = Readonly<Record<string, string>>
 
-async function ask(method: string, path: string, headers: Headers, body = "{}") {
+async function call(method: string, path: string, headers: Headers, body = "{}") {
   changed.length = 0
-  const answer = await fetch(`${url}${path}`, {
+  const response = await fetch(`${url}${path}`, {
     method: method.toUpperCase(),
     headers: { accept: "application/json", "content-type": "application/json", ...headers },
     redirect: "manual",
     body,
   })
-  const text = await answer.text()
-  const isJson = answer.headers.get("content-type")?.includes("json")
-  return { status: answer.status, code: isJson ? (JSON.parse(text).code as string | undefined) : undefined }
+  const text = await response.text()
+  const isJson = response.headers.get("content-type")?.includes("json")
+  return { status: response.status, code: isJson ? (JSON.parse(text).code as string | undefined) : undefined }
 }
 
 const addressOf = (path: string): string =>
@@ -147,11 +147,11 @@ describe("the table of docs/reference/access.md", () => {
       const { method, path } = definition
       const body = bodyOf(name, definition)
       const tried = async (headers: Headers) =>
-        outcome((await ask(method, addressOf(path), headers, body)).code)
+        outcome((await call(method, addressOf(path), headers, body)).code)
       for (const [at, { role, shown }] of roles.entries()) {
         const headers: Headers = shown === undefined ? {} : { authorization: `Bearer ${shown}` }
         expect([name, role, await tried(headers)]).toEqual([name, role, documented(method, path)[at]])
-        if (shown === token && definition.order) expect(changed).toHaveLength(1)
+        if (shown === token && definition.toCommand) expect(changed).toHaveLength(1)
       }
       for (const authorization of ["Bearer", "Bearer nothing", `Basic ${token}`, token, `Bearer ${token}x`])
         expect([name, authorization, await tried({ authorization })]).toEqual([
@@ -165,8 +165,8 @@ describe("the table of docs/reference/access.md", () => {
   it("lets everybody read", async () => {
     for (const { method, path, type = "" } of Object.values<Operation>(reads)) {
       if (method !== "get" || type === "text/event-stream") continue
-      const answer = await fetch(`${url}${addressOf(path)}`)
-      expect([path, [401, 403].includes(answer.status) ? "refused" : "allowed"]).toEqual([
+      const response = await fetch(`${url}${addressOf(path)}`)
+      expect([path, [401, 403].includes(response.status) ? "refused" : "allowed"]).toEqual([
         path,
         documented(method, path)[0],
       ])
@@ -176,7 +176,7 @@ describe("the table of docs/reference/access.md", () => {
   it("holds on pages, whose forms no other site may send", async () => {
     for (const [name, { method, path, label, body }] of all) {
       const filled = (headers: Headers) =>
-        ask(
+        call(
           "post",
           `/a/papi/do/${name}`,
           { "content-type": "application/x-www-form-urlencoded", ...headers },
@@ -221,10 +221,10 @@ describe("the table of docs/reference/access.md", () => {
 
   it("permits no command through a webhook, regardless of its body", async () => {
     for (const [name, definition] of all) {
-      const { status } = await ask("post", "/webhooks/papi", {}, bodyOf(name, definition))
+      const { status } = await call("post", "/webhooks/papi", {}, bodyOf(name, definition))
       expect([name, status, changed]).toEqual([name, 202, []])
       const below = `/webhooks/papi/..${addressOf(definition.path)}`
-      expect([name, outcome((await ask(definition.method, below, {})).code)]).toEqual([name, "refused"])
+      expect([name, outcome((await call(definition.method, below, {})).code)]).toEqual([name, "refused"])
     }
   })
 
@@ -243,7 +243,7 @@ describe("the table of docs/reference/access.md", () => {
     )
     for (const [name, { method, path }] of all) {
       const status = await new Promise((resolve, reject) => {
-        const asked = request(
+        const outgoing = request(
           {
             port: door.port,
             host: "127.0.0.1",
@@ -254,9 +254,9 @@ describe("the table of docs/reference/access.md", () => {
             ca: authority.certificate,
             servername: controlPlaneName,
           },
-          (answer) => resolve(answer.resume().statusCode),
+          (response) => resolve(response.resume().statusCode),
         )
-        asked.on("error", reject).end()
+        outgoing.on("error", reject).end()
       })
       expect([name, status]).toEqual([name, 403])
     }
@@ -283,12 +283,12 @@ describe("users with a role", () => {
       for (const role of rights)
         for (const place of ["everywhere", "papi", "elsewhere", "past"]) {
           const headers = { authorization: `Bearer ${shown(role, place)}` }
-          const { status } = await ask(method, addressOf(path), headers, bodyOf(name, definition))
+          const { status } = await call(method, addressOf(path), headers, bodyOf(name, definition))
           const enough = rights.indexOf(role) >= rights.indexOf(needed as Role)
           const here = place === "everywhere" || (place === "papi" && path.includes("{app}"))
           const refused = place === "past" ? 401 : enough && here ? undefined : 403
-          const heard = changed.length > 0 || ![401, 403].includes(status)
-          expect([name, role, place, heard ? undefined : status]).toEqual([name, role, place, refused])
+          const isAccepted = changed.length > 0 || ![401, 403].includes(status)
+          expect([name, role, place, isAccepted ? undefined : status]).toEqual([name, role, place, refused])
         }
     }
     rmSync(file)
@@ -339,14 +339,14 @@ it("when sign-in is required, anonymous clients see nothing and users see only t
 it("a gate with notAuthor rejects the author and anonymous approvers from every client, and accepts others", async () => {
   process.env.IMMUNITY_TOKEN = token
   const onApi = (name: string) =>
-    ask(
+    call(
       "post",
       "/v1/apps/papi/rollouts/1/approve",
       { authorization: `Bearer ${token}`, ...(name && { "x-immunity-actor": name }) },
       '{"reason":"a test"}',
     )
   const onPage = (name: string) =>
-    ask(
+    call(
       "post",
       "/a/papi/do/approve",
       { cookie: `immunity=${token}`, "content-type": "application/x-www-form-urlencoded" },

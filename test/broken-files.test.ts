@@ -36,11 +36,11 @@ describe("a broken immunity.yaml", () => {
     )
   })
 
-  it.each(Object.entries(expected))("%s: line, column, code and a fix", (name, [place, code, says]) => {
+  it.each(Object.entries(expected))("%s: line, column, code and a fix", (name, [place, code, message]) => {
     const file = fileOf(name)
     const { stdout, code: exit } = validated
     const line = stdout.split("\n").find((row) => row.startsWith(`${file}:${place} error[${code}]`))
-    expect(line ?? stdout).toContain(says)
+    expect(line ?? stdout).toContain(message)
     expect(stdout).not.toContain(`${file} is valid`)
     expect(exit).toBe(3)
   })

@@ -7,7 +7,7 @@ import type { Verdict } from "../src/core/model/verdict.ts"
 import { exportComparison } from "../src/engine/analysis/comparison-export.ts"
 import { runStream } from "../src/tools/judge-stream/run-stream.ts"
 
-type Look = { readonly at: string; readonly verdicts: readonly Verdict[] }
+type Evaluation = { readonly at: string; readonly verdicts: readonly Verdict[] }
 
 /** The judge program's verdicts on an exported comparison. */
 async function judgedAgain(lines: readonly unknown[]): Promise<ReadonlyMap<string, readonly Verdict[]>> {
@@ -24,7 +24,7 @@ async function judgedAgain(lines: readonly unknown[]): Promise<ReadonlyMap<strin
 }
 
 /** The looks behind decisions, with the verdicts of the live judge; deleted evidence is not exported. */
-function looksIn({ store, check }: Cluster, app: string): readonly Look[] {
+function evaluationsIn({ store, check }: Cluster, app: string): readonly Evaluation[] {
   return (store.streams.get(app) ?? []).flatMap(({ event }) => {
     if (event.type !== "evaluated" || !check.log.state(app)?.rollouts[event.rollout]) return []
     const bundle = store.get(event.evaluation.evidence) as { until: number; verdicts: readonly Verdict[] }
@@ -56,7 +56,7 @@ describe("a comparison that is written out", () => {
               await exportComparison(evidence, state, rollout, stage),
             ))
               again.set(at, verdicts)
-        for (const { at, verdicts } of looksIn(cluster, name)) {
+        for (const { at, verdicts } of evaluationsIn(cluster, name)) {
           expect(again.get(at), at).toEqual(JSON.parse(JSON.stringify(verdicts)))
           compared++
         }

@@ -25,7 +25,7 @@ afterEach(async () => {
 })
 
 /** Today's view of the application, limited to fields that format 1 already had. */
-async function told({ journal, audit }: Store): Promise<unknown> {
+async function contentsOf({ journal, audit }: Store): Promise<unknown> {
   await audit(async () => {})
   const events = await journal.read("papi", 0)
   const state = events.reduce(evolve, emptyApplication("papi"))
@@ -62,7 +62,7 @@ it("a data folder of store format 1 opens whole", async () => {
   const path = join(folder, "immunity.db")
   writeFileSync(path, gunzipSync(kept("immunity.db.gz")))
   store = await openStore({ path, clock })
-  expect(await told(store)).toEqual(then)
+  expect(await contentsOf(store)).toEqual(then)
   expect((await store.evidence.intervals("papi", 10, "shifting")).length).toBeGreaterThan(5)
 })
 
@@ -77,5 +77,5 @@ it("a backup of store format 1 is restored whole", async () => {
     ),
   ).toBe(188)
   // The expected view was saved one event before the folder was copied.
-  expect(await told(store)).toEqual({ ...then, version: then.version - 1 })
+  expect(await contentsOf(store)).toEqual({ ...then, version: then.version - 1 })
 })

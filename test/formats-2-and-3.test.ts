@@ -54,12 +54,12 @@ it.each([
     const hashes = events.flatMap(({ event }) =>
       event.type === "evaluated" && event.rollout === rollout.number ? event.evaluation.evidence : [],
     )
-    const looks = await Promise.all(
+    const evaluations = await Promise.all(
       hashes.map(async (hash) => ({ hash, evidence: await store.evidence.get(hash) })),
     )
     const stages = [shifting, baking].map((lines) => ({ lines, digests: lines.map(digestOf) }))
-    expect(looks).not.toEqual([])
-    expect(verify({ rollout: "papi", stages, looks }).differences).toEqual([])
+    expect(evaluations).not.toEqual([])
+    expect(verify({ rollout: "papi", stages, looks: evaluations }).differences).toEqual([])
     expect(replay(shifting, "production", rollout.policy)?.then.action === "rollback").toBe(
       rollout.number === 3,
     )

@@ -68,7 +68,7 @@ it("accepts a merge request event although the Git host's token has expired", as
   const world = new CoreWorld()
   const file = vi.fn().mockRejectedValue(new Error("HTTP 401"))
   const host = { read: () => ({ kind: "merge-request", into: world.state.source.branch }), file }
-  const { api } = await apiAlone(world, { forgeOf: () => host as unknown as GitHost })
+  const { api } = await apiAlone(world, { gitHostOf: () => host as unknown as GitHost })
   expect((await api.inject({ method: "POST", url: "/webhooks/papi", body: {} })).statusCode).toBe(202)
   expect(file).toHaveBeenCalled()
 })

@@ -7,7 +7,7 @@ it("a page hears of every event that is stored", () => {
   const stored = [...textOf("src/core/state/events.ts").matchAll(/ type: "([a-z-]+)"/g)].map(
     ([, type]) => type,
   )
-  const heard = [...textOf("web/live/live.ts").matchAll(/^ {2}"([a-z-]+)",$/gm)].map(([, type]) => type)
+  const subscribed = [...textOf("web/live/live.ts").matchAll(/^ {2}"([a-z-]+)",$/gm)].map(([, type]) => type)
   expect(stored.length).toBeGreaterThan(50)
-  expect([...new Set(stored)].filter((type) => !heard.includes(type))).toEqual([])
+  expect([...new Set(stored)].filter((type) => !subscribed.includes(type))).toEqual([])
 })

@@ -85,15 +85,15 @@ const dangerous = [
   ...["@channel", "@here", "<!channel>", "<@U1>", "<users/all>", "[here](https://evil.example)", "![](//x)"],
   ...["=1+1", "+1", "null", "true", "é", "李", "\ud800", "\ufffe"],
 ]
-const people = fc
+const users = fc
   .array(fc.oneof({ weight: 3, arbitrary: fc.constantFrom(...dangerous) }, fc.string({ unit: "binary" })), {
     minLength: 1,
     maxLength: 5,
   })
   .map((parts) => parts.join(""))
-const holds = (check: (text: string) => void) => fc.assert(fc.property(people, check), { numRuns: 300 })
+const holds = (check: (text: string) => void) => fc.assert(fc.property(users, check), { numRuns: 300 })
 /** For readers that are programs of their own, which read many texts at once. */
-const texts = fc.sample(people, { seed: 1, numRuns: 60 })
+const texts = fc.sample(users, { seed: 1, numRuns: 60 })
 
 const folder = sharedFolder()
 const file = (name: string, text: string): string => {
@@ -112,8 +112,8 @@ const missing = (program: string): boolean => {
 }
 
 const { world, rollout } = atProd3()
-world.give({ type: "lock", region: undefined, reason: "a reason" }, "Mira")
-world.look([{ ...verdict("unsure", true), because: "a finding" }])
+world.dispatch({ type: "lock", region: undefined, reason: "a reason" }, "Mira")
+world.evaluate([{ ...verdict("unsure", true), because: "a finding" }])
 const marks = ["change b2", "Ana", "ana@example.com", "Mira", "a reason", "a finding", "server.js"]
 
 /** The views of an application in which this text stands wherever people or repositories bring one. */
@@ -204,9 +204,9 @@ function pagesWith(text: string): Readonly<Record<string, string>> {
 function printed(print: () => void): string {
   const write = vi.spyOn(process.stdout, "write").mockReturnValue(true)
   print()
-  const said = write.mock.calls.map(([text]) => text).join("")
+  const output = write.mock.calls.map(([text]) => text).join("")
   write.mockRestore()
-  return said
+  return output
 }
 const forTerminals = /^[^\p{Cc}\u202a-\u202e\u2066-\u2069]*$/u
 
@@ -259,12 +259,12 @@ describe("user-supplied text stays text", () => {
   it("in a terminal, which it can neither steer nor hide lines from", () => {
     holds((text) => {
       const { app, rollout, timeline } = viewsWith(text)
-      const said = printed(() => {
+      const output = printed(() => {
         printApp(app)
         printRollout(rollout)
         printTimeline(timeline)
       })
-      expect(said.replaceAll(/[\n\t]/g, "")).toMatch(forTerminals)
+      expect(output.replaceAll(/[\n\t]/g, "")).toMatch(forTerminals)
       const log = stripVTControlCharacters(logText(text)).replaceAll(/[\n\t]/g, "")
       expect(log).toMatch(forTerminals)
     })
@@ -277,13 +277,13 @@ describe("user-supplied text stays text", () => {
     const forged = "12:00:00  Approved  (Mira: fine)"
     for (const lineBreak of ["\n", "\r\n", "\u2028"]) {
       const { app, rollout, timeline } = viewsWith(`later${lineBreak}${forged}`)
-      const said = printed(() => {
+      const output = printed(() => {
         printApp(app)
         printRollout(rollout)
         printTimeline(timeline)
       })
-      expect(said).toContain(forged)
-      expect(said).not.toMatch(/^\s*12:00:00/m)
+      expect(output).toContain(forged)
+      expect(output).not.toMatch(/^\s*12:00:00/m)
     }
   })
 
@@ -291,12 +291,12 @@ describe("user-supplied text stays text", () => {
     holds((text) => {
       const notice = { to: "", id: "1", at: 0, app: "papi", type: "locked", text, data: {} }
       const message = slackMessage(notice, "/a/papi") as { text: string }
-      const said = message.text.replace(/\n\/a\/papi$/, "")
-      expect(said).not.toMatch(
+      const output = message.text.replace(/\n\/a\/papi$/, "")
+      expect(output).not.toMatch(
         /[<>]|(?<![\w.+-])@\w|\]\(|[\ud800-\udfff](?![\udc00-\udfff])(?<![\ud800-\udbff][\udc00-\udfff])/,
       )
       expect(
-        said
+        output
           .replaceAll("\u2060", "")
           .replaceAll("&lt;", "<")
           .replaceAll("&gt;", ">")
@@ -309,9 +309,9 @@ describe("user-supplied text stays text", () => {
     holds((text) => {
       const notice = { to: "", id: "1", at: 0, app: "papi", type: "locked", text, data: {} }
       const { content } = discordMessage(notice, "/a/papi") as { content: string }
-      const said = content.replace(/\n<\/a\/papi>$/, "")
-      expect(said.replaceAll(/\\[^0-9A-Za-z\s]/g, "")).not.toMatch(/[\\`*_~|<>[\]()#:@]/)
-      expect(said.replaceAll(/\\([^0-9A-Za-z\s])/g, "$1")).toBe(text.toWellFormed())
+      const output = content.replace(/\n<\/a\/papi>$/, "")
+      expect(output.replaceAll(/\\[^0-9A-Za-z\s]/g, "")).not.toMatch(/[\\`*_~|<>[\]()#:@]/)
+      expect(output.replaceAll(/\\([^0-9A-Za-z\s])/g, "$1")).toBe(text.toWellFormed())
     })
   })
 

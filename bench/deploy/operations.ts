@@ -37,7 +37,7 @@ export async function measureOperations(
       try {
         const startUpMs = await direct.start(size).finally(direct.stop)
         const requestedAt = Date.now()
-        await cluster.ask("POST", `/v1/apps/papi/${operation}`, { reason: "benchmark", ...body })
+        await cluster.call("POST", `/v1/apps/papi/${operation}`, { reason: "benchmark", ...body })
         const doneAt = await cluster.until(operation, async () => servedAt(users, first, instances), patience)
         await sleep(3_000)
         const overhead = inSeconds(doneAt - requestedAt - startUpMs)
@@ -84,7 +84,7 @@ const untilOnePool = (cluster: Cluster): Promise<true> =>
   cluster.until(
     "the previous pool to stop",
     async () =>
-      (await cluster.ask<readonly InstanceView[]>("GET", "/v1/apps/papi/servers")).length === size ||
+      (await cluster.call<readonly InstanceView[]>("GET", "/v1/apps/papi/servers")).length === size ||
       undefined,
     patience,
   )

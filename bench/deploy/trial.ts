@@ -63,7 +63,7 @@ export async function trial(
     const timeline = (await cluster.timeline()).filter((entry) => entry.rollout === 2)
     const replaced = at(timeline, "bake-started") - at(timeline, "rollout-started")
     const decided = Date.now()
-    await cluster.ask("POST", "/v1/apps/papi/rollouts/2/rollback", { reason: "swap back" })
+    await cluster.call("POST", "/v1/apps/papi/rollouts/2/rollback", { reason: "swap back" })
     await cluster.until("the swap back", () => phase(cluster, 2, ["rolled-back"]), patience)
     await new Promise((resolve) => setTimeout(resolve, 1_000))
     await users.leave()
@@ -88,7 +88,7 @@ export async function trial(
  * healthy.
  */
 async function drilled(cluster: Cluster): Promise<number> {
-  await cluster.ask("POST", "/v1/apps/papi/drill", { reason: "how long does it take?" })
+  await cluster.call("POST", "/v1/apps/papi/drill", { reason: "how long does it take?" })
   const gone = async () => {
     const { drill, drills } = await cluster.app()
     return drill === undefined ? drills[0] : undefined

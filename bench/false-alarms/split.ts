@@ -88,7 +88,7 @@ export async function analyzeSplit(
       at: now,
       routes: { "a/p": { ...route.toJSON(), mirror: undefined } },
     })
-    const fact = await run.look(state, spec, counters, signal)
+    const fact = await run.evaluate(state, spec, counters, signal)
     if (typeof fact === "object" && fact.type === "evaluated") verdicts = fact.verdicts
     if (verdicts.some(isAlarm)) break
   }

@@ -123,15 +123,15 @@ async function measure(cluster: RealCluster, dir: string) {
     const named = async (app: string): Promise<void> => {
       if (subject === "first") {
         const body = { url: repository.path, folder: app, app }
-        await until(`${app} to be added`, () => plane.ask("POST", "/v1/apps", body), 10 * slowMinute)
+        await until(`${app} to be added`, () => plane.call("POST", "/v1/apps", body), 10 * slowMinute)
       }
-      const sendCommand = () => plane.ask("POST", `/v1/apps/${app}/images`, { commit, image })
+      const sendCommand = () => plane.call("POST", `/v1/apps/${app}/images`, { commit, image })
       await until(`the commit of ${app}`, sendCommand, 10 * slowMinute)
     }
     const open = [...names]
     while (open.length > 0) await Promise.all(open.splice(0, 10).map(named))
     const left = async () => {
-      const known = await plane.ask<readonly AppView[]>("GET", `/v1/apps?limit=${apps}`)
+      const known = await plane.call<readonly AppView[]>("GET", `/v1/apps?limit=${apps}`)
       return known.filter(
         ({ app, sentence }) =>
           names.includes(app) && !sentence.includes(`${commit.slice(0, 7)} is live in production`),

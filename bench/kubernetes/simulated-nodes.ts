@@ -74,7 +74,7 @@ export class SimulatedNodes {
         terminated: { exitCode: 0, startedAt: now(), finishedAt: now() },
       })
       const body = { gracePeriodSeconds: 0 }
-      await this.#pods.ask({ method: "DELETE", path: `pods/${name}`, body, signal: signal() })
+      await this.#pods.call({ method: "DELETE", path: `pods/${name}`, body, signal: signal() })
     } else if (known === undefined) {
       this.#seen.set(uid, "running")
       await new Promise((go) => setTimeout(go, startsWithin))
@@ -98,7 +98,7 @@ export class SimulatedNodes {
     const body = {
       status: { phase, conditions, podIP: "127.0.0.1", podIPs: [{ ip: "127.0.0.1" }], containerStatuses },
     }
-    return this.#pods.ask({ method: "PATCH", path: `pods/${name}/status`, body, signal: signal() })
+    return this.#pods.call({ method: "PATCH", path: `pods/${name}/status`, body, signal: signal() })
   }
 }
 

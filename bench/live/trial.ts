@@ -104,7 +104,7 @@ export class Trial {
   async #again(): Promise<string> {
     for (const stage of ["shifting", "baking"]) {
       const path = `/v1/apps/${this.app}/rollouts/2/comparison?stage=${stage}`
-      const lines = await this.#cluster.ask<readonly { readonly from?: number }[]>("GET", path)
+      const lines = await this.#cluster.call<readonly { readonly from?: number }[]>("GET", path)
       const began = lines.find(({ from }) => from !== undefined)?.from ?? 0
       const found = (await judged(lines)).find(({ decision }) => decision === "rollback")
       if (found) return `rollback at ${Math.round((found.t - began) / 1_000)} s (${stage})`

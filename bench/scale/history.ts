@@ -36,7 +36,7 @@ export const renamed = (text: string, app: string): string => text.replaceAll(or
 export function template(url: string, commits: readonly string[]): Template {
   const world = new CoreWorld(original)
   world.now = Date.now() - 30 * 86_400_000
-  world.give({ type: "add-app", source: { url, branch: "main" } })
+  world.dispatch({ type: "add-app", source: { url, branch: "main" } })
   for (const commit of commits) {
     world.push(commit, papiPolicy())
     world.allTheWay()

@@ -117,7 +117,7 @@ async function measure(kind: Database["kind"], apps: number, server: PostgresSer
     // The first request computes the list entry of every application, later ones only those that changed.
     const firstPageMs = await once(page)
     const pageMs = await timed(page)
-    const listMs = await timed(() => plane.ask("GET", "/v1/apps?limit=50"))
+    const listMs = await timed(() => plane.call("GET", "/v1/apps?limit=50"))
     const rolled = await roll(plane, agent, repositories, moving, database)
     const found = {
       database: kind,

@@ -37,7 +37,7 @@ export async function roll(
   server.forget()
   const before = cpuOf(plane.pid)
   repositories.commit("second", Object.fromEntries(apps.map((app) => [app, pipeline(app)])))
-  for (const app of apps) await plane.ask("POST", `/webhooks/${app}`, {})
+  for (const app of apps) await plane.call("POST", `/webhooks/${app}`, {})
   const approvedAt = new Map<string, number>()
   await until(
     "all are approved",
@@ -48,7 +48,7 @@ export async function roll(
         const waits = view.regions.find(({ active }) => active?.phase === "queued" && active.asks)?.active
         if (!waits) continue
         approvedAt.set(app, Date.now())
-        await plane.ask("POST", `/v1/apps/${app}/rollouts/${waits.number}/approve`, { reason: "looks fine" })
+        await plane.call("POST", `/v1/apps/${app}/rollouts/${waits.number}/approve`, { reason: "looks fine" })
       }
       return approvedAt.size === apps.length
     },

@@ -54,8 +54,8 @@ export class AppendRules {
       this.#findings.log.add(event, this.#world.timeline.now)
     }
     const state = this.#findings.log.state(stream)
-    for (const { what, orders } of state ? standstills(state, this.#world.timeline.now) : [])
-      if (orders.length === 0) report("I33", `${what}, and no order that would end it is accepted`)
+    for (const { what, commands } of state ? standstills(state, this.#world.timeline.now) : [])
+      if (commands.length === 0) report("I33", `${what}, and no order that would end it is accepted`)
     for (const region of state?.regions ?? []) {
       const open = Object.values(state?.rollouts ?? {}).filter(
         (rollout) => rollout.region === region.name && !terminal(rollout.phase),
@@ -91,7 +91,7 @@ export class AppendRules {
     stored: StoredEvent,
     batch: readonly StoredEvent[],
     /** Whether a person gave the order. */
-    ordered: boolean,
+    isCommanded: boolean,
     report: (rule: string, what: string) => void,
   ): void {
     const { event, stream, by } = stored
@@ -124,7 +124,9 @@ export class AppendRules {
             past.app === stream &&
             past.region === below &&
             // A retry takes the current configuration straight to the region where it failed.
-            (ordered ? commitOf(past.release) === commitOf(event.release) : past.release === event.release) &&
+            (isCommanded
+              ? commitOf(past.release) === commitOf(event.release)
+              : past.release === event.release) &&
             past.everSucceeded &&
             !past.removed,
         )
@@ -147,7 +149,7 @@ export class AppendRules {
           tried &&
           // An operator asked for the bisection, which may try any release that is not quarantined.
           !(event.bisects && !log.quarantined.has(`${stream}/${event.release}`)) &&
-          (!ordered || has("gate-rejected")) &&
+          (!isCommanded || has("gate-rejected")) &&
           !this.#replacesBlocked(stream, event.region, tried)
         )
           report("I10", `${event.region} automatically retried the release of rollout ${tried.number}`)
@@ -277,12 +279,12 @@ export class AppendRules {
       }
       case "evaluated": {
         const { verdicts, decision } = event.evaluation
-        const { callTroubleAt, server, timeline } = this.#world
+        const { callFaultAt, server, timeline } = this.#world
         // Missing intervals are counted only while a control plane is measuring.
-        const since = Math.max(server.lieSince, callTroubleAt, this.#takenOverAt.get(stream) ?? 0)
-        const blind = server.metricsLie === "blind" && timeline.now - since > 9_000
+        const since = Math.max(server.lieSince, callFaultAt, this.#takenOverAt.get(stream) ?? 0)
+        const hasNoData = server.metricsLie === "blind" && timeline.now - since > 9_000
         if (
-          blind &&
+          hasNoData &&
           event.evaluation.stage !== "baking" &&
           verdicts.some(({ kind, metric }) => metric === "error_rate" && kind !== "nodata")
         )
@@ -413,8 +415,8 @@ export class AppendRules {
     const policy = rollout.policy.regions.find(({ name }) => name === rollout.region)
     if (!rollout.schedule[step]?.analysis || !policy?.compare || rollout.from === undefined) return
     if (batch.some(({ event, by }) => event.type === "hold-ended" && by !== "immunity")) return
-    const look = rollout.lastEvaluation
-    if (look?.decision.rule === "failing-baseline") return this.#replacesFailing(rollout, report)
+    const evaluation = rollout.lastEvaluation
+    if (evaluation?.decision.rule === "failing-baseline") return this.#replacesFailing(rollout, report)
     const { phase } = rollout
     if ("window" in phase && phase.window.observed < policy.compare.for)
       report(
@@ -424,12 +426,12 @@ export class AppendRules {
     // An undecided comparison may end in an advance if no metric is worse and little harm is possible.
     const isOver =
       "window" in phase && phase.window.observed >= policy.compare.for * (1 + phase.window.extensions)
-    const isUndecided = look?.decision.rule === "undecided" && isOver
+    const isUndecided = evaluation?.decision.rule === "undecided" && isOver
     const fine =
-      look?.stage === "shifting" &&
-      look.decision.action === "advance" &&
-      look.verdicts.length > 0 &&
-      look.verdicts.every(({ kind }) => kind === "ok" || (isUndecided && kind === "unsure"))
+      evaluation?.stage === "shifting" &&
+      evaluation.decision.action === "advance" &&
+      evaluation.verdicts.length > 0 &&
+      evaluation.verdicts.every(({ kind }) => kind === "ok" || (isUndecided && kind === "unsure"))
     if (!fine) return report("I27", `rollout ${rollout.number} left step ${step + 1} without a pass`)
     if (isUndecided) return
     const served = Object.values(this.#world.server.instances.size > 0 ? this.#served(rollout) : {}).reduce(

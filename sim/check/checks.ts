@@ -47,8 +47,8 @@ export class Checks extends Findings {
 
   /** Called after every event. */
   afterEvent(): void {
-    this.#timed.look()
-    this.#commandRules.look()
+    this.#timed.check()
+    this.#commandRules.check()
   }
 
   appended(plane: string, append: Append, stored: readonly StoredEvent[]): void {
@@ -99,8 +99,8 @@ export class Checks extends Findings {
     this.#commandRules.taken(lease)
   }
 
-  leased(plane: string, lease: Lease, asked: number): void {
-    this.#commandRules.leased(plane, lease, asked)
+  leased(plane: string, lease: Lease, requestedAt: number): void {
+    this.#commandRules.leased(plane, lease, requestedAt)
   }
 
   observed(plane: string, apps: readonly string[], observed: Observed): void {
@@ -135,11 +135,11 @@ export class Checks extends Findings {
     this.#commandRules.arriving(verb, fence, what)
   }
 
-  arrived(verb: string, fence: Fence, what: unknown, answer: unknown): void {
-    this.#commandRules.arrived(verb, fence, what, answer as { readonly kind: string })
+  arrived(verb: string, fence: Fence, what: unknown, response: unknown): void {
+    this.#commandRules.arrived(verb, fence, what, response as { readonly kind: string })
   }
 
-  answered(app: string, id: string, command: Command, result: Result): void {
+  responded(app: string, id: string, command: Command, result: Result): void {
     if (result.kind !== "done") return
     const always = [
       "lock",

@@ -22,7 +22,7 @@ export class CommandRules {
   readonly #world: World
   readonly #findings: Findings
   readonly #known = new Map<string, ObservedStates>()
-  readonly #held = new Map<string, { readonly epoch: number; readonly asked: number }>()
+  readonly #held = new Map<string, { readonly epoch: number; readonly requestedAt: number }>()
   readonly #unknown = new Map<
     string,
     { readonly plane: ControlPlane; readonly fence: Fence; readonly at: number }
@@ -46,8 +46,8 @@ export class CommandRules {
     this.#findings = findings
   }
 
-  leased(plane: string, lease: Lease, asked: number): void {
-    this.#held.set(`${plane} ${lease.key}`, { epoch: lease.epoch, asked })
+  leased(plane: string, lease: Lease, requestedAt: number): void {
+    this.#held.set(`${plane} ${lease.key}`, { epoch: lease.epoch, requestedAt })
   }
 
   /** From now on, only the new holder appends to the stream. */
@@ -57,8 +57,8 @@ export class CommandRules {
   }
 
   /** A lease lasts as long as its owner's presence. */
-  #askedAt(plane: string): number {
-    return this.#held.get(`${plane} ${presenceOf(plane)}`)?.asked ?? Number.NEGATIVE_INFINITY
+  #requestedAt(plane: string): number {
+    return this.#held.get(`${plane} ${presenceOf(plane)}`)?.requestedAt ?? Number.NEGATIVE_INFINITY
   }
 
   observed(plane: string, apps: readonly string[], observed: Observed): void {
@@ -82,14 +82,14 @@ export class CommandRules {
     this.#unknown.set(`${plane.name} ${fence.app}`, { plane, fence, at: this.#world.timeline.now })
   }
 
-  look(): void {
-    const { cut, troubleAt, killSwitch, server, store, timeline } = this.#world
+  check(): void {
+    const { cut, faultAt, killSwitch, server, store, timeline } = this.#world
     for (const [key, { plane, fence, at }] of this.#unknown) {
       const lease = this.#held.get(`${plane.name} app/${fence.app}`)
-      const fresh = lease?.epoch === fence.epoch && plane.mono() - this.#askedAt(plane.name) < ttl * 0.6
+      const fresh = lease?.epoch === fence.epoch && plane.mono() - this.#requestedAt(plane.name) < ttl * 0.6
       const over = cut.size > 0 || !plane.up || killSwitch || !fresh || store.problem !== undefined
       if (over || plane.pausedUntil > timeline.now) this.#unknown.delete(key)
-      else if (server.routerProblem === undefined && timeline.now - Math.max(at, troubleAt) > 7_500) {
+      else if (server.routerProblem === undefined && timeline.now - Math.max(at, faultAt) > 7_500) {
         this.#unknown.delete(key)
         this.#findings.violated(
           "I5",
@@ -105,19 +105,20 @@ export class CommandRules {
     if (verb === "routes") this.#unknown.delete(`${plane.name} ${fence.app}`)
     const held = this.#held.get(`${plane.name} app/${fence.app}`)
     if (held?.epoch !== fence.epoch) report("I20", `with epoch ${fence.epoch}, which it does not hold`)
-    else if (plane.mono() - this.#askedAt(plane.name) > ttl * 0.6 + 1)
+    else if (plane.mono() - this.#requestedAt(plane.name) > ttl * 0.6 + 1)
       report(
         "I20",
-        `${Math.round(plane.mono() - this.#askedAt(plane.name))} ms after it last asked for its presence`,
+        `${Math.round(plane.mono() - this.#requestedAt(plane.name))} ms after it last asked for its presence`,
       )
     const row = this.#world.store.leases.get(`app/${fence.app}`)
     if (row && row.owner !== plane.name && row.owner !== undefined)
       report("I21", `while ${row.owner} holds it`)
     if ((this.#world.server.epochs.get(fence.app) ?? 0) < fence.epoch)
       report("I19", "before the barrier: the server has not seen its epoch")
-    const heard = plane.engine?.version(fence.app) ?? 0
+    const knownVersion = plane.engine?.version(fence.app) ?? 0
     const stored = this.#takenAt.get(`${fence.app} ${fence.epoch}`) ?? 0
-    if (heard < stored) report("I19", `having read ${heard} of the ${stored} events that others stored`)
+    if (knownVersion < stored)
+      report("I19", `having read ${knownVersion} of the ${stored} events that others stored`)
     if (this.#world.killSwitch && this.#world.timeline.now - this.#findings.killedAt > tolerance)
       report("I6", `${this.#world.timeline.now - this.#findings.killedAt} ms after the kill switch was set`)
     this.#intended(verb, fence, what, report)
@@ -324,8 +325,8 @@ export class CommandRules {
       .map(({ spec }) => spec.id)
   }
 
-  arrived(verb: string, fence: Fence, what: unknown, answer: { readonly kind: string }): void {
-    if (answer.kind === "refused" || answer.kind === "busy") return
+  arrived(verb: string, fence: Fence, what: unknown, response: { readonly kind: string }): void {
+    if (response.kind === "refused" || response.kind === "busy") return
     const { server } = this.#world
     const report = (rule: string, text: string): void =>
       this.#findings.violated(rule, `${verb} took effect: ${text}`)
@@ -405,8 +406,8 @@ export class CommandRules {
    * fail.
    */
   #knows(plane: string, id: string): string | undefined {
-    const { callTroubleAt, store, timeline } = this.#world
-    if (store.problem !== undefined || timeline.now - callTroubleAt < 22_000) return undefined
+    const { callFaultAt, store, timeline } = this.#world
+    if (store.problem !== undefined || timeline.now - callFaultAt < 22_000) return undefined
     return this.#known.get(plane)?.stateOf(id, timeline.now - 1_000)
   }
 

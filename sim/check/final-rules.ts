@@ -5,7 +5,7 @@ import { keptUntil } from "../../src/core/instances/kept-pools.ts"
 import { readyCount, wantedCount } from "../../src/core/instances/pool-sizes.ts"
 import {
   observe,
-  observeControlBefore,
+  observeBaselineBefore,
   observeWarmUp,
   startJudge,
   tryAgain,
@@ -149,8 +149,10 @@ function checkNotices({ check, store, notices, policies }: Cluster): void {
     for (const { event, at } of built < 0 ? [] : events.slice(built)) {
       if (event.type !== "locked" && event.type !== "abort-started") continue
       if (event.type === "abort-started" && tried.includes(event.rollout)) continue
-      const told = [...notices].some((id) => id.startsWith(`${stream}-${at}-`) && id.endsWith(event.type))
-      if (!told) check.violated("L4", `${stream}: nobody was told of ${event.type} at ${at}`)
+      const isNotified = [...notices].some(
+        (id) => id.startsWith(`${stream}-${at}-`) && id.endsWith(event.type),
+      )
+      if (!isNotified) check.violated("L4", `${stream}: nobody was told of ${event.type} at ${at}`)
     }
   }
 }
@@ -180,11 +182,11 @@ function checkVerdicts(cluster: Cluster, stream: string): void {
   if (tooLate) return
   const state = check.log.state(stream) ?? emptyApplication(stream)
   for (const rollout of Object.values(state.rollouts)) {
-    const look = rollout.lastEvaluation
+    const evaluation = rollout.lastEvaluation
     const policy = rollout.policy.regions.find(({ name }) => name === rollout.region)
     const compared = check.log.past(stream, rollout.number)?.compared
     const bundle = compared === undefined ? undefined : (store.get(compared) as Bundle | undefined)
-    if (look && store.get(look.evidence) === undefined)
+    if (evaluation && store.get(evaluation.evidence) === undefined)
       check.violated("I29", `${stream}: the evidence of rollout ${rollout.number} is gone`)
     if (bundle?.stage !== "shifting") continue
     let judge = startJudge(rollout.policy.metrics, {
@@ -201,7 +203,7 @@ function checkVerdicts(cluster: Cluster, stream: string): void {
       // A control plane that had lost the application unnoticed may have measured the same time again.
       if (from < watchedUntil) continue
       watchedUntil = to
-      judge = measurements.reduce(observeControlBefore, judge)
+      judge = measurements.reduce(observeBaselineBefore, judge)
     }
     for (const attempt of earlierAttempts(state, rollout)) {
       const intervals = store.intervals(stream, attempt, "shifting")
@@ -212,8 +214,8 @@ function checkVerdicts(cluster: Cluster, stream: string): void {
     for (const interval of store.intervals(stream, rollout.number, "shifting")) {
       if (interval.to > bundle.until) break
       if (interval.from < since) continue
-      const hear = interval.judged ? observe : observeWarmUp
-      for (const measurement of interval.measurements) judge = hear(judge, measurement)
+      const observeInterval = interval.judged ? observe : observeWarmUp
+      for (const measurement of interval.measurements) judge = observeInterval(judge, measurement)
     }
     if (JSON.stringify(verdicts(judge)) !== JSON.stringify(bundle.verdicts))
       check.violated(
@@ -267,8 +269,8 @@ function checkAutomaticRollback({ check, source, scenario, store }: Cluster, pas
   if (!calm || source.natureOf(past.release) !== "errors" || rollout?.from === undefined) return
   if (past.queued.schedule.every(({ analysis }) => !analysis) || !rollout.hadTraffic) return
   // Next to a bad control the release is not worse, and a person decides.
-  const control = check.log.state(past.app)?.rollouts[rollout.from]?.release
-  if (control === undefined || source.natureOf(control) !== "good") return
+  const baseline = check.log.state(past.app)?.rollouts[rollout.from]?.release
+  if (baseline === undefined || source.natureOf(baseline) !== "good") return
   const events = store.streams.get(past.app)?.map(({ event }) => event) ?? []
   const seen = events.some(
     (event) =>

@@ -7,7 +7,7 @@ import type { Findings } from "./findings.ts"
 /** The time within which a rollback takes all users away, unless a fault prevents that. */
 const goneWithin = 6_000
 /** The limit in the simulated policies, and two turns of the engine. */
-const blindFor = 26_000
+const noDataFor = 26_000
 /** The deadline of every simulated region, with a margin for a clock that is a tenth slow. */
 const deadline = 66_000
 
@@ -22,7 +22,7 @@ export class TimedRules {
   readonly #findings: Findings
   #leaving: Leaving[] = []
 
-  #blind: (Leaving & { readonly heldAt: number })[] = []
+  #noDataHolds: (Leaving & { readonly heldAt: number })[] = []
 
   constructor(world: WorldWithPlanes, findings: Findings) {
     this.#world = world
@@ -37,7 +37,12 @@ export class TimedRules {
         (event.type === "held" && event.hold.weight === "zero") ||
         (event.type === "abort-started" && event.to !== undefined)
       if (event.type === "held" && event.hold.why === "no-data" && event.hold.until !== undefined)
-        this.#blind.push({ app: stream, rollout: event.rollout, at: this.#world.timeline.now, heldAt: at })
+        this.#noDataHolds.push({
+          app: stream,
+          rollout: event.rollout,
+          at: this.#world.timeline.now,
+          heldAt: at,
+        })
       if (event.type === "provisioning-started")
         this.#provisioning.push({
           app: stream,
@@ -69,15 +74,15 @@ export class TimedRules {
     }
   }
 
-  look(): void {
+  check(): void {
     const { now } = this.#world.timeline
     while (this.#leaving[0] && this.#leaving[0].at + goneWithin < now) {
       const leaving = this.#leaving.shift()
       if (leaving) this.#mustBeGone(leaving)
     }
-    while (this.#blind[0] && this.#blind[0].at + blindFor < now) {
-      const blind = this.#blind.shift()
-      if (blind) this.#mustNotBeBlind(blind)
+    while (this.#noDataHolds[0] && this.#noDataHolds[0].at + noDataFor < now) {
+      const hold = this.#noDataHolds.shift()
+      if (hold) this.#mustHaveData(hold)
     }
     while (this.#provisioning[0] && this.#provisioning[0].at + deadline + goneWithin < now) {
       const late = this.#provisioning.shift()
@@ -93,7 +98,7 @@ export class TimedRules {
 
   /** Provisioning ends by its deadline at the latest. */
   #mustHaveEnded({ app, rollout, at, heldAt }: Leaving & { readonly heldAt: number }): void {
-    if (this.#world.troubleAt > at + deadline - goneWithin || this.#excused()) return
+    if (this.#world.faultAt > at + deadline - goneWithin || this.#excused()) return
     const known = this.#findings.log.state(app)?.rollouts[rollout]
     // The deadline begins again when the release command ends.
     if (known?.policy.releaseCommand && known.releaseCommand?.passed === undefined) return
@@ -109,20 +114,20 @@ export class TimedRules {
   }
 
   /** A canary without metrics does not serve for longer than the limit. */
-  #mustNotBeBlind({ app, rollout, at, heldAt }: Leaving & { readonly heldAt: number }): void {
-    if (this.#world.troubleAt > at - goneWithin || this.#excused()) return
+  #mustHaveData({ app, rollout, at, heldAt }: Leaving & { readonly heldAt: number }): void {
+    if (this.#world.faultAt > at - goneWithin || this.#excused()) return
     const known = this.#findings.log.state(app)?.rollouts[rollout]
     if (known?.phase.name !== "holding" || known.from === undefined) return
     // Without a comparison the limit is ten minutes, which is longer than a simulated outage.
     if (!regionPolicy(known).compare) return
     const { hold, since } = known.phase
     if (hold.why === "no-data" && hold.weight === "frozen" && since === heldAt)
-      this.#findings.violated("I6", `${app}: rollout ${rollout} served unwatched for ${blindFor} ms`)
+      this.#findings.violated("I6", `${app}: rollout ${rollout} served unwatched for ${noDataFor} ms`)
   }
 
   #mustBeGone({ app, rollout, at }: Leaving): void {
-    const { cut, server, troubleAt } = this.#world
-    if (troubleAt > at - goneWithin || this.#excused()) return
+    const { cut, server, faultAt } = this.#world
+    if (faultAt > at - goneWithin || this.#excused()) return
     // The router cannot be reached.
     if (cut.size > 0 || server.routerProblem !== undefined) return
     const { log } = this.#findings

@@ -51,8 +51,8 @@ class WithHalt implements Faults {
     return this.#inner.fired
   }
 
-  get asked() {
-    return this.#inner.asked
+  get draws() {
+    return this.#inner.draws
   }
 
   next(site: string, count: number, now: number) {

@@ -180,7 +180,7 @@ export const coreMutants: readonly Mutant[] = [
       "if (phase.window.needed >= 0) succeed",
     ],
     "a success is not observed": [
-      "  if (Math.min(observed, asked) < all - 0.01 || !region || !agreed(region)) return\n",
+      "  if (Math.min(observed, targets) < all - 0.01 || !region || !agreed(region)) return\n",
       "",
       { scenario: "the probes fail when a bake ends" },
     ],
@@ -239,8 +239,8 @@ export const coreMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/judge/target-evidence.ts", {
     "a sick world is the release's fault": [
-      '  const worldKeepsIt =\n    control === "none" ||',
-      '  const worldKeepsIt =\n    true || control === "none" ||',
+      '  const baselineMeetsTarget =\n    baseline === "none" ||',
+      '  const baselineMeetsTarget =\n    true || baseline === "none" ||',
       { needs: ['"sick-world"'], scenario: "the world is sick while nobody old can be compared with" },
     ],
   }),

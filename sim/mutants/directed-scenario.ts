@@ -60,8 +60,8 @@ export const stablePool = (cluster: Cluster, region = "prod"): Rollout | undefin
 /** Acts once, `later` milliseconds after the condition holds; checks it each `every` milliseconds. */
 export function when(cluster: Cluster, isSo: () => boolean, act: () => void, later = 0, every = 10): void {
   const { timeline } = cluster
-  const look = (): boolean => {
-    if (!isSo()) timeline.in(every, look)
+  const check = (): boolean => {
+    if (!isSo()) timeline.in(every, check)
     else
       timeline.in(later, () => {
         act()
@@ -69,7 +69,7 @@ export function when(cluster: Cluster, isSo: () => boolean, act: () => void, lat
       })
     return false
   }
-  timeline.in(0, look)
+  timeline.in(0, check)
 }
 
 /** Submits a command for papi, by default as Mira. */

@@ -8,14 +8,14 @@ export const engineMutants: readonly Mutant[] = [
       {
         also: [
           // Which would find it later.
-          ["++this.#looks % ownEvery === 0", "++this.#looks < 0"],
+          ["++this.#polls % ownEvery === 0", "++this.#polls < 0"],
         ],
         needs: ['"replicas":2', '"lost-ack":0', '"kind":"pause"'],
         scenario: "leases are taken with a lost answer",
       },
     ],
     "the lease counts from the answer": [
-      "      this.#requestedAt = asked\n",
+      "      this.#requestedAt = requestedAt\n",
       "      this.#requestedAt = clock.mono()\n",
       { needs: ['"slow-ack":0.3'], scenario: "the answer about a presence is late" },
     ],
@@ -25,7 +25,7 @@ export const engineMutants: readonly Mutant[] = [
       { needs: ['"replicas":2', '"pause"'] },
     ],
     "a new holder does not read what it missed": [
-      "    await this.#hear()\n",
+      "    await this.#refresh()\n",
       "",
       { needs: ['"replicas":2', '"drop":0.3', '"kind":"crash"'], scenario: "who takes over was deaf" },
     ],
@@ -34,8 +34,8 @@ export const engineMutants: readonly Mutant[] = [
       'if (key !== "") this.#taken.set(app, lease ?? { key, epoch: 1 })',
     ],
     "what a late copy of its own question took is never found": [
-      "++this.#looks % ownEvery === 0",
-      "++this.#looks < 0",
+      "++this.#polls % ownEvery === 0",
+      "++this.#polls < 0",
       { scenario: "leases are taken by a late copy of a question" },
     ],
   }),
@@ -46,7 +46,7 @@ export const engineMutants: readonly Mutant[] = [
       {
         also: [
           // Without this edit, the signal would still abort orders in progress.
-          ["effects, world, until)", "effects, world, new AbortController().signal)"],
+          ["effects, cluster, until)", "effects, cluster, new AbortController().signal)"],
         ],
         needs: ['"replicas":2', '"pause"'],
         scenario: "a term ends while its orders are given",
@@ -124,8 +124,8 @@ export const engineMutants: readonly Mutant[] = [
       "[]",
     ],
     "events are applied twice": [
-      "const news = stored.filter(({ version }) => version > this.version)",
-      "const news = stored",
+      "const newEvents = stored.filter(({ version }) => version > this.version)",
+      "const newEvents = stored",
     ],
     "the kill switch does not reach decisions": [
       "isKilled ? killSwitchSet : undefined",
@@ -154,13 +154,13 @@ export const engineMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/engine/command-forwarding.ts", {
     "an order that was passed on is never obeyed": [
-      "const result = await execute(order)",
-      'const result = order.id === "" ? await execute(order) : undefined',
+      "const result = await execute(command)",
+      'const result = command.id === "" ? await execute(command) : undefined',
     ],
   }),
   ...mutantsOf("src/engine/rollback-budget.ts", {
     "there is no budget of rollbacks": [
-      "if (used < most) return undefined",
+      "if (used < maxRollbacks) return undefined",
       "return undefined",
       { needs: ['"suse"'] },
     ],
@@ -181,12 +181,12 @@ export const engineMutants: readonly Mutant[] = [
       { needs: ['"lost-ack":0.3'], scenario: "the answer about a measurement is lost" },
     ],
     "the old pool is measured as the new one": [
-      'const control = side(spec.control, "control")',
-      'const control = side(spec.canary, "control")',
+      'const baseline = side(spec.control, "control")',
+      'const baseline = side(spec.canary, "control")',
       { needs: ['"errors"', '"bursts":[]'] },
     ],
     "a restart begins with no evidence": [
-      "    for (const interval of await parts.evidence.intervals(app, spec.rollout, spec.stage))\n      if (interval.from >= (spec.since ?? interval.from)) watch.#hear(interval)\n",
+      "    for (const interval of await parts.evidence.intervals(app, spec.rollout, spec.stage))\n      if (interval.from >= (spec.since ?? interval.from)) watch.#observe(interval)\n",
       "",
       { needs: ['"kind":"crash"'] },
     ],

@@ -11,7 +11,7 @@ export type MutantResult = {
   readonly worlds: number
 }
 
-const [name = "", most = "100", curious = "0", known = ""] = process.argv.slice(2)
+const [name = "", max = "100", curious = "0", known = ""] = process.argv.slice(2)
 const mutant = mutants.find((listed) => listed.name === name)
 if (!mutant) throw new Error(`there is no mutant "${name}"`)
 loadMutant(mutant)
@@ -26,7 +26,7 @@ const broken: Record<string, string> = {}
 let what = ""
 let worlds = 0
 let where = ""
-const tell = (): void => console.log(JSON.stringify({ broken, what, worlds } satisfies MutantResult))
+const report = (): void => console.log(JSON.stringify({ broken, what, worlds } satisfies MutantResult))
 const caught = (rule: string, text: string): void => {
   broken[rule] ??= where
   what ||= text
@@ -34,7 +34,7 @@ const caught = (rule: string, text: string): void => {
 
 process.on("uncaughtException", (error) => {
   caught("crash", error.message)
-  tell()
+  report()
   process.exit(0)
 })
 
@@ -48,7 +48,7 @@ function* attemptsFor(): Generator<Attempt> {
   const made = mutant?.scenario
   if (made) for (const live of variationsOf(directedScenarios[made])) yield [made, live]
   for (const seed of known.split(",").filter(Boolean)) yield ofSeed(Number(seed))
-  for (let seed = 1, left = Number(most); left > 0 && seed < 100_000; seed++) {
+  for (let seed = 1, left = Number(max); left > 0 && seed < 100_000; seed++) {
     const text = JSON.stringify(generate(seed))
     if (mutant?.needs?.some((need) => !text.includes(need))) continue
     left--
@@ -68,4 +68,4 @@ for (const [place, live] of attemptsFor()) {
   }
   if (Object.keys(broken).length > 0 && enough-- <= 0) break
 }
-tell()
+report()

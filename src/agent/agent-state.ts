@@ -24,12 +24,12 @@ const maxIds = 10_000
 /** The agent's durable state; each change is on disk before it takes effect. */
 export class AgentState {
   readonly #file: string
-  #now: StoredState
+  #state: StoredState
   readonly #writes = new SerialQueue()
 
-  private constructor(file: string, now: StoredState) {
+  private constructor(file: string, state: StoredState) {
     this.#file = file
-    this.#now = now
+    this.#state = state
   }
 
   static async open(dir: string): Promise<AgentState> {
@@ -43,7 +43,7 @@ export class AgentState {
 
   /** Why a command of this epoch must be rejected; undefined when it is allowed. */
   reasonToRefuse(app: string, epoch: number): string | undefined {
-    const seen = this.#now.epochs[app] ?? 0
+    const seen = this.#state.epochs[app] ?? 0
     if (epoch >= seen) return undefined
     return (
       `stale: epoch ${epoch} after ${seen}; another control plane now manages ${app}. If there is no other, ` +
@@ -53,70 +53,70 @@ export class AgentState {
 
   /** A new epoch is persisted before the request is acknowledged. */
   async recordEpoch(app: string, epoch: number): Promise<void> {
-    if (this.#now.epochs[app] === epoch) return
-    this.#now = { ...this.#now, epochs: { ...this.#now.epochs, [app]: epoch } }
+    if (this.#state.epochs[app] === epoch) return
+    this.#state = { ...this.#state, epochs: { ...this.#state.epochs, [app]: epoch } }
     await this.#save()
   }
 
   wasStarted(id: string): boolean {
-    return this.#now.started.includes(id)
+    return this.#state.started.includes(id)
   }
 
   /** Recorded before the start, so that every running instance has a known owner. */
   async recordSpec(app: string, spec: InstanceSpec): Promise<void> {
-    this.#now = { ...this.#now, specs: { ...this.#now.specs, [spec.id]: { app, spec } } }
+    this.#state = { ...this.#state, specs: { ...this.#state.specs, [spec.id]: { app, spec } } }
     await this.#save()
   }
 
   async recordStarted(id: string): Promise<void> {
     if (this.wasStarted(id)) return
-    this.#now = { ...this.#now, started: [...this.#now.started, id].slice(-maxIds) }
+    this.#state = { ...this.#state, started: [...this.#state.started, id].slice(-maxIds) }
     await this.#save()
   }
 
   spec(id: string): { readonly app: string; readonly spec: InstanceSpec } | undefined {
-    return this.#now.specs[id]
+    return this.#state.specs[id]
   }
 
   wasReleased(id: string): boolean {
-    return this.#now.released.includes(id)
+    return this.#state.released.includes(id)
   }
 
   async recordReleased(id: string): Promise<void> {
     if (this.wasReleased(id)) return
-    this.#now = { ...this.#now, released: [...this.#now.released, id].slice(-maxIds) }
+    this.#state = { ...this.#state, released: [...this.#state.released, id].slice(-maxIds) }
     await this.#save()
   }
 
   async recordStopped(id: string): Promise<void> {
-    const { [id]: _, ...specs } = this.#now.specs
-    this.#now = { ...this.#now, specs }
+    const { [id]: _, ...specs } = this.#state.specs
+    this.#state = { ...this.#state, specs }
     await this.#save()
     // Recorded here too, since a crash may have prevented it after the start.
     await this.recordStarted(id)
   }
 
   get secretKeys(): StoredState["secretKeys"] {
-    return this.#now.secretKeys
+    return this.#state.secretKeys
   }
 
   async recordSecretKeys(id: string, keys: readonly string[] | undefined): Promise<void> {
-    const { [id]: _, ...others } = this.#now.secretKeys
-    this.#now = { ...this.#now, secretKeys: keys ? { ...others, [id]: keys } : others }
+    const { [id]: _, ...others } = this.#state.secretKeys
+    this.#state = { ...this.#state, secretKeys: keys ? { ...others, [id]: keys } : others }
     await this.#save()
   }
 
   /** Whether a recorded instance runs from this artifact or is compared with it. */
   isUsed(digest: Digest): boolean {
-    return Object.values(this.#now.specs).some(({ spec }) => spec.digest === digest)
+    return Object.values(this.#state.specs).some(({ spec }) => spec.digest === digest)
   }
 
   owners(digest: Digest): readonly AppName[] {
-    return this.#now.owners[digest] ?? []
+    return this.#state.owners[digest] ?? []
   }
 
   ownedBy(app: AppName): readonly Digest[] {
-    const all = Object.keys(this.#now.owners) as readonly Digest[]
+    const all = Object.keys(this.#state.owners) as readonly Digest[]
     return all.filter((digest) => this.owners(digest).includes(app))
   }
 
@@ -124,18 +124,18 @@ export class AgentState {
     const added = digests.filter((digest) => !this.owners(digest).includes(app))
     if (added.length === 0) return
     const more = Object.fromEntries(added.map((digest) => [digest, [...this.owners(digest), app]]))
-    this.#now = { ...this.#now, owners: { ...this.#now.owners, ...more } }
+    this.#state = { ...this.#state, owners: { ...this.#state.owners, ...more } }
     await this.#save()
   }
 
   async removeOwner(app: AppName, digest: Digest): Promise<void> {
-    const { [digest]: known = [], ...others } = this.#now.owners
+    const { [digest]: known = [], ...others } = this.#state.owners
     const left = known.filter((owner) => owner !== app)
-    this.#now = { ...this.#now, owners: left.length > 0 ? { ...others, [digest]: left } : others }
+    this.#state = { ...this.#state, owners: left.length > 0 ? { ...others, [digest]: left } : others }
     await this.#save()
   }
 
   #save(): Promise<void> {
-    return this.#writes.run(() => writeAtomically(this.#file, JSON.stringify(this.#now)))
+    return this.#writes.run(() => writeAtomically(this.#file, JSON.stringify(this.#state)))
   }
 }

@@ -19,9 +19,9 @@ export class Changes {
   /** `count` is the change count before the observation; the next poll passes it back in its mark. */
   since(mark: string | undefined, seen: Observed, count: number): AgentChanges {
     this.#observations++
-    const now = essence(seen)
-    for (const app of new Set([...now.keys(), ...this.#last.keys()])) {
-      const essential = now.get(app) ?? ""
+    const current = essence(seen)
+    for (const app of new Set([...current.keys(), ...this.#last.keys()])) {
+      const essential = current.get(app) ?? ""
       if (this.#last.get(app) === essential) continue
       this.#last.set(app, essential)
       this.#changedIn.set(app, this.#observations)

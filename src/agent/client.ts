@@ -42,17 +42,17 @@ function overTls({
   let shown: Credentials | undefined
   let connections: SecureConnections | undefined
   return connectionTo(address, (options) => {
-    const now = credentials()
-    if (now !== shown) {
+    const current = credentials()
+    if (current !== shown) {
       connections?.destroy()
       connections = new SecureConnections({
-        ...now,
+        ...current,
         minVersion: "TLSv1.3",
         servername: serverHost(server),
         keepAlive: true,
         maxSockets: 32,
       })
-      shown = now
+      shown = current
     }
     return secureRequest({ ...options, host, port, agent: connections })
   })

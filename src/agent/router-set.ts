@@ -73,8 +73,8 @@ export async function openRouterSet(
     ])
     const loses = (name: string): boolean => {
       const kept = new Set((groups.get(name) ?? []).map((route) => route.route))
-      const now = seen.find((one) => one.name === name)?.state.apps[app]?.routes ?? []
-      return now.some((route) => !kept.has(route.route))
+      const current = seen.find((one) => one.name === name)?.state.apps[app]?.routes ?? []
+      return current.some((route) => !kept.has(route.route))
     }
     return [...names].sort((a, b) => Number(loses(b)) - Number(loses(a)))
   }

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http"
 import { createServer } from "node:https"
 import { join } from "node:path"
 import type { TLSSocket } from "node:tls"
-import { most } from "../core/model/most.ts"
+import { maxima } from "../core/model/maxima.ts"
 import type { Agent } from "../ports/agent.ts"
 import { bindAgent } from "../protocol/agent-rpc.ts"
 import { RpcError } from "../protocol/errors.ts"
@@ -11,7 +11,7 @@ import { bind, closeServer, type RpcServer, requestListener, serveOnSocket } fro
 import { type Credentials, controlPlaneName } from "./trust/authority.ts"
 
 /** A configuration of the largest size, in any script. */
-const maxBodyBytes = 8 * most.configuration
+const maxBodyBytes = 8 * maxima.configuration
 
 export const socketPath = (dir: string): string => join(dir, "agent.sock")
 

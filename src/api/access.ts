@@ -36,22 +36,22 @@ declare module "fastify" {
   }
 }
 
-type Known = { readonly token: string; readonly people?: UserDirectory | undefined }
+type Known = { readonly token: string; readonly users?: UserDirectory | undefined }
 
 /** Finds out who sends a request, and throws where nothing valid was shown. `push`: measurements alone. */
-export function authorise(request: FastifyRequest, { token, people }: Known, push: boolean): void {
+export function authorise(request: FastifyRequest, { token, users }: Known, push: boolean): void {
   const [, bearer] = /^Bearer +(.*)$/i.exec(request.headers.authorization ?? "") ?? []
   const given = bearer ?? cookie(request, "immunity")
   if (given === undefined) {
     throw new ApiError(
       "no-token",
-      people?.known()
+      users?.known()
         ? "sign in at /login, or send a token"
         : `${request.method === "GET" ? "reading requires" : "changes require"} a token: use the one in the file \`token\` in the server's data directory`,
     )
   }
   if (sameText(given, token) || (push && sameText(given, pushToken(token)))) return
-  request.person = bearer === undefined ? people?.ofSession(given) : people?.ofToken(given)
+  request.person = bearer === undefined ? users?.ofSession(given) : users?.ofToken(given)
   if (!request.person)
     throw new ApiError(
       "wrong-token",
@@ -93,12 +93,12 @@ export const cookie = ({ headers }: FastifyRequest, name: string): string | unde
     ?.slice(name.length + 1)
 
 /** The signed-in user; `true` if the browser has the server's token, `false` if it is anonymous. */
-export function viewer(request: FastifyRequest, { token, people }: Known): string | boolean {
+export function viewer(request: FastifyRequest, { token, users }: Known): string | boolean {
   const given = cookie(request, "immunity")
   if (given === undefined) return false
   if (sameText(given, token)) return true
   try {
-    return people?.ofSession(given)?.name ?? false
+    return users?.ofSession(given)?.name ?? false
   } catch {
     // Pages still render if the users file is damaged; commands report the error.
     return false

@@ -15,7 +15,7 @@ const parts = { clock, ready: Promise.resolve(), token: "t", killSwitch, log: { 
 const api = await createApi(parts as unknown as ApiParts)
 afterAll(() => api.close())
 
-const order = (headers: Readonly<Record<string, string>>, body = '{"reason":"x"}') =>
+const post = (headers: Readonly<Record<string, string>>, body = '{"reason":"x"}') =>
   api.inject({
     method: "POST",
     url: "/v1/kill-switch/set",
@@ -25,39 +25,39 @@ const order = (headers: Readonly<Record<string, string>>, body = '{"reason":"x"}
 
 it("an address that is none is refused as any other mistake is, and with every guard", async () => {
   for (const url of ["/%ff", "/v1/apps/%E0%A4%A"]) {
-    const answer = await api.inject({ method: "GET", url })
-    expect([answer.statusCode, answer.headers["content-type"], answer.json()]).toEqual([
+    const response = await api.inject({ method: "GET", url })
+    expect([response.statusCode, response.headers["content-type"], response.json()]).toEqual([
       400,
       "application/problem+json; charset=utf-8",
       expect.objectContaining({ code: "bad-request", detail: expect.stringContaining("not a valid url") }),
     ])
-    expect(answer.headers["content-security-policy"]).toContain("default-src 'none'")
+    expect(response.headers["content-security-policy"]).toContain("default-src 'none'")
   }
 })
 
 it("an origin that is no address is another one", async () => {
   for (const origin of ["garbage", "http://", "https://elsewhere"])
-    expect([origin, (await order({ origin })).json()]).toEqual([
+    expect([origin, (await post({ origin })).json()]).toEqual([
       origin,
       expect.objectContaining({ code: "cross-origin", status: 403 }),
     ])
-  expect((await order({ origin: "http://here" })).statusCode).toBe(200)
+  expect((await post({ origin: "http://here" })).statusCode).toBe(200)
 })
 
 it("a command that cannot be stored names the full disk", async () => {
   vi.spyOn(killSwitch, "set").mockRejectedValueOnce(new StoreFull("/data/immunity.db"))
-  expect((await order({})).json()).toMatchObject({
+  expect((await post({})).json()).toMatchObject({
     code: "no-room",
     detail: expect.stringContaining("/data/immunity.db is full"),
   })
 })
 
 it("a body may have a byte order mark and CRLF line endings", async () => {
-  expect((await order({}, '\uFEFF{\r\n"reason": "x"\r\n}\r\n')).statusCode).toBe(200)
+  expect((await post({}, '\uFEFF{\r\n"reason": "x"\r\n}\r\n')).statusCode).toBe(200)
 })
 
 it("an unsupported content type is reported as such", async () => {
-  expect((await order({ "content-type": "text/plain" })).json()).toMatchObject({ code: "wrong-type" })
+  expect((await post({ "content-type": "text/plain" })).json()).toMatchObject({ code: "wrong-type" })
 })
 
 it("records commands under the exact actor name, in any script", async () => {
@@ -72,8 +72,8 @@ it("records commands under the exact actor name, in any script", async () => {
     "शरद\u200cचन्द्र",
     "लक्\u200dष्मी",
   ]
-  for (const name of names) await order({ "x-immunity-actor": encodeURIComponent(name) })
-  await order({})
+  for (const name of names) await post({ "x-immunity-actor": encodeURIComponent(name) })
+  await post({})
   expect(by).toEqual([...names, "operator"])
   for (const name of [
     "",
@@ -90,13 +90,13 @@ it("records commands under the exact actor name, in any script", async () => {
     "\u200b",
     "ع\u200bل",
   ])
-    expect([name, (await order({ "x-immunity-actor": encodeURIComponent(name) })).json()]).toEqual([
+    expect([name, (await post({ "x-immunity-actor": encodeURIComponent(name) })).json()]).toEqual([
       name,
       expect.objectContaining({
         code: "bad-request",
         detail: expect.stringContaining("x-immunity-actor is invalid"),
       }),
     ])
-  expect((await order({ "x-immunity-actor": "100%" })).statusCode).toBe(400)
+  expect((await post({ "x-immunity-actor": "100%" })).statusCode).toBe(400)
   expect(by).toHaveLength(9)
 })

@@ -23,7 +23,7 @@ export type ApiParts = {
   readonly engine: Engine
   readonly journal: Journal
   readonly histories: Pick<Histories, "of" | "similarTo">
-  readonly falseAlarms: Pick<FalseAlarmBudget, "most" | "spent">
+  readonly falseAlarms: Pick<FalseAlarmBudget, "max" | "spent">
   readonly evidence: Evidence
   readonly policies: Policies
   readonly agents: ReadonlyMap<string, Agent>
@@ -39,14 +39,14 @@ export type ApiParts = {
   readonly program: string
   /** Required for every command. */
   readonly token: string
-  readonly people?: UserDirectory | undefined
+  readonly users?: UserDirectory | undefined
   readonly exposure?: Exposure | undefined
   readonly traffic: Pick<TrafficHistory, "read">
   readonly source: Pick<CommitSource, "commits">
   /** The public URL of the web UI. */
   readonly publicUrl?: (() => string) | undefined
   /** The application's connected Git host, if any. */
-  readonly forgeOf?: ((app: string) => GitHost | undefined) | undefined
+  readonly gitHostOf?: ((app: string) => GitHost | undefined) | undefined
   /** Checks a policy's text before it is stored; returns a sentence about the mistake. */
   readonly checkPins: (yaml: string) => string | undefined
   readonly pages: Pages

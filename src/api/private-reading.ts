@@ -11,7 +11,7 @@ const selective = ["/", "/v1/apps", "/v1/events", "/v1/logs", "/v1/evidence/:has
 export function guardReading(request: FastifyRequest, parts: ApiParts): void {
   const { url } = request.routeOptions
   if (url === undefined || publicRoutes.test(url)) return
-  if (!parts.people?.isPrivate() && !parts.exposure?.requiresSignIn(request.headers, request.raw.httpVersion))
+  if (!parts.users?.isPrivate() && !parts.exposure?.requiresSignIn(request.headers, request.raw.httpVersion))
     return
   authorise(request, parts, false)
   if (selective.includes(url)) return

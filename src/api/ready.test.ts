@@ -8,15 +8,15 @@ it("a request during startup waits for the journal instead of getting a 404", as
   const engine = { apps: () => apps, state: () => undefined } as unknown as ApiParts["engine"]
   const clock = { mono: () => 0 }
   const api = await createApi({ engine, clock, ready, token: "t" } as unknown as ApiParts)
-  let answered = false
-  const asked = api.inject({ method: "GET", url: "/v1/apps" }).then((answer) => {
-    answered = true
-    return answer
+  let hasResponded = false
+  const pending = api.inject({ method: "GET", url: "/v1/apps" }).then((response) => {
+    hasResponded = true
+    return response
   })
   await new Promise((done) => setTimeout(done, 50))
-  expect(answered).toBe(false)
+  expect(hasResponded).toBe(false)
   apps = []
   resolve()
-  expect((await asked).statusCode).toBe(200)
+  expect((await pending).statusCode).toBe(200)
   await api.close()
 })

@@ -2,7 +2,7 @@ import swagger from "@fastify/swagger"
 import type { TypeBoxTypeProvider } from "@fastify/type-provider-typebox"
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify"
 import type { TSchema } from "typebox"
-import { most } from "../core/model/most.ts"
+import { maxima } from "../core/model/maxima.ts"
 import { StoreFull } from "../ports/store-full.ts"
 import { authorise, permit, sameOrigin } from "./access.ts"
 import { check } from "./check.ts"
@@ -35,7 +35,7 @@ import { showPage } from "./show-page.ts"
 
 export async function createApi(parts: ApiParts): Promise<FastifyInstance> {
   const api = Fastify({
-    bodyLimit: most.requestBytes,
+    bodyLimit: maxima.requestBytes,
     trustProxy: false,
     forceCloseConnections: true,
     // Fastify reports malformed addresses here, without calling any hook.

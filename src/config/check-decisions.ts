@@ -77,13 +77,13 @@ const addsNothing = ({ rule, hiddenBy }: DeadRow): string =>
 const neverMatches = ({ rule }: DeadRow): string =>
   `rule ${rule.id} can never fire: the configured metrics cannot satisfy its condition (${inWords(rule.when)}); remove it or add a metric`
 
-function describeSituation(now: Situation): string {
-  const metrics = now.metrics.map(({ name, kind }) => `${name} ${kind}`)
+function describeSituation(situation: Situation): string {
+  const metrics = situation.metrics.map(({ name, kind }) => `${name} ${kind}`)
   const others = [
-    now.monitoring === "broken" ? "monitoring broken" : "",
-    now.control === "bad" ? "baseline also unhealthy" : "",
-    now.probes === "failing" ? "probes failing" : "",
-    now.reversible ? "" : "not reversible",
+    situation.monitoring === "broken" ? "monitoring broken" : "",
+    situation.control === "bad" ? "baseline also unhealthy" : "",
+    situation.probes === "failing" ? "probes failing" : "",
+    situation.reversible ? "" : "not reversible",
   ].filter((part) => part !== "")
   return [...metrics, ...others].join(", ") || "no metrics"
 }

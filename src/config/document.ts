@@ -14,7 +14,7 @@ import {
   visit,
 } from "yaml"
 import { damageIn } from "../core/model/decode-text.ts"
-import { most } from "../core/model/most.ts"
+import { maxima } from "../core/model/maxima.ts"
 import { errorText } from "../lib/error-text.ts"
 import {
   choicesAt,
@@ -33,7 +33,7 @@ const maxDepth = 20
 /** The limit of YAML aliases: enough for all regions to share keys, too few to exhaust the memory. */
 const maxAliases = 500
 /** Maximum number of errors reported at a time. */
-const mostMistakes = 1_000
+const maxMistakes = 1_000
 const forbidden = new Set(["__proto__", "constructor", "prototype"])
 
 /** Keys of other tools and of later versions, reported as not supported yet. */
@@ -67,7 +67,7 @@ export class Yaml {
     const text = source.replaceAll(/\r(?!\n)/g, "\n")
     this.file = file
     this.text = text
-    const fits = Buffer.byteLength(text) <= most.fileBytes
+    const fits = Buffer.byteLength(text) <= maxima.fileBytes
     const isBinary = text.includes("\0")
     this.#document = parseDocument(fits && !isBinary ? text : "", {
       lineCounter: this.#lines,
@@ -81,7 +81,7 @@ export class Yaml {
       this.problem(
         "C001",
         [],
-        `the file has ${Buffer.byteLength(text).toLocaleString("en")} bytes, but the limit is ${most.fileBytes.toLocaleString("en")}; shorten it`,
+        `the file has ${Buffer.byteLength(text).toLocaleString("en")} bytes, but the limit is ${maxima.fileBytes.toLocaleString("en")}; shorten it`,
       )
     else if (isBinary) this.problem("C005", [], damageIn(text)?.message ?? "")
     for (const { code, message, pos } of this.#document.errors) {
@@ -373,7 +373,7 @@ const rangeOf = (node: unknown): readonly [number, number] =>
  */
 function schemaErrors(schema: TSchema, value: unknown): ReturnType<typeof Value.Errors> {
   const { maxErrors } = Settings.Get()
-  Settings.Set({ maxErrors: mostMistakes })
+  Settings.Set({ maxErrors: maxMistakes })
   try {
     return Value.Errors(schema, value)
   } finally {

@@ -79,11 +79,12 @@ export function unknownKey(key: string, schemaPath: string, schema: unknown): st
 
 /** Follows a JSON pointer such as `#/properties/regions/items`. */
 function resolvePointer(schema: unknown, pointer: string): unknown {
-  let now: unknown = schema
+  let current: unknown = schema
   for (const part of pointer.replace(/^#\/?/, "").split("/").filter(Boolean)) {
-    now = typeof now === "object" && now !== null ? (now as Record<string, unknown>)[part] : undefined
+    current =
+      typeof current === "object" && current !== null ? (current as Record<string, unknown>)[part] : undefined
   }
-  return now
+  return current
 }
 
 /** `: write it without quotes` */

@@ -1,5 +1,5 @@
 import { type Static, Type } from "typebox"
-import { forges, type NotifyPolicy } from "../core/model/policy.ts"
+import { gitHosts, type NotifyPolicy } from "../core/model/policy.ts"
 import { mailAddress, maybe, strict, webhook } from "./values.ts"
 
 /**
@@ -49,7 +49,7 @@ export function notifyProblem(target: Target): string | undefined {
   const [channel] = chosen(target)
   if (target.on !== undefined && channel === "cdevents")
     return "cdevents always receives every deployment event; remove `on`"
-  if (target.on !== undefined && forges.includes(channel ?? ""))
+  if (target.on !== undefined && gitHosts.includes(channel ?? ""))
     return `${channel} always receives every commit status; remove \`on\``
   return channel !== undefined
     ? undefined
@@ -62,7 +62,7 @@ export function notifyPolicy(target: Target): NotifyPolicy {
     webhook: target[channel] ?? "",
     ...(channel === "webhook" ? {} : { channel }),
     on:
-      channel === "cdevents" || forges.includes(channel)
+      channel === "cdevents" || gitHosts.includes(channel)
         ? []
         : (target.on ?? topics.filter((topic) => topic !== "success")),
   }

@@ -1,4 +1,4 @@
-import { most } from "../core/model/most.ts"
+import { maxima } from "../core/model/maxima.ts"
 import {
   applicationContainer,
   ownContainerFields,
@@ -25,11 +25,11 @@ export function podProblem({ run, regions }: File): Finding | undefined {
 }
 
 function sizeProblem(value: unknown, path: Finding["path"], key: string): Finding | undefined {
-  const fits = sizeWithin(value ?? {}, most.podBytes)
+  const fits = sizeWithin(value ?? {}, maxima.podBytes)
   if (fits === "deep")
     return { code: "C004", path, message: `${key} is nested deeper than ${maxDepth} levels` }
   if (fits === "large") {
-    const bytes = most.podBytes.toLocaleString("en")
+    const bytes = maxima.podBytes.toLocaleString("en")
     return { code: "C001", path, message: `${key} has more than ${bytes} bytes as JSON: shorten it` }
   }
   return undefined

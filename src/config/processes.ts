@@ -1,5 +1,5 @@
 import { type Static, Type } from "typebox"
-import { most } from "../core/model/most.ts"
+import { maxima } from "../core/model/maxima.ts"
 import type { Policy, ProcessPolicy } from "../core/model/policy.ts"
 import { bytesOf, durationOf } from "./units.ts"
 import { command, duration, maybe, memory, named, strict } from "./values.ts"
@@ -12,7 +12,7 @@ export const ReleaseSchema = Type.Union([
 const ProcessSchema = Type.Object(
   {
     start: command,
-    size: maybe(Type.Integer({ minimum: 0, maximum: most.instances })),
+    size: maybe(Type.Integer({ minimum: 0, maximum: maxima.instances })),
     strategy: maybe(
       Type.Literal("recreate", { description: "recreate: two releases never run at the same time" }),
     ),

@@ -39,25 +39,25 @@ describe("the short form", () => {
 })
 
 describe("a region's rollout summary", () => {
-  const told = (regions: string, rest = "") => {
+  const errorsOf = (regions: string, rest = "") => {
     const text = `version: 1\napp: papi\nstart: node server.js\nregions:\n${regions}\n${rest}`
     return treatments(policyOf(read(text))).map(({ treatment }) => treatment)
   }
   const two = "  - { name: sandbox, listen: 8101 }\n  - { name: live, listen: 8102, size: 2 }"
 
   it("protects the last one without any key", () => {
-    expect(told(two)).toEqual([
+    expect(errorsOf(two)).toEqual([
       "not production (a later region serves production traffic): no comparison; tests and health checks decide",
       "production (it is the last region): compared with the previous version, one instance at a time",
     ])
   })
 
   it("treats regions from the first gate onward as production, unless configured", () => {
-    expect(told(two.replace("8101 }", "8101, gate: button }"))).toEqual([
+    expect(errorsOf(two.replace("8101 }", "8101, gate: button }"))).toEqual([
       "production (it has a gate): compared with the previous version, at 25% of traffic",
       "production (it is behind a gate): compared with the previous version, one instance at a time",
     ])
-    expect(told(two.replace("8101 }", "8101, traffic: production }"))[1]).toContain(
+    expect(errorsOf(two.replace("8101 }", "8101, traffic: production }"))[1]).toContain(
       "not production (another region sets traffic: production)",
     )
   })
@@ -66,9 +66,9 @@ describe("a region's rollout summary", () => {
     ["size: 2, compare: none", "", "no comparison (compare: none)"],
     ["size: 2", "metrics: none", "no comparison (metrics: none)"],
     ["size: 2, strategy: blue-green", "", "no comparison: all traffic switches at once"],
-  ])("warns about an unprotected region: %s %s", (keys, rest, says) => {
+  ])("warns about an unprotected region: %s %s", (keys, rest, message) => {
     const regions = two.replace("size: 2", keys)
-    expect(told(regions, rest)[1]).toContain(says)
+    expect(errorsOf(regions, rest)[1]).toContain(message)
     const text = `version: 1\napp: papi\nstart: node server.js\nregions:\n${regions}\n${rest}`
     expect(codesOf(read(text))).toEqual(["C205"])
     expect(codesOf(read(text.replace("8101 }", "8101, gate: button }")))).toEqual([])
@@ -118,8 +118,13 @@ describe("migrations", () => {
 
   it("declare shared-state files and a rollback window, and pins take precedence", () => {
     expect(policyOf(read(short)).migrations).toBeUndefined()
-    const said = { paths: ["db/**"], contract: ["db/*_contract_*"], window: 86_400_000, shared: ["orders"] }
-    expect(policyOf(read(short + declared)).migrations).toEqual(said)
+    const migrations = {
+      paths: ["db/**"],
+      contract: ["db/*_contract_*"],
+      window: 86_400_000,
+      shared: ["orders"],
+    }
+    expect(policyOf(read(short + declared)).migrations).toEqual(migrations)
     expect(policyOf(read(short + declared, `migrations: { paths: ["sql/**"] }\n`)).migrations?.paths).toEqual(
       ["sql/**"],
     )
@@ -305,8 +310,8 @@ describe("keys that HAProxy cannot fulfil", () => {
   it("is a warning for each key, where HAProxy is chosen, by the file or by the server", () => {
     const warned = read(`${region}router: haproxy\n`)
     expect(codesOf(warned)).toEqual(["C209", "C209"])
-    const told = "warnings" in warned ? warned.warnings.map(({ message }) => message) : []
-    expect(told).toEqual([
+    const errorsOf = "warnings" in warned ? warned.warnings.map(({ message }) => message) : []
+    expect(errorsOf).toEqual([
       expect.stringContaining("sha256"),
       expect.stringContaining("headers; remove headers"),
     ])
@@ -330,8 +335,8 @@ describe("keys that the gateway of a cluster cannot fulfil", () => {
   })
 
   it("produce a warning if no region has a host", () => {
-    const told = read(region("listen: 8101"))
-    expect("warnings" in told && told.warnings[0]?.message).toContain("no region sets host")
+    const errorsOf = read(region("listen: 8101"))
+    expect("warnings" in errorsOf && errorsOf.warnings[0]?.message).toContain("no region sets host")
   })
 })
 
@@ -388,7 +393,7 @@ describe("the decision table of a file", () => {
 describe("metrics from outside", () => {
   const withMetrics = (metrics: string) => read(short.replace("metrics: http", `metrics:\n${metrics}`))
   const metricOf = (metrics: string) => policyOf(withMetrics(metrics)).metrics.at(-1)
-  const said = (metrics: string): string => {
+  const migrations = (metrics: string): string => {
     const found = withMetrics(metrics)
     return "problems" in found
       ? found.problems.map(({ code, line, message }) => `${code} line ${line}: ${message}`).join("\n")
@@ -445,14 +450,14 @@ describe("metrics from outside", () => {
       every: 120_000,
       delay: 60_000,
     })
-    expect(said(datadog("", query))).toMatch(/needs key/)
-    expect(said(datadog(", key: ours, delay: 6m", query))).toMatch(/must be 5m/)
-    expect(said(datadog(", key: ours, every: 5s", query))).toMatch(/one value every 10s/)
-    expect(said(datadog(", key: ours", query.replace("by {instance}", "")))).toMatch(
+    expect(migrations(datadog("", query))).toMatch(/needs key/)
+    expect(migrations(datadog(", key: ours, delay: 6m", query))).toMatch(/must be 5m/)
+    expect(migrations(datadog(", key: ours, every: 5s", query))).toMatch(/one value every 10s/)
+    expect(migrations(datadog(", key: ours", query.replace("by {instance}", "")))).toMatch(
       /one series per instance/,
     )
-    expect(said(datadog(", key: ours", query.replace(".as_count()", "")))).toMatch(/; append .as_count/)
-    expect(said(datadog(", key: ours", "sum:orders{*} by {host}.as_count()"))).toMatch(
+    expect(migrations(datadog(", key: ours", query.replace(".as_count()", "")))).toMatch(/; append .as_count/)
+    expect(migrations(datadog(", key: ours", "sum:orders{*} by {host}.as_count()"))).toMatch(
       /filter by instance; add \${instance} to it/,
     )
   })
@@ -463,15 +468,17 @@ describe("metrics from outside", () => {
     const influxdb = "type: influxdb, database: papi"
     const influxql = `SELECT sum(n) FROM orders WHERE instance =~ /^(\${instance})$/ AND \${time} GROUP BY instance`
     expect(metricOf(of(influxdb, influxql))?.source).toMatchObject({ system: "influxdb", database: "papi" })
-    expect(said(of(influxdb, influxql.replace(" GROUP BY instance", "")))).toMatch(/one series per instance/)
-    expect(said(of(influxdb, influxql.replace(`AND \${time} `, "")))).toMatch(/filter by time/)
+    expect(migrations(of(influxdb, influxql.replace(" GROUP BY instance", "")))).toMatch(
+      /one series per instance/,
+    )
+    expect(migrations(of(influxdb, influxql.replace(`AND \${time} `, "")))).toMatch(/filter by time/)
     const newrelic = "type: newrelic, account: 12, key: nr"
     const nrql = `SELECT count(*) FROM Order WHERE instance IN (\${instance}) FACET instance`
     expect(metricOf(of(newrelic, nrql))?.source).toMatchObject({ system: "newrelic", account: 12, key: "nr" })
-    expect(said(of(newrelic, `${nrql} SINCE 1 day ago`))).toMatch(/remove SINCE/)
-    expect(said(of(newrelic, nrql.replace(" FACET instance", "")))).toMatch(/one row per instance/)
+    expect(migrations(of(newrelic, `${nrql} SINCE 1 day ago`))).toMatch(/remove SINCE/)
+    expect(migrations(of(newrelic, nrql.replace(" FACET instance", "")))).toMatch(/one row per instance/)
     expect(
-      said(of(newrelic.replace("account:", "every: 30s, account:"), nrql.replace("Order", "Metric"))),
+      migrations(of(newrelic.replace("account:", "every: 30s, account:"), nrql.replace("Order", "Metric"))),
     ).toMatch(/values would be counted twice/)
     expect(metricOf(of(newrelic, nrql.replace("Order", "Metric"), "gauge"))?.kind).toBe("gauge")
   })
@@ -480,8 +487,8 @@ describe("metrics from outside", () => {
     const of = (more: string) => `  list:\n    a: { source: log, ${more} }`
     const source = { type: "log", query: "payment * failed" }
     expect(metricOf(of("kind: events, query: payment * failed"))?.source).toEqual(source)
-    expect(said(of("kind: events, query: '*'"))).toMatch(/add some literal text/)
-    expect(said(of("query: x"))).toMatch(/which log does not support; use one of: events/)
+    expect(migrations(of("kind: events, query: '*'"))).toMatch(/add some literal text/)
+    expect(migrations(of("query: x"))).toMatch(/which log does not support; use one of: events/)
   })
 
   it("come from CloudWatch, written as in the source of a dashboard", () => {
@@ -490,42 +497,44 @@ describe("metrics from outside", () => {
     const query = `["Shop", "Orders", "instance", "\${instance}"]`
     expect(metricOf(of(query))?.source).toMatchObject({ system: "cloudwatch", query, delay: 180_000 })
     for (const wrong of [`"\${instance}"`, `["Shop", "Orders", "\${instance}"]`, `Shop \${instance}`])
-      expect(said(of(wrong))).toMatch(/is not a valid metric; write \["Namespace", "Metric"/)
+      expect(migrations(of(wrong))).toMatch(/is not a valid metric; write \["Namespace", "Metric"/)
   })
 
   it("are rejected with a position and a fix", () => {
-    expect(said("  list:\n    a: { source: prm, query: x }")).toMatch(
+    expect(migrations("  list:\n    a: { source: prm, query: x }")).toMatch(
       /C202 line 9: unknown metrics source "prm"/,
     )
-    expect(said("  sources: { prom: { type: prometheus } }")).toMatch(/C102 line 8: .* needs url/)
-    expect(said("  sources: { pages: { type: scrape, url: 'http://x' } }")).toMatch(
+    expect(migrations("  sources: { prom: { type: prometheus } }")).toMatch(/C102 line 8: .* needs url/)
+    expect(migrations("  sources: { pages: { type: scrape, url: 'http://x' } }")).toMatch(
       /does not support url; valid keys: type/,
     )
-    expect(said("  sources: { p: { type: scrape } }\n  list:\n    a: { source: p }")).toMatch(
+    expect(migrations("  sources: { p: { type: scrape } }\n  list:\n    a: { source: p }")).toMatch(
       /needs a `query`/,
     )
     expect(
-      said("  sources: { p: { type: scrape } }\n  list:\n    a: { source: p, query: 'rate(x[5m])' }"),
+      migrations("  sources: { p: { type: scrape } }\n  list:\n    a: { source: p, query: 'rate(x[5m])' }"),
     ).toMatch(/line 10: a: .*without functions/)
     expect(
-      said("  sources: { j: { type: json, url: 'http://x' } }\n  list:\n    a: { source: j, query: b }"),
+      migrations(
+        "  sources: { j: { type: json, url: 'http://x' } }\n  list:\n    a: { source: j, query: b }",
+      ),
     ).toMatch(/must identify the instance/)
     expect(
-      said(
+      migrations(
         `  sources: { j: { type: json, url: 'http://x/\${instance}' } }\n  list:\n    a: { source: j, kind: latency-quantile, query: b }`,
       ),
     ).toMatch(/which json does not support; use one of/)
     expect(
-      said(
+      migrations(
         "  sources: { p: { type: prometheus, url: 'http://x' } }\n  list:\n    a: { source: p, kind: events, query: 'increase(x[1m])' }",
       ),
     ).toMatch(/events are counted repeatedly; use increase/)
     expect(
-      said(
+      migrations(
         "  sources: { p: { type: scrape } }\n  list:\n    a: { source: p, kind: error-proportion, query: x }",
       ),
     ).toMatch(/needs `bad`/)
-    expect(said("  list:\n    a: { source: push, query: x }")).toMatch(
+    expect(migrations("  list:\n    a: { source: push, query: x }")).toMatch(
       /a pushed metric is not queried; remove `query` and `bad`/,
     )
   })

@@ -1,5 +1,5 @@
-import { pathProblem } from "../core/answers/accepted.ts"
 import type { MetricPolicy } from "../core/model/policy.ts"
+import { pathProblem } from "../core/responses/accepted.ts"
 import type { File } from "./schema.ts"
 import { durationOf } from "./units.ts"
 

@@ -1,5 +1,5 @@
 import { type Static, Type } from "typebox"
-import { most } from "../core/model/most.ts"
+import { maxima } from "../core/model/maxima.ts"
 import { BrowserPages } from "../ports/browser-pages.ts"
 import { PodFields } from "../ports/pod-fields.ts"
 import { Autoscale } from "./autoscale.ts"
@@ -433,7 +433,7 @@ export const FileSchema = Type.Object(
     browser: maybe(Type.Object({ pages: BrowserPages }, strict)),
     hooks: maybe(HooksSchema),
     previews: maybe(PreviewsSchema),
-    regions: Type.Array(RegionSchema, { minItems: 1, maxItems: most.regions }),
+    regions: Type.Array(RegionSchema, { minItems: 1, maxItems: maxima.regions }),
     metrics: maybe(MetricsSchema),
     signals: maybe(SignalsSchema),
     responses: maybe(ResponsesSchema),

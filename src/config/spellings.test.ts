@@ -21,7 +21,7 @@ const policyOf = (text: string): Policy => {
   return found.policy
 }
 /** `line:column message` of each error and warning. */
-const told = (text: string): readonly string[] => {
+const errorsOf = (text: string): readonly string[] => {
   const found = read(text)
   const problems = "problems" in found ? found.problems : found.warnings
   return problems.map(({ line, column, message }) => `${line}:${column} ${message}`)
@@ -53,8 +53,8 @@ describe("a duration", () => {
     ["5 mintes", '"5 mintes" is not a duration such as 30s, 5m, 1h30m. Write 5m.'],
     ["soon", '"soon" is not a duration such as 30s, 5m, 1h30m.'],
     ["true", "true is invalid: must be text or a number"],
-  ])("that is ambiguous or invalid is rejected with a fix: %s", (written, says) => {
-    expect(told(file("", `, pause: ${written}`))).toEqual([`6:60 ${says}`])
+  ])("that is ambiguous or invalid is rejected with a fix: %s", (written, message) => {
+    expect(errorsOf(file("", `, pause: ${written}`))).toEqual([`6:60 ${message}`])
   })
 })
 
@@ -73,19 +73,21 @@ describe("an amount of memory", () => {
   })
 
   it("needs a unit if a bare number could mean megabytes", () => {
-    expect(told(file("run: { memory: 256 }"))).toEqual(["8:16 256 needs a unit: write 256MB for megabytes."])
+    expect(errorsOf(file("run: { memory: 256 }"))).toEqual([
+      "8:16 256 needs a unit: write 256MB for megabytes.",
+    ])
   })
 
   it("limits a metric in the same spellings, but for those that could count millions", () => {
-    const most = (max: string) =>
+    const withMax = (max: string) =>
       file().replace(
         "metrics: http",
         `metrics: { list: { rss: { source: push, kind: gauge, max: ${max} } } }`,
       )
-    const maxOf = (max: string) => policyOf(most(max)).metrics.find(({ name }) => name === "rss")?.max
+    const maxOf = (max: string) => policyOf(withMax(max)).metrics.find(({ name }) => name === "rss")?.max
     expect(["300MB", "300Mi", "1.5GB", "1GiB", "512KB"].map(maxOf)).toEqual([300, 300, 1_536, 1_024, 0.5])
     expect(["2s", "2 seconds", "250 ms"].map(maxOf)).toEqual([2_000, 2_000, 250])
-    expect(told(most("300M"))[0]).toContain('"300M" needs a unit')
+    expect(errorsOf(withMax("300M"))[0]).toContain('"300M" needs a unit')
   })
 })
 
@@ -115,7 +117,7 @@ describe("the environment", () => {
   })
 
   it("reports what to write for a variable without a value", () => {
-    expect(told(file("run: { env: { PORT: } }"))[0]).toContain(
+    expect(errorsOf(file("run: { env: { PORT: } }"))[0]).toContain(
       'the value is empty; expected a string, number or boolean (use "" for an empty value)',
     )
   })
@@ -132,11 +134,13 @@ describe("the weights of a canary", () => {
   })
 
   it("are rejected where a number could be a share or a percentage", () => {
-    expect(told(file("", ", canary: 0.05"))[0]).toContain(
+    expect(errorsOf(file("", ", canary: 0.05"))[0]).toContain(
       "0.05 is not a percentage such as 5%. Write 0.05% or 5%.",
     )
-    expect(told(file("", ", canary: [0.05, 0.25, 1]"))[0]).toContain("Write 0.05% or 5%.")
-    expect(told(file("", ", canary: [5, 25]"))[0]).toContain("canary weights must increase and end at 100%")
+    expect(errorsOf(file("", ", canary: [0.05, 0.25, 1]"))[0]).toContain("Write 0.05% or 5%.")
+    expect(errorsOf(file("", ", canary: [5, 25]"))[0]).toContain(
+      "canary weights must increase and end at 100%",
+    )
   })
 })
 
@@ -153,7 +157,7 @@ describe("the address of a region", () => {
   })
 
   it("must be unique in any notation", () => {
-    const clash = (written: string) => told(file().replace("8102", written))
+    const clash = (written: string) => errorsOf(file().replace("8102", written))
     for (const written of ['"8101"', "localhost:8101", '":8101"'])
       expect(clash(written)).toEqual([expect.stringContaining('region "sandbox" already listens on')])
     expect(clash('"127.0.0.1:70000"')[0]).toContain("is not a port such as 8101")
@@ -179,7 +183,7 @@ regions:
       [3, 5_400_000],
     ])
     expect(run.env).toEqual({ PORT: "8080", RELEASE: "1.10", DEBUG: "true", NEXT: "2.10" })
-    expect(told(text.replace("1h30m", "soon"))[0]).toContain('2:36 "soon" is not a duration')
+    expect(errorsOf(text.replace("1h30m", "soon"))[0]).toContain('2:36 "soon" is not a duration')
   })
 
   it("support the maximum number of regions without exhausting memory", () => {
@@ -190,9 +194,9 @@ regions:
       (name, i, all) =>
         `x-${name}: &${name} [${Array.from({ length: 10 }, () => (i ? `*${all[i - 1]}` : 1))}]`,
     )
-    expect(told(file(bomb.join("\n")))[0]).toContain("Excessive alias count")
+    expect(errorsOf(file(bomb.join("\n")))[0]).toContain("Excessive alias count")
     const merges = `x-a: &a { size: 2 }\nx-b: [${Array.from({ length: 501 }, () => "{ <<: *a }").join()}]\n`
-    expect(told(file(merges))[0]).toContain(
+    expect(errorsOf(file(merges))[0]).toContain(
       "the file uses more than 500 YAML aliases; write some of the values inline",
     )
   })
@@ -206,51 +210,51 @@ describe("a file as an editor saved it", () => {
 
   it("is rejected at the position of invalid UTF-8", () => {
     const latin1 = Buffer.from(file("test: echo Grüße\n"), "latin1").toString("utf8")
-    expect(told(latin1)).toEqual([
+    expect(errorsOf(latin1)).toEqual([
       "8:14 a character here is not UTF-8 (it may be Latin-1 or Windows-1252): save the file as UTF-8",
     ])
     const inComment = Buffer.from(file("# Grüße\n"), "latin1").toString("utf8")
     expect(policyOf(inComment)).toEqual(policyOf(file()))
     const utf16 = Buffer.from(`\uFEFF${file()}`, "utf16le").toString("utf8")
-    expect(told(utf16)).toEqual([expect.stringContaining("it may be UTF-16): save the file as UTF-8")])
+    expect(errorsOf(utf16)).toEqual([expect.stringContaining("it may be UTF-16): save the file as UTF-8")])
   })
 
   it("is rejected with the cause where a character only looks like a space, a quotation mark or an indentation", () => {
-    expect(told(file("run:\n\tdrain: 5s\n"))).toEqual([
+    expect(errorsOf(file("run:\n\tdrain: 5s\n"))).toEqual([
       "9:1 YAML does not allow tabs for indentation; use spaces",
     ])
-    expect(told(file("run:\n\tdrain: 5s\n  keep: 1\n"))).toEqual([
+    expect(errorsOf(file("run:\n\tdrain: 5s\n  keep: 1\n"))).toEqual([
       "9:1 YAML does not allow tabs for indentation; use spaces",
     ])
-    expect(told(file("run:\n  drain: 5s\n\tkeep: 1\n"))).toEqual([
+    expect(errorsOf(file("run:\n  drain: 5s\n\tkeep: 1\n"))).toEqual([
       "10:1 YAML does not allow tabs for indentation; use spaces",
     ])
-    expect(told(file("maxAge:\u00a07d\n")).join()).toContain(
+    expect(errorsOf(file("maxAge:\u00a07d\n")).join()).toContain(
       "This line contains a non-breaking space; replace it with a regular space",
     )
-    expect(told(file("maxAge: “7d”\n")).join()).toContain("YAML does not treat “ as a quotation mark")
-    expect(told(file().replace("node server.js", "“node server.js”"))).toEqual([
+    expect(errorsOf(file("maxAge: “7d”\n")).join()).toContain("YAML does not treat “ as a quotation mark")
+    expect(errorsOf(file().replace("node server.js", "“node server.js”"))).toEqual([
       expect.stringContaining("3:8 the shell does not treat this character as a quotation mark"),
     ])
-    expect(told(file().replace("node server.js", "node\u00a0server.js"))).toEqual([
+    expect(errorsOf(file().replace("node server.js", "node\u00a0server.js"))).toEqual([
       expect.stringContaining("3:12 the shell does not treat this Unicode character as a space"),
     ])
   })
 
   it("gets only a warning if such characters may be intentional", () => {
-    expect(told(file("test: npm test –verbose\n"))).toEqual([
+    expect(errorsOf(file("test: npm test –verbose\n"))).toEqual([
       expect.stringContaining("8:16 this typographic dash"),
     ])
-    expect(told(file("test: echo a – b\n"))).toEqual([])
-    expect(told(file("drill: { every: 7d, days: Mon–Fri }\n"))[0]).toContain(
+    expect(errorsOf(file("test: echo a – b\n"))).toEqual([])
+    expect(errorsOf(file("drill: { every: 7d, days: Mon–Fri }\n"))[0]).toContain(
       "YAML does not treat – as a hyphen",
     )
     const printed = file("test: |\n  true\n  echo “Grüße”\n")
-    expect(told(printed)).toEqual([
+    expect(errorsOf(printed)).toEqual([
       expect.stringContaining("10:8 the shell does not treat this character as a quotation mark"),
     ])
     expect(policyOf(printed).tests[0]).toHaveProperty("command", "true\necho “Grüße”\n")
-    expect(told(file("run: { env: { A: “b” } }"))).toEqual([
+    expect(errorsOf(file("run: { env: { A: “b” } }"))).toEqual([
       '8:18 this typographic quotation mark becomes part of the value; replace it with "',
     ])
   })
@@ -261,13 +265,13 @@ it("a notification target is a URL or the name of a stored webhook", () => {
     policyOf(file(`notify: [{ webhook: "${webhook}" }]\n`)).notify[0]?.webhook
   expect(webhookIn("https://ops.example/a")).toBe("https://ops.example/a")
   expect(webhookIn("team-chat")).toBe("team-chat")
-  expect(told(file("notify: [{ webhook: ops.example/a }]\n"))[0]).toContain(
+  expect(errorsOf(file("notify: [{ webhook: ops.example/a }]\n"))[0]).toContain(
     "is not an HTTP or HTTPS URL, or the name of a webhook stored on the server",
   )
   const [mail] = policyOf(file("notify: [{ mail: Team+x@example.com }]\n")).notify
   expect(mail).toMatchObject({ channel: "mail", webhook: "Team+x@example.com" })
   for (const wrong of ["team", "a@b.example, c@d.example", "a@b.example\\nBcc: c@d.example"])
-    expect(told(file(`notify: [{ mail: "${wrong}" }]\n`))[0], wrong).toContain(
+    expect(errorsOf(file(`notify: [{ mail: "${wrong}" }]\n`))[0], wrong).toContain(
       "is not an email address such as",
     )
 })
@@ -282,9 +286,9 @@ it("an editor that checks by the published schema accepts the same spellings", (
 })
 
 it("suggests adding or removing quotes", () => {
-  expect(told(file("", ', size: "2"'))[0]).toContain("must be a whole number: write 2 without quotes")
-  expect(told(file("", ", failures: no"))[0]).toContain('"no" is invalid')
-  expect(told(file("", ", sticky: { cookie: user, first: [4711] }"))[0]).toContain(
+  expect(errorsOf(file("", ', size: "2"'))[0]).toContain("must be a whole number: write 2 without quotes")
+  expect(errorsOf(file("", ", failures: no"))[0]).toContain('"no" is invalid')
+  expect(errorsOf(file("", ", sticky: { cookie: user, first: [4711] }"))[0]).toContain(
     'write it in quotes: "4711"',
   )
 })

@@ -6,7 +6,7 @@ const top = "version: 1\napp: papi\nstart: node server.js\n"
 const good = `${top}regions:\n  - { name: prod, listen: 8101, gate: button }\n`
 
 /** `line:column message` of each error. */
-const told = (text: string): readonly string[] => {
+const errorsOf = (text: string): readonly string[] => {
   const read = readPolicy(text, { file: "immunity.yaml" })
   const problems = "problems" in read ? read.problems : []
   return problems.map(({ line, column, message }) => `${line}:${column} ${message}`)
@@ -84,20 +84,22 @@ it.each([
     says: "6:10 cdevents always receives every deployment event",
   },
 ])("$what is reported with its position and without schema jargon", ({ text, says }) => {
-  expect(told(text)).toEqual([expect.stringContaining(says)])
+  expect(errorsOf(text)).toEqual([expect.stringContaining(says)])
 })
 
 it("reports every unknown key", () => {
   const keys = Array.from({ length: 20 }, (_, i) => `x${i}`)
   const text = `${good}${keys.map((key) => `${key}: 1\n`).join("")}`
-  expect(told(text)).toEqual(keys.map((key, i) => expect.stringContaining(`${6 + i}:1 unknown key "${key}"`)))
+  expect(errorsOf(text)).toEqual(
+    keys.map((key, i) => expect.stringContaining(`${6 + i}:1 unknown key "${key}"`)),
+  )
   const pins = `{${keys.map((key) => `${key}: 1`).join()}}`
   expect(pinsProblem(pins)).toContain('unknown key "x0"')
 })
 
 it("rejects a file with more errors than can be reported", () => {
   const many = Array.from({ length: 5_000 }, (_, i) => `x${i}: 1\n`).join("")
-  expect(told(`${good}${many}`)).toEqual([
+  expect(errorsOf(`${good}${many}`)).toEqual([
     expect.stringContaining("1:1 this is not an Immunity configuration"),
   ])
 })
@@ -121,5 +123,5 @@ it.each([
   ["skewProtection: 5", "5m for minutes"],
   ["answers: { accept: [log TypeError: no total] }", "contains a colon in quotes"],
 ])("the error for %s names the fix", (line, fix) => {
-  expect(told(`${good}${line}\n`)).toEqual([expect.stringContaining(fix)])
+  expect(errorsOf(`${good}${line}\n`)).toEqual([expect.stringContaining(fix)])
 })

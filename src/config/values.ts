@@ -1,7 +1,7 @@
 import { type TSchema, Type } from "typebox"
 import { dataFolder } from "../core/model/data-folder.ts"
 import { httpToken } from "../core/model/http-token.ts"
-import { most } from "../core/model/most.ts"
+import { maxima } from "../core/model/maxima.ts"
 import { routerNames } from "../core/model/routers.ts"
 import {
   amountPattern,
@@ -62,7 +62,7 @@ const withoutNul = "^[^\\u0000]*$"
 /** The reader passes a bare number as its source text. */
 export const asWritten = Type.Unsafe<string>({
   type: ["string", "number", "boolean"],
-  maxLength: most.variable,
+  maxLength: maxima.variable,
   pattern: withoutNul,
   description: 'a string, number or boolean (use "" for an empty value)',
 })
@@ -119,7 +119,7 @@ export const command = Type.String({
   pattern: withoutNul,
   description: "a command without NUL characters",
 })
-export const positiveInteger = Type.Integer({ minimum: 1, maximum: most.instances })
+export const positiveInteger = Type.Integer({ minimum: 1, maximum: maxima.instances })
 /** A map whose keys are names of the author's choice, in this form; other keys are errors. */
 export const named = <T extends TSchema>(form: string, description: string, value: T, more: object = {}) =>
   Type.Record(Type.String({ pattern: form }), value, { ...strict, description, ...more })

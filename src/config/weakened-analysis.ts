@@ -1,7 +1,7 @@
-import { isBlanket } from "../core/answers/accepted.ts"
 import { httpMetrics } from "../core/model/http-metrics.ts"
 import type { MetricPolicy, Policy } from "../core/model/policy.ts"
 import { signalNames } from "../core/model/signals.ts"
+import { isBlanket } from "../core/responses/accepted.ts"
 import { longForm } from "./pins.ts"
 import type { File, Pins } from "./schema.ts"
 

@@ -4,10 +4,10 @@ import { type Draft, type Refusal, refuse } from "./evolve/draft.ts"
 import { protect, startAnalysis } from "./external/analyses.ts"
 import { requestRollback } from "./external/rollback.ts"
 import { changeAutomation, reportIncident } from "./learning/commands.ts"
-import { most } from "./model/most.ts"
+import { maxima } from "./model/maxima.ts"
 import type { Duration } from "./model/time.ts"
 import { unreachable } from "./model/unreachable.ts"
-import { acceptAnswers, withdrawAnswers } from "./operations/accept-answers.ts"
+import { acceptResponses, withdrawResponses } from "./operations/accept-responses.ts"
 import { requestBisection } from "./operations/bisect.ts"
 import { configure, restoreConfiguration } from "./operations/configure.ts"
 import { deploy } from "./operations/deploy.ts"
@@ -81,11 +81,11 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
       )
     case "accept-answers":
       return withRollout(draft, command.rollout, (rollout) =>
-        acceptAnswers(draft, rollout, command.paths, command.reason),
+        acceptResponses(draft, rollout, command.paths, command.reason),
       )
     case "withdraw-answers":
       return withRollout(draft, command.rollout, (rollout) =>
-        withdrawAnswers(draft, rollout, command.paths, command.reason),
+        withdrawResponses(draft, rollout, command.paths, command.reason),
       )
     case "lock":
       return addLock(draft, command.region, command.reason)
@@ -121,8 +121,8 @@ function refusalByState(draft: Draft, command: Command): Refusal | undefined {
   if (state.ahead)
     return command.type === "resume" && command.rollout === undefined ? undefined : refusedAsBehind(state)
   if (command.type === "add-app" || command.type === "protect") return undefined
-  const asksForRollout = ["deploy", "release-image", "approve", "retry"].includes(command.type)
-  const blocker = asksForRollout ? blockerOf(draft, "request") : undefined
+  const requestsRollout = ["deploy", "release-image", "approve", "retry"].includes(command.type)
+  const blocker = requestsRollout ? blockerOf(draft, "request") : undefined
   return refusedAsRemoved(state) ?? (blocker && refuse("no-room", blocker.because))
 }
 
@@ -178,10 +178,10 @@ function addLock(draft: Draft, region: string | undefined, reason: string): Refu
     )
   }
   const { length } = draft.state.locks
-  if (length >= most.locks)
+  if (length >= maxima.locks)
     return refuse(
       "wrong-phase",
-      `${draft.state.app} has ${length} locks, and the limit is ${most.locks}: release one first`,
+      `${draft.state.app} has ${length} locks, and the limit is ${maxima.locks}: release one first`,
     )
   draft.add(
     {

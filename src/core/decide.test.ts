@@ -36,7 +36,7 @@ describe("a good commit", () => {
 describe("a release that is worse", () => {
   it("is rolled back, quarantined and locked in one decision", () => {
     const { world, commit } = atProd3()
-    const events = world.look([worse]).map((event) => event.type)
+    const events = world.evaluate([worse]).map((event) => event.type)
     expect(events.slice(0, 4)).toEqual(["evaluated", "abort-started", "quarantined", "locked"])
     expect(world.state.quarantine[commit]).toBeDefined()
     world.settle()
@@ -47,7 +47,7 @@ describe("a release that is worse", () => {
   it("keeps its instances until the router acknowledged weight 0, and ends them only when they are released", () => {
     const { world, rollout } = atProd3()
     const pool = rollout().number
-    world.look([worse])
+    world.evaluate([worse])
     const mine = () => world.instances("prod3").filter((i) => i.pool === pool)
     expect(mine().every((instance) => !instance.retired)).toBe(true)
     expect(world.wants().some((effect) => effect.kind === "stop-instance")).toBe(false)
@@ -57,7 +57,7 @@ describe("a release that is worse", () => {
 
   it("is only halted, at weight 0, when the metric is not critical", () => {
     const { world, rollout } = atProd3()
-    world.look([ok, verdict("worse", false)])
+    world.evaluate([ok, verdict("worse", false)])
     world.settle()
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "halted" } })
     expect(weights(world, "prod3")?.[rollout().number]).toBeUndefined()
@@ -76,7 +76,7 @@ describe("a release that is worse", () => {
     const failed = newest(world, "sandbox1")
     world.faults = {}
     expect(
-      world.give({ type: "retry", rollout: failed.number, reason: "the test was flaky" }).refused,
+      world.dispatch({ type: "retry", rollout: failed.number, reason: "the test was flaky" }).refused,
     ).toBeUndefined()
     expect(newest(world, "sandbox1")).toMatchObject({ attempt: 2 })
   })
@@ -98,7 +98,7 @@ describe("a release that is worse", () => {
 describe("missing measurements", () => {
   it("returns the traffic after a timeout, without failing the release", () => {
     const { world, rollout } = atProd3()
-    world.look([verdict("nodata", true)], 0, true)
+    world.evaluate([verdict("nodata", true)], 0, true)
     world.turn(700_000)
     world.settle()
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { weight: "zero" } })
@@ -111,14 +111,14 @@ describe("missing measurements", () => {
 describe("operators", () => {
   it("need a reason to unlock; a lock blocks rollouts but never rollbacks", () => {
     const { world, rollout } = atProd3()
-    world.give({ type: "lock", region: undefined, reason: "an incident" })
-    world.look([ok])
+    world.dispatch({ type: "lock", region: undefined, reason: "an incident" })
+    world.evaluate([ok])
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "locked" } })
-    expect(world.give({ type: "unlock", lock: 1, reason: " ", preventive: undefined }).refused?.code).toBe(
-      "reason-missing",
-    )
     expect(
-      world.give({ type: "rollback", rollout: rollout().number, reason: "to be sure" }).refused,
+      world.dispatch({ type: "unlock", lock: 1, reason: " ", preventive: undefined }).refused?.code,
+    ).toBe("reason-missing")
+    expect(
+      world.dispatch({ type: "rollback", rollout: rollout().number, reason: "to be sure" }).refused,
     ).toBeUndefined()
     world.settle()
     expect(newest(world, "prod3").phase.name).toBe("rolled-back")
@@ -132,7 +132,7 @@ describe("operators", () => {
     const { number, from } = rollout()
     world.allTheWay()
     expect(
-      world.give({ type: "rollback", rollout: number, reason: "customers complain" }).refused,
+      world.dispatch({ type: "rollback", rollout: number, reason: "customers complain" }).refused,
     ).toBeUndefined()
     world.settle()
     expect(world.state.rollouts[number]?.phase.name).toBe("rolled-back")
@@ -143,9 +143,9 @@ describe("operators", () => {
     const { world, rollout } = atProd3(
       papiPolicy({ autonomy: { advance: "auto", halt: "auto", rollback: "manual", regions: {} } }),
     )
-    world.look([worse])
+    world.evaluate([worse])
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { proposal: "rollback" } })
-    world.give({ type: "approve", rollout: rollout().number, reason: "yes", bound: {} })
+    world.dispatch({ type: "approve", rollout: rollout().number, reason: "yes", bound: {} })
     world.settle()
     expect(newest(world, "prod3").phase.name).toBe("rolled-back")
   })
@@ -154,9 +154,9 @@ describe("operators", () => {
     const { world, rollout } = atProd3(
       papiPolicy({ autonomy: { advance: "auto", halt: "auto", rollback: "manual", regions: {} } }),
     )
-    world.look([worse])
+    world.evaluate([worse])
     const bound = { evidence: "an earlier look" }
-    const given = world.give({ type: "approve", rollout: rollout().number, reason: "yes", bound })
+    const given = world.dispatch({ type: "approve", rollout: rollout().number, reason: "yes", bound })
     expect(given.refused).toBeUndefined()
   })
 })
@@ -182,7 +182,7 @@ describe("instances", () => {
     world.settle()
     world.observe()
     expect(prod3()).toMatchObject([{ id: victim, reported: true, condemned: undefined, retired: undefined }])
-    const told = world.events.map(({ event }) => event).filter(({ type }) => type === "instance-modified")
-    expect(told).toMatchObject([{ instance: victim, stays: true }])
+    const recorded = world.events.map(({ event }) => event).filter(({ type }) => type === "instance-modified")
+    expect(recorded).toMatchObject([{ instance: victim, stays: true }])
   })
 })

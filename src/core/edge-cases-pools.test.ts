@@ -21,7 +21,7 @@ const routed = (world: CoreWorld, region: string) =>
 function atProd4(): CoreWorld {
   const { world } = atProd3()
   for (let i = 0; i < 40 && active(world, "prod4")?.phase.name !== "shifting"; i++) {
-    world.look([ok])
+    world.evaluate([ok])
     world.settle()
     world.approveAll()
   }
@@ -45,7 +45,7 @@ describe("pools and traffic", () => {
       const { world, rollout } = atProd3()
       const { number } = rollout()
       const ids = world.instances("prod3").flatMap(({ id, pool }) => (pool === number ? [id] : []))
-      world.give(
+      world.dispatch(
         {
           type: "evaluated",
           rollout: number,
@@ -69,14 +69,14 @@ describe("pools and traffic", () => {
     const { number } = rollout()
     const phase = () => world.state.rollouts[number]?.phase.name ?? ""
     const silent = [verdict("nodata", true)]
-    world.look(silent)
+    world.evaluate(silent)
     expect(phase()).toBe("holding")
     world.settle()
     expect(phase()).toBe("holding")
     for (const { id, pool } of world.instances("prod3")) if (pool === number) world.fail(id)
     world.observe()
     world.turns(2)
-    world.look(silent)
+    world.evaluate(silent)
     expect(["aborting", "rolling-back", "rolled-back"]).toContain(phase())
   })
 
@@ -86,13 +86,13 @@ describe("pools and traffic", () => {
     const failIn = (of: number | undefined) => {
       for (const { id, pool } of world.instances("prod3")) if (pool === of) world.fail(id)
       world.observe()
-      world.look([verdict("nodata", true)])
+      world.evaluate([verdict("nodata", true)])
       world.now += 300
     }
     failIn(number)
     failIn(from)
     world.turns(4)
-    world.look([verdict("nodata", true)])
+    world.evaluate([verdict("nodata", true)])
     expect(world.state.rollouts[number]?.phase.name).toBe("holding")
     expect(world.state.locks).toEqual([])
   })
@@ -103,7 +103,7 @@ describe("pools and traffic", () => {
     expect(world.instances("prod3").map(({ pool }) => pool)).toContain(rollout().from)
     for (const { id } of world.instances("prod3")) world.fail(id)
     world.observe()
-    world.look([verdict("nodata", true)])
+    world.evaluate([verdict("nodata", true)])
     expect(world.state.rollouts[number]?.phase.name).toBe("holding")
     expect(world.state.locks).toEqual([])
   })
@@ -111,7 +111,7 @@ describe("pools and traffic", () => {
   it("an instance that dies while it is drained is no crash of the release", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
-    world.look([worse])
+    world.evaluate([worse])
     world.turn()
     for (const { id, pool } of world.instances("prod3")) if (pool === number) world.crash(id)
     world.settle()
@@ -148,7 +148,7 @@ describe("pools and traffic", () => {
     const world = atProd4()
     const rollout = active(world, "prod4")
     for (const { id, pool } of world.instances("prod4")) if (pool === rollout?.from) world.crash(id)
-    world.look([worse])
+    world.evaluate([worse])
     world.observe()
     expect(active(world, "prod4")?.phase.name).toBe("aborting")
     expect(routed(world, "prod4")?.filter(({ weight }) => weight > 0)).toMatchObject([
@@ -194,7 +194,7 @@ describe("pools and traffic", () => {
     world.settle()
     for (const { id } of world.instances("prod")) world.fail(id)
     world.observe()
-    world.look([ok])
+    world.evaluate([ok])
     expect(routed(world, "prod")).toMatchObject([{ weight: 100, instances: [{}, {}] }])
     expect(active(world, "prod")?.phase.name).toBe("baking")
   })
@@ -215,7 +215,7 @@ describe("pools and traffic", () => {
     const world = served(oneRegion())
     world.push("b2", oneRegion({}, { holdback: true }))
     world.settle()
-    world.look([ok])
+    world.evaluate([ok])
     world.settle()
     for (const pool of [2, 1]) {
       for (const instance of world.instances("prod")) if (instance.pool === pool) world.fail(instance.id)
@@ -227,10 +227,10 @@ describe("pools and traffic", () => {
   it("a regression at 100% of traffic is still rolled back", () => {
     const { world, rollout } = atProd3()
     for (let i = 0; i < 5 && rollout().phase.name !== "baking"; i++) {
-      world.look([ok])
+      world.evaluate([ok])
       world.settle()
     }
-    world.look([worse])
+    world.evaluate([worse])
     expect(rollout().phase.name).toBe("aborting")
   })
 
@@ -253,7 +253,7 @@ describe("pools and traffic", () => {
     const rollout = active(world, "prod4")
     const number = rollout?.number ?? 0
     world.faults = { neverHealthy: new Set([rollout?.release ?? ""]) }
-    world.look([ok])
+    world.evaluate([ok])
     world.turns(4)
     expect(active(world, "prod4")?.phase).toMatchObject({ name: "provisioning", step: 1 })
     expect(weights(world, "prod4")?.[number]).toBe(25)
@@ -282,13 +282,13 @@ describe("pools and traffic", () => {
     const world = served()
     world.push("b2", sized(4))
     for (let i = 0; i < 60 && active(world, "prod4")?.phase.name !== "baking"; i++) {
-      world.look([ok])
+      world.evaluate([ok])
       world.settle()
       world.approveAll()
     }
     const rollout = active(world, "prod4")
     expect(rollout?.phase.name).toBe("baking")
-    world.look([worse])
+    world.evaluate([worse])
     world.observe()
     const share = () => weights(world, "prod4")?.[rollout?.from ?? 0] ?? 0
     for (let i = 0; i < 12; i++) {
@@ -304,7 +304,7 @@ describe("pools and traffic", () => {
 
   it("a requested weight counts only when the router reports it", () => {
     const { world } = atProd3()
-    world.look([ok])
+    world.evaluate([ok])
     const rollout = active(world, "prod3")
     for (let i = 0; i < 5 && active(world, "prod3")?.phase.name !== "shifting"; i++) world.observe()
     const stale = {
@@ -318,7 +318,7 @@ describe("pools and traffic", () => {
       differences: [],
     }))
     const servers = [{ server: "local", instances: seen, routes: stale, released: [] }]
-    for (let i = 0; i < 5; i++) world.give({ type: "observed", servers }, "immunity")
+    for (let i = 0; i < 5; i++) world.dispatch({ type: "observed", servers }, "immunity")
     const { phase } = active(world, "prod3") ?? {}
     if (phase?.name === "shifting") expect(phase.reachedAt).toBeUndefined()
     expect(phase?.name).not.toBe("baking")
@@ -334,8 +334,8 @@ describe("pools and traffic", () => {
       exit: undefined,
       differences: [],
     }))
-    const says = (mine: number, theirs: number) =>
-      world.give(
+    const report = (mine: number, theirs: number) =>
+      world.dispatch(
         {
           type: "observed",
           servers: [mine, theirs].map((share, i) => ({
@@ -347,12 +347,12 @@ describe("pools and traffic", () => {
         },
         "immunity",
       )
-    world.give({ type: "rollback", rollout: number, reason: "back" })
-    says(0, 50)
+    world.dispatch({ type: "rollback", rollout: number, reason: "back" })
+    report(0, 50)
     expect(rollout().phase.name).toBe("aborting")
-    says(50, 0)
+    report(50, 0)
     expect(rollout().phase.name).toBe("aborting")
-    says(0, 0)
+    report(0, 0)
     expect(rollout().phase.name).toBe("rolling-back")
   })
 
@@ -362,7 +362,7 @@ describe("pools and traffic", () => {
     for (let i = 0; i < 10 && active(world, "prod3")?.phase.name !== "provisioning"; i++) {
       world.settle()
       world.approveAll()
-      world.look([ok])
+      world.evaluate([ok])
     }
     const rollout = () => active(world, "prod3")
     for (let i = 0; i < 20 && rollout()?.phase.name !== "shifting"; i++) world.turn()
@@ -374,26 +374,26 @@ describe("pools and traffic", () => {
         routes: { "papi/prod3": { [`r${from}`]: 100 - share, [`r${number}`]: share } },
         released: [],
       }))
-    world.give({ type: "observed", servers: half(0) }, "immunity")
+    world.dispatch({ type: "observed", servers: half(0) }, "immunity")
     expect(rollout()?.phase).toMatchObject({ name: "shifting", reachedAt: undefined })
-    world.give({ type: "observed", servers: half(25) }, "immunity")
+    world.dispatch({ type: "observed", servers: half(25) }, "immunity")
     expect(rollout()?.phase).toMatchObject({ name: "shifting", reachedAt: world.now })
   })
 
   it("a region has at most two pools plus standby and draining instances, which bounds database load", () => {
     const world = served()
-    let most = 0
+    let max = 0
     for (const id of ["b2", "c3", "d4"]) {
       world.push(id, papiPolicy())
       for (let i = 0; i < 120; i++) {
         world.turn()
-        if (i % 4 === 0) world.look([ok])
+        if (i % 4 === 0) world.evaluate([ok])
         world.approveAll()
-        most = Math.max(most, world.instances("prod4").filter(({ retired }) => !retired).length)
+        max = Math.max(max, world.instances("prod4").filter(({ retired }) => !retired).length)
       }
     }
-    expect(most).toBeGreaterThan(2)
-    expect(most).toBeLessThanOrEqual(2 * (2 + papiPolicy().run.keep))
+    expect(max).toBeGreaterThan(2)
+    expect(max).toBeLessThanOrEqual(2 * (2 + papiPolicy().run.keep))
   })
 
   it("the last instance that can serve is never taken away, not even one that was tampered with", () => {
@@ -411,7 +411,7 @@ describe("pools and traffic", () => {
   it("a failure in the second region also rolls back the first", () => {
     const world = atProd4()
     const release = active(world, "prod4")?.release
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
     for (const name of ["prod3", "prod4"]) expect(world.stableRelease(name), name).not.toBe(release)
   })
@@ -432,36 +432,36 @@ describe("evidence and time", () => {
   it("only monitored time counts towards the bake", () => {
     const { world, rollout } = atProd3()
     for (let i = 0; i < 5 && rollout().phase.name !== "baking"; i++) {
-      world.look([ok])
+      world.evaluate([ok])
       world.settle()
     }
     const { number } = rollout()
     world.turn(4 * 3_600_000)
     world.turns(3)
     expect(world.state.rollouts[number]?.phase.name).toBe("baking")
-    world.look([ok], 10_000)
+    world.evaluate([ok], 10_000)
     expect(world.state.rollouts[number]?.phase.name).toBe("baking")
-    world.look([ok], 60_000)
+    world.evaluate([ok], 60_000)
     expect(world.state.rollouts[number]?.phase.name).toBe("succeeded")
   })
 
   it("a monitoring outage pauses the rollout without failing it", () => {
     const { world, rollout } = atProd3()
-    world.look([verdict("nodata", true)], 0, true)
+    world.evaluate([verdict("nodata", true)], 0, true)
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "no-data", weight: "frozen" } })
     expect(weights(world, "prod3")?.[rollout().number]).toBe(25)
     expect(world.state.locks).toEqual([])
     expect(world.state.quarantine).toEqual({})
-    world.look([ok], 1_000)
+    world.evaluate([ok], 1_000)
     expect(rollout().phase.name).toBe("shifting")
   })
 
   it("low traffic extends the analysis, then rolls back without quarantine or lock", () => {
     const { world, rollout } = atProd3()
     const thin = verdict("unsure", true, { harm: { upTo: 0.5, perMinute: 60 } })
-    world.look([thin], 300_000)
+    world.evaluate([thin], 300_000)
     expect(rollout().phase).toMatchObject({ name: "shifting", window: { extensions: 1 } })
-    world.look([thin], 600_000)
+    world.evaluate([thin], 600_000)
     world.settle()
     expect(rollout().phase).toMatchObject({ name: "not-proven" })
     expect(world.state.locks).toEqual([])
@@ -470,14 +470,14 @@ describe("evidence and time", () => {
 
   it("a failing baseline pauses the rollout until it recovers", () => {
     const { world, rollout } = atProd3()
-    world.look([verdict("worse", true, { controlAlsoBad: true })])
+    world.evaluate([verdict("worse", true, { controlAlsoBad: true })])
     expect(rollout().phase).toMatchObject({
       name: "holding",
       hold: { why: "baseline-unhealthy", weight: "frozen" },
     })
     expect(world.state.locks).toEqual([])
     expect(world.state.quarantine).toEqual({})
-    world.look([ok], 1_000)
+    world.evaluate([ok], 1_000)
     expect(rollout().phase.name).toBe("shifting")
   })
 

@@ -21,7 +21,7 @@ describe("versions and intents", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
     world.push("c3", papiPolicy())
-    world.look([worse])
+    world.evaluate([worse])
     for (let i = 0; i < 12; i++) {
       const ended = world
         .wants()
@@ -36,7 +36,7 @@ describe("versions and intents", () => {
   it("a newer version that arrives during a rollback waits: the rollback ends and its lock stays", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
-    world.look([worse])
+    world.evaluate([worse])
     world.push("c3", papiPolicy())
     world.settle()
     expect(world.state.rollouts[number]?.phase.name).toBe("rolled-back")
@@ -48,7 +48,9 @@ describe("versions and intents", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
     const old = world.stableRelease("prod3")
-    expect(world.give({ type: "deploy", commit: old, reason: "back to the old one" }).refused).toBeUndefined()
+    expect(
+      world.dispatch({ type: "deploy", commit: old, reason: "back to the old one" }).refused,
+    ).toBeUndefined()
     world.settle()
     expect(world.state.rollouts[number]).toMatchObject({ phase: { name: "rolled-back" } })
     expect(world.stableRelease("prod3")).toBe(old)
@@ -67,13 +69,15 @@ describe("versions and intents", () => {
   it("a failed version is quarantined; a retry with a reason is attempt 2", () => {
     const { world, rollout, commit } = atProd3()
     const { number } = rollout()
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
-    expect(world.give({ type: "deploy", commit, reason: "again" }).refused?.code).toBe("quarantined")
-    world.give({ type: "unlock", lock: 1, reason: "understood", preventive: undefined })
-    expect(world.give({ type: "retry", rollout: number, reason: " " }).refused?.code).toBe("reason-missing")
+    expect(world.dispatch({ type: "deploy", commit, reason: "again" }).refused?.code).toBe("quarantined")
+    world.dispatch({ type: "unlock", lock: 1, reason: "understood", preventive: undefined })
+    expect(world.dispatch({ type: "retry", rollout: number, reason: " " }).refused?.code).toBe(
+      "reason-missing",
+    )
     expect(
-      world.give({ type: "retry", rollout: number, reason: "it was the network" }).refused,
+      world.dispatch({ type: "retry", rollout: number, reason: "it was the network" }).refused,
     ).toBeUndefined()
     expect(newest(world, "prod3")).toMatchObject({ release: commit, attempt: 2 })
   })
@@ -83,11 +87,11 @@ describe("versions and intents", () => {
     world.push("b2", papiPolicy())
     for (let i = 0; i < 3; i++) {
       world.settle()
-      world.look([ok])
+      world.evaluate([ok])
     }
     world.settle()
     const { number } = newest(world, "prod3")
-    const refused = world.give({
+    const refused = world.dispatch({
       type: "approve",
       rollout: number,
       reason: "fine",
@@ -101,7 +105,7 @@ describe("versions and intents", () => {
     const { from, number } = rollout()
     world.faults = { nothingStarts: true }
     const before = world.events.length
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
     expect(world.state.rollouts[number]?.phase.name).toBe("rolled-back")
     expect(weights(world, "prod3")).toEqual({ [from ?? 0]: 100 })
@@ -127,10 +131,10 @@ describe("versions and intents", () => {
     for (let i = 0; i < 20 && active(world, "prod3")?.phase.name !== "baking"; i++) {
       world.settle()
       world.approveAll()
-      if (active(world, "prod3")?.phase.name !== "baking") world.look([ok])
+      if (active(world, "prod3")?.phase.name !== "baking") world.evaluate([ok])
     }
     expect(world.measures()[0]).toMatchObject({ stage: "baking", control: undefined })
-    world.look([worse])
+    world.evaluate([worse])
     const { phase } = newest(world, "prod3")
     expect(phase.name === "holding" && phase.hold.because).toContain("no older release to roll back to")
   })
@@ -146,7 +150,7 @@ describe("versions and intents", () => {
       because,
     } as const
     world.state = evolve(world.state, { at: world.now, by: "immunity", because, event })
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
     expect(rollout().phase.name).toBe("rolled-back")
     expect(weights(world, "prod3")).toEqual({ [old?.number ?? 0]: 100 })
@@ -160,7 +164,7 @@ describe("versions and intents", () => {
     world.faults = { neverHealthy: new Set([world.state.rollouts[from ?? 0]?.release ?? ""]) }
     for (const { id } of old) world.crash(id)
     world.turn()
-    world.look([worse])
+    world.evaluate([worse])
     world.turns(3)
     world.turn(400_000)
     expect(world.state.rollouts[number]?.phase.name).toBe("rollback-failed")
@@ -172,18 +176,20 @@ describe("versions and intents", () => {
   it("a rollback is never undone automatically, but an operator can retry the release", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
-    world.look([worse])
+    world.evaluate([worse])
     const going = rollout().phase
-    world.look([worse])
+    world.evaluate([worse])
     expect(rollout().phase).toEqual(going)
     world.settle()
-    world.give({ type: "unlock", lock: 1, reason: "understood", preventive: undefined })
-    expect(world.give({ type: "retry", rollout: number, reason: "fixed outside" }).refused).toBeUndefined()
+    world.dispatch({ type: "unlock", lock: 1, reason: "understood", preventive: undefined })
+    expect(
+      world.dispatch({ type: "retry", rollout: number, reason: "fixed outside" }).refused,
+    ).toBeUndefined()
   })
 
   it("an old pool that crashes after a rollback is replaced one at a time and starts no rollouts", () => {
     const { world } = atProd3()
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
     const rollouts = Object.keys(world.state.rollouts).length
     const instances = () => world.instances("prod3")
@@ -199,7 +205,7 @@ describe("versions and intents", () => {
     const policy = papiPolicy()
     const { world, rollout } = atProd3({ ...policy, run: { ...policy.run, start: "node newer.js" } })
     const from = rollout().from ?? 0
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
     const [id = ""] = Object.keys(world.region("prod3")?.instances ?? {})
     world.crash(id)
@@ -213,13 +219,13 @@ describe("versions and intents", () => {
 
   it("an irreversible release is halted, and accepting it lets a fix follow", () => {
     const { world, rollout } = atProd3(papiPolicy(), ["db/migrate/1.sql"])
-    world.look([worse])
+    world.evaluate([worse])
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "halted", weight: "frozen" } })
-    world.give({ type: "unlock", lock: 1, reason: "we fix forward", preventive: undefined })
+    world.dispatch({ type: "unlock", lock: 1, reason: "we fix forward", preventive: undefined })
     for (let i = 0; i < 20 && newest(world, "prod3").phase.name !== "succeeded"; i++) {
-      world.give({ type: "approve", rollout: rollout().number, reason: "accepted", bound: {} })
+      world.dispatch({ type: "approve", rollout: rollout().number, reason: "accepted", bound: {} })
       world.settle()
-      if (rollout().phase.name === "baking") world.look([ok])
+      if (rollout().phase.name === "baking") world.evaluate([ok])
     }
     expect(newest(world, "prod3").phase.name).toBe("succeeded")
     const fix = world.push("c3", papiPolicy())
@@ -239,7 +245,7 @@ describe("versions and intents", () => {
       expect(active(world, "prod3")?.phase.name ?? "queued").toBe("queued")
       world.settle()
       world.approveAll()
-      world.look([ok])
+      world.evaluate([ok])
     }
     expect(active(world, "prod3")?.release).toBe(contract)
     expect(world.region("prod3")?.kept).toEqual([])
@@ -251,10 +257,15 @@ describe("versions and intents", () => {
     const old = world.stableRelease("prod3")
     const hotfix = world.push("c3", papiPolicy())
     world.settle()
-    expect(world.give({ type: "deploy", commit: hotfix, reason: "", hotfix: true }).refused?.code).toBe(
+    expect(world.dispatch({ type: "deploy", commit: hotfix, reason: "", hotfix: true }).refused?.code).toBe(
       "reason-missing",
     )
-    const given = world.give({ type: "deploy", commit: hotfix, reason: "the login is down", hotfix: true })
+    const given = world.dispatch({
+      type: "deploy",
+      commit: hotfix,
+      reason: "the login is down",
+      hotfix: true,
+    })
     expect(given.refused).toBeUndefined()
     world.settle()
     expect(world.state.rollouts[number]?.phase).toMatchObject({ name: "cancelled" })
@@ -271,7 +282,7 @@ describe("versions and intents", () => {
   it("a hotfix does not roll back an irreversible release", () => {
     const { world, rollout } = atProd3(papiPolicy(), ["db/migrate/1.sql"])
     const hotfix = world.push("c3", papiPolicy())
-    const { refused } = world.give({ type: "deploy", commit: hotfix, reason: "now", hotfix: true })
+    const { refused } = world.dispatch({ type: "deploy", commit: hotfix, reason: "now", hotfix: true })
     expect(refused).toMatchObject({ code: "not-allowed" })
     expect(rollout().phase.name).toBe("shifting")
   })
@@ -281,11 +292,11 @@ describe("versions and intents", () => {
       autonomy: { advance: "auto", halt: "dry-run", rollback: "dry-run", regions: {} },
     })
     const { world, rollout } = atProd3(dry)
-    world.look([worse])
+    world.evaluate([worse])
     expect(rollout().lastEvaluation?.decision).toMatchObject({ action: "rollback", autonomy: "dry-run" })
     world.push("c3", papiPolicy())
     world.turns(50)
-    world.look([ok])
+    world.evaluate([ok])
     world.settle()
     expect(world.events.map(({ event }) => event.type)).not.toContain("abort-started")
   })

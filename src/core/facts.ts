@@ -4,7 +4,7 @@ import { orderBetween } from "./evolve/bisection.ts"
 import type { Draft } from "./evolve/draft.ts"
 import { analyzed } from "./external/analyses.ts"
 import { rollbackHookEnded } from "./external/rollback.ts"
-import { hookAnswered } from "./hooks/hooks.ts"
+import { hookResponded } from "./hooks/hooks.ts"
 import { trimAfterReturn } from "./instances/instances.ts"
 import { observeGroups, restarted, scaledIn } from "./instances/observe-groups.ts"
 import { allWell, followServers, isLost } from "./instances/servers.ts"
@@ -14,7 +14,7 @@ import { repeatedJob } from "./model/test-jobs.ts"
 import { unreachable } from "./model/unreachable.ts"
 import { followCertificates } from "./operations/certificates.ts"
 import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
-import { lookAhead } from "./operations/stale-journal.ts"
+import { detectStaleJournal } from "./operations/stale-journal.ts"
 import { touchesDependencies } from "./releases/major.ts"
 import { migrationsIn } from "./releases/migrations.ts"
 import { abandonReleaseCommand, endReleaseCommand } from "./rollout/release-command.ts"
@@ -36,7 +36,7 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
     case "job-ended":
       return jobEnded(draft, fact)
     case "observed":
-      lookAhead(draft, fact)
+      detectStaleJournal(draft, fact)
       if (draft.state.ahead) return undefined
       draft.sawRouter = fact.servers.some(({ routes }) => routes !== undefined)
       draft.probes = new Map(
@@ -46,7 +46,7 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
           ),
         ),
       )
-      draft.answering = new Set(fact.servers.map(({ server }) => server))
+      draft.responding = new Set(fact.servers.map(({ server }) => server))
       for (const region of draft.state.regions) weights(draft, region, fact.servers)
       for (const server of fact.servers) observed(draft, server)
       abandonReleaseCommand(draft, fact.servers)
@@ -81,7 +81,7 @@ function commitSeen(draft: Draft, fact: Extract<Fact, { type: "commit-seen" }>):
         email,
         committedAt,
         problems: fact.config.problems,
-        changed: fact.changed.slice(0, mostRemembered),
+        changed: fact.changed.slice(0, maxRemembered),
       },
       "its immunity.yaml is invalid; running instances are unaffected",
     )
@@ -130,7 +130,7 @@ function branchRewritten(draft: Draft, fact: Extract<Fact, { type: "branch-rewri
 const isElsewhere = (known: Source, read: Source | undefined): boolean =>
   read !== undefined && !sameSource(read, known)
 
-const mostRemembered = 500
+const maxRemembered = 500
 
 /** Paths changed by refused commits just before this one, whose invalid policy could not classify them. */
 function changedBefore({ state }: Draft): readonly string[] {
@@ -143,9 +143,9 @@ export function awaitedJobs(app: Application): ReadonlySet<JobId> {
   const awaited = new Set<JobId>(app.releaseJob && [app.releaseJob.job])
   for (const { state } of app.commits) if (state.name === "building") awaited.add(state.job)
   for (const { phase } of Object.values(app.rollouts)) {
-    const now = underway(phase)
-    if (now?.name !== "verifying") continue
-    for (const { job, passed } of now.tests) if (passed === undefined) awaited.add(job)
+    const active = underway(phase)
+    if (active?.name !== "verifying") continue
+    for (const { job, passed } of active.tests) if (passed === undefined) awaited.add(job)
   }
   for (const { job, answer } of app.hooks ?? []) if (!answer) awaited.add(job)
   for (const { job, passed } of app.drill?.tests ?? []) if (passed === undefined) awaited.add(job)
@@ -184,11 +184,11 @@ function jobEnded(draft: Draft, fact: Extract<Fact, { type: "job-ended" }>): und
   endRun(draft, fact)
   rollbackHookEnded(draft, fact.job, outcome)
   drillTestEnded(draft, fact.job, outcome)
-  hookAnswered(draft, fact.job, outcome)
+  hookResponded(draft, fact.job, outcome)
   for (const rollout of Object.values(draft.state.rollouts)) {
-    const now = underway(rollout.phase)
-    if (now?.name !== "verifying") continue
-    const test = now.tests.find((run) => run.job === fact.job && run.passed === undefined)
+    const active = underway(rollout.phase)
+    if (active?.name !== "verifying") continue
+    const test = active.tests.find((run) => run.job === fact.job && run.passed === undefined)
     if (!test) continue
     if (outcome.kind === "passed") {
       draft.conclude(

@@ -12,7 +12,7 @@ function firstInProd3(): CoreWorld {
   for (let i = 0; i < 20 && active(world, "prod3")?.phase.name !== "baking"; i++) {
     world.settle()
     world.approveAll()
-    if (active(world, "prod3")?.phase.name !== "baking") world.look([ok])
+    if (active(world, "prod3")?.phase.name !== "baking") world.evaluate([ok])
   }
   return world
 }
@@ -20,12 +20,12 @@ function firstInProd3(): CoreWorld {
 describe("a bad release without a rollback target", () => {
   it("can be accepted, so that a fix can follow", () => {
     const world = firstInProd3()
-    world.look([worse])
+    world.evaluate([worse])
     const held = newest(world, "prod3")
     expect(held.phase).toMatchObject({ name: "holding", hold: { why: "halted", proposal: "advance" } })
-    world.give({ type: "unlock", lock: 1, reason: "the fix is on its way", preventive: undefined })
+    world.dispatch({ type: "unlock", lock: 1, reason: "the fix is on its way", preventive: undefined })
     expect(
-      world.give({ type: "approve", rollout: held.number, reason: "nothing better is there", bound: {} })
+      world.dispatch({ type: "approve", rollout: held.number, reason: "nothing better is there", bound: {} })
         .refused,
     ).toBeUndefined()
     expect(newest(world, "prod3").phase.name).toBe("succeeded")
@@ -37,9 +37,9 @@ describe("a bad release without a rollback target", () => {
 
   it("is not locked again by the next evaluation after an unlock", () => {
     const world = firstInProd3()
-    world.look([worse])
-    world.give({ type: "unlock", lock: 1, reason: "I am on it", preventive: undefined })
-    world.look([worse])
+    world.evaluate([worse])
+    world.dispatch({ type: "unlock", lock: 1, reason: "I am on it", preventive: undefined })
+    world.evaluate([worse])
     expect(world.state.locks).toEqual([])
   })
 })
@@ -48,7 +48,7 @@ describe("a bake", () => {
   it("does not end while a failing probe gives the traffic back to the old pool", () => {
     const { world, rollout } = atProd3()
     for (let i = 0; i < 5 && rollout().phase.name !== "baking"; i++) {
-      world.look([ok])
+      world.evaluate([ok])
       world.settle()
     }
     expect(rollout().phase.name).toBe("baking")
@@ -58,11 +58,11 @@ describe("a bake", () => {
       .filter(({ pool }) => pool === number)
     for (const { id } of mine) world.fail(id)
     world.turns(2)
-    world.look([ok])
+    world.evaluate([ok])
     expect(world.state.rollouts[number]?.phase.name).toBe("baking")
     for (const { id } of mine) world.recover(id)
     world.turns(3)
-    world.look([ok])
+    world.evaluate([ok])
     expect(world.state.rollouts[number]?.phase.name).toBe("succeeded")
   })
 })
@@ -131,10 +131,15 @@ describe("a lock", () => {
     world.push("a1", papiPolicy())
     for (let i = 0; i < 20 && newestIn(world, "sandbox2")?.phase.name !== "verifying"; i++) world.turn()
     expect(newestIn(world, "sandbox2")?.phase.name).toBe("verifying")
-    world.give({ type: "lock", region: undefined, reason: "wait" })
+    world.dispatch({ type: "lock", region: undefined, reason: "wait" })
     world.turns(5)
     expect(newestIn(world, "sandbox2")?.phase.name).toBe("verifying")
-    world.give({ type: "unlock", lock: world.state.locks[0]?.id ?? 0, reason: "go", preventive: undefined })
+    world.dispatch({
+      type: "unlock",
+      lock: world.state.locks[0]?.id ?? 0,
+      reason: "go",
+      preventive: undefined,
+    })
     world.settle()
     expect(newestIn(world, "sandbox2")?.phase.name).toBe("succeeded")
   })
@@ -147,15 +152,15 @@ describe("a rollback", () => {
     for (let i = 0; i < 200 && active(world, "prod3")?.phase.name !== "shifting"; i++) {
       world.turn()
       world.approveAll()
-      world.look([ok])
+      world.evaluate([ok])
     }
     const { number } = newest(world, "prod3")
     const phase = () => world.state.rollouts[number]?.phase.name
     expect(phase()).toBe("shifting")
     // The higher weight is sent, but the response is lost.
-    world.give({ type: "rollback", rollout: number, reason: "wrong prices" })
+    world.dispatch({ type: "rollback", rollout: number, reason: "wrong prices" })
     world.now += 1_100
-    world.give({ type: "observed", servers: [], standings: [], letGo: [] }, "immunity")
+    world.dispatch({ type: "observed", servers: [], standings: [], letGo: [] }, "immunity")
     expect(phase()).toBe("aborting")
     world.settle()
     expect(phase()).toBe("rolled-back")

@@ -13,7 +13,7 @@ describe("on a full disk", () => {
     const commit = world.push("a1", papiPolicy())
     world.settle()
     expect(world.state.commits[0]?.state.name).toBe("waiting")
-    const { refused } = world.give({ type: "deploy", commit, reason: "now" })
+    const { refused } = world.dispatch({ type: "deploy", commit, reason: "now" })
     expect(refused).toEqual({ code: "no-room", message: full.nothingNew })
     world.limits = {}
     world.allTheWay()
@@ -23,7 +23,7 @@ describe("on a full disk", () => {
   it("a regression is still rolled back automatically", () => {
     const { world, rollout } = atProd3()
     world.limits = full
-    world.look([worse])
+    world.evaluate([worse])
     expect(rollout().phase.name).toBe("aborting")
   })
 })
@@ -32,7 +32,7 @@ describe("when the budget of automatic rollbacks is spent", () => {
   it("traffic returns to the old release without lock or quarantine, pending a decision", () => {
     const { world, rollout, commit } = atProd3()
     world.limits = spent
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
     const { phase } = rollout()
     expect(phase).toMatchObject({ name: "holding", hold: { why: "proposal", proposal: "rollback" } })
@@ -46,15 +46,15 @@ describe("when the budget of automatic rollbacks is spent", () => {
     const world = served(oneRegion())
     world.push("b2", oneRegion())
     world.settle()
-    world.look([verdict("ok", true)])
+    world.evaluate([verdict("ok", true)])
     world.settle()
     expect(active(world, "prod")?.phase.name).toBe("baking")
     world.limits = spent
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
     expect(weights(world, "prod")).toEqual({ 1: 100 })
     const late = { rollout: 2, stage: "baking", observed: 1, evidence: "late" } as const
-    world.give({ type: "evaluated", ...late, verdicts: [], sourceBroken: true })
+    world.dispatch({ type: "evaluated", ...late, verdicts: [], sourceBroken: true })
     world.settle()
     expect(weights(world, "prod")).toEqual({ 1: 100 })
   })
@@ -63,18 +63,18 @@ describe("when the budget of automatic rollbacks is spent", () => {
     const { world, rollout } = atProd3()
     world.limits = spent
     for (const observed of [300_000, 600_000])
-      world.look([verdict("unsure", true, { logEvidence: 3.1 })], observed)
+      world.evaluate([verdict("unsure", true, { logEvidence: 3.1 })], observed)
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "unsure", weight: "zero" } })
   })
 
   it("a release that also serves another production region is rolled back in both", () => {
     const { world } = atProd3()
     for (let i = 0; i < 10 && active(world, "prod4")?.phase.name !== "shifting"; i++) {
-      world.look([verdict("ok", true)])
+      world.evaluate([verdict("ok", true)])
       world.settle()
     }
     world.limits = spent
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
     for (const region of ["prod3", "prod4"]) expect(world.stableRelease(region)).toMatch(/^a1/)
   })
@@ -82,9 +82,9 @@ describe("when the budget of automatic rollbacks is spent", () => {
   it("an operator can still roll back immediately", () => {
     const { world, rollout } = atProd3()
     world.limits = spent
-    world.look([worse])
+    world.evaluate([worse])
     expect(
-      world.give({ type: "rollback", rollout: rollout().number, reason: "it is bad" }).refused,
+      world.dispatch({ type: "rollback", rollout: rollout().number, reason: "it is bad" }).refused,
     ).toBeUndefined()
     expect(rollout().phase.name).toBe("aborting")
     expect(world.state.automaticRollbacks).toEqual([])
@@ -93,7 +93,7 @@ describe("when the budget of automatic rollbacks is spent", () => {
   it("the rollback proceeds automatically when the budget allows", () => {
     const { world, rollout } = atProd3()
     world.limits = spent
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
     world.limits = {}
     world.turn()
@@ -119,7 +119,7 @@ describe("an irreversible release", () => {
   it("stays where it is when a later step fails: halted, locked, fix forward", () => {
     const { world, rollout } = atProd3(policy, ["db/migrate/1.sql"])
     const { number } = rollout()
-    for (let crash = 0; crash < 4; crash++) world.look([worse])
+    for (let crash = 0; crash < 4; crash++) world.evaluate([worse])
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "halted", weight: "frozen" } })
     expect(world.state.locks.map((lock) => lock.rollout)).toEqual([number])
     expect(world.state.automaticRollbacks).toEqual([])
@@ -127,20 +127,24 @@ describe("an irreversible release", () => {
 
   it("can be rolled back manually", () => {
     const { world, rollout } = atProd3(policy, ["db/migrate/1.sql"])
-    world.give({ type: "rollback", rollout: rollout().number, reason: "the migration was undone by hand" })
+    world.dispatch({
+      type: "rollback",
+      rollout: rollout().number,
+      reason: "the migration was undone by hand",
+    })
     expect(rollout().phase.name).toBe("aborting")
   })
 
   it("stays live in one region when it fails in the next", () => {
     const { world } = atProd3(policy, ["db/migrate/1.sql"])
     for (let i = 0; i < 40 && active(world, "prod4")?.phase.name !== "shifting"; i++) {
-      world.look([verdict("ok", true)])
+      world.evaluate([verdict("ok", true)])
       world.settle()
       world.approveAll()
     }
     const prod3 = world.region("prod3")
     const there = world.state.rollouts[prod3?.stable ?? 0]
-    world.look([worse])
+    world.evaluate([worse])
     expect(there?.release).toBe(active(world, "prod4")?.release)
     expect(world.state.rollouts[there?.number ?? 0]?.phase.name).toBe("succeeded")
   })

@@ -318,14 +318,14 @@ function mirrorOf(app: Application, source: Region): RouteSpec["mirror"] {
     const { mirror } = regionPolicy(rollout)
     if (mirror?.from !== source.name || underway(rollout.phase)?.name !== "mirroring") continue
     const { sample, timeout, deny, headers } = mirror
-    const tell = rollout.policy.metrics.some(({ kind }) => kind === "answers")
+    const reportsSamples = rollout.policy.metrics.some(({ kind }) => kind === "answers")
     return {
       to: previewName(app.app, rollout.region),
       sample,
       timeout,
       ...(deny ? { deny } : {}),
       ...(headers ? { headers } : {}),
-      ...(tell ? { tell } : {}),
+      ...(reportsSamples ? { tell: reportsSamples } : {}),
     }
   }
   return undefined
@@ -347,9 +347,9 @@ const privateRouter = (rollout: Rollout | undefined): string | undefined =>
 /** The private route through which tests and mirrored requests reach the new instances. */
 function previewRoute(app: Application, region: Region): RouteSpec | undefined {
   const rollout = region.active === undefined ? undefined : app.rollouts[region.active]
-  const now = rollout && underway(rollout.phase)
-  if (!rollout || !now || now.name === "shifting" || now.name === "baking") return undefined
-  const step = now.name === "mirroring" ? 0 : now.step
+  const active = rollout && underway(rollout.phase)
+  if (!rollout || !active || active.name === "shifting" || active.name === "baking") return undefined
+  const step = active.name === "mirroring" ? 0 : active.step
   const instances = webInstances(region).flatMap((instance) =>
     instance.pool === rollout.number &&
     instance.step >= Math.min(step, trafficStep(rollout) + 1) &&
@@ -385,14 +385,14 @@ function previewRoute(app: Application, region: Region): RouteSpec | undefined {
 }
 
 function tests(app: Application, rollout: Rollout): readonly Effect[] {
-  const now = underway(rollout.phase)
+  const active = underway(rollout.phase)
   const release = app.releases[rollout.release]
   const region = app.regions.find((known) => known.name === rollout.region)
-  if (now?.name !== "verifying" || !release || !region) return []
+  if (active?.name !== "verifying" || !release || !region) return []
   // Without instances behind the route a test would fail, and prove nothing.
   const [fresh] = previewRoute(app, region)?.pools[0]?.instances ?? []
   if (!fresh) return []
-  return now.tests.flatMap((run): readonly Effect[] => {
+  return active.tests.flatMap((run): readonly Effect[] => {
     const test = rollout.policy.tests.find((known) => known.name === run.name)
     if (run.passed !== undefined || !test) return []
     const server = regionPolicy(rollout).servers[0] ?? "local"

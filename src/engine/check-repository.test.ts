@@ -7,7 +7,7 @@ import type { Dependencies } from "./dependencies.ts"
 const from = { url: "/srv/git/papi.git", branch: "main" }
 
 /** The result for a repository whose newest immunity.yaml is read as `read`, or where git fails. */
-const look = (read: ReturnType<Dependencies["readPolicy"]> | Error) => {
+const check = (read: ReturnType<Dependencies["readPolicy"]> | Error) => {
   const source: CommitSource = {
     head: async () => {
       if (read instanceof Error) throw read
@@ -28,16 +28,16 @@ const look = (read: ReturnType<Dependencies["readPolicy"]> | Error) => {
 }
 
 it("adding a repository reports its application name, configuration errors or read failure", async () => {
-  expect(await look({ policy: papiPolicy() })).toEqual({ kind: "well", policy: papiPolicy() })
-  expect(await look({ problems: ["says app: other"], meantFor: "other" })).toEqual({
+  expect(await check({ policy: papiPolicy() })).toEqual({ kind: "well", policy: papiPolicy() })
+  expect(await check({ problems: ["says app: other"], meantFor: "other" })).toEqual({
     kind: "other-name",
     name: "other",
   })
-  expect(await look({ problems: ["there is no immunity.yaml"] })).toEqual({
+  expect(await check({ problems: ["there is no immunity.yaml"] })).toEqual({
     kind: "not-yet",
     because: "its newest commit was rejected: there is no immunity.yaml",
   })
-  expect(await look(new Error("/srv/git/papi.git has no branch main"))).toEqual({
+  expect(await check(new Error("/srv/git/papi.git has no branch main"))).toEqual({
     kind: "not-yet",
     because: "the repository could not be read: /srv/git/papi.git has no branch main",
   })

@@ -15,7 +15,7 @@ export type RepositoryCheck =
   | { readonly kind: "other-name"; readonly name: AppName }
 
 /** Limits the caller's wait. The engine keeps reading a large repository afterwards. */
-const longestLook: Duration = 10_000
+const checkTimeout: Duration = 10_000
 
 /** Reads the newest commit's immunity.yaml. Never throws. */
 export async function checkRepository(
@@ -24,7 +24,7 @@ export async function checkRepository(
   from: Source,
 ): Promise<RepositoryCheck> {
   const { source } = parts
-  const signal = AbortSignal.timeout(longestLook)
+  const signal = AbortSignal.timeout(checkTimeout)
   try {
     const head = await source.head(from, signal)
     const seen = (await source.commits(from, undefined, head, 1, signal)).at(-1)

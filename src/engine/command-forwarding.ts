@@ -9,15 +9,15 @@ const atOnce = 20
 
 /** Queues a command for the lease holder and waits for the result. */
 export async function forward(
-  parts: Pick<Dependencies, "orders" | "clock" | "pace">,
-  order: QueuedCommand,
+  parts: Pick<Dependencies, "commandQueue" | "clock" | "pace">,
+  command: QueuedCommand,
 ): Promise<Result> {
-  const { orders, clock, pace } = parts
-  await orders.leave(order)
+  const { commandQueue, clock, pace } = parts
+  await commandQueue.leave(command)
   const deadline = clock.mono() + patience
   while (clock.mono() < deadline) {
-    const answer = await orders.take(order.id)
-    if (answer !== undefined) return answer as Result
+    const response = await commandQueue.take(command.id)
+    if (response !== undefined) return response as Result
     // The holder polls the queue at twice this interval, which keeps the delay unnoticeable.
     await clock.sleep(pace.busy / 2)
   }
@@ -27,16 +27,17 @@ export async function forward(
 
 /** Executes queued commands for applications that are held here. */
 export async function takeForwarded(
-  parts: Pick<Dependencies, "orders" | "clock" | "log" | "pace">,
-  execute: (order: QueuedCommand) => Promise<Result | undefined>,
+  parts: Pick<Dependencies, "commandQueue" | "clock" | "log" | "pace">,
+  execute: (command: QueuedCommand) => Promise<Result | undefined>,
   signal: AbortSignal,
 ): Promise<void> {
   while (!signal.aborted) {
     await parts.clock.sleep(parts.pace.busy, signal)
     try {
-      for (const order of signal.aborted ? [] : await parts.orders.waiting(atOnce)) {
-        const result = await execute(order)
-        if (result && result.kind !== "not-leader") await parts.orders.answer(order.id, short(result))
+      for (const command of signal.aborted ? [] : await parts.commandQueue.waiting(atOnce)) {
+        const result = await execute(command)
+        if (result && result.kind !== "not-leader")
+          await parts.commandQueue.respond(command.id, short(result))
       }
     } catch (error) {
       parts.log.warn({ part: "orders" }, errorText(error))

@@ -2,20 +2,20 @@ import { fractionOf } from "../core/model/chance.ts"
 import type { CommitId, ServerName } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { ConditionSet } from "./condition-set.ts"
-import { type Dependencies, news } from "./dependencies.ts"
+import { changesKey, type Dependencies } from "./dependencies.ts"
 import type { Ledger } from "./journal/ledger.ts"
 import { type Head, newCommits, pollPause } from "./poll.ts"
 import type { Semaphore } from "./semaphore.ts"
 
 /** How long a new term waits for unreachable servers before polling for commits, in milliseconds. */
-const unheardFor = 30_000
+const silenceTimeout = 30_000
 
 /** Everything that one application's reader shares with its loop. */
 export type ReaderParts = {
   readonly parts: Dependencies
   readonly ledger: Pick<Ledger, "app" | "peek" | "apply">
   /** Limits concurrent repository polls. */
-  readonly asking: Semaphore
+  readonly remoteCalls: Semaphore
   /** When the newest commit was found; undefined: there is none. */
   readonly foundAt: () => Instant | undefined
   /** How many applications are held here. */
@@ -30,7 +30,7 @@ export class CommitReader {
   /** Aborts the poll in progress. */
   #reading = new AbortController()
   /** Set until all servers have responded in this term. */
-  #unheard: AbortController | undefined
+  #silence: AbortController | undefined
   #head: { readonly id: CommitId; readonly since: Duration; isRead: boolean } | undefined
 
   constructor(of: ReaderParts) {
@@ -40,38 +40,38 @@ export class CommitReader {
   /** Begins a new term. */
   begin(): void {
     this.#head = undefined
-    this.#unheard = new AbortController()
+    this.#silence = new AbortController()
     this.#hinted = new AbortController()
   }
 
   end(): void {
-    this.#hinted.abort(news)
-    this.#reading.abort(news)
-    this.#unheard?.abort(news)
+    this.#hinted.abort(changesKey)
+    this.#reading.abort(changesKey)
+    this.#silence?.abort(changesKey)
   }
 
   /** Triggers an early poll; a false hint is harmless. */
   hint(): void {
-    this.#hinted.abort(news)
+    this.#hinted.abort(changesKey)
   }
 
   /** The application has another repository now. */
   startOver(): void {
     this.#head = undefined
-    this.#reading.abort(news)
+    this.#reading.abort(changesKey)
     this.hint()
   }
 
   /** Receives the unreachable servers. Once there are none, polling starts immediately. */
-  looked(silent: readonly ServerName[]): void {
-    if (!this.#unheard) return
+  onObserved(silent: readonly ServerName[]): void {
+    if (!this.#silence) return
     if (silent.length === 0) {
-      this.#unheard.abort(news)
-      this.#unheard = undefined
+      this.#silence.abort(changesKey)
+      this.#silence = undefined
     } else
       this.#of.conditions.set(
         { kind: "polling-delayed" },
-        `polling for commits is delayed by up to ${unheardFor / 1_000}s: ${silent.join(", ")} has not responded and may have releases that are not in the journal`,
+        `polling for commits is delayed by up to ${silenceTimeout / 1_000}s: ${silent.join(", ")} has not responded and may have releases that are not in the journal`,
       )
   }
 
@@ -80,8 +80,8 @@ export class CommitReader {
     const { parts, ledger, foundAt, held, conditions } = this.#of
     const pause = () => pollPause(foundAt(), parts, held())
     // Servers that know later rollout numbers reveal a stale journal, so no number is assigned before.
-    if (this.#unheard) await parts.clock.sleep(unheardFor, this.#unheard.signal)
-    this.#unheard = undefined
+    if (this.#silence) await parts.clock.sleep(silenceTimeout, this.#silence.signal)
+    this.#silence = undefined
     conditions.clear({ kind: "polling-delayed" })
     // Polls are staggered after startup, but a new repository does not wait.
     if (foundAt() !== undefined)
@@ -90,7 +90,7 @@ export class CommitReader {
       const reading = new AbortController()
       let again: Duration | undefined
       try {
-        await this.#of.asking.through(async () => {
+        await this.#of.remoteCalls.through(async () => {
           if (until.aborted) return
           this.#reading = reading
           const seen = await newCommits(parts, ledger.peek(), this.#known, reading.signal)

@@ -13,9 +13,9 @@ const commit = "b2".padEnd(40, "0")
 function statusesOf(context: string, before: Application, events: readonly Recorded[]): readonly string[] {
   let state = before
   return events.flatMap((event) => {
-    const told = commitStatusesIn(state, [event])
+    const statuses = commitStatusesIn(state, [event])
     state = evolve(state, event)
-    return told
+    return statuses
       .filter(({ status }) => status.context === context && status.commit === commit)
       .map(({ status }) => `${status.state}, ${status.description.replace(/:.*/s, "")}`)
   })
@@ -26,7 +26,7 @@ it("a commit shows its build, and in each region how far its release is", () => 
   const [state, since] = [world.state, world.events.length]
   world.push("b2", papiPolicy())
   world.allTheWay()
-  world.give({ type: "rollback", rollout: newest(world, "prod4").number, reason: "it is slow" })
+  world.dispatch({ type: "rollback", rollout: newest(world, "prod4").number, reason: "it is slow" })
   world.settle()
   const events = world.events.slice(since)
   expect(statusesOf("immunity/papi", state, events)).toEqual(["pending, is being built", "success, built"])

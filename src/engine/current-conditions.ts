@@ -27,9 +27,9 @@ export function currentConditions(
     ...recorded,
     ...controlPlane,
     ...errorConditions(app, loop, userErrors),
-    ...(routers.length > 0 ? unreachableRegions(loop.ledger.peek(), loop.world, routers) : []),
-    ...certificateConditions(app, loop.world, now),
-    ...probeConditions(app, loop.world, () => loop.ledger.peek(), now),
+    ...(routers.length > 0 ? unreachableRegions(loop.ledger.peek(), loop.cluster, routers) : []),
+    ...certificateConditions(app, loop.cluster, now),
+    ...probeConditions(app, loop.cluster, () => loop.ledger.peek(), now),
   ]
 }
 

@@ -9,7 +9,7 @@ const hour = 3_600_000
 /** Simulates days of notification delivery and records each attempt's time. */
 async function days(
   receivers: readonly string[],
-  answer: (notice: OutboundNotification, at: number) => Promise<void> | void,
+  respond: (notice: OutboundNotification, at: number) => Promise<void> | void,
 ) {
   const stop = new AbortController()
   const tries: { readonly id: string; readonly at: number }[] = []
@@ -50,7 +50,7 @@ async function days(
     notifier: {
       send: async (notice: OutboundNotification) => {
         tries.push({ id: notice.id, at: now })
-        await answer(notice, now)
+        await respond(notice, now)
       },
     },
   }

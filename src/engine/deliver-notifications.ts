@@ -1,4 +1,4 @@
-import { forges } from "../core/model/policy.ts"
+import { gitHosts } from "../core/model/policy.ts"
 import { errorText } from "../lib/error-text.ts"
 import type { CommitStatus } from "../ports/commit-status.ts"
 import type { OutboxRow } from "../ports/journal.ts"
@@ -16,7 +16,7 @@ export async function deliverNotifications(parts: Dependencies, signal: AbortSig
       const rows = await dropOutdatedStatuses(parts, await dueNotices(parts))
       const receivers = Map.groupBy(rows, ({ notice }) => notice.to)
       // Receivers are served in parallel, so that a silent one does not delay the others.
-      await Promise.all([...receivers.values()].map((notices) => tell(parts, notices, signal)))
+      await Promise.all([...receivers.values()].map((notices) => deliver(parts, notices, signal)))
     } catch (error) {
       parts.log.error({ part: "outbox" }, errorText(error))
     }
@@ -33,7 +33,7 @@ async function dueNotices({
   pace,
 }: Dependencies): Promise<readonly OutboxRow[]> {
   if ((await journal.outbox(clock.now(), 1)).length === 0) return []
-  const lease = await leases.acquire("outbox", owner, pace.tell + 3_000)
+  const lease = await leases.acquire("outbox", owner, pace.notify + 3_000)
   return lease ? journal.outbox(clock.now(), 50) : []
 }
 
@@ -42,7 +42,7 @@ async function dropOutdatedStatuses(
   { journal, clock }: Dependencies,
   due: readonly OutboxRow[],
 ): Promise<readonly OutboxRow[]> {
-  const isStatus = ({ notice }: OutboxRow): boolean => forges.includes(notice.channel ?? "")
+  const isStatus = ({ notice }: OutboxRow): boolean => gitHosts.includes(notice.channel ?? "")
   if (!due.some(isStatus)) return due
   const queued = (await journal.outbox(clock.now() + 7 * longestWait, 10_000)).filter(isStatus)
   const groups = Map.groupBy(
@@ -60,12 +60,12 @@ async function dropOutdatedStatuses(
 }
 
 /** Sends one receiver's notifications in order. A temporary failure also delays the later ones. */
-async function tell(parts: Dependencies, rows: readonly OutboxRow[], signal: AbortSignal): Promise<void> {
+async function deliver(parts: Dependencies, rows: readonly OutboxRow[], signal: AbortSignal): Promise<void> {
   let refused: unknown
   for (const row of rows) {
     try {
       if (refused) throw refused
-      await parts.notifier.send(row.notice, AbortSignal.any([signal, AbortSignal.timeout(parts.pace.tell)]))
+      await parts.notifier.send(row.notice, AbortSignal.any([signal, AbortSignal.timeout(parts.pace.notify)]))
       await parts.journal.outboxDone(row.id)
     } catch (error) {
       // An abort by our own shutdown is no failure of the receiver.
@@ -86,8 +86,8 @@ function nextTry(
   error: unknown,
 ): number | undefined {
   const apart = pace.triesApart[attempts]
-  const says = error instanceof DeliveryRejected ? error.again : undefined
-  if (apart === undefined || says === "never") return undefined
+  const reason = error instanceof DeliveryRejected ? error.again : undefined
+  if (apart === undefined || reason === "never") return undefined
   const pause = backOff(`notice ${id}`, attempts + 1, { first: apart, longest: apart })
-  return clock.now() + Math.max(pause, Math.min(says ?? 0, longestWait))
+  return clock.now() + Math.max(pause, Math.min(reason ?? 0, longestWait))
 }

@@ -35,7 +35,7 @@ it("a rollback names the restored artifact", () => {
   const { state, events } = world
   const since = events.length
   const rollout = newest(world, "prod4").number
-  world.give({ type: "rollback", rollout, reason: "it is slow" })
+  world.dispatch({ type: "rollback", rollout, reason: "it is slow" })
   world.settle()
   const steps = deliveriesIn(state, events.slice(since)).map(({ delivery }) => delivery)
   const before = "a1".padEnd(40, "0")

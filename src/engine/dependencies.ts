@@ -27,7 +27,7 @@ export type Dependencies = {
   readonly leases: Leases
   readonly evidence: Evidence
   readonly policies: Policies
-  readonly orders: CommandQueue
+  readonly commandQueue: CommandQueue
   readonly snapshots: Snapshots
   readonly source: CommitSource
   readonly metrics: Readonly<Record<string, MetricsSource>>
@@ -48,7 +48,7 @@ export type Dependencies = {
   /** True while the kill switch is set: nothing is changed anywhere. */
   readonly killed: () => boolean
   /** Why a lack of disk space blocks new instances, if it does. */
-  readonly room: () => string | undefined
+  readonly diskProblem: () => string | undefined
   /** Ends this control plane, because its state no longer matches the journal. */
   readonly wentBack?: (error: JournalRewound) => void
   /** Absent: each comparison has the usual probability of a false alarm. */
@@ -86,7 +86,7 @@ export type Pace = {
   /** For one call to an agent. */
   readonly call: Duration
   /** The timeout for one notification attempt. */
-  readonly tell: Duration
+  readonly notify: Duration
   /** The delays between notification attempts. After the last, the notification is dropped. */
   readonly triesApart: readonly Duration[]
 }
@@ -100,7 +100,7 @@ export const defaultPace: Pace = {
   poll: 5_000,
   push: 5_000,
   call: 5_000,
-  tell: 25_000,
+  notify: 25_000,
   triesApart: [...[5, 30, 120, 600, 1_800], ...[2, 5, 10, 14, 20, 24].map((hours) => hours * 3_600)].map(
     (seconds) => seconds * 1_000,
   ),
@@ -113,4 +113,4 @@ export const untilNextCheck = (
 ): Duration => Math.max(soon, Math.min(busy, 4 * took))
 
 /** The reason with which a sleep is stopped early; never read. */
-export const news = "news"
+export const changesKey = "news"

@@ -7,7 +7,7 @@ describe("the pipeline in words", () => {
     const { world, rollout } = atProd3()
     const line = () => describePipeline(world.state, rollout().release)
     expect(line()).toBe("sandbox1 ok > sandbox2 ok > prod3 deploying > prod4")
-    world.give({ type: "rollback", rollout: rollout().number, reason: "it is slow" })
+    world.dispatch({ type: "rollback", rollout: rollout().number, reason: "it is slow" })
     expect(line()).toBe("sandbox1 ok > sandbox2 ok > prod3 rolling back > prod4")
     world.settle()
     expect(line()).toBe("sandbox1 ok > sandbox2 ok > prod3 rolled back > prod4")

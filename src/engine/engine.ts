@@ -10,7 +10,7 @@ import type { ClusterView } from "./cluster/cluster-view.ts"
 import { LeaseManager } from "./cluster/lease-manager.ts"
 import { ServerObserver } from "./cluster/server-observer.ts"
 import { shareCertificates } from "./cluster/share-certificates.ts"
-import { type NewsPace, watchAgents } from "./cluster/watch-agents.ts"
+import { type WatchPace, watchAgents } from "./cluster/watch-agents.ts"
 import { CoalescedTimer } from "./coalesced-timer.ts"
 import { forward, takeForwarded } from "./command-forwarding.ts"
 import { currentConditions } from "./current-conditions.ts"
@@ -38,7 +38,7 @@ export interface Engine {
   /** The version of its journal stream that `state` shows; 0 without a stream. */
   version(app: AppName): number
   /** The last reports of all servers about one application. */
-  world(app: AppName): ClusterView | undefined
+  cluster(app: AppName): ClusterView | undefined
   /** Everything that currently delays or harms an application, apart from its journal. */
   conditions(app: AppName): readonly Condition[]
   /** Live requests by region, as far as this control plane has counted them. */
@@ -59,8 +59,8 @@ export interface Engine {
   listen(listener: (event: StoredEvent) => void): () => void
 }
 
-export function createEngine(world: Dependencies): Engine {
-  const parts: Dependencies = { ...world, clock: slewedClock(world.clock) }
+export function createEngine(given: Dependencies): Engine {
+  const parts: Dependencies = { ...given, clock: slewedClock(given.clock) }
   const loops = new Map<AppName, ApplicationLoop>()
   const listeners = new Set<(event: StoredEvent) => void>()
   /** Applications with something in progress. */
@@ -72,7 +72,7 @@ export function createEngine(world: Dependencies): Engine {
   let running: Promise<unknown> | undefined
   let settled = false
 
-  const heard = (events: readonly StoredEvent[]) => {
+  const onEvents = (events: readonly StoredEvent[]) => {
     // Events from before startup are not sent to listeners.
     if (settled) for (const event of events) for (const listener of listeners) listener(event)
   }
@@ -89,7 +89,7 @@ export function createEngine(world: Dependencies): Engine {
     repositoryPolls: new Semaphore(maxRepositoryPolls),
     idleInterval: () => Math.max(parts.pace.push, leases.held * idleSpacingMs),
     conditions: (app) => currentConditions(app, loops.get(app), shared, userErrors),
-    heard,
+    onEvents,
     setActive(app, isMoving) {
       if (!isMoving) moving.delete(app)
       else if (moving.add(app).size === 1) {
@@ -114,11 +114,11 @@ export function createEngine(world: Dependencies): Engine {
    * Agents report their own changes immediately. The engine polls for the rest, more often while an
    * application is active.
    */
-  const newsPace: NewsPace = {
+  const watchPace: WatchPace = {
     within: () => (moving.size > 0 ? parts.pace.busy : parts.pace.idle),
     pause(took, anything) {
       const { pace, clock } = parts
-      const hasWaited = anything || took >= newsPace.within()
+      const hasWaited = anything || took >= watchPace.within()
       const forMs = hasWaited
         ? (pace.soon ?? pace.busy)
         : moving.size > 0
@@ -146,7 +146,7 @@ export function createEngine(world: Dependencies): Engine {
         journal: () => follower.follow(signal),
         leases: () => leases.hold(signal),
         snapshots: () => shared.snapshots.keep(signal),
-        agents: () => watchAgents(parts, newsPace, wake, signal),
+        agents: () => watchAgents(parts, watchPace, wake, signal),
         certificates: () => shareCertificates(parts, signal),
         limits: () => watchLimits(parts, () => wake("all"), signal),
         commands: () => takeForwarded(parts, executeLocally, signal),
@@ -168,7 +168,7 @@ export function createEngine(world: Dependencies): Engine {
     apps: () => [...loops.keys()].sort(),
     state: (app) => loops.get(app)?.ledger.peek(),
     version: (app) => loops.get(app)?.ledger.version ?? 0,
-    world: (app) => loops.get(app)?.world,
+    cluster: (app) => loops.get(app)?.cluster,
     conditions: shared.conditions,
     traffic: (app) => userErrors.traffic(app),
     follows: (app) => loops.get(app)?.follows ?? false,
@@ -215,14 +215,14 @@ const idleSpacingMs = 100
 
 /** Reports changes of the kill switch and of the free disk space, which concern all applications. */
 async function watchLimits(
-  { clock, killed, pace, room }: Dependencies,
+  { clock, killed, pace, diskProblem }: Dependencies,
   changed: () => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const now = (): string => `${killed()} ${room() !== undefined}`
-  for (let before = now(); !signal.aborted; ) {
+  const current = (): string => `${killed()} ${diskProblem() !== undefined}`
+  for (let before = current(); !signal.aborted; ) {
     await clock.sleep(pace.idle, signal)
-    const after = now()
+    const after = current()
     if (after !== before) changed()
     before = after
   }

@@ -9,17 +9,17 @@ type Judged = Pick<Application, "app" | "falseAlarms">
 /** One budget of false alarms over all applications. Counted from the journals, so a restart keeps it. */
 export class FalseAlarmBudget {
   /** Expected false alarms in thirty days. */
-  readonly most: number
+  readonly max: number
   readonly #known = new Map<AppName, Judged["falseAlarms"]>()
   /** The sum at `#at`. All terms decay equally, so no application has to be reread. */
   #sum = 0
   #at: Instant = 0
 
-  constructor(most = defaultFalseAlarms) {
-    this.most = most
+  constructor(max = defaultFalseAlarms) {
+    this.max = max
   }
 
-  heard({ app, falseAlarms }: Judged): void {
+  observe({ app, falseAlarms }: Judged): void {
     const before = this.#known.get(app)
     if (!falseAlarms || falseAlarms === before) return
     const now = Math.max(this.#at, falseAlarms.at)
@@ -34,6 +34,6 @@ export class FalseAlarmBudget {
 
   /** The probability of a false alarm for a new comparison, where the usual one is too much. */
   alpha(now: Instant): number | undefined {
-    return allowance(defaultAlpha, this.most, this.spent(now))
+    return allowance(defaultAlpha, this.max, this.spent(now))
   }
 }

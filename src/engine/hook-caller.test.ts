@@ -14,39 +14,42 @@ const clock = { now: () => 0, mono: () => 0, sleep: () => new Promise<void>(() =
 
 describe("hook calls", () => {
   it("do not overlap, and are retried if the result cannot be stored", async () => {
-    const asked: string[] = []
+    const calls: string[] = []
     const stored: [string, JobOutcome][] = []
-    const answers = [Promise.withResolvers<string | undefined>(), Promise.withResolvers<string | undefined>()]
-    const ask = async (_to: string, { id }: { readonly id: string }) => {
-      asked.push(id)
-      return answers[asked.length - 1]?.promise
+    const responses = [
+      Promise.withResolvers<string | undefined>(),
+      Promise.withResolvers<string | undefined>(),
+    ]
+    const call = async (_to: string, { id }: { readonly id: string }) => {
+      calls.push(id)
+      return responses[calls.length - 1]?.promise
     }
     let isStoreDown = true
-    const caller = new HookCaller({ clock, hooks: { ask } }, async (job, outcome) => {
+    const caller = new HookCaller({ clock, hooks: { call: call } }, async (job, outcome) => {
       if (isStoreDown) throw new Error("the store does not answer")
       stored.push([job, outcome])
     })
     const until = new AbortController().signal
-    caller.ask([effect("h1")], until)
-    caller.ask([effect("h1")], until)
-    expect(asked).toEqual(["h1"])
-    answers[0]?.resolve("not today")
+    caller.call([effect("h1")], until)
+    caller.call([effect("h1")], until)
+    expect(calls).toEqual(["h1"])
+    responses[0]?.resolve("not today")
     await setImmediate()
     isStoreDown = false
-    caller.ask([effect("h1")], until)
-    answers[1]?.reject(new Error("the webhook board cannot be reached"))
+    caller.call([effect("h1")], until)
+    responses[1]?.reject(new Error("the webhook board cannot be reached"))
     await setImmediate()
-    expect(asked).toEqual(["h1", "h1"])
+    expect(calls).toEqual(["h1", "h1"])
     expect(stored).toEqual([["h1", { kind: "failed", because: "the webhook board cannot be reached" }]])
   })
 
   it("store no result after the lease is lost", async () => {
     const stored: string[] = []
     const term = new AbortController()
-    const caller = new HookCaller({ clock, hooks: { ask: async () => undefined } }, async (job) =>
+    const caller = new HookCaller({ clock, hooks: { call: async () => undefined } }, async (job) =>
       stored.push(job),
     )
-    caller.ask([effect("h1")], term.signal)
+    caller.call([effect("h1")], term.signal)
     term.abort()
     await setImmediate()
     expect(stored).toEqual([])

@@ -5,42 +5,42 @@ import { errorText } from "../lib/error-text.ts"
 import type { Dependencies } from "./dependencies.ts"
 import { withTimeout } from "./with-timeout.ts"
 
-type AskHook = Extract<Effect, { kind: "call-hook" }>
+type CallHook = Extract<Effect, { kind: "call-hook" }>
 
 /** Calls an application's hooks in the background, without duplicate concurrent calls. */
 export class HookCaller {
   readonly #parts: Pick<Dependencies, "hooks" | "clock">
-  readonly #answered: (job: JobId, outcome: JobOutcome) => Promise<unknown>
-  readonly #asked = new Set<JobId>()
+  readonly #onResponse: (job: JobId, outcome: JobOutcome) => Promise<unknown>
+  readonly #called = new Set<JobId>()
 
   constructor(
     parts: Pick<Dependencies, "hooks" | "clock">,
-    answered: (job: JobId, outcome: JobOutcome) => Promise<unknown>,
+    onResponse: (job: JobId, outcome: JobOutcome) => Promise<unknown>,
   ) {
     this.#parts = parts
-    this.#answered = answered
+    this.#onResponse = onResponse
   }
 
-  ask(effects: readonly Effect[], until: AbortSignal): void {
+  call(effects: readonly Effect[], until: AbortSignal): void {
     for (const effect of effects)
-      if (effect.kind === "call-hook" && !this.#asked.has(effect.question.id)) void this.#one(effect, until)
+      if (effect.kind === "call-hook" && !this.#called.has(effect.question.id)) void this.#one(effect, until)
   }
 
-  async #one({ to, timeout, question }: AskHook, until: AbortSignal): Promise<void> {
-    this.#asked.add(question.id)
+  async #one({ to, timeout, question }: CallHook, until: AbortSignal): Promise<void> {
+    this.#called.add(question.id)
     try {
       const because = await withTimeout(this.#parts.clock, timeout, until, (limit) =>
-        this.#parts.hooks.ask(to, question, limit),
+        this.#parts.hooks.call(to, question, limit),
       ).catch(errorText)
       if (until.aborted) return
-      await this.#answered(
+      await this.#onResponse(
         question.id,
         because === undefined ? { kind: "passed" } : { kind: "failed", because },
       )
     } catch {
       // The result could not be stored, so the next turn retries the call.
     } finally {
-      this.#asked.delete(question.id)
+      this.#called.delete(question.id)
     }
   }
 }

@@ -12,14 +12,14 @@ import type { Snapshot } from "../ports/snapshots.ts"
 import { type Activity, activityAt } from "./activity.ts"
 import { AnalysisRunner } from "./analysis/analysis-runner.ts"
 import { recordServerConditions } from "./cluster/cluster-conditions.ts"
-import { type ClusterView, factsFor, roomIn } from "./cluster/cluster-view.ts"
+import { type ClusterView, capacityIn, factsFor } from "./cluster/cluster-view.ts"
 import { actWithin, type Holding, type LeaseManager } from "./cluster/lease-manager.ts"
 import { ServerLiveness } from "./cluster/server-liveness.ts"
 import type { ServerObserver } from "./cluster/server-observer.ts"
 import type { CoalescedTimer } from "./coalesced-timer.ts"
 import { CommitReader } from "./commit-reader.ts"
 import { ConditionSet } from "./condition-set.ts"
-import { type Dependencies, news } from "./dependencies.ts"
+import { changesKey, type Dependencies } from "./dependencies.ts"
 import { HookCaller } from "./hook-caller.ts"
 import type { SnapshotKeeper } from "./journal/keep-snapshots.ts"
 import { killSwitchSet, Ledger } from "./journal/ledger.ts"
@@ -49,7 +49,7 @@ export type Shared = {
   readonly idleInterval: () => Duration
   /** All current conditions of an application, including those that its loop does not record. */
   readonly conditions: (app: AppName) => readonly Condition[]
-  readonly heard: (events: readonly StoredEvent[]) => void
+  readonly onEvents: (events: readonly StoredEvent[]) => void
   /** Reports whether an application is active, so that servers are polled more often. */
   readonly setActive: (app: AppName, moving: boolean) => void
 }
@@ -66,7 +66,7 @@ export class ApplicationLoop implements Holding {
   #poke = new AbortController()
   readonly #reader: CommitReader
   readonly #hooks: HookCaller
-  readonly #world: CacheSlot<ClusterView>
+  readonly #cluster: CacheSlot<ClusterView>
   #activity: Activity | undefined
   #finished: Promise<unknown> = Promise.resolve()
   #follows = false
@@ -83,11 +83,11 @@ export class ApplicationLoop implements Holding {
     this.#shared = shared
     this.#parts = parts
     this.#liveness = new ServerLiveness(parts)
-    this.#world = shared.stateCache.slot<ClusterView>({ servers: new Map(), problems: {} })
+    this.#cluster = shared.stateCache.slot<ClusterView>({ servers: new Map(), problems: {} })
     const callbacks = {
-      heard: (events: readonly StoredEvent[]) => {
-        shared.snapshots.heard(this.ledger, events)
-        shared.heard(events)
+      onEvents: (events: readonly StoredEvent[]) => {
+        shared.snapshots.onEvents(this.ledger, events)
+        shared.onEvents(events)
         // A re-added application must not wait for a delayed poll or use its former repository.
         if (events.some(({ event, version }) => event.type === "app-added" && version > 1)) {
           this.#reader.startOver()
@@ -96,13 +96,13 @@ export class ApplicationLoop implements Holding {
       },
       conditions: () => shared.conditions(app),
       fenced: () => shared.leases.lost(app),
-      room: () => roomIn(this.world, this.#refusedForCapacity, this.conditions.all),
+      capacity: () => capacityIn(this.cluster, this.#refusedForCapacity, this.conditions.all),
     }
     this.ledger = new Ledger(app, parts, shared.budget, callbacks, shared.stateCache)
     this.#reader = new CommitReader({
       parts,
       ledger: this.ledger,
-      asking: shared.repositoryPolls,
+      remoteCalls: shared.repositoryPolls,
       foundAt: () => this.#currentActivity().foundAt,
       held: () => shared.leases.held,
       conditions: this.conditions,
@@ -113,8 +113,8 @@ export class ApplicationLoop implements Holding {
   }
 
   /** The servers' last reports about the application. */
-  get world(): ClusterView {
-    return this.#world.peek()
+  get cluster(): ClusterView {
+    return this.#cluster.peek()
   }
 
   /** Called when the lease is held and all stored events are known. */
@@ -173,7 +173,7 @@ export class ApplicationLoop implements Holding {
   /** Begins the next turn now, because something changed. */
   poke(): void {
     // Aborting again would create an error with its stack for each of a hundred thousand events at a start.
-    if (!this.#poke.signal.aborted) this.#poke.abort(news)
+    if (!this.#poke.signal.aborted) this.#poke.abort(changesKey)
   }
 
   /** Announces that the repository may have new commits. */
@@ -254,34 +254,34 @@ export class ApplicationLoop implements Holding {
     reconciler.from(this.ledger.state)
     const { clock, agents, killed } = this.#parts
     const { observer } = this.#shared
-    const [world] = await Promise.all([
+    const [cluster] = await Promise.all([
       observer.observe(this.ledger.app, until),
       killed() ? undefined : channel.fence((server) => observer.isSilent(server), until),
     ])
     if (until.aborted) return false
-    if (this.isActive) this.#world.set(world)
-    else this.#world.lend(world)
-    recordServerConditions(this.conditions, this.ledger.state, world, agents)
+    if (this.isActive) this.#cluster.set(cluster)
+    else this.#cluster.lend(cluster)
+    recordServerConditions(this.conditions, this.ledger.state, cluster, agents)
 
     // An observation without changes is applied too: it lets the rules check the time.
-    const standings = this.#liveness.standings(this.ledger.state, world)
-    for (const fact of factsFor(this.ledger.state, world, agents, standings)) {
+    const standings = this.#liveness.standings(this.ledger.state, cluster)
+    for (const fact of factsFor(this.ledger.state, cluster, agents, standings)) {
       if (until.aborted) return false
       await this.ledger.apply({ ...fact, at: clock.now(), by: "immunity" })
     }
     if (until.aborted) return false
-    this.#reader.looked([...agents.keys()].filter((server) => !world.servers.has(server)))
+    this.#reader.onObserved([...agents.keys()].filter((server) => !cluster.servers.has(server)))
 
     const { state } = this.ledger
     const effects = this.#wantedEffects(state)
     if (this.#measures.length > 0 || runningAnalysis(state)) void this.#measure(until)
     if (killed()) return false
-    this.conditions.set({ kind: "disk-full" }, this.#parts.room())
-    this.#hooks.ask(effects, until)
-    this.#hooks.ask(rollbackCalls(state, clock.now()), until)
-    const acted = await reconciler.perform(this.ledger.state, effects, world, until)
+    this.conditions.set({ kind: "disk-full" }, this.#parts.diskProblem())
+    this.#hooks.call(effects, until)
+    this.#hooks.call(rollbackCalls(state, clock.now()), until)
+    const acted = await reconciler.perform(this.ledger.state, effects, cluster, until)
     this.#adoptFailures(channel.failures)
-    if (!acted && !this.isActive) reconciler.prune(this.ledger.state, world, until)
+    if (!acted && !this.isActive) reconciler.prune(this.ledger.state, cluster, until)
     return acted
   }
 
@@ -303,7 +303,7 @@ export class ApplicationLoop implements Holding {
         observer: this.#shared.observer,
         ledger: this.ledger,
         conditions: this.conditions,
-        world: () => this.world,
+        cluster: () => this.cluster,
         wanted: () => this.#measures,
         onFenced: () => this.#shared.leases.lost(this.ledger.app),
       },
@@ -327,7 +327,7 @@ export class ApplicationLoop implements Holding {
       return await turn()
     } finally {
       this.ledger.giveBack()
-      this.#world.giveBack()
+      this.#cluster.giveBack()
     }
   }
 

@@ -6,7 +6,7 @@ import { notificationsFor } from "./notifications.ts"
 it("a removal notification names the application, actor and reason", () => {
   const world = served(papiPolicy({ notify: [{ webhook: "https://a.example", on: ["removal"] }] }))
   const before = { state: world.state, events: world.events.length }
-  world.give({ type: "remove-app", reason: "nobody uses it" })
+  world.dispatch({ type: "remove-app", reason: "nobody uses it" })
   const notices = notificationsFor(before.state, world.events.slice(before.events))
   expect(notices).toMatchObject([
     {
@@ -24,8 +24,8 @@ it("a notification links to the rollout, or to the application for a lock", () =
   const { state } = world
   const since = world.events.length
   const { number } = rollout()
-  world.give({ type: "rollback", rollout: number, reason: "it is slow" })
-  world.give({ type: "lock", region: undefined, reason: "an incident" })
+  world.dispatch({ type: "rollback", rollout: number, reason: "it is slow" })
+  world.dispatch({ type: "lock", region: undefined, reason: "an incident" })
   const pages = notificationsFor(state, world.events.slice(since)).map(({ type, page }) => [type, page])
   expect(pages).toContainEqual(["abort-started", `/a/papi/r/${number}`])
   expect(pages).toContainEqual(["locked", "/a/papi"])
@@ -37,7 +37,7 @@ it("a notification describes the pipeline after its events", () => {
   )
   const { state } = world
   const since = world.events.length
-  world.give({ type: "rollback", rollout: rollout().number, reason: "it is slow" })
+  world.dispatch({ type: "rollback", rollout: rollout().number, reason: "it is slow" })
   expect(notificationsFor(state, world.events.slice(since))).toMatchObject([
     { type: "abort-started", pipeline: "sandbox1 ok > sandbox2 ok > prod3 rolling back > prod4" },
   ])
@@ -50,10 +50,10 @@ it("a failed build and an invalid immunity.yaml are notified with their reasons"
   world.push("b2", papiPolicy())
   const building = world.state.commits.at(-1)?.state
   const job = building?.name === "building" ? building.job : ""
-  world.give({ type: "job-ended", job, outcome: { kind: "failed", because: "no compiler" } }, "immunity")
-  const told = { subject: "a slip", author: "Ana", email: "ana@example.com", committedAt: 0, changed: [] }
+  world.dispatch({ type: "job-ended", job, outcome: { kind: "failed", because: "no compiler" } }, "immunity")
+  const details = { subject: "a slip", author: "Ana", email: "ana@example.com", committedAt: 0, changed: [] }
   const config = { problems: ["immunity.yaml:3:1 C101 unknown key"] }
-  world.give({ type: "commit-seen", commit: "c3".padEnd(40, "0"), ...told, config }, "immunity")
+  world.dispatch({ type: "commit-seen", commit: "c3".padEnd(40, "0"), ...details, config }, "immunity")
   expect(
     notificationsFor(state, world.events.slice(since)).map(({ text }) => text.split(". Status: ")[0]),
   ).toEqual([
@@ -69,7 +69,7 @@ it("a certificate problem is notified as a hold, with its cause and fix", () => 
   const problem = "shop.test has no certificate yet: refused. Fix that"
   const certificates = [{ host: "shop.test", problem }]
   const servers = [{ server: "local", instances: [], routes: {}, released: [], certificates }]
-  world.give({ type: "observed", servers }, "immunity")
+  world.dispatch({ type: "observed", servers }, "immunity")
   expect(notificationsFor(state, world.events.slice(since))).toMatchObject([
     { type: "certificate-failing", text: expect.stringContaining(`papi: ${problem}`) },
   ])

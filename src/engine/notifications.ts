@@ -2,7 +2,7 @@ import type { Condition } from "../core/conditions/condition.ts"
 import { evolve } from "../core/evolve.ts"
 import { describeExternal } from "../core/external/describe.ts"
 import { type AppName, type ReleaseId, type RolloutNumber, shortCommit } from "../core/model/ids.ts"
-import { forges, type NotifyPolicy } from "../core/model/policy.ts"
+import { gitHosts, type NotifyPolicy } from "../core/model/policy.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
 import { headRelease, newestRelease } from "../core/state/newest-release.ts"
@@ -56,7 +56,7 @@ export function notificationsFor(
       }))
   })
   const measuring = all.filter(({ channel }) => channel === "cdevents")
-  const showing = all.filter(({ channel = "" }) => forges.includes(channel))
+  const showing = all.filter(({ channel = "" }) => gitHosts.includes(channel))
   const deliveries = measuring.length === 0 ? [] : deliveriesIn(app, events)
   const statuses = showing.length === 0 ? [] : commitStatusesIn(app, events)
   return [

@@ -5,7 +5,7 @@ import { newCommits } from "./poll.ts"
 
 it("a polled commit records the source at the start of the poll", async () => {
   const world = new CoreWorld()
-  world.give({ type: "add-app", source: { url: "/srv/git/papi.git", branch: "main" } })
+  world.dispatch({ type: "add-app", source: { url: "/srv/git/papi.git", branch: "main" } })
   const parts = {
     clock: { now: () => 1 },
     policies: { get: async () => undefined },

@@ -7,7 +7,7 @@ import type { Dependencies } from "./dependencies.ts"
 import { policyReader } from "./read-policy-of.ts"
 
 /** The maximum number of commits per poll. */
-const maxConcurrent = 20
+const maxCommitsPerPoll = 20
 
 /**
  * The time per repository in a polling round: `apart` for the first `few`, then `apartOfMany`, because each
@@ -73,7 +73,7 @@ export async function newCommits(
       : [{ type: "branch-rewritten", ...by, head, gone: gone.map(idOf), back: back.map(idOf) }]
   if (isKnown) return { inputs: rewritten }
   const since = app.commits.findLast(({ id }) => !missing.includes(id))?.id
-  const found = await parts.source.commits(app.source, since, head, maxConcurrent, signal)
+  const found = await parts.source.commits(app.source, since, head, maxCommitsPerPoll, signal)
   const policyOf = await policyReader(parts, app.app, app.source)
   const seen = found
     .filter(({ commit }) => !ids.includes(commit))

@@ -22,7 +22,7 @@ const warming = 10
 const lastWindow = 300
 
 /** The judge, the budget and the ladder as a rollout uses them, one interval a second. */
-function climb(seed: number, { control, canary }: Release, seconds: number, watched = true): Climb {
+function climb(seed: number, { control: baseline, canary }: Release, seconds: number, watched = true): Climb {
   const chance = chanceFrom(seed)
   let state: JudgeState = startJudge([errors], { harm: true })
   let step = 0
@@ -31,10 +31,10 @@ function climb(seed: number, { control, canary }: Release, seconds: number, watc
   let worst = 0
   for (let i = 0; i < seconds; i++) {
     const weight = ladder[step] ?? 1
-    worst = Math.max(worst, perSecond * 60 * weight * (canary - control))
+    worst = Math.max(worst, perSecond * 60 * weight * (canary - baseline))
     const n = binomial(chance, perSecond, weight)
     const side = (count: number, rate: number) => requests(count, binomial(chance, count, rate))
-    const interval = second(i, errors, side(n, canary), side(perSecond - n, control))
+    const interval = second(i, errors, side(n, canary), side(perSecond - n, baseline))
     const warm = i - since < starting + warming
     state = warm ? observeWarmUp(state, interval) : observe(state, interval)
     const found = verdicts(state)

@@ -10,9 +10,9 @@ const abort: Recorded = {
   event: { type: "abort-started", rollout: 1, because: "worse", to: 0, then: "rolled-back", automatic: true },
 }
 
-function budgetOf(...apps: Parameters<RollbackBudget["heard"]>[0][]): RollbackBudget {
+function budgetOf(...apps: Parameters<RollbackBudget["observe"]>[0][]): RollbackBudget {
   const budget = new RollbackBudget()
-  for (const app of apps) budget.heard(app)
+  for (const app of apps) budget.observe(app)
   return budget
 }
 
@@ -26,12 +26,12 @@ describe("the budget of automatic rollbacks", () => {
 
   it("reads other control planes' rollbacks before it is used", async () => {
     const budget: RollbackBudget = new RollbackBudget(async () =>
-      budget.heard({ app: "d", automaticRollbacks: [3] }),
+      budget.observe({ app: "d", automaticRollbacks: [3] }),
     )
-    budget.heard({ app: "c", automaticRollbacks: [1, 2] })
+    budget.observe({ app: "c", automaticRollbacks: [1, 2] })
     expect(budget.takes([abort])).toBe(true)
     expect(budget.spent(minute)).toBeUndefined()
-    await budget.hear()
+    await budget.refresh()
     expect(budget.spent(minute)).toBeDefined()
   })
 
@@ -61,7 +61,7 @@ describe("the budget of automatic rollbacks", () => {
   it("counts one once that is being stored while another reader brings it back already", async () => {
     const budget = budgetOf({ app: "papi", automaticRollbacks: [1] })
     await budget.during("papi", [{ ...abort, at: 2 }], async () => {
-      budget.heard({ app: "papi", automaticRollbacks: [1, 2] })
+      budget.observe({ app: "papi", automaticRollbacks: [1, 2] })
       expect(budget.spent(minute)).toBeUndefined()
     })
   })

@@ -3,8 +3,8 @@ import type { Duration, Instant } from "../core/model/time.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Recorded } from "../core/state/events.ts"
 
-const most = 3
-const several = 2
+const maxRollbacks = 3
+const minApplications = 2
 const within: Duration = 10 * 60_000
 
 type Rolled = Pick<Application, "app" | "automaticRollbacks">
@@ -18,15 +18,15 @@ export class RollbackBudget {
   readonly #known = new Map<AppName, readonly Instant[]>()
   /** Decided, but perhaps not stored yet. */
   readonly #pending = new Set<{ readonly app: AppName; readonly at: Instant }>()
-  readonly #hear: () => Promise<void>
+  readonly #refresh: () => Promise<void>
 
-  /** `hear` reads the events that other control planes have stored. */
-  constructor(hear: () => Promise<void> = async () => undefined) {
-    this.#hear = hear
+  /** `refresh` reads the events that other control planes have stored. */
+  constructor(refresh: () => Promise<void> = async () => undefined) {
+    this.#refresh = refresh
   }
 
   /** Records the automatic rollbacks of an application's journal. */
-  heard({ app, automaticRollbacks }: Rolled): void {
+  observe({ app, automaticRollbacks }: Rolled): void {
     if (automaticRollbacks.length > 0) this.#known.set(app, automaticRollbacks)
   }
 
@@ -36,8 +36,8 @@ export class RollbackBudget {
   }
 
   /** Reads the rollbacks of other control planes; call it before the budget is used. */
-  hear(): Promise<void> {
-    return this.#hear()
+  refresh(): Promise<void> {
+    return this.#refresh()
   }
 
   /** Why no automatic rollback may begin now; undefined while the budget lasts. */
@@ -47,14 +47,14 @@ export class RollbackBudget {
     // Regions that roll back together count once, and so does a rollback that is both pending and stored.
     const recent = [...known, ...this.#pending].filter(({ at }) => at > now - within)
     const used = new Set(recent.map(({ app, at }) => `${app} ${at}`)).size
-    if (used < most) return undefined
+    if (used < maxRollbacks) return undefined
     return `${used} automatic rollbacks in ten minutes across all applications: further rollbacks need an operator for now`
   }
 
   /** Why all rollouts are slowed down: several applications were recently rolled back. */
   slower(now: Instant): string | undefined {
     const apps = [...this.#known].filter(([, rollbacks]) => rollbacks.some((at) => at > now - within))
-    if (apps.length < several) return undefined
+    if (apps.length < minApplications) return undefined
     return `${apps.length} applications were rolled back within ten minutes, so every analysis takes twice as long`
   }
 

@@ -25,7 +25,7 @@ export function reservingRollbackHooks(
       )
   }
   return {
-    hooks: { ask: (to, call, signal) => check(to, call.app).then(() => hooks.ask(to, call, signal)) },
+    hooks: { call: (to, call, signal) => check(to, call.app).then(() => hooks.call(to, call, signal)) },
     notifier: {
       send: (notice, signal) => check(notice.to, notice.app).then(() => notifier.send(notice, signal)),
     },

@@ -32,20 +32,20 @@ function judged(sides?: { canary: Observation; control?: Observation }): readonl
   const comparison = new Comparison({ ...basis, compared: true, answersWithin: 5_000 })
   const span = { from: 0, to: 60_000 }
   const measurements = sides ? [{ metric: failures.name, ...span, ...sides }] : []
-  comparison.hear({ stage: "shifting", step: 0, judged: true, measurements, ...span })
+  comparison.observe({ stage: "shifting", step: 0, judged: true, measurements, ...span })
   return comparison.verdictsAfter({ step: 0, ...span })
 }
 
 function afterWindow(verdicts: readonly Verdict[], previous = policy) {
   const scenario = atProd3(policy, undefined, previous)
-  scenario.world.look(verdicts, 300_000)
+  scenario.world.evaluate(verdicts, 300_000)
   return scenario
 }
 
 it("keeps the window open until a delayed source has responded", () => {
   const { world, rollout } = afterWindow([busy, ...judged()])
   expect(rollout().phase).toMatchObject({ name: "shifting", step: 0, window: { extensions: 0 } })
-  world.look([busy, ...judged({ canary: events(1), control: events(1) })], 301_000)
+  world.evaluate([busy, ...judged({ canary: events(1), control: events(1) })], 301_000)
   expect(rollout().phase).toMatchObject({ name: "shifting", step: 1 })
 })
 
@@ -54,7 +54,7 @@ it.each([0, 2_000])("holds a canary with %i events until the baseline is measure
   expect(rollout().phase).toMatchObject({
     hold: { why: "no-data", because: expect.stringMatching(/failures.*baseline/) },
   })
-  world.look([busy, ...judged({ canary: events(1), control: events(1) })], 301_000)
+  world.evaluate([busy, ...judged({ canary: events(1), control: events(1) })], 301_000)
   expect(rollout().phase).toMatchObject({ name: "shifting", step: 1 })
 })
 
@@ -73,16 +73,20 @@ it("advances when the previous release does not have the metric", () => {
 it("does not end the bake until every critical metric was measured", () => {
   const { world, rollout } = afterWindow([busy])
   world.settle()
-  world.look([busy, verdict("nodata", true, { metric: "failures" })])
+  world.evaluate([busy, verdict("nodata", true, { metric: "failures" })])
   expect(rollout().phase).toMatchObject({ during: { name: "baking" }, hold: { why: "no-data" } })
-  world.look([busy, verdict("ok", true, { metric: "failures" })])
+  world.evaluate([busy, verdict("ok", true, { metric: "failures" })])
   expect(rollout().phase.name).toBe("succeeded")
 })
 
 it("lists the metrics that the bake could not evaluate", () => {
   const { world, rollout } = afterWindow([busy])
   world.settle()
-  world.look([verdict("ok", true, { metric: "crashes" }), verdict("unsure", true), verdict("nodata", false)])
+  world.evaluate([
+    verdict("ok", true, { metric: "crashes" }),
+    verdict("unsure", true),
+    verdict("nodata", false),
+  ])
   expect(rollout().phase.name).toBe("succeeded")
   expect(rollout().lastEvaluation?.verdicts.map(({ metric }) => metric)).toEqual(["crashes", "error_rate"])
   expect(rollout().lastEvaluation?.decision.because).toBe(

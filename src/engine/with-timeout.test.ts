@@ -20,28 +20,28 @@ const untilAborted = (limit: AbortSignal) =>
 it("work that is done in time is not aborted, also not later", async () => {
   const { wake, clock } = sleepers()
   let seen: AbortSignal | undefined
-  const answer = await withTimeout(clock, 5_000, undefined, async (limit) => {
+  const response = await withTimeout(clock, 5_000, undefined, async (limit) => {
     seen = limit
     return "an answer"
   })
   for (const one of wake) one()
   await new Promise((resolve) => setImmediate(resolve))
-  expect([answer, seen?.aborted]).toEqual(["an answer", false])
+  expect([response, seen?.aborted]).toEqual(["an answer", false])
 })
 
 it("work that takes too long is aborted, with a sentence", async () => {
   const { wake, clock } = sleepers()
-  const asked = withTimeout(clock, 5_000, undefined, untilAborted)
+  const pending = withTimeout(clock, 5_000, undefined, untilAborted)
   for (const one of wake) one()
-  expect(await asked).toMatch(/^Error: timed out after [\d.]+s$/)
+  expect(await pending).toMatch(/^Error: timed out after [\d.]+s$/)
 })
 
 it("work that is no longer wanted is aborted, at once when it had not begun", async () => {
   const { clock } = sleepers()
-  const asking = new AbortController()
-  const asked = withTimeout(clock, 5_000, asking.signal, untilAborted)
-  asking.abort("nobody asks")
-  expect(await asked).toBe("nobody asks")
-  const seen = await withTimeout(clock, 5_000, asking.signal, async (limit) => limit.aborted)
+  const caller = new AbortController()
+  const pending = withTimeout(clock, 5_000, caller.signal, untilAborted)
+  caller.abort("nobody asks")
+  expect(await pending).toBe("nobody asks")
+  const seen = await withTimeout(clock, 5_000, caller.signal, async (limit) => limit.aborted)
   expect(seen).toBe(true)
 })

@@ -20,7 +20,7 @@ export type Folders = {
   /** Addresses of webhooks, one file each. */
   readonly webhooks: string
   /** For each application of a connected Git host, the name of its address in `webhooks`. */
-  readonly forges: string
+  readonly gitHosts: string
   /** Keys of systems with metrics, one file each. */
   readonly metricKeys: string
   /** Users, roles and tokens. */
@@ -57,7 +57,7 @@ export function foldersIn(
     pushToken: join(root, "push-token"),
     webhookSecret: join(root, "webhook-secret"),
     webhooks: join(root, "webhooks"),
-    forges: join(root, "forges"),
+    gitHosts: join(root, "forges"),
     metricKeys: join(root, "metric-keys"),
     access: join(root, "access.json"),
     secretsKey: secretsKeyFile ? resolve(secretsKeyFile) : join(root, "secrets-key"),

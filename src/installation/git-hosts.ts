@@ -8,7 +8,7 @@ import { webhookAddress, webhookKey } from "./webhooks.ts"
 
 /** The Git host that was connected for an application, until its address is removed. */
 export function gitHostOf(folders: Folders, app: string): GitHost | undefined {
-  const name = readSecret(folders.forges, app)
+  const name = readSecret(folders.gitHosts, app)
   const isKnown = name !== undefined && readSecret(folders.webhooks, name) !== undefined
   return isKnown ? gitHostBehind(folders, app, name) : undefined
 }
@@ -57,7 +57,7 @@ export async function connectGitHost(
     .catch((error: Error) => {
       throw new Stop(exit.broken, error.message)
     })
-  writeSecret(folders.forges, app, name)
+  writeSecret(folders.gitHosts, app, name)
   process.stdout.write(
     `${kind} now sends push and merge request events to ${here}. To report commit statuses, add to immunity.yaml: notify: [{ ${kind}: ${name} }]\n`,
   )

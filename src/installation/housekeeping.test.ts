@@ -79,10 +79,10 @@ describe("housekeeping", () => {
     const store = { restoreDiskReserve, health: async () => health, pruneIntervals: async () => 0, audit }
     const house = startHousekeeping(store, clock, log, ending.signal, () => {})
     await tick()
-    expect(house.room()).toContain("has only 3 MiB left, so new builds")
+    expect(house.diskProblem()).toContain("has only 3 MiB left, so new builds")
     health = { ...well, diskReserve: "spent" }
     await tick()
-    expect(house.room()).toBeUndefined()
+    expect(house.diskProblem()).toBeUndefined()
     ending.abort()
     await house.finished
   })

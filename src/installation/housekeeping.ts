@@ -21,7 +21,7 @@ const leastFree = 256 * 1024 * 1024
 
 export type Housekeeping = {
   /** Why the disk is too full to start something new; undefined while it is not. */
-  readonly room: () => string | undefined
+  readonly diskProblem: () => string | undefined
   readonly finished: Promise<unknown>
 }
 
@@ -88,7 +88,7 @@ export function startHousekeeping(
       await clock.sleep(auditEvery, signal)
     }
   }
-  return { room: () => because, finished: Promise.all([run(), audit()]) }
+  return { diskProblem: () => because, finished: Promise.all([run(), audit()]) }
 }
 
 function messageOf(free: number | undefined): string {

@@ -32,13 +32,13 @@ export async function watchKillSwitch(
       await clock.sleep(pollIntervalMs, signal)
       if (signal.aborted) return
       // Parts that depend on the store report its errors.
-      const now = await row.read().catch(() => killed)
-      if ((now === undefined) !== (killed === undefined))
+      const current = await row.read().catch(() => killed)
+      if ((current === undefined) !== (killed === undefined))
         log.warn(
-          { part: "kill switch", ...now },
-          now ? "the kill switch was turned on" : "the kill switch was turned off",
+          { part: "kill switch", ...current },
+          current ? "the kill switch was turned on" : "the kill switch was turned off",
         )
-      killed = now
+      killed = current
     }
   }
   return {

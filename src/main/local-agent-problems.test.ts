@@ -6,32 +6,32 @@ import { reportLocalAgentProblems } from "./local-agent-problems.ts"
 it("reports a local agent problem once, and then its recovery", async () => {
   const nobody = "no agent answers at agent.sock"
   const engine = "the agent refused: no container engine answers at /nope (ENOENT)"
-  const answers = [nobody, nobody, engine, engine, undefined]
+  const responses = [nobody, nobody, engine, engine, undefined]
   const observe = async () => {
-    const problem = answers.shift()
+    const problem = responses.shift()
     if (problem !== undefined) throw problem === nobody ? new AgentUnreachable(problem) : new Error(problem)
     return { warnings: ["Instances run as root"] } as unknown as Observed
   }
-  const said: string[] = []
+  const logged: string[] = []
   const clock = { now: () => 0, mono: () => 0, sleep: async () => undefined }
   await reportLocalAgentProblems(
     { observe },
     clock,
-    (sentence) => said.push(sentence),
+    (sentence) => logged.push(sentence),
     new AbortController().signal,
   )
-  expect(said).toEqual([
+  expect(logged).toEqual([
     expect.stringContaining(
       "nothing can be built or started on this machine: the agent refused: no container engine",
     ),
     "warning: Instances run as root",
     "instances can be started on this machine now",
   ])
-  expect(answers).toEqual([])
+  expect(responses).toEqual([])
 })
 
 it("reports an agent that never starts, but not a healthy one", async () => {
-  const said: string[] = []
+  const logged: string[] = []
   let now = 0
   const ending = new AbortController()
   const clock = {
@@ -42,9 +42,9 @@ it("reports an agent that never starts, but not a healthy one", async () => {
       if (now > 60_000) ending.abort()
     },
   }
-  const say = (sentence: string) => said.push(sentence)
-  await reportLocalAgentProblems({ observe: async () => ({}) as Observed }, clock, say, ending.signal)
-  expect(said).toEqual([])
+  const log = (sentence: string) => logged.push(sentence)
+  await reportLocalAgentProblems({ observe: async () => ({}) as Observed }, clock, log, ending.signal)
+  expect(logged).toEqual([])
   now = 0
   const late = [true, false]
   const slow = async (_: readonly string[], signal: AbortSignal) => {
@@ -52,9 +52,9 @@ it("reports an agent that never starts, but not a healthy one", async () => {
       await new Promise((_, fail) => signal.addEventListener("abort", () => fail(signal.reason)))
     return {} as Observed
   }
-  await reportLocalAgentProblems({ observe: slow }, clock, say, ending.signal)
-  expect([said, late]).toEqual([[], []])
+  await reportLocalAgentProblems({ observe: slow }, clock, log, ending.signal)
+  expect([logged, late]).toEqual([[], []])
   const observe = () => Promise.reject(new AgentUnreachable("no agent answers at agent.sock"))
-  await reportLocalAgentProblems({ observe }, clock, say, ending.signal)
-  expect(said).toEqual([expect.stringContaining("no agent answers")])
+  await reportLocalAgentProblems({ observe }, clock, log, ending.signal)
+  expect(logged).toEqual([expect.stringContaining("no agent answers")])
 })

@@ -43,5 +43,5 @@ export type Built =
 
 /** Builds an immutable artifact from a source tree, in a sandbox. */
 export interface Builder {
-  build(order: BuildSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Built>
+  build(spec: BuildSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Built>
 }

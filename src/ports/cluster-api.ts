@@ -4,8 +4,8 @@ import type { IncomingMessage } from "node:http"
 export class ClusterRefused extends Error {
   readonly status: number
 
-  constructor(status: number, said: string) {
-    super(said)
+  constructor(status: number, message: string) {
+    super(message)
     this.status = status
   }
 }
@@ -27,7 +27,7 @@ export type ClusterRequest = {
 export type ClusterApi = {
   readonly namespace: string
   /** Rejects with `ClusterRefused`, in the server's own words, when the server refuses. */
-  ask(request: ClusterRequest): Promise<unknown>
+  call(request: ClusterRequest): Promise<unknown>
   /** Streams the response, for logs. */
   open(request: ClusterRequest): Promise<IncomingMessage>
   /** Resolves when the server or the signal ends the watch. An error thrown by `onEvent` ends it too. */

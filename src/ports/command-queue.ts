@@ -12,11 +12,11 @@ export type QueuedCommand = {
 
 /** Forwards commands to the lease holder and returns the results. */
 export interface CommandQueue {
-  leave(order: QueuedCommand): Promise<void>
+  leave(command: QueuedCommand): Promise<void>
   /** Up to `limit` pending commands, oldest first. */
   waiting(limit: number): Promise<readonly QueuedCommand[]>
   /** The result must be plain JSON. */
-  answer(id: string, answer: unknown): Promise<void>
+  respond(id: string, response: unknown): Promise<void>
   /** Returns the result and deletes the command; undefined while it is pending. */
   take(id: string): Promise<unknown>
 }

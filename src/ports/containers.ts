@@ -106,7 +106,7 @@ export interface Containers {
    * Creates a stopped container and returns its ID. Throws if the spec is not allowed, the image is missing,
    * the name is taken, or the engine cannot access the agent's data directories.
    */
-  create(order: ContainerSpec, signal: AbortSignal): Promise<string>
+  create(spec: ContainerSpec, signal: AbortSignal): Promise<string>
   /** Call it before `start`, so that no output is lost. */
   attach(id: string, session: SessionSpec, signal: AbortSignal): Promise<TaskStreams>
   /** Throws `PortTaken` when the container's port is in use. */
@@ -121,7 +121,7 @@ export interface Containers {
   find(name: string, signal: AbortSignal): Promise<Container | undefined>
   list(signal: AbortSignal): Promise<readonly Container[]>
   /** Drift from the spec and the image; entries that start with a slash are paths. */
-  differences(id: string, order: ContainerSpec, signal: AbortSignal): Promise<readonly Difference[]>
+  differences(id: string, spec: ContainerSpec, signal: AbortSignal): Promise<readonly Difference[]>
   /** Writes the output from its beginning, as it comes, until the container ends. */
   output(id: string, write: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<void>
   /** Undefined when there is no image with this digest. */
@@ -130,7 +130,7 @@ export interface Containers {
    * Copies a folder of an image to `into`, whose parent must exist; false when the image has no such folder.
    */
   copyOut(digest: Digest, folder: string, into: string, signal: AbortSignal): Promise<boolean>
-  build(order: ImageSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Digest>
+  build(spec: ImageSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Digest>
   /** The image that a name in a Dockerfile means on this server now; undefined when there is none. */
   meaning(reference: string, signal: AbortSignal): Promise<Digest | undefined>
   /** An image with all its layers, as the engine's tar. Throws when the image is missing. */

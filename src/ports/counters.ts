@@ -1,8 +1,8 @@
-import type { MirroredRequest } from "../core/answers/copied.ts"
 import type { InstanceId } from "../core/model/ids.ts"
 import type { Histogram } from "../core/model/measurement.ts"
 import type { EndpointCounts } from "../core/model/signals.ts"
 import type { Instant } from "../core/model/time.ts"
+import type { MirroredRequest } from "../core/responses/copied.ts"
 
 /** Counters since the router's start, for one instance in one pool of one route. */
 export type Counters = {

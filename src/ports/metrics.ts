@@ -1,8 +1,8 @@
-import type { MirroredRequest } from "../core/answers/copied.ts"
 import type { AppName, InstanceId } from "../core/model/ids.ts"
 import type { Observation } from "../core/model/measurement.ts"
 import type { MetricPolicy } from "../core/model/policy.ts"
 import type { Instant } from "../core/model/time.ts"
+import type { MirroredRequest } from "../core/responses/copied.ts"
 import type { Cohort } from "../core/state/effects.ts"
 
 export type MetricQuery = {

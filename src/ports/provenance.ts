@@ -28,5 +28,5 @@ export interface Provenances {
   /** The images that were built from a tree. */
   from(tree: Digest): Promise<readonly Digest[]>
   /** Parses another server's provenance; throws, with the reason, when it is invalid. */
-  read(told: string): Provenance
+  read(serialized: string): Provenance
 }

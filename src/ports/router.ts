@@ -1,4 +1,4 @@
-import type { CertificateTrouble } from "../core/model/certificate-trouble.ts"
+import type { CertificateProblem } from "../core/model/certificate-problem.ts"
 import type { AppName, InstanceId } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { RouteSpec } from "../core/state/effects.ts"
@@ -34,7 +34,7 @@ export type RouterState = {
     | readonly { readonly host: string; readonly from: Instant; readonly until: Instant }[]
     | undefined
   /** Host names that soon have no valid certificate, or have none; absent where there is none. */
-  readonly certificateTroubles?: readonly CertificateTrouble[] | undefined
+  readonly certificateTroubles?: readonly CertificateProblem[] | undefined
   /** Why the router started without its last state; undefined when it did not. */
   readonly degraded: string | undefined
 }

@@ -20,5 +20,5 @@ export type SandboxOutcome =
 
 /** Runs a command from a repository with limits and in isolation; no process of it remains afterwards. */
 export interface Sandbox {
-  run(order: SandboxSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<SandboxOutcome>
+  run(spec: SandboxSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<SandboxOutcome>
 }

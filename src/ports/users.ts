@@ -35,7 +35,7 @@ export interface SignInProvider {
   /** The sign-in URL, which redirects to `back`, and the state that the browser keeps meanwhile. */
   begin(back: string): Promise<{ readonly url: string; readonly memory: string }>
   /** Throws if the response contains no verified email address. */
-  finish(answer: string, memory: string): Promise<Identity>
+  finish(response: string, memory: string): Promise<Identity>
 }
 
 /** A name was tried too often with a wrong password, or too many sign in at once. */

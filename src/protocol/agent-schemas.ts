@@ -2,7 +2,7 @@
 import { Type } from "typebox"
 import { dataFolder } from "../core/model/data-folder.ts"
 import type { Digest } from "../core/model/ids.ts"
-import { most } from "../core/model/most.ts"
+import { maxima } from "../core/model/maxima.ts"
 import type { SessionResponse } from "../core/model/session.ts"
 import type { JobSpec, RouteSpec } from "../core/state/effects.ts"
 import type { AgentChanges } from "../ports/agent.ts"
@@ -99,7 +99,7 @@ export const Instance = Type.Object(
 )
 
 const settings = Type.Record(Type.String(), Type.Unknown())
-const size = Type.Integer({ minimum: 0, maximum: 2 * most.instances })
+const size = Type.Integer({ minimum: 0, maximum: 2 * maxima.instances })
 export const Group = Type.Object(
   {
     ...Instance.properties,

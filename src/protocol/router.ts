@@ -1,4 +1,4 @@
-import type { MirroredRequest } from "../core/answers/copied.ts"
+import type { MirroredRequest } from "../core/responses/copied.ts"
 import type { CertificateBundle, RouterState } from "../ports/router.ts"
 import {
   boolean,

@@ -15,7 +15,7 @@ const eventsTogether = 500
 
 type Waiting = {
   readonly append: Append
-  readonly tell: (outcome: AppendOutcome) => void
+  readonly resolve: (outcome: AppendOutcome) => void
   readonly fail: (error: unknown) => void
 }
 
@@ -52,22 +52,22 @@ export class AppendQueue {
   /** A transaction waits for its turn and will take the waiting appends. */
   #isComing = false
 
-  /** `inRoom` frees reserved disk space for one more try, if there is any. */
+  /** `ifSpace` frees reserved disk space for one more try, if there is any. */
   constructor(
     dialect: Dialect,
     clock: Clock,
     onPersisted: OnPersisted,
-    inRoom: <T>(write: () => Promise<T>) => Promise<T>,
+    ifSpace: <T>(write: () => Promise<T>) => Promise<T>,
   ) {
     this.#dialect = dialect
     this.#clock = clock
     this.#onPersisted = onPersisted
-    this.#withDiskSpace = inRoom
+    this.#withDiskSpace = ifSpace
   }
 
   append(append: Append): Promise<AppendOutcome> {
-    return new Promise((tell, fail) => {
-      this.#waiting.push({ append, tell, fail })
+    return new Promise((resolve, fail) => {
+      this.#waiting.push({ append, resolve, fail })
       this.#begin()
     })
   }
@@ -109,9 +109,9 @@ export class AppendQueue {
   async #write(group: AppendGroup): Promise<void> {
     try {
       const outcomes = await this.#withDiskSpace(() => this.#transaction(group))
-      for (const [i, { tell }] of group.members().entries()) {
+      for (const [i, { resolve }] of group.members().entries()) {
         const outcome = outcomes[i]
-        if (outcome) tell(outcome)
+        if (outcome) resolve(outcome)
       }
     } catch (error) {
       const members = group.members()
@@ -123,9 +123,9 @@ export class AppendQueue {
           await this.#write(new AppendGroup(() => half))
         return
       }
-      for (const { tell, fail } of members) {
+      for (const { resolve, fail } of members) {
         // Another writer took the place between our read and our write.
-        if (this.#dialect.isTaken(error)) tell({ kind: "conflict" })
+        if (this.#dialect.isTaken(error)) resolve({ kind: "conflict" })
         else fail(error)
       }
     }

@@ -110,8 +110,8 @@ describe("a backup", () => {
       [[lines[0]?.replace(/"schema":\d+/, '"schema":99') ?? ""], /has schema 99/],
     ]
     const copy = await open("two.db")
-    for (const [given, says] of cases) {
-      await expect(copy.restore(each(given))).rejects.toThrow(says)
+    for (const [given, message] of cases) {
+      await expect(copy.restore(each(given))).rejects.toThrow(message)
       await expect(copy.restore(each(given))).rejects.toThrow(BackupRefused)
       expect(await copy.journal.streams()).toEqual([])
     }

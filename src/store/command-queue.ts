@@ -6,7 +6,7 @@ import type { Dialect } from "./dialect.ts"
 /** Commands with unclaimed results are deleted after this time. */
 const keptFor = 10 * 60_000
 
-export function sqlOrders({ db }: Dialect, clock: Clock): CommandQueue {
+export function sqlCommandQueue({ db }: Dialect, clock: Clock): CommandQueue {
   return {
     async leave({ id, app, command, by }) {
       await db
@@ -30,10 +30,10 @@ export function sqlOrders({ db }: Dialect, clock: Clock): CommandQueue {
         .execute()
       return rows.map((row) => ({ ...row, command: JSON.parse(row.command) as QueuedCommand["command"] }))
     },
-    async answer(id, answer) {
+    async respond(id, response) {
       await db
         .updateTable("order")
-        .set({ answer: canonicalJson(answer) })
+        .set({ answer: canonicalJson(response) })
         .where("id", "=", id)
         .execute()
     },

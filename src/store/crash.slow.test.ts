@@ -43,21 +43,21 @@ async function runUntilKilled(options: { failpoint?: string; acks?: number }): P
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, FAILPOINT: options.failpoint ?? "" },
   })
-  let said = ""
+  let output = ""
   child.stdout.on("data", (chunk) => {
-    said += String(chunk)
-    if (options.acks !== undefined && said.split("\n").length > options.acks) child.kill("SIGKILL")
+    output += String(chunk)
+    if (options.acks !== undefined && output.split("\n").length > options.acks) child.kill("SIGKILL")
   })
   const signal = await new Promise((resolve) => child.once("close", (_, by) => resolve(by)))
   expect(signal).toBe("SIGKILL")
   // The kill may cut the last line; only whole lines are acknowledgements.
-  return Number(said.slice(0, said.lastIndexOf("\n")).split("\n").at(-1) ?? 0)
+  return Number(output.slice(0, output.lastIndexOf("\n")).split("\n").at(-1) ?? 0)
 }
 
-const reopened = async (look: (store: Store) => Promise<void>): Promise<void> => {
+const reopened = async (inspect: (store: Store) => Promise<void>): Promise<void> => {
   const store = await openStore({ path, clock })
   try {
-    await look(store)
+    await inspect(store)
   } finally {
     await store.close()
   }

@@ -74,7 +74,7 @@ export async function createTables(db: Kysely<Tables>, { types, rising }: Dialec
     .addColumn("yaml", text, (c) => c.notNull())
     .addColumn("at", whole, (c) => c.notNull())
     .execute()
-  await createOrders(db, types)
+  await createCommandQueue(db, types)
   await createSnapshots(db, types)
   await createIndexes(db)
   await db
@@ -88,7 +88,7 @@ export async function createTables(db: Kysely<Tables>, { types, rising }: Dialec
  * version must keep working beside this one.
  */
 const steps: Readonly<Record<number, (db: Kysely<Tables>, dialect: Dialect) => Promise<void>>> = {
-  1: (db, { types }) => createOrders(db, types),
+  1: (db, { types }) => createCommandQueue(db, types),
   2: async (db, { types }) => {
     await createSnapshots(db, types)
     await createIndexes(db)
@@ -109,7 +109,7 @@ export async function migrateTables(db: Kysely<Tables>, dialect: Dialect, found:
     .execute()
 }
 
-async function createOrders(db: Kysely<Tables>, { text, whole }: Dialect["types"]): Promise<void> {
+async function createCommandQueue(db: Kysely<Tables>, { text, whole }: Dialect["types"]): Promise<void> {
   await db.schema
     .createTable("order")
     .addColumn("id", text, (c) => c.primaryKey())

@@ -6,15 +6,15 @@ import { AppendQueue, type OnPersisted } from "./append-queue.ts"
 import type { Dialect } from "./dialect.ts"
 import { streamsIn } from "./streams.ts"
 
-/** `inRoom` frees reserved disk space for one more try, if there is any. */
+/** `ifSpace` frees reserved disk space for one more try, if there is any. */
 export function sqlJournal(
   dialect: Dialect,
   clock: Clock,
   onPersisted: OnPersisted,
-  inRoom: <T>(write: () => Promise<T>) => Promise<T>,
+  ifSpace: <T>(write: () => Promise<T>) => Promise<T>,
 ): Journal {
   const { db } = dialect
-  const appends = new AppendQueue(dialect, clock, onPersisted, inRoom)
+  const appends = new AppendQueue(dialect, clock, onPersisted, ifSpace)
   return {
     append: (append) => appends.append(append),
 

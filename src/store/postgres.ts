@@ -54,7 +54,7 @@ const timeline = sql<number>`cast(cast('x' || substr(pg_walfile_name(pg_current_
 
 /** Longer than the database's own timeouts. */
 const queryTimeoutMs = 20_000
-const unanswered = `it did not respond within ${queryTimeoutMs / 1_000}s, so the last write may or may not have been saved`
+const timeoutMessage = `it did not respond within ${queryTimeoutMs / 1_000}s, so the last write may or may not have been saved`
 
 /** Counts and instants fit a double exactly, so they need not arrive as text, the driver's default. */
 const int8 = 20
@@ -88,7 +88,7 @@ export function postgres({ url, primaryOnly = false, ahead = () => 0 }: Postgres
   // would end the process.
   pool.on("connect", (client) => {
     client.on("error", () => {})
-    endUnanswered(client)
+    endOnTimeout(client)
   })
   const reachable: PostgresPool = {
     connect: () =>
@@ -101,16 +101,16 @@ export function postgres({ url, primaryOnly = false, ahead = () => 0 }: Postgres
   const dialect = new PostgresDialect({
     pool: reachable,
     onCreateConnection: async (connection) => {
-      const ask = connection.executeQuery.bind(connection)
+      const execute = connection.executeQuery.bind(connection)
       const executeQuery = (query: CompiledQuery) =>
-        ask(query).catch((error: unknown) => {
+        execute(query).catch((error: unknown) => {
           throw translated(name, error)
         })
       Object.assign(connection, { executeQuery })
     },
   })
   const db = new Kysely<Tables>({ dialect })
-  let tells = true
+  let notifies = true
   return {
     db,
     name,
@@ -119,10 +119,10 @@ export function postgres({ url, primaryOnly = false, ahead = () => 0 }: Postgres
     isTaken: (error) => codeOf(error) === uniqueViolation,
     leaseNow: () =>
       sql<number>`cast(extract(epoch from clock_timestamp()) * 1000 as bigint) + cast(${ahead()} as bigint)`,
-    leastEpoch: () => leastEpoch(tells ? timeline : undefined),
+    leastEpoch: () => leastEpoch(notifies ? timeline : undefined),
     async timeline() {
       const found = await timelineOf(db)
-      tells = found !== "untold"
+      notifies = found !== "untold"
       return found
     },
     waitsFor: () =>
@@ -180,11 +180,11 @@ async function standbyAwaited(url: string): Promise<string | undefined> {
 }
 
 /** Closes a timed-out connection, which would block later queries. */
-function endUnanswered(client: pg.PoolClient): void {
-  const ask = client.query.bind(client) as (text: string, values?: unknown[]) => Promise<pg.QueryResult>
+function endOnTimeout(client: pg.PoolClient): void {
+  const execute = client.query.bind(client) as (text: string, values?: unknown[]) => Promise<pg.QueryResult>
   const query = (text: string, values?: unknown[]) =>
-    ask(text, values).catch((error: unknown) => {
-      if (isUnanswered(error)) void client.end().catch(() => {})
+    execute(text, values).catch((error: unknown) => {
+      if (hasTimedOut(error)) void client.end().catch(() => {})
       throw error
     })
   Object.assign(client, { query })
@@ -215,17 +215,17 @@ function translated(name: string, error: unknown): unknown {
   if (code === readOnlyTransaction) return new StoreReadOnly(name)
   if (code?.startsWith("E") || code?.startsWith(interrupted) || isTimeout(error)) {
     const detail = error instanceof Error ? error.message || code : String(error)
-    return new StoreUnreachable(name, isUnanswered(error) ? unanswered : `${detail}`, error)
+    return new StoreUnreachable(name, hasTimedOut(error) ? timeoutMessage : `${detail}`, error)
   }
   return error
 }
 
 const isTimeout = (error: unknown): boolean =>
   error instanceof Error &&
-  (isUnanswered(error) ||
+  (hasTimedOut(error) ||
     /timeout exceeded when trying to connect|Connection terminated|not queryable/.test(error.message))
 
-const isUnanswered = (error: unknown): boolean =>
+const hasTimedOut = (error: unknown): boolean =>
   error instanceof Error && error.message === "Query read timeout"
 
 function codeOf(error: unknown): string | undefined {

@@ -17,7 +17,7 @@ beforeEach(() => {
 })
 
 /** Runs every query that the product uses during its work. */
-async function askEverything(path: string): Promise<void> {
+async function runEveryQuery(path: string): Promise<void> {
   const open = () => openStore({ path, clock, stateCodeHash: "one" })
   const made = await open()
   const { state, events } = served()
@@ -36,7 +36,7 @@ async function askEverything(path: string): Promise<void> {
   }
   await made.close()
   const store = await open()
-  const { journal, leases, snapshots, evidence, policies, orders } = store
+  const { journal, leases, snapshots, evidence, policies, commandQueue } = store
   await journal.end()
   const streams = await journal.streams()
   expect(streams).toEqual(["papi", "web"])
@@ -57,7 +57,7 @@ async function askEverything(path: string): Promise<void> {
   await evidence.get(kept === "fenced" ? "" : kept.hash)
   await policies.set("papi", "version: 1")
   await policies.get("papi")
-  await orders.waiting(10)
+  await commandQueue.waiting(10)
   await store.health()
   await store.pruneIntervals(1)
   await store.audit(async () => {})
@@ -66,20 +66,20 @@ async function askEverything(path: string): Promise<void> {
 
 describe("the frequent queries of a store", () => {
   it("never reads a whole table that grows with time", async () => {
-    const asked = new Set<string>()
+    const requests = new Set<string>()
     const { prepare } = DatabaseSync.prototype
     const spy = vi.spyOn(DatabaseSync.prototype, "prepare").mockImplementation(function (
       this: DatabaseSync,
       sql: string,
     ) {
-      asked.add(sql)
+      requests.add(sql)
       return prepare.call(this, sql)
     })
     const path = join(folder, "immunity.db")
-    await askEverything(path)
+    await runEveryQuery(path)
     spy.mockRestore()
     // The writer's lock is a separate file.
-    const questions = [...asked].filter(
+    const questions = [...requests].filter(
       (sql) => /^\s*(select|insert|update|delete|with)\b/i.test(sql) && !/\bholder\b/.test(sql),
     )
     expect(questions.length).toBeGreaterThan(30)

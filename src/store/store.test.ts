@@ -107,22 +107,22 @@ describe("opening a store", () => {
     const store = await open()
     expect(await store.journal.read("papi", 0)).toHaveLength(2)
     expect(await store.health()).toMatchObject({ schema: 3 })
-    const order = { id: "o-1", app: "papi", command: { type: "pause", reason: "x" }, by: "eva" } as const
-    await store.orders.leave(order)
-    expect(await store.orders.waiting(10)).toEqual([order])
+    const command = { id: "o-1", app: "papi", command: { type: "pause", reason: "x" }, by: "eva" } as const
+    await store.commandQueue.leave(command)
+    expect(await store.commandQueue.waiting(10)).toEqual([command])
   })
 
   it("keeps a command until it has a result, and returns the result once", async () => {
-    const { orders } = await open()
-    const order = { id: "o-1", app: "papi", command: { type: "pause", reason: "x" }, by: "eva" } as const
-    await orders.leave(order)
-    await orders.leave({ ...order, by: "mallory" })
-    expect(await orders.waiting(10)).toEqual([order])
-    expect(await orders.take("o-1")).toBeUndefined()
-    await orders.answer("o-1", { kind: "done" })
-    expect(await orders.waiting(10)).toEqual([])
-    expect(await orders.take("o-1")).toEqual({ kind: "done" })
-    expect(await orders.take("o-1")).toBeUndefined()
+    const { commandQueue } = await open()
+    const command = { id: "o-1", app: "papi", command: { type: "pause", reason: "x" }, by: "eva" } as const
+    await commandQueue.leave(command)
+    await commandQueue.leave({ ...command, by: "mallory" })
+    expect(await commandQueue.waiting(10)).toEqual([command])
+    expect(await commandQueue.take("o-1")).toBeUndefined()
+    await commandQueue.respond("o-1", { kind: "done" })
+    expect(await commandQueue.waiting(10)).toEqual([])
+    expect(await commandQueue.take("o-1")).toEqual({ kind: "done" })
+    expect(await commandQueue.take("o-1")).toBeUndefined()
   })
 
   it("refuses a file that a newer version wrote, that is no store, or that is not there to read", async () => {

@@ -13,7 +13,7 @@ import type { TrafficHistory } from "../ports/traffic-history.ts"
 import type { OnPersisted } from "./append-queue.ts"
 import { backupLines, restoreLines } from "./backup.ts"
 import { checkStreams } from "./check-streams.ts"
-import { sqlOrders } from "./command-queue.ts"
+import { sqlCommandQueue } from "./command-queue.ts"
 import { createTables, migrateTables } from "./create-tables.ts"
 import type { Dialect, Timeline } from "./dialect.ts"
 import { type DiskReserve, freeBytes, noDiskReserve, openDiskReserve } from "./disk-reserve.ts"
@@ -50,7 +50,7 @@ export type Store = {
   readonly killSwitch: KillSwitch
   readonly settings: SharedSettings
   readonly traffic: TrafficHistory
-  readonly orders: CommandQueue
+  readonly commandQueue: CommandQueue
   readonly snapshots: Snapshots
   /** Everything at one moment, as lines with their line ends. */
   backup(): AsyncIterable<string>
@@ -175,11 +175,11 @@ function storeOver(dialect: Dialect, opened: Opened): Store {
     opened
   // After a complete checkpoint, SQLite overwrites its write-ahead log instead of extending it.
   const checkpoint = (): Promise<unknown> => sql`pragma wal_checkpoint(passive)`.execute(dialect.db)
-  const withRoom = <T>(write: () => Promise<T>): Promise<T> =>
+  const withSpace = <T>(write: () => Promise<T>): Promise<T> =>
     diskReserve.write("decision", write, checkpoint)
-  const ifRoom = <T>(write: () => Promise<T>): Promise<T> =>
+  const ifSpace = <T>(write: () => Promise<T>): Promise<T> =>
     diskReserve.write("measurement", write, checkpoint)
-  const journal = sqlJournal(dialect, clock, onPersisted, withRoom)
+  const journal = sqlJournal(dialect, clock, onPersisted, withSpace)
   const leases = sqlLeases(dialect, clock)
   const evidence = sqlEvidence(dialect, clock)
   const killSwitch = sqlKillSwitch(dialect, clock)
@@ -197,25 +197,25 @@ function storeOver(dialect: Dialect, opened: Opened): Store {
     },
     leases: {
       ...leases,
-      acquire: (key, owner, ttl) => withRoom(() => leases.acquire(key, owner, ttl)),
-      take: (keys, owner) => withRoom(() => leases.take(keys, owner)),
-      renew: (lease, owner, ttl) => withRoom(() => leases.renew(lease, owner, ttl)),
+      acquire: (key, owner, ttl) => withSpace(() => leases.acquire(key, owner, ttl)),
+      take: (keys, owner) => withSpace(() => leases.take(keys, owner)),
+      renew: (lease, owner, ttl) => withSpace(() => leases.renew(lease, owner, ttl)),
     },
     evidence: {
       ...evidence,
-      put: (by, bundle) => withRoom(() => evidence.put(by, bundle)),
-      addInterval: (...interval) => ifRoom(() => evidence.addInterval(...interval)),
+      put: (by, bundle) => withSpace(() => evidence.put(by, bundle)),
+      addInterval: (...interval) => ifSpace(() => evidence.addInterval(...interval)),
     },
     policies: sqlPolicies(dialect, clock),
     killSwitch: {
       ...killSwitch,
-      set: (by, reason) => withRoom(() => killSwitch.set(by, reason)),
-      lift: () => withRoom(() => killSwitch.lift()),
+      set: (by, reason) => withSpace(() => killSwitch.set(by, reason)),
+      lift: () => withSpace(() => killSwitch.lift()),
     },
     settings: sqlSharedSettings(dialect),
-    traffic: { ...traffic, add: (app, points) => ifRoom(() => traffic.add(app, points)) },
-    orders: sqlOrders(dialect, clock),
-    snapshots: { ...snapshots, keep: (states) => ifRoom(() => snapshots.keep(states)) },
+    traffic: { ...traffic, add: (app, points) => ifSpace(() => traffic.add(app, points)) },
+    commandQueue: sqlCommandQueue(dialect, clock),
+    snapshots: { ...snapshots, keep: (states) => ifSpace(() => snapshots.keep(states)) },
     restoreDiskReserve: diskReserve.restore,
     pruneIntervals: evidence.pruneIntervals,
     timeline: dialect.timeline,

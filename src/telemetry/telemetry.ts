@@ -86,7 +86,7 @@ export function telemetry(parts: Observable): { readonly text: () => Promise<str
         ...(await ofStore(parts)),
         ["immunity_kill_switch", {}, Number(parts.isKilled())],
         ["immunity_false_alarms_expected", {}, parts.falseAlarms.spent(clock.now())],
-        ["immunity_false_alarms_budget", {}, parts.falseAlarms.most],
+        ["immunity_false_alarms_budget", {}, parts.falseAlarms.max],
       ]
       const text = new Exposition()
       for (const [name, { type, help }] of Object.entries(ownMetrics)) text.family(name, type, help)

@@ -24,7 +24,7 @@ const stored = (world: CoreWorld): readonly StoredEvent[] =>
 /** A second release that is worse in production. */
 function rolledBack() {
   const { world, commit, rollout } = atProd3()
-  world.look([verdict("worse", true)])
+  world.evaluate([verdict("worse", true)])
   world.settle()
   const events = stored(world)
   const end = events.findLast((event) => endedBy(event) === rollout().number)

@@ -25,7 +25,7 @@ export function atProd3(
     world.approveAll()
     const prod3 = active(world, "prod3")
     if (prod3?.phase.name === "shifting") break
-    world.look([ok])
+    world.evaluate([ok])
   }
   world.settle()
   const rollout = () => active(world, "prod3") ?? newest(world, "prod3")
@@ -39,7 +39,7 @@ export function atGate(): { readonly world: CoreWorld; readonly commit: string }
   const commit = world.push("b2", papiPolicy())
   for (let i = 0; i < 10 && !active(world, "prod3"); i++) {
     world.settle()
-    world.look([ok])
+    world.evaluate([ok])
   }
   return { world, commit }
 }
@@ -91,10 +91,14 @@ export const running = (world: CoreWorld): readonly string[] =>
     .sort()
 
 export function setKey(world: CoreWorld, key: string, plain: string): void {
-  world.give({ type: "configure", changes: [{ key, region: undefined, value: { plain } }], reason: "test" })
+  world.dispatch({
+    type: "configure",
+    changes: [{ key, region: undefined, value: { plain } }],
+    reason: "test",
+  })
 }
 
 export function unlockAll(world: CoreWorld): void {
   for (const { id } of world.state.locks)
-    world.give({ type: "unlock", lock: id, reason: "test", preventive: undefined })
+    world.dispatch({ type: "unlock", lock: id, reason: "test", preventive: undefined })
 }

@@ -55,7 +55,7 @@ export class CoreWorld {
   }
 
   /** Passes an input to the core; returns its result. */
-  give(
+  dispatch(
     input: Command | Fact,
     by = "Mira",
   ): { readonly events: readonly Event[]; readonly refused: Refusal | undefined } {
@@ -69,7 +69,7 @@ export class CoreWorld {
   /** `source`: the commit's repository and branch, where the event names them. */
   push(id: string, policy: Policy, changed: readonly string[] = ["server.js"], source?: Source): string {
     const commit = id.padEnd(40, "0")
-    this.give(
+    this.dispatch(
       {
         type: "commit-seen",
         source,
@@ -115,10 +115,10 @@ export class CoreWorld {
   }
 
   /** Applies an evaluation with these verdicts. */
-  look(verdicts: readonly Verdict[], observed = 600_000, sourceBroken = false): readonly Event[] {
+  evaluate(verdicts: readonly Verdict[], observed = 600_000, sourceBroken = false): readonly Event[] {
     return this.measures().flatMap(
       ({ rollout, stage }) =>
-        this.give(
+        this.dispatch(
           {
             type: "evaluated",
             rollout,
@@ -136,7 +136,7 @@ export class CoreWorld {
   approveAll(): void {
     for (const rollout of Object.values(this.state.rollouts)) {
       if (rollout.phase.name === "queued" && rollout.phase.gate) {
-        this.give({ type: "approve", rollout: rollout.number, reason: "fine", bound: {} })
+        this.dispatch({ type: "approve", rollout: rollout.number, reason: "fine", bound: {} })
       }
     }
   }
@@ -146,7 +146,7 @@ export class CoreWorld {
     for (let i = 0; i < 30; i++) {
       this.settle()
       this.approveAll()
-      this.look([verdict("ok", true)])
+      this.evaluate([verdict("ok", true)])
     }
   }
 
@@ -191,7 +191,7 @@ export class CoreWorld {
     const released = [...this.#released]
     const managed = this.platform?.observe()
     const servers = new Set(["local", ...this.#where.values()])
-    this.give(
+    this.dispatch(
       {
         type: "observed",
         servers: [...servers]
@@ -215,7 +215,7 @@ export class CoreWorld {
       },
       "immunity",
     )
-    this.give({ type: "tick" }, "immunity")
+    this.dispatch({ type: "tick" }, "immunity")
   }
 
   region(name: string): Region | undefined {
@@ -261,11 +261,11 @@ export class CoreWorld {
             : fails
               ? ({ kind: "failed", because: "exit code 1" } as const)
               : ({ kind: "passed" } as const)
-        this.give({ type: "job-ended", job: job.id, outcome }, "immunity")
+        this.dispatch({ type: "job-ended", job: job.id, outcome }, "immunity")
         return
       }
       case "stop-task":
-        this.give(
+        this.dispatch(
           { type: "job-ended", job: effect.job, outcome: { kind: "failed", because: effect.reason } },
           "immunity",
         )
@@ -304,7 +304,7 @@ export class CoreWorld {
         const because = this.faults.hooks?.get(effect.question.hook)
         const outcome =
           because === undefined ? ({ kind: "passed" } as const) : ({ kind: "failed", because } as const)
-        this.give({ type: "job-ended", job: effect.question.id, outcome }, "immunity")
+        this.dispatch({ type: "job-ended", job: effect.question.id, outcome }, "immunity")
         return
       }
       case "measure":

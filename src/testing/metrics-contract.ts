@@ -24,7 +24,7 @@ export const latencyBounds = [25, 50] as const
 export type Shown = { readonly total: Counted; readonly since: Counted }
 
 /** Faults of an external system, by their rows in docs/guides/metrics.md. */
-export const troubles = [
+export const faults = [
   "timeout",
   "500",
   "HTML",
@@ -35,21 +35,21 @@ export const troubles = [
   "future",
   "wrong labels",
 ] as const
-export type Trouble = (typeof troubles)[number]
+export type SourceFault = (typeof faults)[number]
 
 export type MetricsSourceUnderTest = {
   readonly source: MetricsSource
   /** A query for each kind that the source supports. Every request must end within a few seconds. */
   readonly metrics: Readonly<Partial<Record<MetricPolicy["kind"], MetricSourcePolicy>>>
   readonly addresses: Readonly<Record<InstanceId, string>>
-  /** Sets the content of the external system; `trouble`: its fault. */
+  /** Sets the content of the external system; `fault`: its fault. */
   readonly show: (
     at: Instant,
     instances: Readonly<Record<InstanceId, Shown>>,
-    trouble: Trouble | undefined,
+    fault: SourceFault | undefined,
   ) => void
   /** The guide's promise for each fault: an error of the source, or no data of these instances. */
-  readonly promised: Readonly<Record<Trouble, "error" | "no data">>
+  readonly promised: Readonly<Record<SourceFault, "error" | "no data">>
   readonly close: () => Promise<void>
 }
 
@@ -89,7 +89,7 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
     /** Simulates five seconds with these requests. A new process starts its counters at zero. */
     const pass = (
       happened: Readonly<Record<InstanceId, Counted>>,
-      more: { readonly fault?: Trouble; readonly restarted?: boolean } = {},
+      more: { readonly fault?: SourceFault; readonly restarted?: boolean } = {},
     ): void => {
       at += interval
       const shown = Object.entries(happened).map(([id, since]): [InstanceId, Shown] => {
@@ -100,7 +100,7 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
       under.show(at, Object.fromEntries(shown), more.fault)
     }
 
-    const ask = (kind: MetricPolicy["kind"], instances: readonly InstanceId[], signal = never) => {
+    const query = (kind: MetricPolicy["kind"], instances: readonly InstanceId[], signal = never) => {
       const source = under.metrics[kind]
       if (!source) throw new Error(`${name} does not measure ${kind}`)
       return under.source.observe(
@@ -115,19 +115,19 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
         signal,
       )
     }
-    const askAll = async (instances: readonly InstanceId[]) =>
-      Promise.all(kinds().map(async (kind) => [kind, await ask(kind, instances)] as const))
+    const queryAll = async (instances: readonly InstanceId[]) =>
+      Promise.all(kinds().map(async (kind) => [kind, await query(kind, instances)] as const))
 
     /** Undefined or an error, neither of which can be evidence. */
-    const expectBlind = async (
-      asked: Promise<Observation | undefined>,
+    const expectNoData = async (
+      pending: Promise<Observation | undefined>,
       what: string,
     ): Promise<"error" | "no data" | "no reason"> => {
       let outcome: "error" | "no data" | "no reason" = "no reason"
-      const seen = await asked.catch((error: unknown) => {
+      const seen = await pending.catch((error: unknown) => {
         outcome = error instanceof NoData ? "no data" : "error"
-        const said = error instanceof Error ? error.message : ""
-        expect(said, `${what}: a sentence`).toMatch(/^\S[^\n]{10,500}$/)
+        const message = error instanceof Error ? error.message : ""
+        expect(message, `${what}: a sentence`).toMatch(/^\S[^\n]{10,500}$/)
         return undefined
       })
       expect(seen, what).toBeUndefined()
@@ -177,21 +177,21 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
     it("reports each cohort's own data since the last query", async () => {
       for (const n of [1, 2, 3]) {
         pass({ "papi-r7-1": busy(n), "papi-r7-2": busy(n + 1), "papi-r70-1": busy(100) })
-        const canary = await askAll(["papi-r7-1", "papi-r7-2"]).catch(() => undefined)
-        const control = await askAll(["papi-r70-1"]).catch(() => undefined)
+        const canary = await queryAll(["papi-r7-1", "papi-r7-2"]).catch(() => undefined)
+        const baseline = await queryAll(["papi-r70-1"]).catch(() => undefined)
         if (n === 1) continue
         expectSeen(canary ?? [], [busy(n), busy(n + 1)])
-        expectSeen(control ?? [], [busy(100)])
+        expectSeen(baseline ?? [], [busy(100)])
       }
     })
 
     it("reports per-instance data, even for one instance, except for events", async () => {
       const happened = { "papi-r7-1": busy(2), "papi-r7-2": busy(5) }
       pass(happened)
-      await askAll(["papi-r7-1", "papi-r7-2"]).catch(() => undefined)
+      await queryAll(["papi-r7-1", "papi-r7-2"]).catch(() => undefined)
       pass(happened)
       for (const kind of kinds()) {
-        const seen = await ask(kind, ["papi-r7-1", "papi-r7-2"])
+        const seen = await query(kind, ["papi-r7-1", "papi-r7-2"])
         const shares = seen && "instances" in seen ? seen.instances : undefined
         if (kind === "events") {
           expect(shares).toBeUndefined()
@@ -208,41 +208,41 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
       pass(happened)
       for (const kind of kinds())
         if (kind !== "events")
-          expect(await ask(kind, ["papi-r7-1"]), kind).toMatchObject({ instances: [{ id: "papi-r7-1" }] })
+          expect(await query(kind, ["papi-r7-1"]), kind).toMatchObject({ instances: [{ id: "papi-r7-1" }] })
     })
 
     it("sees the first bad request of all, where a series is born with it", async () => {
       const fine = { ...busy(4), bad: 0 }
       for (const happened of [fine, fine, busy(4)]) {
         pass({ "papi-r7-1": happened })
-        await askAll(["papi-r7-1"]).catch(() => undefined)
+        await queryAll(["papi-r7-1"]).catch(() => undefined)
       }
       pass({ "papi-r7-1": fine })
       pass({ "papi-r7-1": { ...fine, bad: 1 } })
       if (under.metrics["error-proportion"])
-        expect(await ask("error-proportion", ["papi-r7-1"])).toMatchObject({ kind: "proportion", bad: 1 })
+        expect(await query("error-proportion", ["papi-r7-1"])).toMatchObject({ kind: "proportion", bad: 1 })
     })
 
     it("counts correctly across counter resets", async () => {
       pass({ "papi-r7-1": busy(50) })
-      await askAll(["papi-r7-1"]).catch(() => undefined)
+      await queryAll(["papi-r7-1"]).catch(() => undefined)
       pass({ "papi-r7-1": busy(50) })
-      await askAll(["papi-r7-1"])
+      await queryAll(["papi-r7-1"])
       pass({ "papi-r7-1": busy(2) }, { restarted: true })
       for (const kind of kinds()) {
         // The increase of such a counter is unknown, so a source of counters has no data once.
-        const seen = await ask(kind, ["papi-r7-1"]).catch(() => undefined)
+        const seen = await query(kind, ["papi-r7-1"]).catch(() => undefined)
         if (seen) expectSeen([[kind, seen]], [busy(2)])
       }
       pass({ "papi-r7-1": busy(3) })
-      expectSeen(await askAll(["papi-r7-1"]), [busy(3)])
+      expectSeen(await queryAll(["papi-r7-1"]), [busy(3)])
     })
 
     it("sees a cohort that is quiet as quiet: a zero that was measured", async () => {
       pass({ "papi-r7-1": busy(1) })
-      await askAll(["papi-r7-1"]).catch(() => undefined)
+      await queryAll(["papi-r7-1"]).catch(() => undefined)
       pass({ "papi-r7-1": { ...nothing, queue: 1 } })
-      const seen = await askAll(["papi-r7-1"])
+      const seen = await queryAll(["papi-r7-1"])
       for (const [kind, found] of seen) if (kind === "events") expect(found).toMatchObject({ events: 0 })
     })
 
@@ -250,43 +250,43 @@ export function metricsSourceContract(name: string, open: () => Promise<MetricsS
       pass({ "papi-r7-1": busy(1) })
       pass({ "papi-r7-1": busy(1) })
       for (const kind of kinds()) {
-        await expectBlind(ask(kind, []), `${kind} of nobody`)
-        await expectBlind(ask(kind, ["papi-r9-1"]), `${kind} of a stranger`)
+        await expectNoData(query(kind, []), `${kind} of nobody`)
+        await expectNoData(query(kind, ["papi-r9-1"]), `${kind} of a stranger`)
       }
     })
 
     it("reports the remaining instances if one is gone", async () => {
       const both = ["papi-r7-1", "papi-r7-2"]
       pass({ "papi-r7-1": busy(1), "papi-r7-2": busy(2) })
-      await askAll(both).catch(() => undefined)
+      await queryAll(both).catch(() => undefined)
       pass({ "papi-r7-1": busy(3) })
       for (const kind of ["gauge", "error-proportion"] as const)
-        if (under.metrics[kind]) expectSeen([[kind, await ask(kind, both)]], [busy(3)])
+        if (under.metrics[kind]) expectSeen([[kind, await query(kind, both)]], [busy(3)])
     })
 
-    for (const trouble of troubles) {
-      it(`reports no data instead of zero, and then recovers: ${trouble}`, async () => {
+    for (const fault of faults) {
+      it(`reports no data instead of zero, and then recovers: ${fault}`, async () => {
         const seen: Readonly<Record<InstanceId, Counted>> = { "papi-r7-1": busy(5) }
         pass(seen)
-        await askAll(["papi-r7-1"]).catch(() => undefined)
+        await queryAll(["papi-r7-1"]).catch(() => undefined)
         pass(seen)
-        expectSeen(await askAll(["papi-r7-1"]), [busy(5)])
-        pass(seen, { fault: trouble })
+        expectSeen(await queryAll(["papi-r7-1"]), [busy(5)])
+        pass(seen, { fault })
         const outcomes = await Promise.all(
-          kinds().map((kind) => expectBlind(ask(kind, ["papi-r7-1"]), `${kind} with ${trouble}`)),
+          kinds().map((kind) => expectNoData(query(kind, ["papi-r7-1"]), `${kind} with ${fault}`)),
         )
-        expect(new Set(outcomes), "as promised").toEqual(new Set([under.promised[trouble]]))
+        expect(new Set(outcomes), "as promised").toEqual(new Set([under.promised[fault]]))
         pass(seen)
-        await askAll(["papi-r7-1"]).catch(() => undefined)
+        await queryAll(["papi-r7-1"]).catch(() => undefined)
         pass(seen)
-        expectSeen(await askAll(["papi-r7-1"]), [busy(5)])
+        expectSeen(await queryAll(["papi-r7-1"]), [busy(5)])
       })
     }
 
     it("stops when aborted", async () => {
       pass({ "papi-r7-1": busy(1) }, { fault: "timeout" })
       for (const kind of kinds())
-        await expectBlind(ask(kind, ["papi-r7-1"], AbortSignal.abort()), `${kind} when asked to stop`)
+        await expectNoData(query(kind, ["papi-r7-1"], AbortSignal.abort()), `${kind} when asked to stop`)
     })
   })
 }

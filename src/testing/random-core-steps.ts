@@ -33,40 +33,46 @@ const acts: Readonly<Record<string, Act>> = {
       n % 7 === 0 ? ["db/migrate/1"] : n % 5 === 0 ? ["sql/contract/1"] : ["a.js"],
     ),
   drill: (world, n) =>
-    void world.give({ type: "drill", region: n % 2 ? "prod4" : undefined, reason: "the audit" }),
+    void world.dispatch({ type: "drill", region: n % 2 ? "prod4" : undefined, reason: "the audit" }),
   releasePools: (world, n) =>
-    void world.give({ type: "release-pools", region: n % 2 ? "prod3" : "sandbox1", reason: "done with it" }),
+    void world.dispatch({
+      type: "release-pools",
+      region: n % 2 ? "prod3" : "sandbox1",
+      reason: "done with it",
+    }),
   removeRegion: (world, n) =>
-    void world.give({ type: "remove-region", region: n % 2 ? "prod4" : "sandbox1", reason: "unused" }),
-  good: (world) => void world.look([verdict("ok", true)]),
+    void world.dispatch({ type: "remove-region", region: n % 2 ? "prod4" : "sandbox1", reason: "unused" }),
+  good: (world) => void world.evaluate([verdict("ok", true)]),
   look: (world, n) =>
-    void world.look(
+    void world.evaluate(
       [verdict(kinds[n % 4] ?? "ok", true), verdict(kinds[(n >> 2) % 4] ?? "ok", false)],
       (n % 10) * 100_000,
       n % 11 === 0,
     ),
   approve: (world) => world.approveAll(),
   approveHeld: (world, n) =>
-    void world.give({ type: "approve", rollout: some(world, n), reason: "fine", bound: {} }),
-  halt: (world, n) => void world.give({ type: "halt", rollout: some(world, n), reason: "stop" }),
-  rollback: (world, n) => void world.give({ type: "rollback", rollout: some(world, n), reason: "back" }),
-  resume: (world, n) => void world.give({ type: "resume", rollout: some(world, n), reason: "go on" }),
-  retry: (world, n) => void world.give({ type: "retry", rollout: some(world, n), reason: "again" }),
-  bisect: (world, n) => void world.give({ type: "bisect", rollout: some(world, n), reason: "which one?" }),
-  lock: (world) => void world.give({ type: "lock", region: undefined, reason: "wait" }),
+    void world.dispatch({ type: "approve", rollout: some(world, n), reason: "fine", bound: {} }),
+  halt: (world, n) => void world.dispatch({ type: "halt", rollout: some(world, n), reason: "stop" }),
+  rollback: (world, n) => void world.dispatch({ type: "rollback", rollout: some(world, n), reason: "back" }),
+  resume: (world, n) => void world.dispatch({ type: "resume", rollout: some(world, n), reason: "go on" }),
+  retry: (world, n) => void world.dispatch({ type: "retry", rollout: some(world, n), reason: "again" }),
+  bisect: (world, n) =>
+    void world.dispatch({ type: "bisect", rollout: some(world, n), reason: "which one?" }),
+  lock: (world) => void world.dispatch({ type: "lock", region: undefined, reason: "wait" }),
   unlock: (world) =>
-    void world.give({
+    void world.dispatch({
       type: "unlock",
       lock: world.state.locks[0]?.id ?? 0,
       reason: "found it",
       preventive: undefined,
     }),
-  pause: (world) => void world.give({ type: "pause", reason: "lunch" }),
-  unpause: (world) => void world.give({ type: "resume", rollout: undefined, reason: "back" }),
+  pause: (world) => void world.dispatch({ type: "pause", reason: "lunch" }),
+  unpause: (world) => void world.dispatch({ type: "resume", rollout: undefined, reason: "back" }),
   remove: (world, n) => {
-    if (n % 3 === 0) world.give({ type: "remove-app", reason: "nobody uses it" })
+    if (n % 3 === 0) world.dispatch({ type: "remove-app", reason: "nobody uses it" })
   },
-  add: (world) => void world.give({ type: "add-app", source: { url: "/srv/git/papi.git", branch: "main" } }),
+  add: (world) =>
+    void world.dispatch({ type: "add-app", source: { url: "/srv/git/papi.git", branch: "main" } }),
   crash: (world, n) => world.crash(instance(world, n)),
   fail: (world, n) => world.fail(instance(world, n)),
   recover: (world, n) => world.recover(instance(world, n)),

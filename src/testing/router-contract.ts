@@ -302,8 +302,8 @@ export function routerContract(
           await new Promise((resolve) => setTimeout(resolve, 30))
         }
         await until(`papi-${old.name} to be released`, async () => {
-          const answer = await router.release(fence(), `papi-${old.name}`, 5_000, signal())
-          return answer.kind === "released"
+          const response = await router.release(fence(), `papi-${old.name}`, 5_000, signal())
+          return response.kind === "released"
         })
         await set(routeTo([pool(`r${next.name}`, 100, { [`papi-${next.name}`]: next })]))
         // A released instance may be stopped at once.
@@ -323,16 +323,16 @@ export function routerContract(
       const address = await listener()
       const slow = users.get(address, "/slow")
       await until("the slow request to arrive", async () => a.waiting === 1)
-      const ask = (drain: number) => router.release(fence(), "a", drain, signal())
-      expect(await ask(60_000)).toEqual({ kind: "busy", weight: 100, inFlight: 1 })
+      const release = (drain: number) => router.release(fence(), "a", drain, signal())
+      expect(await release(60_000)).toEqual({ kind: "busy", weight: 100, inFlight: 1 })
       await set({ ...weights(0), stable: "r2" })
-      expect(await ask(60_000)).toEqual({ kind: "busy", weight: 0, inFlight: 1 })
+      expect(await release(60_000)).toEqual({ kind: "busy", weight: 0, inFlight: 1 })
       expect((await router.state(signal())).inFlight.a).toBe(1)
       expect((await users.get(address)).body).toBe("b")
       a.letGo()
       expect((await slow).body).toBe("a")
-      await until("the release", async () => (await ask(60_000)).kind === "released")
-      expect(await ask(60_000)).toEqual({ kind: "released" })
+      await until("the release", async () => (await release(60_000)).kind === "released")
+      expect(await release(60_000)).toEqual({ kind: "released" })
       expect((await router.state(signal())).released).toEqual(["a"])
       expect(await router.setRoutes(fence(), [weights(0)], signal())).toMatchObject({ code: "invalid" })
       const late = router.release({ app: "papi", epoch: 0, generation: 9 }, "b", 1_000, signal())
@@ -349,8 +349,8 @@ export function routerContract(
       await until("the slow request to arrive", async () => a.waiting === 1)
       await set(routeTo([pool("r1", 0, { a }), pool("r2", 100, { b })], { stable: "r2" }))
       await until("the release", async () => {
-        const answer = await router.release(fence(), "a", 300, signal())
-        return answer.kind === "released"
+        const response = await router.release(fence(), "a", 300, signal())
+        return response.kind === "released"
       })
       expect(await slow).not.toBe(200)
     })
@@ -411,14 +411,14 @@ export function routerContract(
       for (let n = 0; n < 5; n++) expect(await bodies()).toBe("200 a")
       b.isWell = true
       await until("users on both", async () => (await bodies()) === "200 a,200 b")
-      const told = async () => (await router.state(signal())).refusing?.join()
-      expect(await told()).toBe("")
+      const refusing = async () => (await router.state(signal())).refusing?.join()
+      expect(await refusing()).toBe("")
       a.isWell = false
       await until("users on b alone", async () => (await bodies()) === "200 b")
-      await until("a to be reported", async () => (await told()) === "a")
+      await until("a to be reported", async () => (await refusing()) === "a")
       a.isWell = true
       await until("users on both again", async () => (await bodies()) === "200 a,200 b")
-      await until("no instance to be reported", async () => (await told()) === "")
+      await until("no instance to be reported", async () => (await refusing()) === "")
     })
 
     ownProxy("counts a refused connection even if another instance served the request", async () => {
@@ -502,8 +502,8 @@ export function routerContract(
       expect(b.requests.map(({ headers }) => headers["x-forwarded-for"])).toEqual(Array(8).fill("127.0.0.1"))
       await counted("r2", "b", 8)
       await until("the release", async () => {
-        const answer = await router.release(fence(), "a", 300, signal())
-        return answer.kind === "released"
+        const response = await router.release(fence(), "a", 300, signal())
+        return response.kind === "released"
       })
       expect(await slow).not.toBe(200)
     })
@@ -544,13 +544,13 @@ export function routerContract(
           expect(headers).not.toHaveProperty("x-immunity-copy")
         }
         expect(a.requests.map(({ headers }) => headers["x-mirror"])).toEqual(Array(5).fill(undefined))
-        const [told] = mirror.recent ?? []
-        expect(told).toMatchObject({
+        const [refusing] = mirror.recent ?? []
+        expect(refusing).toMatchObject({
           method: "GET",
           target: "/a?x=%20%2F",
           headers: { accept: "text/plain" },
         })
-        expect(Object.keys(told?.headers ?? {})).not.toContain("cookie")
+        expect(Object.keys(refusing?.headers ?? {})).not.toContain("cookie")
       },
     )
 
@@ -628,9 +628,9 @@ export function routerContract(
       }
       const address = await listener()
       const way = { via: "1.1 edge", "x-forwarded-for": "203.0.113.7, 10.1.2.3" }
-      const answer = await users.get(address, "/", { ...copied, ...way })
+      const response = await users.get(address, "/", { ...copied, ...way })
       await users.get(address, "/", { "x-forwarded-for": ["203.0.113.7, 10.1.2.3", "10.4.5.6"] })
-      expect(answer.headers.via).toBe("1.1 immunity")
+      expect(response.headers.via).toBe("1.1 immunity")
       expect(a.requests.map(({ headers }) => [headers.via, headers["x-forwarded-for"]])).toEqual([
         ["1.1 edge, 1.1 immunity", "203.0.113.7, 10.1.2.3, 127.0.0.1"],
         ["1.1 immunity", "203.0.113.7, 10.1.2.3, 10.4.5.6, 127.0.0.1"],

@@ -31,22 +31,22 @@ export class TestInstance {
 
   private constructor(name: string) {
     this.name = name
-    this.#server = createServer((asked, answer) => {
-      if (asked.url === "/healthz") {
-        answer.statusCode = this.isWell ? 200 : 503
-        answer.end()
+    this.#server = createServer((request, response) => {
+      if (request.url === "/healthz") {
+        response.statusCode = this.isWell ? 200 : 503
+        response.end()
         return
       }
-      this.requests.push({ method: asked.method ?? "", url: asked.url ?? "", headers: asked.headers })
-      asked.resume()
-      if (this.#hangs || asked.url === "/slow") this.#waiting.add(answer)
+      this.requests.push({ method: request.method ?? "", url: request.url ?? "", headers: request.headers })
+      request.resume()
+      if (this.#hangs || request.url === "/slow") this.#waiting.add(response)
       else {
-        answer.statusCode = asked.url === "/bad" ? 500 : 200
-        if (asked.url === "/hop") answer.setHeaders(hopByHop)
-        if (asked.url?.startsWith("/headers?"))
-          for (const [header, value] of new URLSearchParams(asked.url.split("?")[1]))
-            answer.appendHeader(header, value)
-        answer.end(name)
+        response.statusCode = request.url === "/bad" ? 500 : 200
+        if (request.url === "/hop") response.setHeaders(hopByHop)
+        if (request.url?.startsWith("/headers?"))
+          for (const [header, value] of new URLSearchParams(request.url.split("?")[1]))
+            response.appendHeader(header, value)
+        response.end(name)
       }
     })
   }
@@ -74,7 +74,7 @@ export class TestInstance {
 
   letGo(): void {
     this.#hangs = false
-    for (const answer of this.#waiting) answer.end(this.name)
+    for (const response of this.#waiting) response.end(this.name)
     this.#waiting.clear()
   }
 
@@ -104,8 +104,8 @@ export class Users {
   readonly #via: string | undefined
 
   /** `via`: the address that all clients connect to, regardless of the requested host. */
-  constructor(most = 16, via?: string) {
-    this.#agent = new Agent({ keepAlive: true, maxSockets: most })
+  constructor(max = 16, via?: string) {
+    this.#agent = new Agent({ keepAlive: true, maxSockets: max })
     this.#via = via
   }
 
@@ -113,17 +113,19 @@ export class Users {
     const [host, port] = (this.#via ?? address).split(":")
     const headers = this.#via === undefined ? given : { ...given, host: address }
     return new Promise((resolve, reject) => {
-      const asked = request({ host, port, path, headers, agent: this.#agent }, (answer) => {
+      const outgoing = request({ host, port, path, headers, agent: this.#agent }, (response) => {
         let body = ""
-        answer.setEncoding("utf8")
-        answer.on("data", (chunk: string) => {
+        response.setEncoding("utf8")
+        response.on("data", (chunk: string) => {
           body += chunk
         })
-        answer.on("error", reject)
-        answer.on("end", () => resolve({ status: answer.statusCode ?? 0, body, headers: answer.headers }))
+        response.on("error", reject)
+        response.on("end", () =>
+          resolve({ status: response.statusCode ?? 0, body, headers: response.headers }),
+        )
       })
-      asked.on("error", reject)
-      asked.end()
+      outgoing.on("error", reject)
+      outgoing.end()
     })
   }
 

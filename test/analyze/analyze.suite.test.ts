@@ -109,7 +109,7 @@ describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () 
 
   it("a server that is killed during an analysis loses nothing, and its hook rolls back", async () => {
     site.plane.start()
-    await until("the server", () => site.plane.ask("GET", "/v1/apps"))
+    await until("the server", () => site.plane.call("GET", "/v1/apps"))
     // The warm-up skips the errors that replacing the process causes.
     await run(0, `${protect} --warmup 2s`)
     const step = site.sh(ciStep, { VERSION: "bad-4" })
@@ -139,7 +139,7 @@ describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () 
     assert.equal((await site.sh("cat canary.ready")).stdout, "v1")
     await run(0, unlock)
     await run(exit.ok, ciStep, { VERSION: "v5" })
-    const { decisions } = await site.plane.ask<RecordView>("GET", "/v1/apps/shop/record")
+    const { decisions } = await site.plane.call<RecordView>("GET", "/v1/apps/shop/record")
     assert.deepEqual(
       decisions.map(({ action, right }) => `${action} ${right}`),
       ["advance true", "rollback true"],

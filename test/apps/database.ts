@@ -20,16 +20,19 @@ export class Database {
     const { server } = database
     cleanup.defer(() => server.close())
     await server.start()
-    writeFileSync(await server.ask("show hba_file"), "local all all trust\nhost all all all scram-sha-256\n")
-    await server.ask("select pg_reload_conf(); create role shop")
-    for (const region of ["sandbox", "production"]) await server.ask(`create database ${region} owner shop`)
+    writeFileSync(
+      await server.query("show hba_file"),
+      "local all all trust\nhost all all all scram-sha-256\n",
+    )
+    await server.query("select pg_reload_conf(); create role shop")
+    for (const region of ["sandbox", "production"]) await server.query(`create database ${region} owner shop`)
     return database
   }
 
   /** Returns the login's URL. */
   async grant(region: string, generation: number): Promise<string> {
     const login = `${region}_${generation}`
-    await this.server.ask(
+    await this.server.query(
       `create role ${login} login password 'pw${generation}' in role shop; alter role ${login} set role shop`,
     )
     return this.#url(region, generation)
@@ -38,7 +41,7 @@ export class Database {
   /** Drops the login and closes its connections. */
   async revoke(region: string, generation: number): Promise<void> {
     const login = `${region}_${generation}`
-    await this.server.ask(
+    await this.server.query(
       `select pg_terminate_backend(pid) from pg_stat_activity where usename = '${login}'; drop role ${login}`,
     )
     await rejects(new pg.Client(this.#url(region, generation)).connect(), /password authentication failed/)

@@ -43,7 +43,7 @@ export async function serve(cluster: Cluster): Promise<void> {
   cluster.plane.start()
   await until(
     "the control plane",
-    () => cluster.ask("GET", "/v1/apps"),
+    () => cluster.call("GET", "/v1/apps"),
     undefined,
     async () => cluster.plane.lastWords,
   )

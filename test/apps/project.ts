@@ -109,7 +109,7 @@ export class Project {
   }
 
   instances(): Promise<readonly InstanceView[]> {
-    return this.cluster.ask("GET", `/v1/apps/${this.name}/servers`)
+    return this.cluster.call("GET", `/v1/apps/${this.name}/servers`)
   }
 
   async immunity(...args: readonly string[]): Promise<string> {

@@ -32,7 +32,7 @@ export class Installation {
       env: awsEnvironment(emulator.url),
     })
     plane.stay()
-    await until("the control plane", () => plane.ask("GET", "/v1/apps"))
+    await until("the control plane", () => plane.call("GET", "/v1/apps"))
     return new Installation(dir, emulator, plane)
   }
 

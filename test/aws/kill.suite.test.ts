@@ -29,11 +29,11 @@ it.skipIf(!hasMoto)(
       return true
     }
     const { commit } = await shop.commit("first")
-    await plane.ask("POST", "/v1/apps", { url: shop.path, app: "shop" })
+    await plane.call("POST", "/v1/apps", { url: shop.path, app: "shop" })
     expect(await installation.outcome("shop", commit, "production")).toBe("succeeded")
     const changes = [{ key: "PASSWORD", value: "hunter2-hunter2", secret: true }]
     await until("the setting", () =>
-      plane.ask("POST", "/v1/apps/shop/configuration", { changes, reason: "db" }, "set"),
+      plane.call("POST", "/v1/apps/shop/configuration", { changes, reason: "db" }, "set"),
     )
     const password = async (): Promise<unknown> =>
       ((await (await get(site, "/env")).json()) as { env: object }).env
@@ -43,7 +43,7 @@ it.skipIf(!hasMoto)(
     expect(await servedBy(site)).toEqual(["first"])
     for (const web of [2, 1]) {
       await until("the new size", () =>
-        plane.ask(
+        plane.call(
           "POST",
           "/v1/apps/shop/scale",
           { region: "production", sizes: { web }, reason: "load" },
@@ -54,7 +54,7 @@ it.skipIf(!hasMoto)(
       await expect.poll(ready, patience).toBe(web)
       await expect.poll(() => installation.count(region, "shop"), patience).toEqual({ ...one, instance: web })
     }
-    await until("the removal", () => plane.ask("DELETE", "/v1/apps/shop", { reason: "done" }, "remove"))
+    await until("the removal", () => plane.call("DELETE", "/v1/apps/shop", { reason: "done" }, "remove"))
     await expect.poll(() => emulator.resources(region), patience).toEqual([])
     // Every change that the IAM policy allows, except those of alarms.
     expect(new Set([...killedAfter].map((change) => change.split(" ")[0])).size).toBe(14)

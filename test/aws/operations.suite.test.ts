@@ -23,8 +23,8 @@ describe.skipIf(!hasMoto)("an installation on AWS", () => {
     })
     emulator.launchFailure = "We currently do not have sufficient t3.micro capacity"
     const { commit, images } = await shop.commit("first")
-    await plane.ask("POST", "/v1/apps", { url: shop.path, app: "papi" })
-    await until("the commit", () => plane.ask("POST", "/v1/apps/papi/images", { commit, image: images }))
+    await plane.call("POST", "/v1/apps", { url: shop.path, app: "papi" })
+    await until("the commit", () => plane.call("POST", "/v1/apps/papi/images", { commit, image: images }))
     await expect
       .poll(async () => JSON.stringify(await plane.app("papi")), patience)
       .toContain(emulator.launchFailure)
@@ -37,21 +37,25 @@ describe.skipIf(!hasMoto)("an installation on AWS", () => {
         health === "healthy" ? `${group}-${id}` : [],
       )
     const scale = (size: number) =>
-      plane.ask("POST", "/v1/apps/papi/scale", { region: "production", sizes: { web: size }, reason: "load" })
+      plane.call("POST", "/v1/apps/papi/scale", {
+        region: "production",
+        sizes: { web: size },
+        reason: "load",
+      })
     await scale(3)
     await expect.poll(machines, patience).toHaveLength(3)
     await scale(1)
     await expect.poll(machines, patience).toHaveLength(1)
     const [old = ""] = machines()
     await until("the replacement", () =>
-      plane.ask("POST", `/v1/apps/papi/instances/${old}/replace`, { reason: "old" }),
+      plane.call("POST", `/v1/apps/papi/instances/${old}/replace`, { reason: "old" }),
     )
     await expect.poll(() => machines().includes(old), patience).toBe(false)
     await users.stop()
     expect(machines()).toHaveLength(1)
     expect(errorResponses(users)).toEqual([])
 
-    await plane.ask("DELETE", "/v1/apps/papi", { reason: "done" })
+    await plane.call("DELETE", "/v1/apps/papi", { reason: "done" })
     await expect.poll(() => emulator.resources(region), patience).toEqual([])
     expect((await get(site)).status).toBe(503)
     expect(emulator.violations).toEqual([])
@@ -62,7 +66,7 @@ describe.skipIf(!hasMoto)("an installation on AWS", () => {
     const pipeline = { run: { drain: "1s" }, surge: { budget: "20s" }, failures: { every: "1m" } }
     const { site, shop } = await installation.createShop(region, "cart", pipeline, { size: 2 })
     const first = await shop.commit("first")
-    await plane.ask("POST", "/v1/apps", { url: shop.path, app: "cart" })
+    await plane.call("POST", "/v1/apps", { url: shop.path, app: "cart" })
     expect(await installation.outcome("cart", first.commit, "production")).toBe("succeeded")
     const users = new Users(site.balancer.port, 20)
     const { commit } = await shop.commit("second")
@@ -75,7 +79,7 @@ describe.skipIf(!hasMoto)("an installation on AWS", () => {
     await expect.poll(() => installation.count(region, "cart"), patience).toEqual(one)
     await users.stop()
     expect(errorResponses(users)).toEqual([])
-    await plane.ask("DELETE", "/v1/apps/cart", { reason: "done" })
+    await plane.call("DELETE", "/v1/apps/cart", { reason: "done" })
     await expect.poll(() => emulator.resources(region), patience).toEqual([])
   })
 })

@@ -53,7 +53,7 @@ describe.skipIf(!hasMoto).concurrent.each([
       ].map((region) => ({ ...region, aws: { ...region.aws, metricsDelay: "5s" } })),
     })
     const { commit } = await shop.commit("first")
-    await plane.ask("POST", "/v1/apps", { url: shop.path, app })
+    await plane.call("POST", "/v1/apps", { url: shop.path, app })
     const outcome = await installation.outcome(app, commit, "production")
     if (outcome !== "succeeded") throw new Error(`the first release of ${app} ended as ${outcome}`)
     return { shop, staging, production, users: new Users(production.balancer.port, 20) }
@@ -73,7 +73,7 @@ describe.skipIf(!hasMoto).concurrent.each([
     expect(Date.now() - splitAt).toBeGreaterThan(185_000)
     expect([await servedBy(staging), await servedBy(production)]).toEqual([["second"], ["second"]])
     await expect.poll(() => installation.count(ireland, "good"), patience).toMatchObject({ group: 2 })
-    await installation.plane.ask("POST", "/v1/apps/good/rollback", { reason: "wrong prices" })
+    await installation.plane.call("POST", "/v1/apps/good/rollback", { reason: "wrong prices" })
     await expect.poll(() => servedBy(production), patience).toEqual(["first"])
     await expect.poll(() => installation.count(ireland, "good"), patience).toEqual(groups(1, 2))
     expect(errorResponses(users)).toEqual([])

@@ -17,7 +17,7 @@ const cluster = await clusterForTests(0, () => "")
 
 beforeAll(async () => {
   cluster.serve()
-  await until("the control plane", () => cluster.ask("GET", "/v1/apps"))
+  await until("the control plane", () => cluster.call("GET", "/v1/apps"))
 })
 
 for (const service of services)

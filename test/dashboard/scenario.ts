@@ -37,7 +37,7 @@ export class Scenario {
       )
     const cluster = await Cluster.open(3, shop, { app: source })
     cluster.serve()
-    await cluster.until("the server", () => cluster.ask("GET", "/healthz"), slowMinute)
+    await cluster.until("the server", () => cluster.call("GET", "/healthz"), slowMinute)
     return new Scenario(cluster)
   }
 
@@ -104,7 +104,7 @@ export class Scenario {
 
   async approve(commit: string): Promise<void> {
     const { number } = await this.rollout(commit, "queued")
-    await this.cluster.ask("POST", `/v1/apps/shop/rollouts/${number}/approve`, {
+    await this.cluster.call("POST", `/v1/apps/shop/rollouts/${number}/approve`, {
       reason: "staging looks good",
     })
   }

@@ -37,7 +37,7 @@ async function deploy(app: string, repository: string): Promise<Subject> {
   const instance = await cluster.until(
     `an instance of ${app}`,
     async () =>
-      (await cluster.ask<InstanceView[]>("GET", `/v1/apps/${app}/servers`)).find(({ weight }) => weight > 0),
+      (await cluster.call<InstanceView[]>("GET", `/v1/apps/${app}/servers`)).find(({ weight }) => weight > 0),
     slowMinute,
   )
   return {
@@ -89,7 +89,7 @@ it(
       slowMinute,
     )
     const last = "the last event"
-    await cluster.ask("POST", "/v1/apps/papi/pause", { reason: last })
+    await cluster.call("POST", "/v1/apps/papi/pause", { reason: last })
     await writeAccess(join(cluster.dir, "server", "access.json"), {
       people: [],
       tokens: [

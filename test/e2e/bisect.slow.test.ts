@@ -49,9 +49,9 @@ it("bisection finds the faulty commit with mirrored traffic only", async () => {
       ),
     2 * slowMinute,
   )
-  const ordered = await run("bisect", `papi#${failed.number}`, "--reason", "which?", "--yes")
+  const started = await run("bisect", `papi#${failed.number}`, "--reason", "which?", "--yes")
   const found = `The regression was introduced by ${guilty.slice(0, 7)} "batch writes" by Ana.`
-  expect(ordered.stdout.trim().split("\n").at(-1)).toBe(found)
-  expect(ordered.code).toBe(0)
+  expect(started.stdout.trim().split("\n").at(-1)).toBe(found)
+  expect(started.code).toBe(0)
   expect([...statuses]).toEqual([200])
 })

@@ -17,9 +17,9 @@ const cluster = await clusterForTests(1, ([port]) => pipeline(port))
 const folder = join(cluster.dir, "server")
 
 const protect = (app: string, rollbackHook?: string): Promise<unknown> =>
-  cluster.ask("PUT", `/v1/apps/${app}/protection`, { settings: analysisSettings, rollbackHook })
+  cluster.call("PUT", `/v1/apps/${app}/protection`, { settings: analysisSettings, rollbackHook })
 const preview = (branch: string, minutes = 60): Promise<unknown> =>
-  cluster.ask("POST", "/v1/apps/papi/previews", { branch, minutes })
+  cluster.call("POST", "/v1/apps/papi/previews", { branch, minutes })
 const gone = (app: string): Promise<unknown> =>
   cluster.until(
     `the removal of ${app}`,
@@ -36,7 +36,7 @@ beforeAll(async () => {
 
 it("gives a preview neither the name nor the history of a removed application", async () => {
   await protect("papi-billing")
-  await cluster.ask("DELETE", "/v1/apps/papi-billing", { reason: "retired" })
+  await cluster.call("DELETE", "/v1/apps/papi-billing", { reason: "retired" })
   await gone("papi-billing")
   await expect(preview("billing")).rejects.toThrow("papi-billing belongs to another application")
 })

@@ -67,7 +67,7 @@ it(
     expect((await immunity(...args)).stderr).toMatch(
       /PORT: reserved.*API, TOKEN: .*next build.*run\.config: env/s,
     )
-    expect(await cluster.ask("GET", "/v1/apps/papi/configuration")).toMatchObject({ version: 1 })
+    expect(await cluster.call("GET", "/v1/apps/papi/configuration")).toMatchObject({ version: 1 })
 
     cluster.commit("second version", "none", { "immunity.yaml": pipeline(cluster.ports[1], "config: env") })
     expect(await reportOf(production, ({ built }) => built.includes("/api"))).toMatchObject({

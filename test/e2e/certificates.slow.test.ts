@@ -53,7 +53,7 @@ notify: [{ webhook: "http://127.0.0.1:${port}/", on: [hold] }]
   papi.serve()
   papi.commit("first version", "none")
   await papi.add()
-  const told = await papi.until(
+  const result = await papi.until(
     "the trouble",
     async () => {
       const app = await papi.app()
@@ -62,7 +62,7 @@ notify: [{ webhook: "http://127.0.0.1:${port}/", on: [hold] }]
     3 * slowMinute,
   )
   const reason = /^shop\.test has no certificate yet: .*ECONNREFUSED.*immunity certificate add\.$/
-  expect(told).toMatchObject({
+  expect(result).toMatchObject({
     tone: "bad",
     sentence: "shop.test is unreachable over TLS.",
     todo: expect.stringMatching(reason),

@@ -56,18 +56,20 @@ describe("CLI commands", () => {
   it("sets and lifts the kill switch, which the dashboard and doctor show", async () => {
     const set = await run("kill-switch", "set", "--reason", "something is odd", "--yes")
     expect(set.stdout).toMatch(/^set: set by Mira at .* UTC: something is odd$/m)
-    const page = await fetch(`${cluster.url}/a/papi`).then((answer) => answer.text())
+    const page = await fetch(`${cluster.url}/a/papi`).then((response) => response.text())
     expect(page).toMatch(/role="alert".*The kill switch is set.*something is odd/s)
     expect((await cluster.app()).problems.map(({ part }) => part)).toContain("kill switch")
-    const sick = await run("doctor")
-    expect(sick.stdout).toMatch(
+    const unhealthy = await run("doctor")
+    expect(unhealthy.stdout).toMatch(
       /problem +kill switch +it is set.*Mira: something is odd\n.*immunity kill-switch lift/,
     )
     const lifted = await run("kill-switch", "lift", "--reason", "it was nothing", "--yes")
     expect(lifted.stdout).toContain("not set")
     expect((await run("kill-switch", "--json")).stdout).toBe('{"set":false,"because":[]}\n')
     expect((await cluster.app()).problems).toEqual([])
-    expect(await fetch(`${cluster.url}/a/papi`).then((answer) => answer.text())).not.toContain("kill switch")
+    expect(await fetch(`${cluster.url}/a/papi`).then((response) => response.text())).not.toContain(
+      "kill switch",
+    )
   })
 
   it("lists which release serves in each region", async () => {
@@ -167,34 +169,36 @@ describe("CLI commands", () => {
   })
 
   it("explains invalid input", async () => {
-    const says = async (...args: readonly string[]) => {
+    const outputOf = async (...args: readonly string[]) => {
       const { code, stderr } = await run(...args)
       return `${code} ${stderr.trim().split("\n").at(-1)}`
     }
-    expect(await says("deploy", "papi", "zzz", "--yes")).toBe(
+    expect(await outputOf("deploy", "papi", "zzz", "--yes")).toBe(
       '2 immunity: commit: "zzz" is not a commit hash of at least 4 characters',
     )
-    expect(await says("status", "papi/../../other")).toMatch(/^2 immunity: invalid name in/)
-    expect(await says("status", "--server", "nonsense")).toBe(
+    expect(await outputOf("status", "papi/../../other")).toMatch(/^2 immunity: invalid name in/)
+    expect(await outputOf("status", "--server", "nonsense")).toBe(
       "2 immunity: --server nonsense is not a valid URL; use one such as http://127.0.0.1:7300",
     )
     const [nobody = 0] = await freePorts(1)
-    expect(await says("watch", "--server", `http://127.0.0.1:${nobody}`)).toMatch(
+    expect(await outputOf("watch", "--server", `http://127.0.0.1:${nobody}`)).toMatch(
       /^1 immunity: cannot reach the server at http:\/\/127\.0\.0\.1:\d+ \(.*ECONNREFUSED.*\); check --server, or start one with: immunity serve$/,
     )
-    expect(await says("servers", "invite", "A B")).toMatch(/"A B" is not a name of lowercase letters/)
-    expect(await says("serve", "--db", "nonsense")).toMatch(
+    expect(await outputOf("servers", "invite", "A B")).toMatch(/"A B" is not a name of lowercase letters/)
+    expect(await outputOf("serve", "--db", "nonsense")).toMatch(
       /^2 immunity: --db \(or IMMUNITY_DB\) must be a database URL/,
     )
     for (const time of ["9h", "0m"])
-      expect(await says("override", "papi", "--for", time, "--reason", "x", "--yes")).toBe(
+      expect(await outputOf("override", "papi", "--for", time, "--reason", "x", "--yes")).toBe(
         `2 immunity: --for must be more than 0m and at most 240m, not "${time}"`,
       )
-    expect(await says("validate", "src")).toBe("2 immunity: src is a folder; specify a file")
-    expect(await says("init", "--app", "PaPi")).toMatch(/^2 immunity: nothing was written, .*"PaPi" is not a/)
+    expect(await outputOf("validate", "src")).toBe("2 immunity: src is a folder; specify a file")
+    expect(await outputOf("init", "--app", "PaPi")).toMatch(
+      /^2 immunity: nothing was written, .*"PaPi" is not a/,
+    )
     for (const port of ["abc", "-1", "1e3", "65536", ""])
-      expect(await says("serve", "--port", port)).toMatch(/^2 immunity: --port .* is not a port/)
-    expect(await says("app", "policy", "papi", "nowhere.yaml")).toMatch(
+      expect(await outputOf("serve", "--port", port)).toMatch(/^2 immunity: --port .* is not a port/)
+    expect(await outputOf("app", "policy", "papi", "nowhere.yaml")).toMatch(
       /^2 immunity: nowhere\.yaml cannot be read/,
     )
   })
@@ -244,9 +248,9 @@ describe("CLI commands", () => {
 
   it("reads a metric from Datadog once the server has its key", async () => {
     const datadog = createServer((request, response) => {
-      const asked = new URL(request.url ?? "", "http://x").searchParams
-      const [, instance] = /IN \((\S+)\)/.exec(asked.get("query") ?? "") ?? []
-      const pointlist = [[Number(asked.get("from")) * 1_000 + 1_000, 12]]
+      const url = new URL(request.url ?? "", "http://x").searchParams
+      const [, instance] = /IN \((\S+)\)/.exec(url.get("query") ?? "") ?? []
+      const pointlist = [[Number(url.get("from")) * 1_000 + 1_000, 12]]
       const isKnown =
         request.headers["dd-api-key"] === "api" && request.headers["dd-application-key"] === "app"
       response.writeHead(isKnown ? 200 : 403, { "content-type": "application/json" })
@@ -285,7 +289,7 @@ describe("CLI commands", () => {
 
   it("removes an application with everything that it runs, reads its history, and adds it again", async () => {
     const [, sandbox] = cluster.ports
-    const answers = () =>
+    const responses = () =>
       fetch(`http://127.0.0.1:${sandbox}/`).then(
         ({ ok }) => ok,
         () => false,
@@ -295,14 +299,14 @@ describe("CLI commands", () => {
       async () => ((await cluster.app()).removal.refused === undefined ? true : undefined),
       slowMinute,
     )
-    expect(await answers()).toBe(true)
-    const asked = await run("app", "remove", "papi", "--reason", "nobody uses it")
-    expect(asked.code).toBe(2)
-    expect(asked.stderr).toContain(`sandbox: its address 127.0.0.1:${sandbox} closes`)
-    expect(await answers()).toBe(true)
+    expect(await responses()).toBe(true)
+    const pending = await run("app", "remove", "papi", "--reason", "nobody uses it")
+    expect(pending.code).toBe(2)
+    expect(pending.stderr).toContain(`sandbox: its address 127.0.0.1:${sandbox} closes`)
+    expect(await responses()).toBe(true)
     const removed = await run("app", "remove", "papi", "--reason", "nobody uses it", "--yes")
     expect([removed.code, removed.stdout]).toEqual([0, expect.stringContaining("its instances are stopped")])
-    expect(await answers()).toBe(false)
+    expect(await responses()).toBe(false)
     expect(processesOf(join(cluster.dir, "server", "agent", "instances"))).toEqual([])
     expect((await run("status")).stdout).not.toContain("papi")
     const gone = await run("status", "papi")
@@ -332,15 +336,15 @@ describe("CLI commands", () => {
       async () => (await cluster.app()).regions.find(({ serving }) => serving?.commit === commit.slice(0, 7)),
       slowMinute,
     )
-    expect(await answers()).toBe(true)
+    expect(await responses()).toBe(true)
   })
 
   it("may close its pipe before the output is complete", async () => {
     const child = spawn("bin/immunity", ["schema"], { stdio: ["ignore", "pipe", "pipe"] })
     child.stdout.destroy()
-    const said = text(child.stderr)
+    const output = text(child.stderr)
     const code = await new Promise((resolve) => child.once("exit", resolve))
-    expect([code, await said]).toEqual([0, ""])
+    expect([code, await output]).toEqual([0, ""])
   })
 
   it("gets every exit code explained", async () => {

@@ -55,7 +55,7 @@ describe("the configuration of an application", () => {
     cluster.commit("first version", "none", { "server.js": server })
     await cluster.until(
       "the server",
-      () => cluster.ask("POST", "/v1/apps", { app: "papi", url: cluster.repository }),
+      () => cluster.call("POST", "/v1/apps", { app: "papi", url: cluster.repository }),
       slowMinute,
     )
     await serves(2, undefined)
@@ -75,7 +75,7 @@ describe("the configuration of an application", () => {
   it("never shows a secret again, and stores it sealed", async () => {
     const { stdout } = await config(["show", "papi"])
     expect(stdout).toContain("PASSWORD (production)  secret")
-    const view = await cluster.ask<ConfigurationView>("GET", "/v1/apps/papi/configuration")
+    const view = await cluster.call<ConfigurationView>("GET", "/v1/apps/papi/configuration")
     expect(view.regions).toEqual([
       { region: "sandbox", version: 2 },
       { region: "production", version: 2 },

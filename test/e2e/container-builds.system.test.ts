@@ -45,7 +45,7 @@ describe.skipIf(engine?.kind !== "podman")("builds with Podman", () => {
       cluster.commit("a static site", "none", { "site/index.html": "home" })
       await cluster.add()
       const changes = [{ key: "TOKEN", value: secret, secret: true }]
-      await cluster.ask("POST", "/v1/apps/papi/configuration", { changes, reason: "private packages" })
+      await cluster.call("POST", "/v1/apps/papi/configuration", { changes, reason: "private packages" })
       await serves("home")
 
       cluster.commit("a secret as an argument", "none", {

@@ -35,8 +35,8 @@ describe.skipIf(!engine)("the configuration of an application in containers", ()
     cluster.until(
       `version ${version}`,
       async () => {
-        const answer = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`)
-        const now = (await answer.json()) as {
+        const response = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`)
+        const now = (await response.json()) as {
           readonly version?: number
           readonly release?: string
           readonly values: Readonly<Record<string, string>>
@@ -78,7 +78,7 @@ describe.skipIf(!engine)("the configuration of an application in containers", ()
     expect(now.values).toEqual({ TIMEOUT_MS: "900", PASSWORD: secret })
     expect(now.release).toMatch(/^[0-9a-f]{40}\.c2$/)
     // An older container may end during the command; the serving one does not.
-    const told = (...args: readonly string[]): string => {
+    const placement = (...args: readonly string[]): string => {
       try {
         return engine.command(...args)
       } catch {
@@ -86,9 +86,9 @@ describe.skipIf(!engine)("the configuration of an application in containers", ()
       }
     }
     const names = engine.command("ps", "--format", "{{.Names}}").trim().split("\n")
-    const inspected = names.map((name) => told("inspect", name))
+    const inspected = names.map((name) => placement("inspect", name))
     expect(inspected.join()).toContain(`${now.release}`)
-    for (const text of [...inspected, ...names.map((name) => told("logs", name))])
+    for (const text of [...inspected, ...names.map((name) => placement("logs", name))])
       expect(text).not.toContain(secret)
     const folders = [join(cluster.dir, "server"), join(engine.handed, "..", "podman")]
     const { stdout: found } = spawnSync("grep", ["-rlFs", "--devices=skip", secret, ...folders], {

@@ -49,8 +49,8 @@ describe.skipIf(!engine)("an application in containers", () => {
         cluster.until(
           names,
           async () => {
-            const answer = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`)
-            return (await answer.text()) === names || undefined
+            const response = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`)
+            return (await response.text()) === names || undefined
           },
           2 * slowMinute,
         )

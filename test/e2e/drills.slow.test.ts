@@ -33,10 +33,10 @@ describe("a drill rebuilds a copy of a region from its artifacts", () => {
     const before = await running()
     const drill = await run("drill", "papi", "--region", "production", "--yes", "--json")
     expect(drill.code).toBe(0)
-    const told = JSON.parse(drill.stdout) as DrillView
-    expect(told).toMatchObject({ number: 1, state: "passed", by: "Mira" })
-    expect(told.rebuiltMs).toBeGreaterThan(0)
-    expect(told.tookMs).toBeGreaterThanOrEqual(told.rebuiltMs ?? 0)
+    const result = JSON.parse(drill.stdout) as DrillView
+    expect(result).toMatchObject({ number: 1, state: "passed", by: "Mira" })
+    expect(result.rebuiltMs).toBeGreaterThan(0)
+    expect(result.tookMs).toBeGreaterThanOrEqual(result.rebuiltMs ?? 0)
     expect(await running()).toEqual(before)
     const { regions } = await cluster.app()
     expect(regions[0]?.drill?.sentence).toContain("production was rebuilt from the images of")
@@ -48,7 +48,7 @@ describe("a drill rebuilds a copy of a region from its artifacts", () => {
 
   it("and cleans up even if the control plane is killed", async () => {
     const before = await running()
-    await cluster.ask("POST", "/v1/apps/papi/drill", { reason: "and kill it" })
+    await cluster.call("POST", "/v1/apps/papi/drill", { reason: "and kill it" })
     await cluster.until(
       "instances of the drill",
       async () => ((await running()).some((id) => id.includes("-d2-")) ? true : undefined),

@@ -44,7 +44,7 @@ hooks:
       region: "production",
     })
     const [rollout] = held.rollouts
-    const page = await fetch(`${papi.url}/a/papi/r/${rollout?.number}`).then((answer) => answer.text())
+    const page = await fetch(`${papi.url}/a/papi/r/${rollout?.number}`).then((response) => response.text())
     expect(page).toContain("board, before traffic, failed: freeze until Monday")
     // Faster than the hook's next question, which comes after half a minute.
     const passed = await commandLineOf(papi)("override", "papi", "--for", "1h", "--reason", "urgent", "--yes")

@@ -30,9 +30,9 @@ describe("the pool that is kept", () => {
   }, slowMinute)
 
   const serving = async (): Promise<string> => {
-    const answer = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`)
-    await answer.arrayBuffer()
-    return answer.headers.get("x-release") ?? `${answer.status}`
+    const response = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`)
+    await response.arrayBuffer()
+    return response.headers.get("x-release") ?? `${response.status}`
   }
   const instances = async () => {
     const { instances: all } = await cluster.agent.observe(["papi"], AbortSignal.timeout(60_000))
@@ -58,7 +58,7 @@ describe("the pool that is kept", () => {
       writeFileSync(path, "broken")
     }
     const number = (await cluster.app()).rollouts[0]?.number ?? 0
-    await cluster.ask("POST", `/v1/apps/papi/rollouts/${number}/rollback`, { reason: "a customer called" })
+    await cluster.call("POST", `/v1/apps/papi/rollouts/${number}/rollback`, { reason: "a customer called" })
     await cluster.until("the first version", async () => (await serving()) === first || undefined, slowMinute)
     const view = await cluster.until(
       "the end of the way back",

@@ -49,7 +49,7 @@ describe("application metrics", () => {
   }, 4 * slowMinute)
 
   it("are pushed with a token that opens nothing else", async () => {
-    const [instance] = await cluster.ask<readonly { id: string; release: string }[]>(
+    const [instance] = await cluster.call<readonly { id: string; release: string }[]>(
       "GET",
       "/v1/apps/papi/servers",
     )

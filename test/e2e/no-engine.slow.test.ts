@@ -11,14 +11,14 @@ it("a control plane starts without its container engine, and reports that at sta
   const args = ["serve", "--dir", dir, "--port", "0", "--compute", "docker", "--engine", socket]
   const serve = spawn("bin/immunity", args, { stdio: ["ignore", "pipe", "pipe"] })
   const ended = new Promise((resolve) => serve.once("exit", resolve))
-  let said = ""
-  for (const stream of [serve.stdout, serve.stderr]) stream.on("data", (chunk) => (said += chunk))
+  let output = ""
+  for (const stream of [serve.stdout, serve.stderr]) stream.on("data", (chunk) => (output += chunk))
   const because = `cannot reach a container engine at ${socket} (ENOENT)`
-  await until("it to be told", async () => said.includes(because) && said.includes("immunity serves"))
-  const url = /immunity serves (\S+)/.exec(said)?.[1] ?? ""
-  const looked = await immunity(["doctor", "--dir", dir, "--server", url])
-  expect(looked.code).toBe(1)
-  expect(looked.stdout).toMatch(/problem +agent +local: .*cannot reach a container engine /)
+  await until("it to be told", async () => output.includes(because) && output.includes("immunity serves"))
+  const url = /immunity serves (\S+)/.exec(output)?.[1] ?? ""
+  const doctor = await immunity(["doctor", "--dir", dir, "--server", url])
+  expect(doctor.code).toBe(1)
+  expect(doctor.stdout).toMatch(/problem +agent +local: .*cannot reach a container engine /)
   serve.kill("SIGTERM")
   await ended
   await immunity(["agent", "stop", "--dir", dir, "--yes"])

@@ -109,8 +109,8 @@ notify:
   })
   const url = link.replace(publicUrl, papi.url)
   expect((await fetch(url)).status).toBe(401)
-  const page = await fetch(url, { headers: { cookie: `immunity=${papi.plane.token}` } }).then((answer) =>
-    answer.text(),
+  const page = await fetch(url, { headers: { cookie: `immunity=${papi.plane.token}` } }).then((response) =>
+    response.text(),
   )
   expect(page).toContain("Approve")
 })

@@ -24,8 +24,8 @@ const cluster = await clusterForTests(1, ([port]) => file(port))
 const run = commandLineOf(cluster)
 const request = () => fetch(`http://127.0.0.1:${cluster.ports[1]}/`, { method: "POST", body: "order" })
 const served = async () => (await request()).json()
-const eventually = (look: () => Promise<unknown>) =>
-  expect.poll(look, { timeout: 2 * slowMinute, interval: 200 })
+const eventually = (probe: () => Promise<unknown>) =>
+  expect.poll(probe, { timeout: 2 * slowMinute, interval: 200 })
 const commit = (version: string, files = {}) =>
   cluster.commit(version, "none", { version, "server.js": server, "migrate.sh": migration, ...files })
 

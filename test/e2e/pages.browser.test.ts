@@ -27,7 +27,7 @@ describe.skipIf(noBrowser !== undefined)("the pages in a real browser", () => {
     cluster.serve()
     await cluster.until(
       "the server",
-      () => cluster.ask("POST", "/v1/apps", { url: cluster.repository, app: "papi" }),
+      () => cluster.call("POST", "/v1/apps", { url: cluster.repository, app: "papi" }),
       slowMinute,
     )
     cluster.commit("first <b>version</b>", "none")
@@ -88,8 +88,8 @@ describe.skipIf(noBrowser !== undefined)("the pages in a real browser", () => {
   })
 
   it("say in a page what is not there, and to programs in a document", async () => {
-    const asked = (accept: string, path: string) => fetch(cluster.url + path, { headers: { accept } })
-    const page = await asked("text/html,*/*", "/a/nobody")
+    const send = (accept: string, path: string) => fetch(cluster.url + path, { headers: { accept } })
+    const page = await send("text/html,*/*", "/a/nobody")
     expect([page.status, page.headers.get("content-type")]).toEqual([404, "text/html; charset=utf-8"])
     expect(await page.text()).toMatch(
       /<h1>There is no application nobody; add it with: immunity app add URL</,
@@ -98,7 +98,7 @@ describe.skipIf(noBrowser !== undefined)("the pages in a real browser", () => {
       ["application/json", "/a/nobody"],
       ["text/html", "/v1/apps/nobody"],
     ] as const)
-      expect(await (await asked(accept, path)).json()).toMatchObject({ status: 404, code: "unknown-app" })
+      expect(await (await send(accept, path)).json()).toMatchObject({ status: 404, code: "unknown-app" })
   })
 
   it("show what a commit says as text, never as markup", async () => {
@@ -147,7 +147,7 @@ describe.skipIf(noBrowser !== undefined)("the pages in a real browser", () => {
     const page = await browser.newPage()
     await page.goto(`${cluster.url}/a/papi`)
     await page.getByText("Live", { exact: false }).first().waitFor()
-    await cluster.ask("POST", "/v1/apps/papi/locks", { reason: "a look at something" })
+    await cluster.call("POST", "/v1/apps/papi/locks", { reason: "a look at something" })
     await page.getByText("a look at something").first().waitFor({ timeout: 20_000 })
     await page.close()
   })

@@ -32,9 +32,9 @@ it(
     expect(shown.stderr).toBe("")
     const [, address = ""] = /^papi-feature-checkout serves .* UTC\n(http:\S+)\n$/.exec(shown.stdout) ?? []
     expect((await fetch(`${address}/healthz`)).status).toBe(200)
-    const page = await fetch(`${papi.url}/a/papi-feature-checkout`).then((answer) => answer.text())
+    const page = await fetch(`${papi.url}/a/papi-feature-checkout`).then((response) => response.text())
     expect(page).toMatch(/A preview of the branch feature\/Checkout of <a href="\/a\/papi">/)
-    const { word } = await papi.ask<{ readonly word: string }>("GET", "/v1/apps/papi-feature-checkout")
+    const { word } = await papi.call<{ readonly word: string }>("GET", "/v1/apps/papi-feature-checkout")
     expect(word).toBe("Healthy")
     expect((await preview("main")).stderr).toContain("the limit (`previews.most` in immunity.yaml)")
 

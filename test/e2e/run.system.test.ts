@@ -42,7 +42,7 @@ describe("immunity run", () => {
     await cluster.add()
     await cluster.climb(commit, "succeeded")
     const changes = [{ key: "TOKEN", value: "hunter2", secret: true }]
-    await cluster.ask("POST", "/v1/apps/papi/configuration", { changes, reason: "test" })
+    await cluster.call("POST", "/v1/apps/papi/configuration", { changes, reason: "test" })
     await cluster.until(
       "the secret",
       async () => (await cluster.app()).regions[0]?.serving?.rollout === 2 || undefined,
@@ -63,10 +63,10 @@ describe("immunity run", () => {
     const [job, id] = /papi-run-(\w+)/.exec(await titles()) ?? []
     for (const kind of ["job", "instance"])
       expect((await fetch(`${cluster.url}/v1/logs?${kind}=${job}`)).status).toBe(404)
-    await expect(cluster.ask("POST", `/v1/apps/papi/runs/${id}/session`, { cursor: 0 })).rejects.toThrow(
+    await expect(cluster.call("POST", `/v1/apps/papi/runs/${id}/session`, { cursor: 0 })).rejects.toThrow(
       "belongs to Mira",
     )
-    expect(await cluster.ask("GET", "/v1/logs?job=papi-release-r2-0")).toMatchObject({
+    expect(await cluster.call("GET", "/v1/logs?job=papi-release-r2-0")).toMatchObject({
       text: "migrating with ***\n",
     })
   })

@@ -26,14 +26,14 @@ describe("instances of a driver that is a script", () => {
     await cluster.add()
     await cluster.climb(first, "succeeded")
     const failed: string[] = []
-    let asked = 0
+    let requestCount = 0
     let over = false
     const users = (async () => {
       while (!over) {
-        const answer = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`).catch((error) => String(error))
-        asked++
+        const response = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`).catch((error) => String(error))
+        requestCount++
         // The application itself sometimes answers 500; errors of the router are 502 and above.
-        if (typeof answer === "string" || answer.status > 500) failed.push(String(answer))
+        if (typeof response === "string" || response.status > 500) failed.push(String(response))
         await new Promise((resolve) => setTimeout(resolve, 20))
       }
     })()
@@ -41,7 +41,7 @@ describe("instances of a driver that is a script", () => {
     await cluster.climb(second, "succeeded")
     over = true
     await users
-    expect([asked > 10, failed]).toEqual([true, []])
+    expect([requestCount > 10, failed]).toEqual([true, []])
     const { instances } = await cluster.agent.observe(["papi"], AbortSignal.timeout(60_000))
     expect(instances.filter(({ state }) => state === "ready").length).toBeGreaterThanOrEqual(2)
     const homes = readdirSync(join(cluster.dir, "server", "agent", "driver", "instances"))

@@ -70,7 +70,7 @@ describe("the default signals", () => {
   })
 
   it("leave a record that verifies and holds no query string", async () => {
-    const proof = await cluster.ask<Proof>("GET", "/v1/apps/papi/rollouts/2/proof")
+    const proof = await cluster.call<Proof>("GET", "/v1/apps/papi/rollouts/2/proof")
     expect(verify(proof).differences).toEqual([])
     expect(JSON.stringify(proof)).not.toContain("hunter2")
     for (const signal of ["endpoints", "log_errors", "memory_growth", "cpu_usage"])

@@ -24,7 +24,7 @@ metrics: http
 
 /** A real provider whose people are called by their e-mail address. */
 async function openProvider(back: string): Promise<{ readonly issuer: string; readonly server: Server }> {
-  const server = createServer((request, response) => answer(request, response))
+  const server = createServer((request, response) => reply(request, response))
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
   const issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const provider = new Provider(issuer, {
@@ -35,7 +35,7 @@ async function openProvider(back: string): Promise<{ readonly issuer: string; re
       claims: () => ({ sub: id, email: id, email_verified: !id.startsWith("unconfirmed") }),
     }),
   })
-  const answer = provider.callback()
+  const reply = provider.callback()
   return { issuer, server }
 }
 

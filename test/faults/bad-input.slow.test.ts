@@ -28,7 +28,7 @@ describe("broken input", () => {
     cluster.serve()
     await cluster.until(
       "the server",
-      () => cluster.ask("POST", "/v1/apps", { url: cluster.repository, app: "papi" }),
+      () => cluster.call("POST", "/v1/apps", { url: cluster.repository, app: "papi" }),
       slowMinute,
     )
     await ends(cluster.commit("first", "none"), "succeeded")
@@ -125,7 +125,7 @@ describe("broken input", () => {
     const pid = (what: string) =>
       processesOf(cluster.dir).find(({ name }) => name.includes(`main.js ${what}`))?.pid ?? 0
     const instances = (
-      await cluster.ask<readonly { readonly id: string }[]>("GET", "/v1/apps/papi/servers")
+      await cluster.call<readonly { readonly id: string }[]>("GET", "/v1/apps/papi/servers")
     ).map(({ id }) => id)
     const [agent, router] = [pid("agent"), pid("router")]
     process.kill(agent, "SIGKILL")
@@ -143,9 +143,9 @@ describe("broken input", () => {
       async () => (await fetch(`http://127.0.0.1:${listen()}/items`)).status === 200 || undefined,
       slowMinute,
     )
-    const later = (await cluster.ask<readonly { readonly id: string }[]>("GET", "/v1/apps/papi/servers")).map(
-      ({ id }) => id,
-    )
+    const later = (
+      await cluster.call<readonly { readonly id: string }[]>("GET", "/v1/apps/papi/servers")
+    ).map(({ id }) => id)
     expect(later).toEqual(instances)
   })
 })

@@ -26,8 +26,8 @@ describe("an agent that is killed", () => {
   const build = async (id: string, command: string): Promise<void> => {
     const tar = execFileSync("tar", ["-c", "-C", join(dir, "tree"), "."])
     await agent.putSource(fence, commit, Readable.from([tar]), signal)
-    const order = { server: "local", timeout: 60_000, commit, output: ".", network: "none" } as const
-    await agent.runJob(fence, { kind: "build", id, command, ...order }, undefined, signal)
+    const request = { server: "local", timeout: 60_000, commit, output: ".", network: "none" } as const
+    await agent.runJob(fence, { kind: "build", id, command, ...request }, undefined, signal)
   }
 
   const outcome = (id: string) =>

@@ -8,7 +8,7 @@ vi.setConfig({ testTimeout: 10 * slowMinute })
 describe("the control plane is killed at every persisted step", () => {
   it("of a good and a bad rollout: no request fails, the outcomes are unchanged, and nothing leaks", async () => {
     const findings = new Findings()
-    await killAtEveryStep(findings, forTests, { appends: 1, orders: 0 })
+    await killAtEveryStep(findings, forTests, { appends: 1, commands: 0 })
     const result = findings.result()
     expect(result.broken).toEqual([])
     expect(result).toMatchObject({ passed: true, failedRequests: 0, lostEvents: 0, leaks: 0 })

@@ -45,7 +45,7 @@ describe("a backup that is older than what runs", () => {
         slowMinute,
       )
       findings.expect(held.tone === "wait" && held.todo.includes("immunity resume papi"), held.todo)
-      const refused = await cluster.ask("POST", "/v1/apps/papi/deploy", { reason: "now" }).then(
+      const refused = await cluster.call("POST", "/v1/apps/papi/deploy", { reason: "now" }).then(
         () => "obeyed",
         (error: Error) => error.message,
       )
@@ -53,9 +53,9 @@ describe("a backup that is older than what runs", () => {
       await sleep(3_000)
       findings.expect(String(await running()) === String(later), "what ran was touched")
 
-      await cluster.ask("POST", "/v1/apps/papi/resume", { reason: "there is no later backup" })
+      await cluster.call("POST", "/v1/apps/papi/resume", { reason: "there is no later backup" })
       await cluster.climb(second, "succeeded")
-      await trial.looksForStrays()
+      await trial.checkForStrays()
       const [newest] = (await cluster.app()).rollouts
       findings.expect((newest?.number ?? 0) > 1_000, `number ${newest?.number} may have been used before`)
     })

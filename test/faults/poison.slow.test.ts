@@ -60,24 +60,24 @@ describe("an application whose journal holds an event that cannot be understood"
     await cluster.plane.end("SIGTERM")
     const version = await poison(join(cluster.dir, "server", "immunity.db"), "papi")
     cluster.serve()
-    const said = await cluster.until(
+    const output = await cluster.until(
       "papi to be set aside",
       async () => (await cluster.app()).problems.find(({ part }) => part === "journal")?.problem,
       2 * slowMinute,
     )
-    expect(said).toContain(`event ${version} of papi (from-the-future) cannot be read by this version`)
-    expect(said).toMatch(/are suspended; its running instances.*Start the version that wrote the event/)
+    expect(output).toContain(`event ${version} of papi (from-the-future) cannot be read by this version`)
+    expect(output).toMatch(/are suspended; its running instances.*Start the version that wrote the event/)
 
     await reaches(cluster.commit("second", "none", {}, web), "web")
     expect((await fetch(`http://127.0.0.1:${cluster.ports[1]}/healthz`)).status).toBe(200)
-    expect((await cluster.app()).problems.map(({ problem }) => problem)).toEqual([said])
+    expect((await cluster.app()).problems.map(({ problem }) => problem)).toEqual([output])
 
-    const refused = cluster.ask("POST", "/v1/apps/papi/pause", { reason: "a test" })
+    const refused = cluster.call("POST", "/v1/apps/papi/pause", { reason: "a test" })
     await expect(refused).rejects.toThrow(/409.*set-aside/s)
     for (const page of ["/", "/a/papi", "/a/papi/timeline", "/a/papi/servers"]) {
-      const answer = await fetch(`${cluster.url}${page}`)
-      expect([page, answer.status]).toEqual([page, 200])
-      if (page === "/a/papi") expect(await answer.text()).toContain("are suspended")
+      const response = await fetch(`${cluster.url}${page}`)
+      expect([page, response.status]).toEqual([page, 200])
+      if (page === "/a/papi") expect(await response.text()).toContain("are suspended")
     }
   })
 })

@@ -28,7 +28,7 @@ describe.skipIf(noBrowser !== undefined)("no page breaks in Chromium", () => {
   beforeAll(async () => {
     browser = await openBrowser()
     cluster.serve()
-    await until("the control plane", () => cluster.ask("GET", "/v1/apps"))
+    await until("the control plane", () => cluster.call("GET", "/v1/apps"))
   })
   afterAll(() => browser.close())
 

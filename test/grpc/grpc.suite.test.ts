@@ -92,7 +92,7 @@ describe("a @grpc/grpc-js service under calls from one client connection", () =>
     expect([...new Set(failures.map(({ code }) => code))]).toEqual([status.INTERNAL])
     for (let n = 0; n < 20; n++) expect(await unary("Get")).toBe("good")
     progress(`bad release: ${failures.length} calls failed. ${(await cluster.rollout(3)).summary.sentence}`)
-    const evidence = await cluster.ask("GET", "/v1/apps/papi/rollouts/2/proof")
+    const evidence = await cluster.call("GET", "/v1/apps/papi/rollouts/2/proof")
     expect(JSON.stringify(evidence)).toContain("POST /shop.v1.Orders/Place")
   })
 

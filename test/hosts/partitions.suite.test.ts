@@ -39,7 +39,7 @@ it("rollouts over three hosts fail no request while one host is cut off, and con
     await site.open()
     progress(`three servers have joined; their files are in ${site.dir}`)
     site.commit("first", 5)
-    await site.ask("POST", "/v1/apps", { url: `${site.dir}/repository`, app: "shop" })
+    await site.call("POST", "/v1/apps", { url: `${site.dir}/repository`, app: "shop" })
     await succeeded(site, 1)
     progress(`the first release runs: ${JSON.stringify(await onEach(site))}`)
     users = new Users(site.listen, perSecond)
@@ -82,7 +82,7 @@ it("rollouts over three hosts fail no request while one host is cut off, and con
     for (const server of site.servers) expect(spread[server]).toBe(size / 3)
     hasPassed = true
   } catch (error) {
-    progress(JSON.stringify(await site.ask("GET", "/v1/servers").catch(() => undefined)))
+    progress(JSON.stringify(await site.call("GET", "/v1/servers").catch(() => undefined)))
     progress(JSON.stringify(await site.instances().catch(() => undefined)))
     throw error
   } finally {

@@ -133,7 +133,7 @@ async function rollBackWithoutOneRouter(): Promise<void> {
   )
   process.kill(Number(readFileSync(join(site.dir, "c/router/router.pid"), "utf8")), "SIGKILL")
   await serves(2, "r2")
-  const { text: lines } = await site.ask<{ text: string }>("GET", "/v1/apps/shop/access-log")
+  const { text: lines } = await site.call<{ text: string }>("GET", "/v1/apps/shop/access-log")
   for (const server of site.servers)
     assert.ok(lines.includes(`"router":"${server}"`), `no lines of ${server}`)
   progress("c caught up, and its router was restarted after a crash")
@@ -166,7 +166,7 @@ describe.skipIf(impossible !== undefined)("a router on each of three hosts", () 
     // Without a graceful shutdown, an instance that is stopped before it has drained fails its requests.
     const abrupt = readFileSync(join(site.dir, "repository/server.js"), "utf8").replace(/process\.on.*/, "")
     site.commit("first", 5, { "immunity.yaml": config(), "server.js": abrupt })
-    await site.ask("POST", "/v1/apps", { url: `${site.dir}/repository`, app: "shop" })
+    await site.call("POST", "/v1/apps", { url: `${site.dir}/repository`, app: "shop" })
     await reaches(1, "succeeded")
   })
 

@@ -56,11 +56,11 @@ export class Site {
 
   async open(): Promise<void> {
     this.#plane.start()
-    await this.until("the control plane to answer", () => this.ask("GET", "/v1/servers"))
+    await this.until("the control plane to answer", () => this.call("GET", "/v1/servers"))
     const engines = this.#isContained ? await this.#startEngines() : []
     await Promise.all(this.servers.map((server, host) => this.#join(server, host, engines[host])))
     await this.until("all servers to answer", async () => {
-      const known = await this.ask<readonly ServerView[]>("GET", "/v1/servers")
+      const known = await this.call<readonly ServerView[]>("GET", "/v1/servers")
       return (
         this.servers.every((server) => known.some((one) => one.server === server && one.answers)) || undefined
       )
@@ -79,7 +79,7 @@ export class Site {
   }
 
   async #join(server: string, host: number, engine: OwnEngine | undefined): Promise<void> {
-    const { token, to } = await this.ask<InvitationView>("POST", "/v1/servers/invitations", { server })
+    const { token, to } = await this.call<InvitationView>("POST", "/v1/servers/invitations", { server })
     const [file = "", ...before] = this.#hosts.on(host)
     const address = `${this.#hosts.address(host)}:7301`
     const args = [
@@ -132,7 +132,7 @@ regions:
   }
 
   instances(): Promise<readonly InstanceView[]> {
-    return this.ask("GET", "/v1/apps/shop/servers")
+    return this.call("GET", "/v1/apps/shop/servers")
   }
 
   /** The instances that run on a host, asked on the host itself, so that it works for an unreachable one. */
@@ -142,12 +142,12 @@ regions:
     return instances.filter(({ state }) => state !== "ended").map(({ id }) => id)
   }
 
-  ask<T>(method: string, path: string, body?: unknown): Promise<T> {
-    return this.#plane.ask(method, path, body)
+  call<T>(method: string, path: string, body?: unknown): Promise<T> {
+    return this.#plane.call(method, path, body)
   }
 
-  until<T>(what: string, look: () => Promise<T | undefined>): Promise<T> {
-    return until(what, look, slowMinute, async () => {
+  until<T>(what: string, probe: () => Promise<T | undefined>): Promise<T> {
+    return until(what, probe, slowMinute, async () => {
       const { sentence, problems } = await this.app()
       return `${sentence} ${JSON.stringify(problems)}`
     })

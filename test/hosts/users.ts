@@ -11,7 +11,7 @@ export class Users {
   readonly #timer: NodeJS.Timeout
   readonly #route: RequestOptions
   #underWay = 0
-  #asked = 0
+  #sent = 0
 
   /** `host`: the name that they ask for; absent: the address. */
   constructor(
@@ -24,9 +24,9 @@ export class Users {
     const began = performance.now()
     this.#timer = setInterval(() => {
       const due = ((performance.now() - began) / 1_000) * perSecond
-      while (this.#asked < due) {
-        this.#asked += 1
-        this.#ask(port, host)
+      while (this.#sent < due) {
+        this.#sent += 1
+        this.#send(port, host)
       }
     }, 5)
   }
@@ -39,7 +39,7 @@ export class Users {
     this.#agent.destroy()
   }
 
-  #ask(port: number, host?: string): void {
+  #send(port: number, host?: string): void {
     const at = Date.now()
     const began = performance.now()
     let done = false
@@ -50,25 +50,25 @@ export class Users {
       this.seen.push({ at, ms: performance.now() - began, failure })
     }
     this.#underWay += 1
-    const asked = request(
+    const outgoing = request(
       {
         host: "127.0.0.1",
         ...this.#route,
         port,
-        path: `/items/${this.#asked}`,
+        path: `/items/${this.#sent}`,
         agent: this.#agent,
         ...(host === undefined ? {} : { headers: { host } }),
         signal: AbortSignal.timeout(patience),
       },
-      (answer) => {
-        answer.resume()
-        answer.on("error", (error) => end(error.message))
-        const reason = answer.headers["x-immunity-router"]
-        const failure = `status ${answer.statusCode}${reason ? ` (${reason})` : ""}`
-        answer.on("end", () => end(answer.statusCode === 200 ? undefined : failure))
+      (response) => {
+        response.resume()
+        response.on("error", (error) => end(error.message))
+        const reason = response.headers["x-immunity-router"]
+        const failure = `status ${response.statusCode}${reason ? ` (${reason})` : ""}`
+        response.on("end", () => end(response.statusCode === 200 ? undefined : failure))
       },
     )
-    asked.on("error", (error) => end(error.name === "AbortError" ? "no answer in 10 s" : error.message))
-    asked.end()
+    outgoing.on("error", (error) => end(error.name === "AbortError" ? "no answer in 10 s" : error.message))
+    outgoing.end()
   }
 }

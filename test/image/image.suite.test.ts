@@ -61,11 +61,11 @@ async function composed(engine: OwnEngine, dir: string): Promise<object> {
     run("docker-compose", ["--file", "deploy/compose.yaml", ...args], { env })
   const plane = new ControlPlane({ dir: data, port })
   const instances = async () =>
-    (await plane.ask<readonly { readonly id: string }[]>("GET", "/v1/apps/shop/servers")).map(({ id }) => id)
+    (await plane.call<readonly { readonly id: string }[]>("GET", "/v1/apps/shop/servers")).map(({ id }) => id)
   const meanwhile = async () => {
     const before = await instances()
     await compose("up", "--detach", "--force-recreate", "--no-deps", "control-plane", "agent")
-    await until("the next control plane", () => plane.ask("GET", "/v1/apps"))
+    await until("the next control plane", () => plane.call("GET", "/v1/apps"))
     const after = await instances()
     if (after.join() !== before.join()) throw new Error(`instances were replaced: ${before} by ${after}`)
   }

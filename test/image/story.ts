@@ -25,7 +25,7 @@ export async function story({
   owner = imageUser,
   meanwhile,
 }: Place): Promise<object> {
-  await until("the control plane", () => plane.ask("GET", "/v1/apps"))
+  await until("the control plane", () => plane.call("GET", "/v1/apps"))
   const shop = new Shop(repository, `listen: ${listen}`, owner)
   const ended = (commit: string, phase: string) =>
     until(
@@ -35,7 +35,7 @@ export async function story({
       async () => JSON.stringify(await plane.app("shop").catch(String)),
     )
   const first = shop.commit("first")
-  await plane.ask("POST", "/v1/apps", { url: repository, app: "shop" })
+  await plane.call("POST", "/v1/apps", { url: repository, app: "shop" })
   await ended(first, "succeeded")
   const users = new Users(listen, 50)
   try {

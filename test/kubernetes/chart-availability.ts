@@ -138,7 +138,7 @@ async function loseAgentNode(scene: Scene, round: number): Promise<void> {
       await stage.cluster.loseNode(node, installation.api)
       await installation.component("control-plane", 1)
       await until("the rollback to be accepted", () =>
-        plane.ask("POST", "/v1/apps/shop/rollback", { reason: "a test" }, `rollback-${round}`),
+        plane.call("POST", "/v1/apps/shop/rollback", { reason: "a test" }, `rollback-${round}`),
       )
       await until(
         "the previous release to serve",
@@ -173,7 +173,7 @@ async function loseAgentNode(scene: Scene, round: number): Promise<void> {
 
 async function servingInstances(plane: ControlPlane): Promise<readonly InstanceView[]> {
   const all = await until("the instances", () =>
-    plane.ask<readonly InstanceView[]>("GET", "/v1/apps/shop/servers"),
+    plane.call<readonly InstanceView[]>("GET", "/v1/apps/shop/servers"),
   )
   return all.filter(({ state, weight }) => state === "ready" && weight > 0)
 }
@@ -183,7 +183,7 @@ async function isInAccessLog(plane: ControlPlane, instances: readonly InstanceVi
   let [from, latest] = ["", ""]
   for (let pages = 0; pages < 50; pages++) {
     const query = new URLSearchParams({ from })
-    const page = await plane.ask<{ text: string; next: string }>("GET", `/v1/apps/shop/access-log?${query}`)
+    const page = await plane.call<{ text: string; next: string }>("GET", `/v1/apps/shop/access-log?${query}`)
     if (page.text === "") break
     ;[from, latest] = [page.next, page.text.trim().split("\n").at(-1) ?? ""]
   }
@@ -191,7 +191,7 @@ async function isInAccessLog(plane: ControlPlane, instances: readonly InstanceVi
 }
 
 async function joinCluster({ stage, installation, plane, shop }: Scene): Promise<string> {
-  const invited = await plane.ask<InvitationView>("POST", "/v1/servers/invitations", { server: "america" })
+  const invited = await plane.call<InvitationView>("POST", "/v1/servers/invitations", { server: "america" })
   assert.equal(invited.to, enrollmentUrl)
   const america = await stage.install("america", { "join-token": invited.token })
   await america.deploy(chart, {

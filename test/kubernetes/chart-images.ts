@@ -43,6 +43,6 @@ async function saveImages(engine: OwnEngine, checkout: string, name: string, arc
   const [file, ...before] = engine.command
   const call = (...args: readonly string[]) => run(file, [...before, ...args], { env: engine.env })
   for (const suffix of ["", "-postgres"]) await call("tag", `localhost/immunity${suffix}`, `${name}${suffix}`)
-  const several = engine.kind === "podman" ? ["--multi-image-archive"] : []
-  await call("save", ...several, "--output", archive, name, `${name}-postgres`)
+  const multiImageFlags = engine.kind === "podman" ? ["--multi-image-archive"] : []
+  await call("save", ...multiImageFlags, "--output", archive, name, `${name}-postgres`)
 }

@@ -32,7 +32,7 @@ export class ChartShop {
   async add(plane: ControlPlane): Promise<void> {
     this.#shop.commit("empty")
     const body = { url: repositoryInPods, app: "shop" }
-    await until("the application to be added", () => plane.ask("POST", "/v1/apps", body))
+    await until("the application to be added", () => plane.call("POST", "/v1/apps", body))
   }
 
   /** Commits, pushes and reports the image, and waits for the rollout to end in this phase. */
@@ -51,7 +51,7 @@ export class ChartShop {
     )
     const copy = await containers.push(digest, `${this.#registry}/team/shop`, { username, password }, signal)
     const image = `${copy.repository}@${copy.manifest}`
-    await until("the commit to be known", () => plane.ask("POST", "/v1/apps/shop/images", { commit, image }))
+    await until("the commit to be known", () => plane.call("POST", "/v1/apps/shop/images", { commit, image }))
     await until(
       `"${subject}" to be ${phase} in ${region}`,
       async () => (await phaseOf(plane, commit, region, "shop")) === phase,

@@ -110,7 +110,7 @@ async function installOldChart(
     await shop.add(plane)
     const changes = [{ key: "password", value: secret, secret: true }]
     await until("the secret to be set", () =>
-      plane.ask("POST", "/v1/apps/shop/configuration", { changes, reason: "a test" }),
+      plane.call("POST", "/v1/apps/shop/configuration", { changes, reason: "a test" }),
     )
     await shop.release(plane, "first")
   } finally {

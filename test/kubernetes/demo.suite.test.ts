@@ -33,7 +33,7 @@ async function remains(api: ClusterApi): Promise<readonly string[]> {
 /** Pods, their Secrets and the claim of an agent. */
 async function objectsIn(api: ClusterApi): Promise<readonly string[]> {
   const path = "apis/coordination.k8s.io/v1 leases"
-  const found = await api.ask({ method: "GET", path, signal: AbortSignal.timeout(10_000) })
+  const found = await api.call({ method: "GET", path, signal: AbortSignal.timeout(10_000) })
   const { items } = found as { readonly items: readonly { readonly metadata: { readonly name: string } }[] }
   return [...(await leftIn(api)), ...items.map(({ metadata }) => `the lease ${metadata.name}`)]
 }

@@ -79,7 +79,7 @@ const faults: readonly Fault[] = [
   {
     name: "a node is lost, with the only instance of the new release and one of the old",
     strike: async ({ cluster, admin, planes: [, second] }) => {
-      const all = await second.ask<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
+      const all = await second.call<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
       const [newest] = all.toSorted((a, b) => b.since - a.since)
       await cluster.loseNode(await cluster.nodeOf(admin, newest?.id ?? ""), admin)
     },
@@ -142,12 +142,12 @@ async function story(world: World, { dir, listen, strangersListen, stranger }: P
   first.start()
   await until(
     "the first control plane",
-    () => first.ask("GET", "/v1/apps"),
+    () => first.call("GET", "/v1/apps"),
     slowMinute,
     async () => first.lastWords,
   )
   second.start()
-  await until("the second control plane", () => second.ask("GET", "/v1/apps"))
+  await until("the second control plane", () => second.call("GET", "/v1/apps"))
   const shop = new Shop(join(dir, "repository"), `listen: ${listen}`)
   // Long enough for a fault to strike in the middle.
   const file = join(shop.path, "immunity.yaml")
@@ -160,14 +160,14 @@ async function story(world: World, { dir, listen, strangersListen, stranger }: P
       async () => JSON.stringify(await second.app("shop").catch(String)).slice(0, 3_000),
     )
   const begun = shop.commit("first")
-  await second.ask("POST", "/v1/apps", { url: shop.path, app: "shop" })
+  await second.call("POST", "/v1/apps", { url: shop.path, app: "shop" })
   await reached(begun, "succeeded")
 
   stranger.start()
-  await until("another agent in the same namespace", () => stranger.ask("GET", "/v1/apps"))
+  await until("another agent in the same namespace", () => stranger.call("GET", "/v1/apps"))
   const other = new Shop(join(dir, "strangers"), `listen: ${strangersListen}`)
   other.commit("first")
-  await stranger.ask("POST", "/v1/apps", { url: other.path, app: "shop" })
+  await stranger.call("POST", "/v1/apps", { url: other.path, app: "shop" })
 
   const users = new Users(listen, perSecond)
   try {
@@ -201,14 +201,14 @@ async function story(world: World, { dir, listen, strangersListen, stranger }: P
 
 /** Removes the application, and waits until the namespace has neither its pods nor their Secrets. */
 async function nothingLeft({ admin }: World, plane: ControlPlane): Promise<void> {
-  await plane.ask("DELETE", "/v1/apps/shop", { reason: "the end of the campaign" })
+  await plane.call("DELETE", "/v1/apps/shop", { reason: "the end of the campaign" })
   await until(
     "an empty namespace",
     async () => (await leftIn(admin)).length === 0 || undefined,
     slowMinute,
     async () => (await leftIn(admin)).join(", "),
   )
-  const views = () => plane.ask<readonly InstanceView[]>("GET", "/v1/apps/shop/servers").catch(() => [])
+  const views = () => plane.call<readonly InstanceView[]>("GET", "/v1/apps/shop/servers").catch(() => [])
   await until(
     "the control plane to show no instances",
     async () => (await views()).length === 0,

@@ -70,23 +70,23 @@ async function story(
       3 * slowMinute,
       async () => JSON.stringify(await plane.app("shop").catch(String)).slice(0, 3_000),
     )
-  await until("the control plane", () => plane.ask("GET", "/v1/apps"))
+  await until("the control plane", () => plane.call("GET", "/v1/apps"))
   const first = shop.commit("first")
-  await plane.ask("POST", "/v1/apps", { url: shop.path, app: "shop" })
+  await plane.call("POST", "/v1/apps", { url: shop.path, app: "shop" })
   await ended(first, "succeeded")
   const users = new Users(gateway.port, 50, host)
   try {
     await ended(shop.commit("good"), "succeeded")
     progress(`evicted: ${await evict(plane, pods)}`)
     progress(`a good commit: ${failuresOf(users).length} of ${users.seen.length} requests failed`)
-    const all = await plane.ask<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
+    const all = await plane.call<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
     const serving = all.filter(({ state, weight }) => state === "ready" && weight > 0).map(({ id }) => id)
     await plane.end("SIGKILL")
     for (const { pid } of processesOf(plane.options.dir)) process.kill(pid, "SIGKILL")
     const alone = users.seen.length
     const before = await leftIn(pods, ["pods"])
     const pod = serving[0]
-    const seen = await pods.ask({ method: "DELETE", path: `pods/${pod}`, signal: soon() })
+    const seen = await pods.call({ method: "DELETE", path: `pods/${pod}`, signal: soon() })
     if (!JSON.stringify(seen).includes("192.0.2.1")) throw new Error(`${pod} lacks the fields of run.pod`)
     await until("its replacement to receive traffic", async () => {
       const instance = await instanceBehind(gateway)
@@ -104,9 +104,9 @@ async function story(
     await ended(bad, "rolled-back")
     const rollout = (await plane.app("shop")).rollouts.find((one) => bad.startsWith(one.commit))
     progress(`a bad commit: ${failuresOf(users).length} of ${users.seen.length - good} requests failed`)
-    await pods.ask({ method: "DELETE", path: `${routes}/shop-production`, signal: soon() })
+    await pods.call({ method: "DELETE", path: `${routes}/shop-production`, signal: soon() })
     await until("the removed HTTPRoute", () =>
-      pods.ask({ method: "GET", path: `${routes}/shop-production`, signal: soon() }).catch(() => undefined),
+      pods.call({ method: "GET", path: `${routes}/shop-production`, signal: soon() }).catch(() => undefined),
     )
     return { requests: good, failed: 0, bad: rollout?.sentence }
   } finally {

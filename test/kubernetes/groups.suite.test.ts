@@ -56,7 +56,7 @@ async function story(cluster: RealCluster, dir: string, plane: ControlPlane, lis
           (await plane.timeline("shop")).slice(0, 25).map(({ title, because }) => [title, because]),
         ),
     )
-  const instances = () => plane.ask<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
+  const instances = () => plane.call<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
   const serving = async () =>
     (await instances()).filter(({ state, weight }) => state === "ready" && weight > 0)
   const drainNodeOf = async (pod: string): Promise<void> => {
@@ -77,7 +77,7 @@ async function story(cluster: RealCluster, dir: string, plane: ControlPlane, lis
   plane.program = buildCommit(released, join(dir, "released"))
   plane.start()
   const first = shop.commit("first")
-  await until("the control plane", () => plane.ask("POST", "/v1/apps", { url: shop.path, app: "shop" }))
+  await until("the control plane", () => plane.call("POST", "/v1/apps", { url: shop.path, app: "shop" }))
   await reached(first, "succeeded")
   // The released router returns 503 until its own first health check has passed.
   await until("the first release to serve", async () => (await fetch(`http://127.0.0.1:${listen}`)).ok)
@@ -121,7 +121,7 @@ async function story(cluster: RealCluster, dir: string, plane: ControlPlane, lis
       const trees = join(plane.options.dir, "agent", "artifacts")
       for (const name of readdirSync(trees)) rmSync(join(trees, name), { recursive: true })
       const changes = [{ key: "greeting", value: "hello" }]
-      await plane.ask("POST", "/v1/apps/shop/configuration", { changes, reason: "a Secret for each pool" })
+      await plane.call("POST", "/v1/apps/shop/configuration", { changes, reason: "a Secret for each pool" })
       const isConfigured = async () =>
         (await plane.app("shop")).rollouts.find(({ number }) => number === 4)?.phase
       await until(

@@ -24,7 +24,7 @@ type PodObject = {
 
 /** Uses a new connection and a short timeout for each request, because the pod behind a Service may be lost. */
 class ServiceClient extends ControlPlane {
-  override async ask<T>(method: string, path: string, body?: unknown, key?: string): Promise<T> {
+  override async call<T>(method: string, path: string, body?: unknown, key?: string): Promise<T> {
     const response = await fetch(`${this.url}${path}`, {
       method,
       headers: {
@@ -109,7 +109,7 @@ process.on("SIGTERM", () => process.exit())`
     await this.#bind("repository", path)
     const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } }
     const body = { metadata: { name: "repository" }, spec }
-    await this.api.ask({
+    await this.api.call({
       method: "POST",
       path: "persistentvolumeclaims",
       body,
@@ -171,7 +171,7 @@ process.on("SIGTERM", () => process.exit())`
   pods(selector: string, count: number): Promise<readonly Pod[]> {
     return until(`${count} ready pods of ${selector}`, async () => {
       const query = { labelSelector: selector }
-      const list = await this.api.ask({
+      const list = await this.api.call({
         method: "GET",
         path: "pods",
         query,

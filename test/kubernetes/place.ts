@@ -76,7 +76,7 @@ export async function openPlace(cluster: RealCluster, dir: string, namespace = "
 /** Ends a pod as a drained node does; resolves when another one serves in its place. */
 export async function evict(plane: ControlPlane, pods: ClusterApi): Promise<string> {
   const serving = async () => {
-    const all = await plane.ask<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
+    const all = await plane.call<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
     return all.filter(({ state, weight }) => state === "ready" && weight === 100).map(({ id }) => id)
   }
   // The previous release keeps its share for a moment after a rollout has succeeded.
@@ -86,7 +86,7 @@ export async function evict(plane: ControlPlane, pods: ClusterApi): Promise<stri
   })
   const [victim = ""] = before
   const body = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name: victim } }
-  await pods.ask({
+  await pods.call({
     method: "POST",
     path: `pods/${victim}/eviction`,
     body,
@@ -116,7 +116,7 @@ export async function leftIn(
 ): Promise<readonly string[]> {
   const names = async (path: string) => {
     const query = { labelSelector: "immunity.agent" }
-    const found = await api.ask({ method: "GET", path, query, signal: AbortSignal.timeout(10_000) })
+    const found = await api.call({ method: "GET", path, query, signal: AbortSignal.timeout(10_000) })
     return (found as { items: { metadata: { name: string } }[] }).items.map(({ metadata }) => metadata.name)
   }
   return (await Promise.all(kinds.map(names))).flat()

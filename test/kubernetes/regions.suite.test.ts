@@ -24,8 +24,8 @@ async function releases(cluster: RealCluster, dir: string): Promise<void> {
   const other = join(dir, "america")
   try {
     plane.start()
-    await until("the control plane", () => plane.ask("GET", "/v1/apps"))
-    const invited = await plane.ask<InvitationView>("POST", "/v1/servers/invitations", { server: "america" })
+    await until("the control plane", () => plane.call("GET", "/v1/apps"))
+    const invited = await plane.call<InvitationView>("POST", "/v1/servers/invitations", { server: "america" })
     const log = openSync(join(dir, "america.log"), "a", 0o600)
     const where = ["--to", invited.to, "--address", `127.0.0.1:${joined}`, "--dir", other]
     spawn("bin/immunity", ["agent", "join", ...where, ...place.flags(america.kubeconfig)], {
@@ -51,7 +51,7 @@ async function releases(cluster: RealCluster, dir: string): Promise<void> {
         async () => JSON.stringify(await plane.app("shop").catch(String)).slice(0, 3_000),
       )
     const good = shop.commit("good")
-    await plane.ask("POST", "/v1/apps", { url: shop.path, app: "shop" })
+    await plane.call("POST", "/v1/apps", { url: shop.path, app: "shop" })
     await reached(good, "europe", "succeeded")
     await reached(good, "america", "succeeded")
     for (const [region, api, listen] of [
@@ -64,10 +64,10 @@ async function releases(cluster: RealCluster, dir: string): Promise<void> {
         throw new Error(`${region} answers ${status}, and its namespace has pods of ${pods.join(", ")}`)
     }
     const bad = shop.commit("bad", 500)
-    const asking = setInterval(() => void fetch(`http://127.0.0.1:${first}/`).catch(() => undefined), 20)
-    await reached(bad, "europe", "rolled-back").finally(() => clearInterval(asking))
+    const traffic = setInterval(() => void fetch(`http://127.0.0.1:${first}/`).catch(() => undefined), 20)
+    await reached(bad, "europe", "rolled-back").finally(() => clearInterval(traffic))
     if ((await phaseOf(plane, bad, "america", "shop")) !== "none") throw new Error("the bad commit went on")
-    const left = await plane.ask<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
+    const left = await plane.call<readonly InstanceView[]>("GET", "/v1/apps/shop/servers")
     progress(
       `ok   a region in each of two namespaces, ${left.length} instances; a bad commit stayed in the first`,
     )
@@ -80,7 +80,7 @@ async function releases(cluster: RealCluster, dir: string): Promise<void> {
 
 async function regionsOf(api: ClusterApi): Promise<readonly (string | undefined)[]> {
   const query = { labelSelector: "immunity.app=shop" }
-  const found = await api.ask({ method: "GET", path: "pods", query, signal: AbortSignal.timeout(10_000) })
+  const found = await api.call({ method: "GET", path: "pods", query, signal: AbortSignal.timeout(10_000) })
   const { items } = found as { items: { metadata: { labels: Record<string, string> } }[] }
   return items.map(({ metadata }) => metadata.labels["immunity.region"])
 }

@@ -11,9 +11,10 @@ type Rule = {
   readonly verbs: readonly string[]
 }
 type Resource = { readonly name: string; readonly namespaced: boolean; readonly verbs: readonly string[] }
-type Asked = { readonly group: string; readonly resource: string; readonly verb: string }
+type AccessRequest = { readonly group: string; readonly resource: string; readonly verb: string }
 
-const named = ({ group, resource, verb }: Asked): string => `${verb} ${resource}${group ? `.${group}` : ""}`
+const named = ({ group, resource, verb }: AccessRequest): string =>
+  `${verb} ${resource}${group ? `.${group}` : ""}`
 
 /** The rights that deploy/kubernetes/namespace.yaml gives to the agent. */
 function granted(): ReadonlySet<string> {
@@ -70,44 +71,50 @@ export async function checkRefusedRights(kubeconfig: string): Promise<number> {
   const access = await openAccess({ kubeconfig })
   const token = access.config().getCurrentUser()?.token
   const connections = new Agent({ keepAlive: true, maxSockets: 8, rejectUnauthorized: false })
-  const ask = async <T>(method: string, path: string, body?: object): Promise<{ code: number; said: T }> =>
+  const send = async <T>(method: string, path: string, body?: object): Promise<{ code: number; body: T }> =>
     new Promise((resolve, reject) => {
       const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" }
-      const asked = request(`${access.server}${path}`, { method, headers, agent: connections }, (answer) =>
-        textOf(answer).then(
-          (text) => resolve({ code: answer.statusCode ?? 0, said: JSON.parse(text) }),
-          reject,
-        ),
+      const outgoing = request(
+        `${access.server}${path}`,
+        { method, headers, agent: connections },
+        (response) =>
+          textOf(response).then(
+            (text) => resolve({ code: response.statusCode ?? 0, body: JSON.parse(text) }),
+            reject,
+          ),
       )
-      asked.on("error", reject).end(body && JSON.stringify(body))
+      outgoing.on("error", reject).end(body && JSON.stringify(body))
     })
-  const mayDo = async ({ group, resource: name, verb }: Asked, namespace: string): Promise<boolean> => {
+  const mayDo = async (
+    { group, resource: name, verb }: AccessRequest,
+    namespace: string,
+  ): Promise<boolean> => {
     const [resource, subresource] = name.split("/")
     const resourceAttributes = { namespace, verb, group, resource, subresource }
     const review = { apiVersion: "authorization.k8s.io/v1", kind: "SelfSubjectAccessReview" }
     const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
-    type Answer = { readonly status: { readonly allowed: boolean } }
-    const { said } = await ask<Answer>("POST", path, { ...review, spec: { resourceAttributes } })
-    return said.status.allowed
+    type Reply = { readonly status: { readonly allowed: boolean } }
+    const { body } = await send<Reply>("POST", path, { ...review, spec: { resourceAttributes } })
+    return body.status.allowed
   }
   try {
-    const { said } = await ask<{ groups: { preferredVersion: { groupVersion: string } }[] }>("GET", "/apis")
-    const versions = ["v1", ...said.groups.map(({ preferredVersion }) => preferredVersion.groupVersion)]
-    const all: Asked[] = []
+    const { body } = await send<{ groups: { preferredVersion: { groupVersion: string } }[] }>("GET", "/apis")
+    const versions = ["v1", ...body.groups.map(({ preferredVersion }) => preferredVersion.groupVersion)]
+    const all: AccessRequest[] = []
     for (const version of versions) {
       const path = version === "v1" ? "/api/v1" : `/apis/${version}`
-      const { said } = await ask<{ resources: readonly Resource[] }>("GET", path)
+      const { body } = await send<{ resources: readonly Resource[] }>("GET", path)
       const group = version.includes("/") ? (version.split("/")[0] ?? "") : ""
-      for (const { name: resource } of said.resources)
+      for (const { name: resource } of body.resources)
         for (const verb of allVerbs) all.push({ group, resource, verb })
     }
     const [expected, wrong] = [granted(), [] as string[]]
     let refused = 0
-    const check = async (asked: Asked): Promise<void> => {
-      const name = named(asked)
+    const check = async (request: AccessRequest): Promise<void> => {
+      const name = named(request)
       if (everybody.test(name)) return
-      const [own, everywhere] = [await mayDo(asked, access.namespace), await mayDo(asked, "")]
-      if (own !== expected.has(name) || everywhere !== (own && asked.resource === "nodes")) wrong.push(name)
+      const [own, everywhere] = [await mayDo(request, access.namespace), await mayDo(request, "")]
+      if (own !== expected.has(name) || everywhere !== (own && request.resource === "nodes")) wrong.push(name)
       if (!own) refused++
     }
     while (all.length > 0) await Promise.all(all.splice(0, 8).map(check))
@@ -115,7 +122,7 @@ export async function checkRefusedRights(kubeconfig: string): Promise<number> {
       throw new Error(`the agent's rights are not those of the manifest: ${wrong.join(", ")}`)
     const own = `/api/v1/namespaces/${access.namespace}`
     for (const path of [`${own}/secrets`, `${own}/configmaps`, "/api/v1/namespaces/default/pods"]) {
-      const { code } = await ask("GET", path)
+      const { code } = await send("GET", path)
       if (code !== 403) throw new Error(`GET ${path} answers ${code} to the agent's account, not 403`)
     }
     return refused

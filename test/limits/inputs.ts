@@ -7,7 +7,7 @@ import { stringify } from "yaml"
 import { rolloutView } from "../../src/api/views/rollout-view.ts"
 import { readPolicy } from "../../src/config/read-policy.ts"
 import { errorsIn } from "../../src/core/learning/log-errors.ts"
-import { most } from "../../src/core/model/most.ts"
+import { maxima } from "../../src/core/model/maxima.ts"
 import type { MetricPolicy } from "../../src/core/model/policy.ts"
 import type { Interval } from "../../src/ports/evidence.ts"
 import { readExposition } from "../../src/providers/metrics/exposition.ts"
@@ -40,11 +40,11 @@ const pushed = (name: string, kind: MetricPolicy["kind"]): MetricPolicy => ({
   tolerateRatio: 0.2,
   tolerateDelta: 0,
 })
-const answers: MetricPolicy = {
+const responses: MetricPolicy = {
   ...pushed("answers", "answers"),
   source: { type: "answers", ask: [], accept: [] },
 }
-const metrics = [pushed("sales", "events"), pushed("latency", "latency-quantile"), answers]
+const metrics = [pushed("sales", "events"), pushed("latency", "latency-quantile"), responses]
 const { world, rollout } = atProd3(papiPolicy({ metrics }))
 const shared = apiAlone(world)
 const [instance] = world.state.regions.flatMap(({ instances }) => Object.values(instances))
@@ -53,7 +53,7 @@ const [instance] = world.state.regions.flatMap(({ instances }) => Object.values(
 async function refusalOf(path: string, body: object, text = JSON.stringify(body)) {
   const { api, changed } = await shared
   changed.length = 0
-  const refused = await answerOf(api, path, text)
+  const refused = await responseOf(api, path, text)
   const isHalfDone = changed.some((name) => ["measure", "pin-policy"].includes(name))
   if (refused !== undefined && isHalfDone) throw new Error(`${path} was refused and changed something`)
   return refused
@@ -61,15 +61,15 @@ async function refusalOf(path: string, body: object, text = JSON.stringify(body)
 
 type Api = Awaited<ReturnType<typeof apiAlone>>["api"]
 
-async function answerOf(api: Api, path: string, payload: string): Promise<string | undefined> {
+async function responseOf(api: Api, path: string, payload: string): Promise<string | undefined> {
   const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" }
-  const answer = await api.inject({
+  const response = await api.inject({
     method: path.endsWith("/policy") ? "PUT" : "POST",
     url: path,
     headers,
     payload,
   })
-  return answer.statusCode < 400 ? undefined : answer.json<{ detail: string }>().detail
+  return response.statusCode < 400 ? undefined : response.json<{ detail: string }>().detail
 }
 
 const base = { version: 1, app: "papi", start: "node server.js" }
@@ -89,19 +89,19 @@ const lines = (size: number, line: (i: number) => string): string => {
   return list(count, line).join("").slice(0, size)
 }
 
-const orders: readonly Input[] = [
+const commands: readonly Input[] = [
   {
     name: "the body of a request",
     unit: "bytes",
     usual: 1_000,
-    most: most.requestBytes,
+    most: maxima.requestBytes,
     bring: (size) => refusalOf("/v1/apps/papi/pause", {}, '{"reason":"a test"}'.padEnd(size)),
   },
   {
     name: "a reason",
     unit: "characters",
     usual: 60,
-    most: most.reason,
+    most: maxima.reason,
     bring: (size) => refusalOf("/v1/apps/papi/pause", { reason: "a".repeat(size) }),
   },
   {
@@ -115,28 +115,28 @@ const orders: readonly Input[] = [
     name: "applications of a control plane",
     unit: "",
     usual: 100,
-    most: most.applications,
+    most: maxima.applications,
     async bring(size) {
       const { api } = await apiAlone(world, { apps: list(size - 1, (i) => `app-${i}`) })
-      return answerOf(api, "/v1/apps", '{"url":"https://git.example.com/papi"}')
+      return responseOf(api, "/v1/apps", '{"url":"https://git.example.com/papi"}')
     },
   },
   {
     name: "locks of an application",
     unit: "",
     usual: 5,
-    most: most.locks,
+    most: maxima.locks,
     async bring(size) {
       const locked = new CoreWorld()
-      for (let i = 1; i < size; i++) locked.give({ type: "lock", region: undefined, reason: "a test" })
-      return locked.give({ type: "lock", region: undefined, reason: "a test" }).refused?.message
+      for (let i = 1; i < size; i++) locked.dispatch({ type: "lock", region: undefined, reason: "a test" })
+      return locked.dispatch({ type: "lock", region: undefined, reason: "a test" }).refused?.message
     },
   },
   {
     name: "keys of a configuration in one order",
     unit: "",
     usual: 5,
-    most: most.changes,
+    most: maxima.changes,
     bring: (size) =>
       refusalOf("/v1/apps/papi/configuration", {
         reason: "a test",
@@ -147,7 +147,7 @@ const orders: readonly Input[] = [
     name: "a value of a configuration",
     unit: "characters",
     usual: 100,
-    most: most.variable,
+    most: maxima.variable,
     bring: (size) =>
       refusalOf("/v1/apps/papi/configuration", {
         reason: "a test",
@@ -158,17 +158,17 @@ const orders: readonly Input[] = [
     name: "keys of a configuration",
     unit: "",
     usual: 20,
-    most: most.keys,
+    most: maxima.keys,
     async bring(size) {
       const changes = list(size, (i) => ({ key: `KEY_${i}`, region: undefined, value: { plain: "1" } }))
-      return new CoreWorld().give({ type: "configure", changes, reason: "a test" }).refused?.message
+      return new CoreWorld().dispatch({ type: "configure", changes, reason: "a test" }).refused?.message
     },
   },
   {
     name: "all values of a configuration",
     unit: "characters",
     usual: 10_000,
-    most: most.configuration,
+    most: maxima.configuration,
     async bring(size) {
       const each = 20_000
       const changes = list(Math.ceil(size / each), (i) => ({
@@ -176,14 +176,14 @@ const orders: readonly Input[] = [
         region: undefined,
         value: { plain: "1".repeat(Math.min(each, size - i * each)) },
       }))
-      return new CoreWorld().give({ type: "configure", changes, reason: "a test" }).refused?.message
+      return new CoreWorld().dispatch({ type: "configure", changes, reason: "a test" }).refused?.message
     },
   },
   {
     name: "accepted paths in one command",
     unit: "",
     usual: 3,
-    most: most.answerPaths,
+    most: maxima.responsePaths,
     bring: (size) =>
       refusalOf(`/v1/apps/papi/rollouts/${rollout().number}/accept-answers`, {
         reason: "a test",
@@ -194,7 +194,7 @@ const orders: readonly Input[] = [
     name: "measurements in one request",
     unit: "",
     usual: 10,
-    most: most.measurements,
+    most: maxima.measurements,
     bring: (size) =>
       refusalOf("/v1/apps/papi/measurements", {
         measurements: list(size, () => ({
@@ -209,7 +209,7 @@ const orders: readonly Input[] = [
     name: "latencies in one measurement",
     unit: "",
     usual: 100,
-    most: most.latencies,
+    most: maxima.latencies,
     bring: (size) =>
       refusalOf("/v1/apps/papi/measurements", {
         measurements: [
@@ -226,7 +226,7 @@ const orders: readonly Input[] = [
     name: "the body of a forge's webhook",
     unit: "bytes",
     usual: 10_000,
-    most: most.webhookBytes,
+    most: maxima.webhookBytes,
     bring: (size) => refusalOf("/webhooks/papi", {}, " ".repeat(size)),
   },
 ]
@@ -236,19 +236,19 @@ const files: readonly Input[] = [
     name: "immunity.yaml",
     unit: "bytes",
     usual: 2_000,
-    most: most.fileBytes,
+    most: maxima.fileBytes,
     async bring(size) {
       const head = `${stringify({ ...base, regions: [region] })}metrics:\n  list:\n`
       const metric = (i: number) => `    m${i}: { source: push, kind: gauge }\n`
-      const room = Math.max(0, Math.floor((size - head.length) / metric(10_000).length))
-      return mistakeIn(`${head}${list(Math.max(1, room), metric).join("")}#`.padEnd(size, "."))
+      const available = Math.max(0, Math.floor((size - head.length) / metric(10_000).length))
+      return mistakeIn(`${head}${list(Math.max(1, available), metric).join("")}#`.padEnd(size, "."))
     },
   },
   {
     name: "regions of an application",
     unit: "",
     usual: 2,
-    most: most.regions,
+    most: maxima.regions,
     bring: async (size) =>
       mistakeIn(
         JSON.stringify({ ...base, regions: list(size, (i) => ({ name: `r${i}`, listen: 8101 + i })) }),
@@ -258,21 +258,21 @@ const files: readonly Input[] = [
     name: "instances of a region",
     unit: "",
     usual: 3,
-    most: most.instances,
+    most: maxima.instances,
     bring: async (size) => mistakeIn(JSON.stringify({ ...base, regions: [{ ...region, size }] })),
   },
   {
     name: "a pinned policy",
     unit: "bytes",
     usual: 500,
-    most: most.fileBytes,
+    most: maxima.fileBytes,
     bring: (size) => refusalOf("/v1/apps/papi/policy", { yaml: "#".repeat(size) }),
   },
   {
     name: "a variable in immunity.yaml",
     unit: "characters",
     usual: 50,
-    most: most.variable,
+    most: maxima.variable,
     bring: async (size) =>
       mistakeIn(JSON.stringify({ ...base, run: { env: { KEY: "1".repeat(size) } }, regions: [region] })),
   },
@@ -280,7 +280,7 @@ const files: readonly Input[] = [
     name: "run.pod",
     unit: "bytes",
     usual: 1_000,
-    most: most.podBytes,
+    most: maxima.podBytes,
     bring: async (size) => {
       const empty = JSON.stringify({ hostname: "" }).length
       const pod = { hostname: "a".repeat(Math.max(0, size - empty)) }
@@ -291,7 +291,7 @@ const files: readonly Input[] = [
     name: "rows of a table for simulate",
     unit: "",
     usual: 1_000,
-    most: most.tableRows,
+    most: maxima.tableRows,
     async bring(size) {
       try {
         readCsv(`time,requests,errors\n${list(size, (i) => `${i},100,1`).join("\n")}`, "canary.csv")
@@ -463,4 +463,4 @@ async function commit(message: string, count: number): Promise<undefined> {
   }
 }
 
-export const inputs: readonly Input[] = [...files, ...orders, ...others]
+export const inputs: readonly Input[] = [...files, ...commands, ...others]

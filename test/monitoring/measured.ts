@@ -14,8 +14,8 @@ export async function measured(worlds: readonly CoreWorld[]): Promise<() => Prom
     version: () => 1,
     conditions: () => [{ kind: "requests-failing", region: "prod3", message: "12% of 500 requests failed" }],
     traffic: () => new Map([["prod3", { requests: requests * 100, bad: requests }]]),
-    listen: (heard: typeof listener) => {
-      listener = heard
+    listen: (given: typeof listener) => {
+      listener = given
       return () => undefined
     },
   }

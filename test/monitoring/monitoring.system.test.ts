@@ -39,13 +39,13 @@ const queries = dashboard.panels.flatMap(({ title, targets = [] }) =>
 /** One application whose new release was rolled back, and one whose rollout holds in production. */
 async function worlds() {
   const rolledBack = atProd3()
-  rolledBack.world.look([verdict("worse", true, { controlAlsoBad: false })])
+  rolledBack.world.evaluate([verdict("worse", true, { controlAlsoBad: false })])
   rolledBack.world.settle()
-  const blind = atProd3()
-  blind.world.look([verdict("nodata", true)], 600_000, true)
+  const noData = atProd3()
+  noData.world.evaluate([verdict("nodata", true)], 600_000, true)
   return measured([
     rolledBack.world,
-    { ...blind.world, events: [], state: { ...blind.world.state, app: "shop" } } as never,
+    { ...noData.world, events: [], state: { ...noData.world.state, app: "shop" } } as never,
   ])
 }
 
@@ -198,8 +198,8 @@ describe.skipIf(!installed)("a real Prometheus that scrapes the product", () => 
   })
 
   const ask = async (query: string): Promise<number> => {
-    const answer = await fetch(`${url}/api/v1/query?${new URLSearchParams({ query })}`)
-    const { status, data, error } = (await answer.json()) as {
+    const response = await fetch(`${url}/api/v1/query?${new URLSearchParams({ query })}`)
+    const { status, data, error } = (await response.json()) as {
       readonly status: string
       readonly error?: string
       readonly data?: { readonly result: readonly unknown[] }

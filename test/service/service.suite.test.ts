@@ -41,7 +41,7 @@ it("restarts of control plane, agent and router, started as their units say, fai
   let users: Users | undefined
   try {
     await startUnits()
-    await until("the control plane", () => plane.ask("GET", "/v1/apps"))
+    await until("the control plane", () => plane.call("GET", "/v1/apps"))
     await release("first")
     users = new Users(listen, rate)
     const instances = await running()
@@ -100,7 +100,7 @@ async function restarted(part: Part, signal: NodeJS.Signals): Promise<void> {
   process.kill(before, signal)
   await until(`another ${part.name}`, async () => ([0, before].includes(part.pid) ? undefined : true))
   await until("all parts", async () => {
-    await plane.ask("GET", "/v1/apps")
+    await plane.call("GET", "/v1/apps")
     return (await agent.observe(["papi"], soon())).router
   })
   if (others().join() !== beside) throw new Error(`the end of ${part.name} ended another part`)
@@ -131,7 +131,7 @@ async function release(subject: string): Promise<void> {
   git(repository, "-c", "user.name=Ana", "-c", "user.email=ana@example.com", "commit", "-qm", subject)
   const commit = git(repository, "rev-parse", "HEAD").trim()
   const isServed = (phase: string) => phase === "succeeded" || (phase === "shifting" && subject !== "first")
-  if (subject === "first") await plane.ask("POST", "/v1/apps", { url: repository, app: "papi" })
+  if (subject === "first") await plane.call("POST", "/v1/apps", { url: repository, app: "papi" })
   await until(
     `the ${subject} release`,
     // A comparison takes minutes; one that has begun shows that every part does its work.

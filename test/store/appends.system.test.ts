@@ -55,7 +55,7 @@ describe.skipIf(!postgresBin)("appends that share a transaction on PostgreSQL", 
   it("are one transaction of up to two hundred", async () => {
     const { wire, store, append, close } = await opened(300)
     const before = wire.asked("commit")
-    expect(said(await append())).toEqual({ appended: 300 })
+    expect(outcomesOf(await append())).toEqual({ appended: 300 })
     expect(wire.asked("commit") - before).toBe(2)
     expect(await store.journal.feed(0, 1_000)).toHaveLength(300)
     await close()
@@ -63,9 +63,9 @@ describe.skipIf(!postgresBin)("appends that share a transaction on PostgreSQL", 
 
   it("have an unknown result when the commit response is lost, and are found on retry", async () => {
     const { wire, store, append, close } = await opened(50)
-    wire.losesAnswerTo("commit")
-    expect(said(await append())).toEqual({ "cannot be reached": 50 })
-    expect(said(await append())).toEqual({ duplicate: 50 })
+    wire.dropResponseTo("commit")
+    expect(outcomesOf(await append())).toEqual({ "cannot be reached": 50 })
+    expect(outcomesOf(await append())).toEqual({ duplicate: 50 })
     expect(await store.journal.feed(0, 1_000)).toHaveLength(50)
     await close()
   })
@@ -75,10 +75,10 @@ describe.skipIf(!postgresBin)("appends that share a transaction on PostgreSQL", 
     async (at) => {
       const { wire, store, append, close } = await opened(5)
       wire.swallows(at)
-      expect(said(await append())).toEqual({ "cannot be reached": 5 })
+      expect(outcomesOf(await append())).toEqual({ "cannot be reached": 5 })
       // The database releases the locks of the dead connection when nothing arrives from it any more.
-      await until("the next ones to be stored", async () => "appended" in said(await append()))
-      expect(said(await append())).toEqual({ duplicate: 5 })
+      await until("the next ones to be stored", async () => "appended" in outcomesOf(await append()))
+      expect(outcomesOf(await append())).toEqual({ duplicate: 5 })
       expect(await store.journal.feed(0, 1_000)).toHaveLength(5)
       await close()
     },
@@ -94,7 +94,7 @@ describe.skipIf(!postgresBin)("appends that share a transaction on PostgreSQL", 
     })
     do expect(await store.leases.renew(presence, "one", 600_000)).toBe(true)
     while (!ended)
-    expect(said(await appended)).toEqual({ appended: 149, failed: 1 })
+    expect(outcomesOf(await appended)).toEqual({ appended: 149, failed: 1 })
     expect(wire.connections).toBeLessThan(8)
     await close()
   })
@@ -122,8 +122,8 @@ describe.skipIf(!postgresBin)("appends that share a transaction on PostgreSQL", 
     await backup.next()
     const idle = `datname = '${database}' and state = 'idle in transaction'`
     await until("the backup's connection to end", async () => {
-      await server.ask(`select pg_terminate_backend(pid) from pg_stat_activity where ${idle}`)
-      return (await server.ask(`select pid from pg_stat_activity where ${idle}`)) === ""
+      await server.query(`select pg_terminate_backend(pid) from pg_stat_activity where ${idle}`)
+      return (await server.query(`select pid from pg_stat_activity where ${idle}`)) === ""
     })
     const rest = async () => {
       while (!(await backup.next()).done);
@@ -148,13 +148,15 @@ async function fill(store: Store): Promise<void> {
 }
 
 /** The number of each result. */
-function said(results: readonly PromiseSettledResult<AppendOutcome>[]): Readonly<Record<string, number>> {
+function outcomesOf(
+  results: readonly PromiseSettledResult<AppendOutcome>[],
+): Readonly<Record<string, number>> {
   const counts: Record<string, number> = {}
   for (const result of results) {
     const unreached = result.status === "rejected" && String(result.reason).includes("cannot be reached")
-    const heard =
+    const outcome =
       result.status === "fulfilled" ? result.value.kind : unreached ? "cannot be reached" : "failed"
-    counts[heard] = (counts[heard] ?? 0) + 1
+    counts[outcome] = (counts[outcome] ?? 0) + 1
   }
   return counts
 }

@@ -108,16 +108,16 @@ describe.skipIf(!postgresBin)("a store on PostgreSQL", () => {
     for (const [name, read] of Object.entries(reads)) {
       await other.query("begin")
       await other.query("lock table event, command, meta, lease in access exclusive mode")
-      let heard = false
+      let isNotified = false
       const refused = expect(read(), name)
         .rejects.toThrow("cannot be reached")
         .finally(() => {
-          heard = true
+          isNotified = true
         })
       // On a separate connection, since a transaction keeps its first view of the activity.
       const end = "select pg_terminate_backend(pid) from pg_stat_activity where wait_event_type = 'Lock'"
       // The read may have failed already, if it got the connection that was terminated before.
-      await until("a waiting connection", async () => Boolean(heard) || (await server.ask(end)) !== "")
+      await until("a waiting connection", async () => Boolean(isNotified) || (await server.query(end)) !== "")
       await refused
       await other.query("rollback")
     }
@@ -184,7 +184,7 @@ describe.skipIf(!postgresBin)("a store on PostgreSQL", () => {
 
   it("finds no false conflict where the database isolates transactions more strictly by default", async () => {
     const url = fresh()
-    await server.ask(
+    await server.query(
       `alter database ${new URL(url).pathname.slice(1)} set default_transaction_isolation = serializable`,
     )
     const stores = await Promise.all([1, 2, 3, 4].map(() => openSharedStore({ url, clock })))

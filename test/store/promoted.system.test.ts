@@ -39,9 +39,9 @@ describe.skipIf(!postgresBin)("a standby of PostgreSQL", () => {
     ends.push(() => discard(dir))
     const holder = join(dir, "immunity.db")
     await expect(openSharedStore({ url, clock, holder })).rejects.toThrow(/its URL points to a standby/)
-    const looked = await openSharedStore({ url, clock })
-    expect(await looked.timeline()).toBe("standby")
-    await looked.close()
+    const opened = await openSharedStore({ url, clock })
+    expect(await opened.timeline()).toBe("standby")
+    await opened.close()
 
     await primary.kill()
     await before.close()

@@ -15,20 +15,20 @@ export async function apiAlone(
   world: CoreWorld,
   {
     apps = ["papi"],
-    people,
+    users,
     pages,
-    forgeOf,
+    gitHostOf,
   }: {
     readonly apps?: readonly string[]
-    readonly people?: UserDirectory
-    readonly forgeOf?: ApiParts["forgeOf"]
+    readonly users?: UserDirectory
+    readonly gitHostOf?: ApiParts["gitHostOf"]
     readonly pages?: ApiParts["pages"]
   } = {},
 ) {
   const changed: string[] = []
-  const changes = (name: string, answer?: unknown) => () => {
+  const changes = (name: string, response?: unknown) => () => {
     changed.push(name)
-    return answer
+    return response
   }
   const known = new Set(apps)
   const engine = {
@@ -51,9 +51,9 @@ export async function apiAlone(
   const parts = {
     engine,
     token,
-    people,
+    users,
     pages,
-    forgeOf,
+    gitHostOf,
     clock: { now: () => world.now, mono: () => 0 },
     journal: { read: async () => [] },
     histories: { of: async () => ({ rollouts: [] }) },

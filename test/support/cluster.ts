@@ -103,7 +103,7 @@ export class Cluster {
     const known = async () => plane.app(app).catch(() => undefined)
     await until(
       "the server",
-      async () => (await known()) ?? plane.ask("POST", "/v1/apps", { url, app }),
+      async () => (await known()) ?? plane.call("POST", "/v1/apps", { url, app }),
       4 * slowMinute,
     )
   }
@@ -155,13 +155,13 @@ export class Cluster {
     return this.plane.timeline()
   }
 
-  ask<T>(method: string, path: string, body?: unknown): Promise<T> {
-    return this.plane.ask(method, path, body)
+  call<T>(method: string, path: string, body?: unknown): Promise<T> {
+    return this.plane.call(method, path, body)
   }
 
-  /** Polls until `look` finds something, also while a control plane is down. */
-  until<T>(what: string, look: () => Promise<T | undefined>, patienceMs: number): Promise<T> {
-    return until(what, look, patienceMs, async () => {
+  /** Polls until `probe` finds something, also while a control plane is down. */
+  until<T>(what: string, probe: () => Promise<T | undefined>, patienceMs: number): Promise<T> {
+    return until(what, probe, patienceMs, async () => {
       const app = await this.app().catch(() => undefined)
       return app ? `${app.sentence} ${JSON.stringify(app.problems)}` : ""
     })

@@ -91,8 +91,8 @@ export class ControlPlane {
     return existsSync(file) ? readFileSync(file, "utf8") : ""
   }
 
-  async ask<T>(method: string, path: string, body?: unknown, key?: string): Promise<T> {
-    const answer = await fetch(`${this.url}${path}`, {
+  async call<T>(method: string, path: string, body?: unknown, key?: string): Promise<T> {
+    const response = await fetch(`${this.url}${path}`, {
       method,
       headers: {
         authorization: `Bearer ${this.token}`,
@@ -102,20 +102,20 @@ export class ControlPlane {
       body: body === undefined ? null : JSON.stringify(body),
       signal: AbortSignal.timeout(180_000),
     })
-    if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`)
-    return (await answer.json()) as T
+    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`)
+    return (await response.json()) as T
   }
 
   app(name = "papi"): Promise<AppView> {
-    return this.ask("GET", `/v1/apps/${name}`)
+    return this.call("GET", `/v1/apps/${name}`)
   }
 
   rollout(number: number, name = "papi"): Promise<RolloutView> {
-    return this.ask("GET", `/v1/apps/${name}/rollouts/${number}`)
+    return this.call("GET", `/v1/apps/${name}/rollouts/${number}`)
   }
 
   timeline(name = "papi"): Promise<readonly TimelineEntry[]> {
-    return this.ask("GET", `/v1/apps/${name}/timeline?limit=1000`)
+    return this.call("GET", `/v1/apps/${name}/timeline?limit=1000`)
   }
 
   #start(): void {
@@ -151,6 +151,6 @@ export async function phaseOf(
   const { rollouts } = await plane.app(app)
   const mine = rollouts.find((rollout) => rollout.region === region && commit.startsWith(rollout.commit))
   if (mine?.phase === "queued" && mine.asks)
-    await plane.ask("POST", `/v1/apps/${app}/rollouts/${mine.number}/approve`, { reason: "a test" })
+    await plane.call("POST", `/v1/apps/${app}/rollouts/${mine.number}/approve`, { reason: "a test" })
   return mine?.phase ?? "none"
 }

@@ -49,7 +49,7 @@ export async function realEngine(
   const registry =
     to && distributionRegistry({ containers, provenances, repository: to.repository, loginFile })
   const builder = dockerBuilder({ ...parts, clock: systemClock, provenances, registry })
-  let said = ""
+  let output = ""
 
   /**
    * Builds the server of the contract, or the given files; returns the digest, or the reason of a failure.
@@ -64,11 +64,11 @@ export async function realEngine(
     }
     for (const [name, text] of Object.entries(all)) writeFileSync(join(workspace, name), text)
     const scratch = mkdtempSync(join(dir, "scratch-"))
-    const order = { job: "papi-build-1", commit, origin, workspace, scratch, command: undefined, output: "." }
+    const spec = { job: "papi-build-1", commit, origin, workspace, scratch, command: undefined, output: "." }
     return builder.build(
-      { ...order, network: "none", timeout: 600_000 },
+      { ...spec, network: "none", timeout: 600_000 },
       (chunk) => {
-        said += Buffer.from(chunk).toString()
+        output += Buffer.from(chunk).toString()
       },
       soon(),
     )
@@ -96,11 +96,11 @@ export async function realEngine(
     build,
     registry,
     /** The output of all builds. */
-    said: () => said,
+    said: () => output,
     /** Creates a folder for an agent. */
     folder: () => mkdtempSync(join(dir, "agents", "agent-")),
     /** Sends a request to the socket of the engine. */
-    ask: (method: "GET" | "POST" | "DELETE", path: string, body?: unknown) =>
+    call: (method: "GET" | "POST" | "DELETE", path: string, body?: unknown) =>
       callEngine(socket, { method, path, body, signal: soon() }),
     /** Runs the command-line program of the engine. */
     command,

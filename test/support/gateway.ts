@@ -32,9 +32,9 @@ const reference = (kind: string, kindGroup: string) => ({
     weight: { type: "integer", minimum: 0, maximum: 1_000_000, default: 1 },
   },
 })
-const list = (most: number, items: object, more: object = {}) => ({
+const list = (max: number, items: object, more: object = {}) => ({
   type: "array",
-  maxItems: most,
+  maxItems: max,
   items,
   ...more,
 })
@@ -150,12 +150,12 @@ export async function realGateway(cluster: RealCluster) {
     return child
   }
   const running = start()
-  const answers = () =>
+  const responds = () =>
     fetch(`http://127.0.0.1:${metrics}/ping`).then(
       ({ ok }) => ok || undefined,
       () => undefined,
     )
-  await until("the gateway to answer", answers)
+  await until("the gateway to answer", responds)
   return {
     /** `namespace/name` of the Gateway. */
     name: "default/web",

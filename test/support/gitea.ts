@@ -59,20 +59,20 @@ MODE = file
   )
   const token = /token was successfully created\D*([0-9a-f]{40})/.exec(created)?.[1] ?? ""
   const running: ChildProcess = spawn(program, ["web", "--config", config], { ...options, stdio: "ignore" })
-  const ask = async <T>(method: string, path: string, body?: object): Promise<T> => {
-    const answer = await fetch(`${url}/api/v1/${path}`, {
+  const send = async <T>(method: string, path: string, body?: object): Promise<T> => {
+    const response = await fetch(`${url}/api/v1/${path}`, {
       method,
       headers: { authorization: `token ${token}`, "content-type": "application/json" },
       ...(body ? { body: JSON.stringify(body) } : {}),
     })
-    if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`)
-    return (await answer.json()) as T
+    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`)
+    return (await response.json()) as T
   }
-  await until("Gitea", () => ask("GET", "version"))
+  await until("Gitea", () => send("GET", "version"))
   return {
     url,
     token,
-    ask,
+    ask: send,
     /** The address of a repository for `git push`. */
     remote: (name: string) => `http://ana:${token}@127.0.0.1:${port}/ana/${name}.git`,
     stop: () =>

@@ -160,7 +160,7 @@ export async function realCluster({
   const cluster = clusterApi(await openAccess({ kubeconfig }))
   await until("the API server to be ready", async () => {
     const ready = { method: "GET", path: "serviceaccounts", signal: AbortSignal.timeout(2_000) } as const
-    return cluster.ask(ready).then(
+    return cluster.call(ready).then(
       () => true,
       () => undefined,
     )
@@ -206,13 +206,13 @@ export async function realCluster({
     launch(`kubelet-${node.name}`, join(programs, "kubelet"), ...node.kubelet(kubeconfig, gateway))
   await until("the default service account", async () => {
     const account = { method: "GET", path: "serviceaccounts/default", signal: patience() } as const
-    return cluster.ask(account).then(
+    return cluster.call(account).then(
       () => true,
       () => undefined,
     )
   })
   const nodeOf = async (namespace: ClusterApi, pod: string): Promise<ClusterNode> => {
-    const found = await namespace.ask({ method: "GET", path: `pods/${pod}`, signal: patience() })
+    const found = await namespace.call({ method: "GET", path: `pods/${pod}`, signal: patience() })
     const { nodeName } = (found as { readonly spec: { readonly nodeName?: string } }).spec
     const node = nodes.find(({ name }) => name === nodeName)
     if (!node) throw new Error(`the pod ${pod} is on no node yet`)
@@ -251,7 +251,7 @@ export async function realCluster({
     },
     /** Ends a node as a power failure does: nobody answers at the addresses of its pods in the namespace. */
     loseNode: async (name: string, namespace: ClusterApi): Promise<void> => {
-      const { items } = (await namespace.ask({ method: "GET", path: "pods", signal: patience() })) as Pods
+      const { items } = (await namespace.call({ method: "GET", path: "pods", signal: patience() })) as Pods
       const lost = items.flatMap(({ spec, status }) => (spec.nodeName === name ? (status.podIP ?? []) : []))
       for (const network of networksIn(subnet, lost))
         spawnSync("ip", ["-netns", network, "link", "set", "eth0", "down"], { stdio: "ignore" })
@@ -300,7 +300,7 @@ const auditPolicy = {
 
 /** The id of a pod's container: the named one, or the only one. */
 async function containerIn(namespace: ClusterApi, pod: string, name?: string): Promise<string> {
-  const found = await namespace.ask({ method: "GET", path: `pods/${pod}`, signal: patience() })
+  const found = await namespace.call({ method: "GET", path: `pods/${pod}`, signal: patience() })
   const { containerStatuses = [] } = (found as { readonly status: Statuses }).status
   const id = containerStatuses.find((status) => name === undefined || status.name === name)?.containerID
   if (id === undefined) throw new Error(`the pod ${pod} has no container ${name ?? ""}`)
@@ -335,7 +335,7 @@ async function openNamespace({
   })
   await until("the account of the namespace", async () => {
     const body = { imagePullSecrets: [{ name: "registry" }] }
-    await admin.ask({ method: "PATCH", path: "serviceaccounts/default", body, signal: patience() })
+    await admin.call({ method: "PATCH", path: "serviceaccounts/default", body, signal: patience() })
     return true
   })
   const account = `/api/v1/namespaces/${name}/serviceaccounts/immunity/token`
@@ -365,8 +365,8 @@ async function createAll(
 /** Creates an object with all rights, also outside of namespaces. */
 async function createAt(url: string, body: unknown): Promise<unknown> {
   const headers = ["--header", `authorization: Bearer ${token}`, "--header", "content-type: application/json"]
-  const order = ["--silent", "--show-error", "--fail-with-body", "--insecure", ...headers]
-  const { stdout } = await run("curl", [...order, "--data", JSON.stringify(body), url])
+  const args = ["--silent", "--show-error", "--fail-with-body", "--insecure", ...headers]
+  const { stdout } = await run("curl", [...args, "--data", JSON.stringify(body), url])
   return JSON.parse(stdout)
 }
 

@@ -72,7 +72,7 @@ export class PostgresServer {
     await this.#copy()
     await until("PostgreSQL to start", () => {
       if (!this.#child || this.#child.exitCode !== null) this.#child = this.#spawn()
-      return this.#answers()
+      return this.#responds()
     })
   }
 
@@ -92,12 +92,12 @@ export class PostgresServer {
 
   /** Changes a setting permanently. */
   async set(setting: string, value: string): Promise<void> {
-    await this.ask(`alter system set ${setting} = '${value}'`)
-    await this.ask("select pg_reload_conf()")
+    await this.query(`alter system set ${setting} = '${value}'`)
+    await this.query("select pg_reload_conf()")
   }
 
   /** Runs a query with `psql` on the server and returns the output. */
-  ask(text: string): Promise<string> {
+  query(text: string): Promise<string> {
     const port = String(this.#listen?.port ?? 5432)
     return this.#tool("psql", "-h", this.#dir, "-p", port, "-U", "immunity", "-Atc", text, "postgres")
   }
@@ -109,7 +109,7 @@ export class PostgresServer {
     return spawn(join(this.#bin, "postgres"), args, { ...this.user, stdio: "ignore", cwd: this.#dir })
   }
 
-  #answers(): boolean {
+  #responds(): boolean {
     try {
       this.#run("pg_isready", "-q", "-h", this.#dir, "-p", String(this.#listen?.port ?? 5432))
       return true

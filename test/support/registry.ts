@@ -35,7 +35,7 @@ auth: { htpasswd: { realm: tests, path: ${join(dir, "htpasswd")} } }
 `,
   )
   let running: ChildProcess | undefined
-  const answers = () =>
+  const responds = () =>
     fetch(`http://${host}/v2/`).then(
       () => true,
       () => undefined,
@@ -43,7 +43,7 @@ auth: { htpasswd: { realm: tests, path: ${join(dir, "htpasswd")} } }
   const start = async () => {
     if (running) return
     running = spawn("docker-registry", ["serve", join(dir, "config.yml")], { stdio: "ignore" })
-    await until("the registry to answer", answers)
+    await until("the registry to answer", responds)
   }
   const stop = async () => {
     const ended = running
@@ -65,19 +65,19 @@ auth: { htpasswd: { realm: tests, path: ${join(dir, "htpasswd")} } }
     stop,
     /** The manifest behind a tag or digest of a repository, fetched with the login. */
     manifest: async (repository: string, reference: string) => {
-      const answer = await fetch(`http://${host}/v2/${repository}/manifests/${reference}`, {
+      const response = await fetch(`http://${host}/v2/${repository}/manifests/${reference}`, {
         headers: { authorization, accept: `${type}, application/vnd.oci.image.manifest.v1+json` },
       })
-      return { digest: answer.headers.get("docker-content-digest"), text: await answer.text() }
+      return { digest: response.headers.get("docker-content-digest"), text: await response.text() }
     },
     /** Puts an image without files into a repository, as CI would; returns the digest of its manifest. */
     put: async (repository: string, config: object) => {
       const digestOf = (text: string) => `sha256:${createHash("sha256").update(text).digest("hex")}`
       const send = async (url: string, method: string, body = "", type = "application/octet-stream") => {
         const headers = { authorization, "content-type": type }
-        const answer = await fetch(url, { method, headers, ...(body === "" ? {} : { body }) })
-        if (!answer.ok) throw new Error(`the registry refused ${url}: ${await answer.text()}`)
-        return answer
+        const response = await fetch(url, { method, headers, ...(body === "" ? {} : { body }) })
+        if (!response.ok) throw new Error(`the registry refused ${url}: ${await response.text()}`)
+        return response
       }
       const text = JSON.stringify({
         architecture: "amd64",
@@ -99,12 +99,12 @@ auth: { htpasswd: { realm: tests, path: ${join(dir, "htpasswd")} } }
     /** Moves a tag to another image. */
     move: async (repository: string, tag: string, text: string) => {
       const headers = { authorization, "content-type": type }
-      const answer = await fetch(`http://${host}/v2/${repository}/manifests/${tag}`, {
+      const response = await fetch(`http://${host}/v2/${repository}/manifests/${tag}`, {
         method: "PUT",
         headers,
         body: text,
       })
-      if (!answer.ok) throw new Error(`the tag was not moved: ${await answer.text()}`)
+      if (!response.ok) throw new Error(`the tag was not moved: ${await response.text()}`)
     },
   }
 }

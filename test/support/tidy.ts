@@ -1,5 +1,5 @@
 const banned = "Who|Whoever|What|Whatever|Those"
-const mostLines = 2
+const maxLines = 2
 
 type Comment = { readonly line: number; readonly lines: readonly string[] }
 
@@ -26,10 +26,8 @@ export function titleOpenings(file: string, text: string): readonly string[] {
 /** Comments of more lines than a contract or a reason needs. */
 export const longComments = (file: string, text: string): readonly string[] =>
   commentsOf(text).flatMap(({ line, lines }) =>
-    lines.length > mostLines
-      ? [
-          `${file}:${line}: a comment of ${lines.length} lines; say the contract or the reason in ${mostLines}`,
-        ]
+    lines.length > maxLines
+      ? [`${file}:${line}: a comment of ${lines.length} lines; say the contract or the reason in ${maxLines}`]
       : [],
   )
 

@@ -7,7 +7,7 @@ export class Wire {
   #server: Server | undefined
   #lost: { readonly text: string; readonly what: "question" | "answer" } | undefined
   /** The received requests. */
-  readonly #asked: string[] = []
+  readonly #requests: string[] = []
   /** The number of connections so far. */
   connections = 0
 
@@ -26,7 +26,7 @@ export class Wire {
   }
 
   asked(text: string): number {
-    return this.#asked.filter((asked) => hasWord(asked, text)).length
+    return this.#requests.filter((request) => hasWord(request, text)).length
   }
 
   /** The next connection with this text in a request is silently dead from then on. */
@@ -35,7 +35,7 @@ export class Wire {
   }
 
   /** The next connection with this text in a request is closed instead of an answer. */
-  losesAnswerTo(text: string): void {
+  dropResponseTo(text: string): void {
     this.#lost = { text, what: "answer" }
   }
 
@@ -59,17 +59,17 @@ export class Wire {
         if (state !== "dead" || socket === client) other.destroy()
       })
     }
-    client.on("data", (said) => {
-      const text = said.toString("latin1")
-      this.#asked.push(text)
+    client.on("data", (chunk) => {
+      const text = chunk.toString("latin1")
+      this.#requests.push(text)
       if (this.#lost && hasWord(text, this.#lost.text)) {
         state = this.#lost.what === "question" ? "dead" : "ends"
         this.#lost = undefined
       }
-      if (state !== "dead") server.write(said)
+      if (state !== "dead") server.write(chunk)
     })
-    server.on("data", (said) => {
-      if (state === "carries") client.write(said)
+    server.on("data", (chunk) => {
+      if (state === "carries") client.write(chunk)
       if (state === "ends") client.destroy()
     })
   }

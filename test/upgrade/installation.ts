@@ -59,7 +59,7 @@ export class Installation {
       Supervised.start({ ...unit, argv: [join(dir, "immunity"), ...unit.argv.slice(1)] }, workspace)
     const parts = await Promise.all(units.map(start))
     const plane = new ControlPlane({ dir: data, port })
-    await until("the control plane", () => plane.ask("GET", "/v1/apps"))
+    await until("the control plane", () => plane.call("GET", "/v1/apps"))
     await joinOnce(dir, plane, `127.0.0.1:${ofB}`)
     const b = await start(plainUnit("agent-b", "agent", "--dir", join(dir, "b")))
     return new Installation(dir, plane, listen, [...parts, b])
@@ -89,15 +89,15 @@ export class Installation {
       const command = readFileSync(`/proc/${part.pid}/cmdline`, "utf8")
       return part.pid !== before && command.includes(join(installed, "dist"))
     })
-    await this.#answers()
+    await this.#responds()
   }
 
   /** Takes a commit through both servers, then checks that the journal has only grown. */
   async release(subject: string): Promise<void> {
-    await this.#answers()
+    await this.#responds()
     const commit = this.#shop.commit(subject)
     if (this.#journal.length === 0)
-      await this.#plane.ask("POST", "/v1/apps", { url: this.#shop.path, app: "shop" })
+      await this.#plane.call("POST", "/v1/apps", { url: this.#shop.path, app: "shop" })
     await until(
       `the release "${subject}"`,
       async () =>
@@ -139,10 +139,10 @@ export class Installation {
   }
 
   /** Waits until control plane, both agents and the router answer. */
-  async #answers(): Promise<void> {
+  async #responds(): Promise<void> {
     const agent = connectAgent({ server: "local", socketPath: join(this.#dir, "data/agent/agent.sock") })
     await until("all parts", async () => {
-      const servers = await this.#plane.ask<readonly ServerView[]>("GET", "/v1/servers")
+      const servers = await this.#plane.call<readonly ServerView[]>("GET", "/v1/servers")
       const { router } = await agent.observe(["shop"], AbortSignal.timeout(5_000))
       return servers.length === 2 && servers.every(({ answers }) => answers) && router
     })
@@ -186,7 +186,7 @@ function link(dir: string, program: string): void {
 
 /** Lets server b join, and ends its first agent, as a person does before its unit is written. */
 async function joinOnce(dir: string, plane: ControlPlane, address: string): Promise<void> {
-  const { token, to } = await plane.ask<InvitationView>("POST", "/v1/servers/invitations", { server: "b" })
+  const { token, to } = await plane.call<InvitationView>("POST", "/v1/servers/invitations", { server: "b" })
   const args = ["agent", "join", "--to", to, "--address", address, "--dir", join(dir, "b")]
   const env = { ...process.env, IMMUNITY_JOIN_TOKEN: token }
   const child = spawn(join(dir, "immunity"), args, { env, stdio: ["ignore", "pipe", "inherit"] })

@@ -17,7 +17,7 @@ type Props = FieldOptions & {
   readonly given?: Given
   readonly primary?: boolean
   /** A gate with `notAuthor` needs the name of an approver who has no account. */
-  readonly asksName?: boolean
+  readonly promptsForName?: boolean
 }
 
 /** A button that opens a command's form, with one input for each field of its schema that is not fixed. */
@@ -40,7 +40,7 @@ export function CommandForm(props: Props): VNode {
         {Object.entries(fixed).map(([name, value]) => (
           <input type="hidden" name={name} value={value} />
         ))}
-        {props.asksName && (
+        {props.promptsForName && (
           <label>
             Your name (the author of a release cannot approve it)
             <input name="by" required maxLength={80} autocomplete="name" />

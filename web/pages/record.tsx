@@ -72,7 +72,7 @@ const Metric = ({
   accused,
   precision,
   recall,
-  blind,
+  blind: withoutData,
   proposal,
 }: RecordView["metrics"][number]): VNode => (
   <li>
@@ -82,7 +82,7 @@ const Metric = ({
         Flagged {plural(accused, "release")}
         {precision.of > 0 && ` (${precision.right} of ${precision.of} confirmed)`}.
         {recall.of > 0 && ` Detected ${recall.right} of ${plural(recall.of, "bad release")}.`}
-        {blind > 0 && ` Had no data in ${plural(blind, "rollout")}.`}
+        {withoutData > 0 && ` Had no data in ${plural(withoutData, "rollout")}.`}
       </p>
       {proposal && (
         <p>

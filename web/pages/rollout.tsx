@@ -130,7 +130,7 @@ function Actions({ app, rollout, signedIn }: PageProps<"rollout">): VNode {
           target={action === "approve" || action === "rollback" ? summary.commit : ""}
           consequences={rollout.consequences[action]}
           fixed={{ rollout: String(summary.number), ...(action === "approve" && { digest, evidence }) }}
-          asksName={action === "approve" && rollout.notAuthor === true && typeof signedIn !== "string"}
+          promptsForName={action === "approve" && rollout.notAuthor === true && typeof signedIn !== "string"}
           primary={!lock && (action === "approve" || action === "resume")}
         />
       ))}

@@ -13,7 +13,8 @@ function after(act: (world: CoreWorld, rollout: number) => void, policy = papiPo
   return world
 }
 
-const halted = () => after((world, rollout) => world.give({ type: "halt", rollout, reason: "odd numbers" }))
+const halted = () =>
+  after((world, rollout) => world.dispatch({ type: "halt", rollout, reason: "odd numbers" }))
 
 function printed(print: () => void): string {
   const write = vi.spyOn(process.stdout, "write").mockReturnValue(true)
@@ -29,13 +30,17 @@ it.each<readonly [string, string, () => CoreWorld]>([
   ["Healthy", "No action is needed", served],
   ["Needs a decision", "immunity approve papi#", () => atGate().world],
   ["Deploying", "No action is needed", () => atProd3().world],
-  ["Held", "immunity metrics check papi", () => after((world) => world.look([verdict("nodata", true)]))],
-  ["Locked", "immunity lock release papi 1", () => after((world) => world.look([verdict("worse", true)]))],
+  ["Held", "immunity metrics check papi", () => after((world) => world.evaluate([verdict("nodata", true)]))],
+  [
+    "Locked",
+    "immunity lock release papi 1",
+    () => after((world) => world.evaluate([verdict("worse", true)])),
+  ],
   ["Locked", "immunity lock release papi 1", halted],
   [
     "Paused",
     "immunity resume papi",
-    () => after((world) => world.give({ type: "pause", reason: "an audit" })),
+    () => after((world) => world.dispatch({ type: "pause", reason: "an audit" })),
   ],
 ])("the CLI and the pages give the state %s the same action: %s", (name, action, create) => {
   const { state, now } = create()
@@ -65,7 +70,7 @@ it("calls a halted rollout halted throughout, without a remaining time or a butt
 it("ends a notification with the state and the action of the status", () => {
   const { world } = atProd3(papiPolicy({ notify: [{ webhook: "team", on: ["hold"] }] }))
   const [before, known] = [world.state, world.events.length]
-  world.look([verdict("nodata", true)])
+  world.evaluate([verdict("nodata", true)])
   const { word, todo } = pageProps(world.state, world.now).app
   const [notification] = notificationsFor(before, world.events.slice(known))
   expect(notification?.text).toMatch(/^papi: held: /)

@@ -10,7 +10,7 @@ const viewOf = (app: Application) => appView(app, 1, [], 0)
 
 it("after a rollback the badge says that it is locked, its rollout that it was rolled back, its commit that it is blocked", () => {
   const { world, rollout, commit } = atProd3()
-  world.look([verdict("worse", true)])
+  world.evaluate([verdict("worse", true)])
   world.settle()
   expect(rollout().phase.name).toBe("rolled-back")
   const view = viewOf(world.state)

@@ -1,4 +1,4 @@
-import { noEffectAsked } from "../../../src/core/judge/kayenta/classify.ts"
+import { noEffectRequired } from "../../../src/core/judge/kayenta/classify.ts"
 import { judgeSeries, type KayentaMetric } from "../../../src/core/judge/kayenta/judge-series.ts"
 import type { Obs, StreamMetric } from "../../../src/tools/judge-stream/contract.ts"
 import type { MakePolicy } from "./policy.ts"
@@ -54,7 +54,7 @@ const seriesOf = ({ name, kind, critical, direction }: StreamMetric): readonly K
     groups: ["all"],
     nanStrategy: "remove",
     mustHaveData: false,
-    effect: noEffectAsked("meanRatio"),
+    effect: noEffectRequired("meanRatio"),
   }))
 
 function valuesPerMinute(

@@ -45,7 +45,7 @@ export const callScenarios = {
         () => {
           // A late copy of its own request.
           cluster.store.takeLeases(["app/papi"], "plane1")
-          cluster.trouble()
+          cluster.markFault()
           submitCommand(cluster, { type: "pause", reason: "lunch" })
           submitCommand(cluster, { type: "resume", rollout: undefined, reason: "back" })
         },

@@ -122,9 +122,9 @@ export const instanceScenarios = {
     also: (cluster) => {
       const { server, timeline } = cluster
       const shared = (): boolean => shareOf(cluster, rollout(cluster, 2)) > 0
-      const turn = (sick: boolean) => (): void => {
+      const turn = (isUnhealthy: boolean) => (): void => {
         server.traffic.advance(timeline.now)
-        server.traffic.sick = sick
+        server.traffic.isUnhealthy = isUnhealthy
       }
       const fails = (): void => {
         for (const instance of running(cluster, stablePool(cluster)))

@@ -107,11 +107,11 @@ export const operatorScenarios = {
       undecided: "approve",
     }),
     also: (cluster) => {
-      const asks = (): boolean => {
+      const needsApproval = (): boolean => {
         const { phase } = rollout(cluster, 2) ?? {}
         return phase?.name === "holding" && phase.hold.proposal !== undefined
       }
-      when(cluster, asks, () =>
+      when(cluster, needsApproval, () =>
         submitCommand(cluster, {
           type: "approve",
           rollout: rollout(cluster, 2)?.number ?? 0,

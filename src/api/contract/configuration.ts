@@ -1,9 +1,9 @@
 import { type Static, Type } from "typebox"
-import { most } from "../../core/model/most.ts"
+import { maxima } from "../../core/model/maxima.ts"
 
 export { isReservedVariable } from "../../core/releases/job-variables.ts"
 
-export const configurationLimits = { changes: most.changes, valueLength: most.variable } as const
+export const configurationLimits = { changes: maxima.changes, valueLength: maxima.variable } as const
 
 export const ConfigurationView = Type.Object({
   /** The configuration of the next release. */

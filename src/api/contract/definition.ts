@@ -31,7 +31,7 @@ export type Definition<Body extends TObject = TObject> = Omit<Operation, "body">
   readonly role: Role
   readonly body: Body
   /** The command for the engine; absent where a route of its own carries it out. */
-  order?(place: PathParameters, body: Static<Body>, seal: Seal): Command
+  toCommand?(place: PathParameters, body: Static<Body>, seal: Seal): Command
   /** On the command line; fields of the body become options. */
   readonly cli?: {
     /** `halt <rollout>`. */

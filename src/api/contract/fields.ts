@@ -1,10 +1,10 @@
 import { type Static, Type } from "typebox"
-import { most } from "../../core/model/most.ts"
+import { maxima } from "../../core/model/maxima.ts"
 
 export const strict = { additionalProperties: false }
 export const reason = Type.String({
   minLength: 1,
-  maxLength: most.reason,
+  maxLength: maxima.reason,
   title: "why",
   description: "the reason (saved to the audit log)",
 })
@@ -13,7 +13,7 @@ export const Name = Type.String({
   pattern: "^[a-z][a-z0-9-]{0,39}$",
   description: "a name of lowercase letters, digits and hyphens that starts with a letter",
 })
-export const Yaml = Type.String({ maxLength: most.fileBytes })
+export const Yaml = Type.String({ maxLength: maxima.fileBytes })
 export const Reason = Type.Object({ reason }, strict)
 export const Done = Type.Object({ ok: Type.Literal(true), version: Type.Number() })
 export type Done = Static<typeof Done>

@@ -46,7 +46,9 @@ export function comparisonChart(
       at: times[i] ?? 0,
       canary: rounded(read(period, "canary")),
       baseline: rounded(read(period, "baseline")),
-      isOutage: period.some(({ metric, blind }) => metric === chart.title && blind !== undefined),
+      isOutage: period.some(
+        ({ metric, blind: noDataReason }) => metric === chart.title && noDataReason !== undefined,
+      ),
     }))
     // Sources are polled at different rates, so an empty period is a gap only if its source failed.
     .filter(({ canary, isOutage }) => canary !== null || isOutage)

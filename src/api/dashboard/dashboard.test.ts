@@ -7,7 +7,7 @@ import { trafficView } from "./traffic.ts"
 
 it("shows missing evidence as progress", () => {
   const { world, rollout } = atProd3()
-  world.look([verdict("unsure", true)])
+  world.evaluate([verdict("unsure", true)])
   expect(signalTable(rollout(), []).rows).toMatchObject([{ tone: "busy", status: "Collecting" }])
 })
 
@@ -18,7 +18,7 @@ it("marks the step at which a rollout failed", () => {
       .steps.map(({ state }) => state)
       .join(" ")
   expect(steps()).toMatch(/^done done current( pending)+$/)
-  world.look([verdict("ok", true), verdict("worse", true)])
+  world.evaluate([verdict("ok", true), verdict("worse", true)])
   world.settle()
   expect(signalTable(rollout(), []).rows.map(({ status }) => status)).toEqual(["Regression", "OK"])
   expect(steps()).toMatch(/^done done stopped( skipped)+$/)

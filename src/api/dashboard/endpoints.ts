@@ -37,7 +37,7 @@ export function endpointTable({ lastEvaluation, policy }: Rollout, periods: Peri
     const errors = { chart: { title, unit: "%", tolerated }, read: rate }
     const latency = { chart: { title: "p95 latency, upper bound", unit: "ms" }, read: p95Bound }
     const shown = found[0]?.path === "latency" ? latency : errors
-    const [canary, control] = [onCanary, onBaseline].map((counts) => {
+    const [canary, baseline] = [onCanary, onBaseline].map((counts) => {
       const value = shown.read(counts)
       return Number.isFinite(value) ? { value, samples: count(counts, responses) } : undefined
     })
@@ -45,7 +45,7 @@ export function endpointTable({ lastEvaluation, policy }: Rollout, periods: Peri
       comparisonChart(periods, chart, (period, side) => read(countsOf(period, name, side))),
     )
     const isElevated = count(onCanary, check.onCanary) >= minFailures && rate(onCanary) > tolerated.high
-    const status = statusOf(found, isElevated, Math.min(canary?.samples ?? 0, control?.samples ?? 0))
+    const status = statusOf(found, isElevated, Math.min(canary?.samples ?? 0, baseline?.samples ?? 0))
     return [
       {
         name,
@@ -53,7 +53,7 @@ export function endpointTable({ lastEvaluation, policy }: Rollout, periods: Peri
         unit: shown.chart.unit,
         sampleUnit: "requests",
         canary,
-        control,
+        control: baseline,
         charts,
         ...status,
       },

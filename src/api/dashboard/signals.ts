@@ -49,14 +49,14 @@ function sampleUnitOf(rollout: Rollout, { metric: name, assignedPerRequest }: Ve
 
 function statusOf(
   rollout: Rollout,
-  { metric, kind, paths, canary, control }: Verdict,
+  { metric, kind, paths, canary, control: baseline }: Verdict,
 ): Pick<SignalRow, "tone" | "status"> {
   const { phase } = rollout
   if (kind === "worse") return { tone: "bad", status: "Regression" }
   // These signals are `ok` until they prove a regression, which must not look like proof of health.
   const isUnproven =
     (metric === "endpoints" && !canary?.samples) ||
-    (metric === "log_errors" && (canary?.value ?? 0) > 0 && control?.value === 0)
+    (metric === "log_errors" && (canary?.value ?? 0) > 0 && baseline?.value === 0)
   if (kind === "ok" && !isUnproven) return { tone: "ok", status: "OK" }
   if (kind === "nodata") return { tone: "wait", status: "No data" }
   if (paths?.some(({ state }) => state === "suspected")) return { tone: "wait", status: "Suspected" }

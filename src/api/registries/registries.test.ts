@@ -71,13 +71,13 @@ describe("a registry's webhook", async () => {
     changed.length = 0
     const payload = JSON.stringify(body)
     const type = { "content-type": "application/vnd.docker.distribution.events.v2+json" }
-    const answer = await api.inject({
+    const response = await api.inject({
       method: "POST",
       url: `/webhooks/papi/images${query}`,
       payload,
       headers: { ...type, ...headers },
     })
-    return { status: answer.statusCode, orders: [...changed], said: answer.body }
+    return { status: response.statusCode, orders: [...changed], said: response.body }
   }
   const body = ofDistribution(`main-${String(commit).slice(0, 7)}`)
   const bearer = { authorization: `Bearer ${key}` }

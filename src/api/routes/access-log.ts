@@ -25,13 +25,14 @@ export async function readAccessLog(
     ({ server, instancesOnly }) =>
       !instancesOnly || regions.some(({ policy }) => policy.routers?.includes(server)),
   )
-  const world = engine.world(app)
+  const cluster = engine.cluster(app)
   const problems: Record<string, string> = {}
   const pages = await Promise.all(
     routers.map(async (agent): Promise<readonly string[]> => {
       const { server } = agent
       try {
-        if (world?.problems[server] && !world.servers.has(server)) throw new Error(world.problems[server])
+        if (cluster?.problems[server] && !cluster.servers.has(server))
+          throw new Error(cluster.problems[server])
         const page = await agent.accessLog?.(app, Number(positions.get(server)), AbortSignal.timeout(5_000))
         if (page) positions.set(server, String(page.next))
         return page?.text.match(/.*\n/g)?.map((line) => `${line.slice(0, -2)},"router":"${server}"}\n`) ?? []

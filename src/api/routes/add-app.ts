@@ -1,6 +1,6 @@
 import type { FastifyRequest } from "fastify"
 import type { Static } from "typebox"
-import { most } from "../../core/model/most.ts"
+import { maxima } from "../../core/model/maxima.ts"
 import { unreachable } from "../../core/model/unreachable.ts"
 import { isGone } from "../../core/operations/remove.ts"
 import { treatments } from "../../core/rollout/treatment.ts"
@@ -27,10 +27,10 @@ export async function addApp(
   checkName(app)
   const known = parts.engine.state(app)
   const { length } = parts.engine.apps()
-  if (!known && length >= most.applications)
+  if (!known && length >= maxima.applications)
     throw new ApiError(
       "wrong-phase",
-      `this control plane has ${length} applications, and the limit is ${most.applications}: add the application to another control plane`,
+      `this control plane has ${length} applications, and the limit is ${maxima.applications}: add the application to another control plane`,
     )
   const seen = known && !isGone(known) ? {} : await mayBeAdded(parts, app, source)
   return { ...(await submit(parts, request, app, { type: "add-app", source })), app, ...seen }
@@ -45,29 +45,29 @@ async function mayBeAdded(
   app: string,
   source: Source,
 ): Promise<Pick<Added, "warning" | "regions">> {
-  const look = await engine.checkRepository(app, source)
-  switch (look.kind) {
+  const check = await engine.checkRepository(app, source)
+  switch (check.kind) {
     case "well": {
-      const taken = takenAddresses(engine, app, look.policy)
-      return { regions: treatments(look.policy), ...(taken === undefined ? {} : { warning: taken }) }
+      const taken = takenAddresses(engine, app, check.policy)
+      return { regions: treatments(check.policy), ...(taken === undefined ? {} : { warning: taken }) }
     }
     case "not-yet":
-      return { warning: look.because }
+      return { warning: check.because }
     case "other-name":
       throw new ApiError(
         "other-name",
-        `the name ${app} does not match app: ${look.name} in immunity.yaml, so every commit would be rejected. Use --name ${look.name}, or set app: ${app} in the file`,
+        `the name ${app} does not match app: ${check.name} in immunity.yaml, so every commit would be rejected. Use --name ${check.name}, or set app: ${app} in the file`,
       )
     default:
-      return unreachable(look)
+      return unreachable(check)
   }
 }
 
 /** Falls back to the name of the folder or repository if the file cannot be read yet. */
 async function declaredName({ engine }: ApiParts, source: Source): Promise<string> {
   const guess = nameFrom(source.folder ?? source.url)
-  const look = await engine.checkRepository(guess, source)
-  return look.kind === "other-name" ? look.name : guess
+  const check = await engine.checkRepository(guess, source)
+  return check.kind === "other-name" ? check.name : guess
 }
 
 /** `https://git.example.com/team/papi.git` → `papi`. */

@@ -45,11 +45,11 @@ export async function addPreview(
   const until = parts.clock.now() + (minutes === undefined ? lasts : minutes * minute)
   const source = { ...shown.source, branch, preview: { of, until } }
   if (!known) {
-    const look = await engine.checkRepository(app, source)
-    if (look.kind !== "well")
+    const check = await engine.checkRepository(app, source)
+    if (check.kind !== "well")
       throw new ApiError(
         "invalid-policy",
-        `cannot preview ${branch}: ${look.kind === "not-yet" ? look.because : `its immunity.yaml names ${look.name}`}`,
+        `cannot preview ${branch}: ${check.kind === "not-yet" ? check.because : `its immunity.yaml names ${check.name}`}`,
       )
   }
   const done = await submit(parts, request, app, { type: "add-app", source })

@@ -13,7 +13,7 @@ import { type CommandRequest, executeCommand } from "./submit.ts"
 /** The route of each command; the engine executes it once per Idempotency-Key. */
 export function commandRoutes(api: Api, parts: ApiParts): void {
   for (const definition of Object.values<Definition>(commands))
-    if (definition.order)
+    if (definition.toCommand)
       api.route<{ Params: PathParameters; Body: CommandRequest["body"] }>({
         ...routeOf(definition),
         handler: async (request) =>

@@ -70,16 +70,16 @@ async function readProof(parts: ApiParts, app: string, number: number): Promise<
       stages.map((stage) => exportComparison(parts.evidence, then, then.rollouts[number] ?? rollout, stage)),
     ),
   )
-  const looks = events.flatMap(({ event }) =>
+  const evaluations = events.flatMap(({ event }) =>
     event.type === "evaluated" && event.rollout === number ? [event.evaluation] : [],
   )
   return {
     rollout: `${app}#${number}`,
     stages: written.filter(hasIntervals).map((lines) => ({ lines, digests: lines.map(digestOf) })),
     looks: await Promise.all(
-      looks.map(async (look) => ({
-        hash: look.evidence,
-        evidence: await parts.evidence.get(look.evidence),
+      evaluations.map(async (evaluation) => ({
+        hash: evaluation.evidence,
+        evidence: await parts.evidence.get(evaluation.evidence),
       })),
     ),
   }

@@ -9,7 +9,7 @@ import { stateOf } from "./reads.ts"
 import { routeOf } from "./route.ts"
 
 /** The logs of a few instances are enough, for all run the same code. */
-const mostInstances = 3
+const maxInstances = 3
 const patience = 3_000
 
 export function errorsRoute(api: Api, parts: ApiParts): void {
@@ -30,7 +30,7 @@ export async function readErrors(
   const events = read ?? (await parts.journal.read(app, 0))
   const signal = AbortSignal.timeout(patience)
   const logOf = async (pool: RolloutNumber | undefined) => {
-    const instances = instancesOf(events, pool).slice(-mostInstances)
+    const instances = instancesOf(events, pool).slice(-maxInstances)
     return (await Promise.all(instances.map((instance) => endOfLog(parts, { instance }, signal)))).join("\n")
   }
   const [log, before] = await Promise.all([logOf(rollout), logOf(from)])

@@ -19,7 +19,7 @@ async function journalOf(reasons: readonly string[]): Promise<Store> {
 }
 
 /** The first events that a client receives after reconnecting with `after` as its last event ID. */
-async function told({ journal }: Store, after: string, events: number): Promise<readonly string[]> {
+async function streamed({ journal }: Store, after: string, events: number): Promise<readonly string[]> {
   const parts = {
     clock,
     ready: Promise.resolve(),
@@ -32,12 +32,12 @@ async function told({ journal }: Store, after: string, events: number): Promise<
   const api = await createApi(parts as unknown as ApiParts)
   const address = await api.listen({ host: "127.0.0.1", port: 0 })
   const leave = new AbortController()
-  const answer = await fetch(`${address}/v1/events`, {
+  const response = await fetch(`${address}/v1/events`, {
     headers: { "last-event-id": after },
     signal: leave.signal,
   })
   let text = ""
-  for await (const chunk of answer.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+  for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
     text += chunk
     if (text.split("\n\n").length > events + 1) break
   }
@@ -58,8 +58,8 @@ it.each([
     listening.resolve(listener)
     return () => undefined
   }
-  const people = { isPrivate: () => true, ofToken: () => user }
-  const api = await createApi({ clock, token: "t", people, engine: { listen } } as unknown as ApiParts)
+  const users = { isPrivate: () => true, ofToken: () => user }
+  const api = await createApi({ clock, token: "t", users, engine: { listen } } as unknown as ApiParts)
   const address = await api.listen({ host: "127.0.0.1", port: 0 })
   const response = await fetch(`${address}/v1/events`, { headers: { authorization: "Bearer imm_ci" } })
   const publish = await listening.promise
@@ -80,7 +80,7 @@ it.each([
 it("makes a client reconnect if the store is unavailable", async () => {
   const store = await journalOf(["a"])
   const away = { ...store, journal: { ...store.journal, end: () => Promise.reject(new Error("no answer")) } }
-  await expect(told(away, "1", 1)).rejects.toThrow(/terminated|fetch failed/)
+  await expect(streamed(away, "1", 1)).rejects.toThrow(/terminated|fetch failed/)
   await store.close()
 })
 
@@ -88,7 +88,7 @@ it("resumes after the last event received", async () => {
   const store = await journalOf(["a", "b", "c"])
   const [, second] = await store.journal.feed(0, 3)
   for (const after of ["2", `2-${second?.hash.slice(0, 12)}`])
-    expect(await told(store, after, 1)).toEqual([
+    expect(await streamed(store, after, 1)).toEqual([
       expect.stringMatching(/^id: 3-[0-9a-f]{12}\nevent: app-paused\n/),
     ])
   await store.close()
@@ -99,7 +99,7 @@ it("sends a reset if the client's event ID is unknown or was reused", async () =
   const id = `3-${(await lost.journal.feed(2, 1))[0]?.hash.slice(0, 12)}`
   const store = await journalOf(["a", "b", "c", "d"])
   for (const after of [id, "9", `9-${"0".repeat(12)}`]) {
-    const [first] = await told(store, after, 1)
+    const [first] = await streamed(store, after, 1)
     expect(first).toMatch(/^id: 4-[0-9a-f]{12}\nevent: reset\ndata: .*was rewound/)
   }
   await lost.close()

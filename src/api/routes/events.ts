@@ -8,8 +8,8 @@ import { entryOf } from "../views/rollout-view.ts"
 import { routeOf } from "./route.ts"
 
 const heartbeatEvery = 15_000
-const mostBehind = 1_000
-const mostClients = 200
+const maxBehind = 1_000
+const maxClients = 200
 
 /**
  * One stream of all events, resumable by `Last-Event-ID`; a slow reader is disconnected, never waited for.
@@ -19,11 +19,11 @@ export function eventRoutes(api: Api, parts: ApiParts): void {
   api.route({
     ...routeOf(reads.events),
     handler: async (request, reply) => {
-      if (clients >= mostClients) {
+      if (clients >= maxClients) {
         reply.header("retry-after", "5")
         throw new ApiError(
           "too-many-listeners",
-          `the event stream is at its limit of ${mostClients} connections; retry in a few seconds`,
+          `the event stream is at its limit of ${maxClients} connections; retry in a few seconds`,
         )
       }
       clients++
@@ -70,8 +70,8 @@ export function eventRoutes(api: Api, parts: ApiParts): void {
       try {
         if (after && !(await isCursorValid(parts.journal, after))) send(await anew(parts.journal))
         else if (after) {
-          const missed = await parts.journal.feed(after.sequence, mostBehind, request.query.app)
-          if (missed.length === mostBehind) send("event: reset\ndata: {}\n\n")
+          const missed = await parts.journal.feed(after.sequence, maxBehind, request.query.app)
+          if (missed.length === maxBehind) send("event: reset\ndata: {}\n\n")
           for (const stored of missed) write(stored)
         }
       } catch {

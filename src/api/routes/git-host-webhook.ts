@@ -1,4 +1,4 @@
-import { most } from "../../core/model/most.ts"
+import { maxima } from "../../core/model/maxima.ts"
 import type { Application } from "../../core/state/application.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
 import { policyReader } from "../../engine/read-policy-of.ts"
@@ -21,18 +21,18 @@ export function gitHostWebhook(api: Api, parts: ApiParts): void {
   api.removeAllContentTypeParsers()
   api.addContentTypeParser("*", (request, payload, done) => {
     const { app } = request.params as { readonly app: string }
-    const isRead = parts.forgeOf?.(app) !== undefined
+    const isRead = parts.gitHostOf?.(app) !== undefined
     const read: Buffer[] = []
     let size = 0
     const take = (part: Buffer): void => {
       size += part.length
       if (isRead) read.push(part)
-      if (size <= most.webhookBytes) return
+      if (size <= maxima.webhookBytes) return
       payload.off("data", take).off("end", end).resume()
       done(
         new ApiError(
           "too-large",
-          `the request body exceeds ${most.webhookBytes} bytes: send a smaller request`,
+          `the request body exceeds ${maxima.webhookBytes} bytes: send a smaller request`,
         ),
       )
     }
@@ -43,16 +43,16 @@ export function gitHostWebhook(api: Api, parts: ApiParts): void {
     ...routeOf(reads.hint),
     handler: async ({ params, headers, body }, reply) => {
       const state = presentState(parts, params.app)
-      const forge = parts.forgeOf?.(params.app)
-      const event = forge?.read(headers, Buffer.isBuffer(body) ? body : Buffer.alloc(0))
-      if (forge && !event)
+      const gitHost = parts.gitHostOf?.(params.app)
+      const event = gitHost?.read(headers, Buffer.isBuffer(body) ? body : Buffer.alloc(0))
+      if (gitHost && !event)
         throw new ApiError(
           "wrong-token",
           `the webhook signature for ${params.app} is missing or invalid; reconnect the Git host: immunity webhook connect ${params.app} NAME`,
         )
       parts.engine.hint(params.app)
-      if (forge && event?.kind === "merge-request")
-        await comment(parts, state, forge, event).catch((error: Error) => {
+      if (gitHost && event?.kind === "merge-request")
+        await comment(parts, state, gitHost, event).catch((error: Error) => {
           // GitLab disables a webhook that keeps failing, including its push events.
           parts.log.warn(
             { app: params.app },
@@ -68,14 +68,14 @@ export function gitHostWebhook(api: Api, parts: ApiParts): void {
 async function comment(
   parts: ApiParts,
   app: Application,
-  forge: GitHost,
+  gitHost: GitHost,
   { number, into, head }: Extract<GitHostEvent, { kind: "merge-request" }>,
 ): Promise<void> {
   const { source } = app
   if (into !== source.branch) return
   const signal = AbortSignal.timeout(patience)
   const path = source.folder === undefined ? "immunity.yaml" : `${source.folder}/immunity.yaml`
-  const file = await forge.file(path, head, signal)
+  const file = await gitHost.file(path, head, signal)
   const read = (await policyReader(parts, app.app, source))(file)
   const present = newestRelease(app)?.policy
   const found =
@@ -89,5 +89,5 @@ async function comment(
       ? `This change does not weaken the deployment safeguards of ${code(app.app)}.`
       : `${title}\n\n${found.map((sentence) => `- ${sentence}`).join("\n")}`
   const mark = `<!-- immunity ${app.app} -->`
-  await forge.comment(number, { mark, text, anew: found.length > 0 }, signal)
+  await gitHost.comment(number, { mark, text, anew: found.length > 0 }, signal)
 }

@@ -8,23 +8,23 @@ import { routeOf } from "./route.ts"
 
 /** The switch that stops every change of every application, on all control planes. */
 export function killSwitchRoutes(api: Api, { killSwitch }: ApiParts): void {
-  const now = (): KillSwitchView => {
+  const current = (): KillSwitchView => {
     const because = killSwitch.because()
     return { set: because.length > 0, because: [...because] }
   }
-  api.route({ ...routeOf(reads["kill-switch"]), handler: async () => now() })
+  api.route({ ...routeOf(reads["kill-switch"]), handler: async () => current() })
   api.route({
     ...routeOf(commands["set-kill-switch"]),
     handler: async (request) => {
       await killSwitch.set(actorOf(request), request.body.reason)
-      return now()
+      return current()
     },
   })
   api.route({
     ...routeOf(commands["lift-kill-switch"]),
     handler: async (request) => {
       await killSwitch.lift(actorOf(request), request.body.reason)
-      return now()
+      return current()
     },
   })
 }

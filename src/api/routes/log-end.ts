@@ -7,7 +7,7 @@ import type { ApiParts } from "../parts.ts"
 import { possibleOwners } from "./log.ts"
 
 /** Only the tail of a log reflects the current state. */
-const mostBytes = 1024 * 1024
+const maxBytes = 1024 * 1024
 const piece = 256 * 1024
 const patience = 3_000
 const shown = { lines: 20, bytes: 8_192, width: 300 }
@@ -43,14 +43,14 @@ export async function endOfLog(
   parts: ApiParts,
   log: Parameters<Agent["log"]>[0],
   signal: AbortSignal,
-  most = mostBytes,
+  max = maxBytes,
 ): Promise<string> {
   if (await isShared(parts, "job" in log ? log.job : log.instance)) return ""
   for (const agent of parts.agents.values()) {
     const read = (from: number) => agent.log(log, from, piece, signal).catch(() => undefined)
     const end = await logSize(read)
     if (end === undefined) continue
-    const cursor = new LogCursor(Math.max(0, end - most))
+    const cursor = new LogCursor(Math.max(0, end - max))
     let text = ""
     while (cursor.position < end) {
       const chunk = await cursor.next(read)

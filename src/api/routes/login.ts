@@ -14,11 +14,11 @@ export function loginRoutes(api: FastifyInstance, parts: ApiParts): void {
     )
 
   api.get<{ Querystring: { to?: string } }>("/login", async (request, reply) => {
-    const { people } = parts
+    const { users } = parts
     return showPage(parts, request, reply, "login", {
       to: local(request.query.to),
-      hasUsers: people?.known() ?? false,
-      provider: people?.provider()?.name,
+      hasUsers: users?.known() ?? false,
+      provider: users?.provider()?.name,
     })
   })
   type Given = { Body: { name?: string; password?: string; token?: string; to?: string } }
@@ -35,7 +35,7 @@ export function loginRoutes(api: FastifyInstance, parts: ApiParts): void {
 
   const back = (): string => `${parts.publicUrl?.()}/login/back`
   api.get<{ Querystring: { to?: string } }>("/login/provider", async ({ query }, reply) => {
-    const { url, memory } = await providerIn(parts).begin(back()).catch(unanswered)
+    const { url, memory } = await providerIn(parts).begin(back()).catch(providerFailed)
     // Lax, for the browser comes back from another site.
     return reply
       .header(
@@ -48,8 +48,8 @@ export function loginRoutes(api: FastifyInstance, parts: ApiParts): void {
     const [memory = "", to = ""] = cookie(request, "immunity-login")?.split("~") ?? []
     if (memory === "") throw new ApiError("wrong-token", "the sign-in has expired: start again at /login")
     const callbackUrl = `${back()}${request.url.slice(request.url.indexOf("?"))}`
-    const identity = await providerIn(parts).finish(callbackUrl, memory).catch(unanswered)
-    const session = parts.people?.sessionOf(identity)
+    const identity = await providerIn(parts).finish(callbackUrl, memory).catch(providerFailed)
+    const session = parts.users?.sessionOf(identity)
     if (session === undefined)
       throw new ApiError(
         "wrong-token",
@@ -60,13 +60,13 @@ export function loginRoutes(api: FastifyInstance, parts: ApiParts): void {
   })
 }
 
-function providerIn({ people }: ApiParts): SignInProvider {
-  const provider = people?.provider()
+function providerIn({ users }: ApiParts): SignInProvider {
+  const provider = users?.provider()
   if (provider) return provider
   throw new ApiError("not-found", "single sign-on is not configured; sign in with a password at /login")
 }
 
-function unanswered(error: unknown): never {
+function providerFailed(error: unknown): never {
   const because = error instanceof Error ? error.message : error
   throw new ApiError(
     "wrong-token",
@@ -82,8 +82,8 @@ function ofToken({ token }: ApiParts, given: string): string {
   )
 }
 
-async function ofPerson({ people }: ApiParts, name: string, password: string): Promise<string> {
-  const session = await people?.signIn(name.trim(), password).catch((error: unknown) => {
+async function ofPerson({ users }: ApiParts, name: string, password: string): Promise<string> {
+  const session = await users?.signIn(name.trim(), password).catch((error: unknown) => {
     throw error instanceof TooManyAttempts ? new ApiError("too-many-tries", error.message) : error
   })
   if (session === undefined)

@@ -27,8 +27,8 @@ const metrics = [
 const { world, commit, rollout } = atProd3(papiPolicy({ metrics }))
 const region = world.state.regions.find(({ name }) => name === "prod3")
 const canary = Object.values(region?.instances ?? {}).find(({ pool }) => pool === rollout().number)
-const control = Object.values(region?.instances ?? {}).find(({ pool }) => pool !== rollout().number)
-if (!canary || !control) throw new Error("the story has no canary beside a control")
+const baseline = Object.values(region?.instances ?? {}).find(({ pool }) => pool !== rollout().number)
+if (!canary || !baseline) throw new Error("the story has no canary beside a control")
 
 const now = Date.parse("2026-11-21T12:00:00Z")
 type Measured = Parameters<typeof readMeasured>[1][number]
@@ -76,7 +76,7 @@ describe("measurements that an instance pushes", () => {
   })
 
   it("is accepted from the baseline, even if its own rollout lacks the metric", () => {
-    expect(refusal({ instance: control.id, release: control.release, metric: "queue", value: 1 })).toMatch(
+    expect(refusal({ instance: baseline.id, release: baseline.release, metric: "queue", value: 1 })).toMatch(
       /^kept/,
     )
   })
@@ -118,14 +118,19 @@ describe("POST /v1/apps/:app/measurements", () => {
     const engine = { state: () => world.state, follows: () => false }
     const clock = { now: () => now }
     const api = await createApi({ token, inbox, engine, clock, ...parts } as unknown as ApiParts)
-    const answer = await api.inject({
+    const response = await api.inject({
       method: "POST",
       url: path,
       headers: given === "" ? {} : { authorization: `Bearer ${given}` },
       payload: body as object,
     })
     await api.close()
-    return { status: answer.statusCode, type: answer.headers["content-type"], said: answer.json(), kept }
+    return {
+      status: response.statusCode,
+      type: response.headers["content-type"],
+      said: response.json(),
+      kept,
+    }
   }
   const body = { measurements: [mine({ value: 7 })] }
 

@@ -17,8 +17,8 @@ type Measured = Static<typeof commands.measure.body>["measurements"][number]
  * How far instances' clocks may be ahead, in milliseconds; measurements older than the second limit match no
  * interval.
  */
-const mostAhead = 30_000
-const mostBehind = 5 * 60_000
+const maxAhead = 30_000
+const maxBehind = 5 * 60_000
 
 /** Accepts measurements from instances. All measurements of a request are kept, or none. */
 export function measurementRoute(api: Api, parts: ApiParts): void {
@@ -82,7 +82,7 @@ export function readMeasured(
         `${metric.name} is of kind ${metric.kind} and expects ${shapes[metric.kind]}`,
       )
     const at = timeOf(measured)
-    if (at !== undefined && (Number.isNaN(at) || at > now + mostAhead || at < now - mostBehind))
+    if (at !== undefined && (Number.isNaN(at) || at > now + maxAhead || at < now - maxBehind))
       throw refuse(
         "wrong-time",
         `time ${JSON.stringify(measured.time)} is not within the last 5 minutes (server time: ${new Date(now).toISOString()}); correct the clock or omit time`,

@@ -9,7 +9,7 @@ import type { MetricsCheckView } from "../contract/views.ts"
 import type { ApiParts } from "../parts.ts"
 import { createApi } from "../server.ts"
 
-const asked = (name: string, kind: MetricPolicy["kind"]): MetricPolicy => ({
+const queried = (name: string, kind: MetricPolicy["kind"]): MetricPolicy => ({
   name,
   kind,
   source: { type: "scrape", path: "/metrics", query: name },
@@ -20,7 +20,7 @@ const asked = (name: string, kind: MetricPolicy["kind"]): MetricPolicy => ({
   ...(kind === "latency-quantile" ? { quantile: 0.95 } : {}),
 })
 const committed = papiPolicy({
-  metrics: [asked("memory", "gauge"), asked("checkouts", "error-proportion"), asked("gone", "gauge")],
+  metrics: [queried("memory", "gauge"), queried("checkouts", "error-proportion"), queried("gone", "gauge")],
 })
 const { world, commit } = atProd3(committed)
 const token = "t".repeat(32)
@@ -41,7 +41,7 @@ const scrape: MetricsSource = {
 }
 const readPolicy: ReadPolicy = (text) =>
   text === "signups"
-    ? { policy: { ...committed, metrics: [asked("signups", "events")] } }
+    ? { policy: { ...committed, metrics: [queried("signups", "events")] } }
     : { problems: ["line 1"] }
 
 async function post(body: object, given = token, follows = false) {
@@ -55,14 +55,14 @@ async function post(body: object, given = token, follows = false) {
     clock: { now: () => 1_000_000, sleep: async () => undefined },
   }
   const api = await createApi(parts as unknown as ApiParts)
-  const answer = await api.inject({
+  const response = await api.inject({
     method: "POST",
     url: "/v1/apps/papi/metrics/check",
     headers: { authorization: `Bearer ${given}` },
     payload: body,
   })
   await api.close()
-  return { status: answer.statusCode, said: answer.json() }
+  return { status: response.statusCode, said: response.json() }
 }
 
 describe("POST /v1/apps/:app/metrics/check", () => {

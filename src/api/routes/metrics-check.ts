@@ -30,10 +30,10 @@ export function metricsCheckRoute(api: Api, parts: ApiParts): void {
   })
 }
 
-type Asked = { readonly policy: Policy; readonly commit?: CommitId }
+type CheckRequest = { readonly policy: Policy; readonly commit?: CommitId }
 
 /** The policy of the newest commit whose immunity.yaml is valid. */
-function newestOf(state: Application): Asked {
+function newestOf(state: Application): CheckRequest {
   for (const { id, state: now } of state.commits.toReversed()) {
     const policy =
       "policy" in now ? now.policy : newestRelease(state, (release) => commitOf(release.id) === id)?.policy
@@ -45,7 +45,7 @@ function newestOf(state: Application): Asked {
   )
 }
 
-async function given({ policies, readPolicy }: ApiParts, app: string, yaml: string): Promise<Asked> {
+async function given({ policies, readPolicy }: ApiParts, app: string, yaml: string): Promise<CheckRequest> {
   const read = readPolicy(yaml, await policies.get(app), app)
   if ("policy" in read) return read
   throw new ApiError("bad-request", read.problems.join("\n"))

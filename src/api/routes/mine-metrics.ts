@@ -10,7 +10,7 @@ import { ApiError, type ApiParts } from "../parts.ts"
 import { presentState } from "./reads.ts"
 import { routeOf } from "./route.ts"
 
-const mostShown = 20
+const maxShown = 20
 const patience = 5 * 60_000
 
 /** Queries each metrics system for all series of past rollouts with a known outcome. */
@@ -57,7 +57,7 @@ export function mineMetricsRoute(api: Api, parts: ApiParts): void {
               .map((candidate) => viewOf(candidate, url, metric)),
           )
           .sort((a, b) => b.evidence - a.evidence)
-          .slice(0, mostShown),
+          .slice(0, maxShown),
       }
     },
   })

@@ -11,7 +11,7 @@ function twelve() {
   serving.push("a", papiPolicy())
   serving.allTheWay()
   const locked = new CoreWorld()
-  locked.give({ type: "lock", region: undefined, reason: "the database moves" })
+  locked.dispatch({ type: "lock", region: undefined, reason: "the database moves" })
   const states = new Map(
     Array.from({ length: 12 }, (_, i) => [`app-${i + 10}`, i === 7 ? locked.state : serving.state]),
   )

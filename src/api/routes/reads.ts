@@ -143,7 +143,7 @@ export type AppList = {
 }
 
 const toneOrder = { bad: 0, wait: 1, busy: 2, none: 3, ok: 4 } as const
-const mostOnPage = 1_000
+const maxOnPage = 1_000
 
 /**
  * Sorts applications that need attention first, then active ones, then by name. Paginated if a limit is
@@ -182,9 +182,9 @@ function sizeOf(limit: string | undefined, usual: number): number {
   if (!/^[1-9]\d{0,8}$/.test(limit))
     throw new ApiError(
       "bad-request",
-      `limit must be a whole number from 1 to ${mostOnPage}, not ${JSON.stringify(limit.slice(0, 40))}`,
+      `limit must be a whole number from 1 to ${maxOnPage}, not ${JSON.stringify(limit.slice(0, 40))}`,
     )
-  return Math.min(Number(limit), mostOnPage)
+  return Math.min(Number(limit), maxOnPage)
 }
 
 export function stateOf(parts: ApiParts, app: string): Application {
@@ -209,7 +209,7 @@ export function presentState(parts: ApiParts, app: string): Application {
 export function readApp(parts: ApiParts, app: string): AppView {
   const { engine, clock } = parts
   const view = appView(stateOf(parts, app), engine.version(app), engine.conditions(app), clock.now())
-  return { ...view, warnings: [...warningsIn(engine.world(app))] }
+  return { ...view, warnings: [...warningsIn(engine.cluster(app))] }
 }
 
 /** A rollout's view and its sources. `state` is the last one that contains the rollout. */
@@ -276,12 +276,12 @@ export async function readEvidence(parts: ApiParts, request: FastifyRequest, has
 export function readServers(parts: ApiParts, app: string): readonly InstanceView[] {
   const state = stateOf(parts, app)
   const seen = new Map(
-    [...(parts.engine.world(app)?.servers.values() ?? [])].flatMap((server) =>
+    [...(parts.engine.cluster(app)?.servers.values() ?? [])].flatMap((server) =>
       server.instances.map((instance) => [instance.id, instance] as const),
     ),
   )
   const refusing = new Set(
-    [...(parts.engine.world(app)?.servers.values() ?? [])].flatMap(({ router }) => router?.refusing ?? []),
+    [...(parts.engine.cluster(app)?.servers.values() ?? [])].flatMap(({ router }) => router?.refusing ?? []),
   )
   return placesOf(state).flatMap((region) =>
     Object.values(region.instances).map(
@@ -309,7 +309,7 @@ export function readServers(parts: ApiParts, app: string): readonly InstanceView
 /** The routes of regions, without those of previews. */
 export function readRouting(parts: ApiParts, app: string): readonly RouteView[] {
   const { regions } = stateOf(parts, app)
-  const servers = [...(parts.engine.world(app)?.servers.values() ?? [])]
+  const servers = [...(parts.engine.cluster(app)?.servers.values() ?? [])]
   const primaries = servers.filter(({ server }) => !parts.agents.get(server)?.instancesOnly)
   return primaries.flatMap(({ router }) =>
     (router?.apps[app]?.routes ?? []).flatMap((route): readonly RouteView[] => {

@@ -13,7 +13,7 @@ export function recordRoute(api: Api, parts: ApiParts): void {
 export async function readRecord(parts: ApiParts, app: string): Promise<RecordView> {
   const state = stateOf(parts, app)
   const similar = await parts.histories.similarTo(state)
-  const { most } = parts.falseAlarms
+  const { max } = parts.falseAlarms
   const spent = parts.falseAlarms.spent(parts.clock.now())
-  return recordView(state, await parts.histories.of(app), similar, { most, spent })
+  return recordView(state, await parts.histories.of(app), similar, { most: max, spent })
 }

@@ -24,7 +24,7 @@ export function executeCommand(
   by?: string,
 ): Promise<Done> {
   const seal = (app: string, key: string, value: string) => parts.sealer.seal(value, configPurpose(app, key))
-  const command = definition.order?.(place, body, seal)
+  const command = definition.toCommand?.(place, body, seal)
   if (!command) throw new ApiError("not-found", `${definition.path} is not an application command`)
   return submit(parts, request, place.app, command, by)
 }
@@ -62,8 +62,8 @@ export async function submit(
 }
 
 /** An approval with what the server knows of its sender. */
-function proven(command: Command, { people }: ApiParts, { person }: FastifyRequest): Command {
-  if (command.type !== "approve" || !people?.known()) return command
+function proven(command: Command, { users }: ApiParts, { person }: FastifyRequest): Command {
+  if (command.type !== "approve" || !users?.known()) return command
   return {
     ...command,
     proof: { signedIn: person !== undefined && !person.program, addresses: person?.addresses ?? [] },

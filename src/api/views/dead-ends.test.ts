@@ -46,32 +46,32 @@ function firstReleaseFails(): CoreWorld {
 function withdrawnFromProduction(): CoreWorld {
   const world = served()
   const [commit = ""] = Object.keys(world.state.releases)
-  world.give({ type: "branch-rewritten", head: "f".repeat(40), gone: [commit], back: [] }, "immunity")
+  world.dispatch({ type: "branch-rewritten", head: "f".repeat(40), gone: [commit], back: [] }, "immunity")
   return world
 }
 
 function taken(back: boolean): CoreWorld {
   const { world, rollout } = atProd3()
-  if (back) world.look([verdict("worse", true)])
-  else world.give({ type: "halt", rollout: rollout().number, reason: "odd numbers" })
+  if (back) world.evaluate([verdict("worse", true)])
+  else world.dispatch({ type: "halt", rollout: rollout().number, reason: "odd numbers" })
   world.settle()
   return world
 }
 
-function lookedAt(world: CoreWorld): CoreWorld {
-  world.give({ type: "unlock", lock: 1, reason: "seen", preventive: undefined })
+function evaluated(world: CoreWorld): CoreWorld {
+  world.dispatch({ type: "unlock", lock: 1, reason: "seen", preventive: undefined })
   return world
 }
 
 function unlocked(world: CoreWorld): CoreWorld {
-  world.give({ type: "unlock", lock: 1, reason: "seen", preventive: undefined })
+  world.dispatch({ type: "unlock", lock: 1, reason: "seen", preventive: undefined })
   world.allTheWay()
   return world
 }
 
 function paused(): CoreWorld {
   const world = served()
-  world.give({ type: "pause", reason: "the database moves" })
+  world.dispatch({ type: "pause", reason: "the database moves" })
   return world
 }
 
@@ -87,13 +87,13 @@ function notBuilt(): CoreWorld {
   world.push("b2", papiPolicy())
   const { state } = world.state.commits.at(-1) ?? {}
   const job = state?.name === "building" ? state.job : ""
-  world.give({ type: "job-ended", job, outcome: { kind: "failed", because: "no compiler" } }, "immunity")
+  world.dispatch({ type: "job-ended", job, outcome: { kind: "failed", because: "no compiler" } }, "immunity")
   return world
 }
 
 function withoutData(forMs: number): CoreWorld {
   const { world } = atProd3()
-  world.look([verdict("nodata", true, { metric: "orders" })])
+  world.evaluate([verdict("nodata", true, { metric: "orders" })])
   world.turn(forMs)
   return world
 }
@@ -108,7 +108,7 @@ it("tells the operator to check a metric before the rollout times out", () => {
 
 it("tells the operator when the previous release is failing too", () => {
   const { world } = atProd3()
-  world.look([verdict("worse", true, { controlAlsoBad: true })])
+  world.evaluate([verdict("worse", true, { controlAlsoBad: true })])
   expect(appSummary(world.state, [], world.now).todo).toContain("previous release is failing too")
 })
 
@@ -116,7 +116,7 @@ it("does not call users safe while a halted release keeps its traffic", () => {
   const { world } = atProd3(papiPolicy({ rollback: { irreversible: ["db/**"], scope: "region" } }), [
     "db/1.sql",
   ])
-  world.look([verdict("worse", true)])
+  world.evaluate([verdict("worse", true)])
   expect(appSummary(world.state, [], world.now).todo).toContain("still receiving traffic in prod3")
 })
 
@@ -131,7 +131,7 @@ const states: readonly State[] = [
   ["a port that is taken", atProd3().world, /is taken by another program/, busy],
   ["a rollback", taken(true), /Locked: .*it is worse/],
   ["a halt", taken(false), /Locked: .*odd numbers/],
-  ["a halt that was looked at", lookedAt(taken(false)), /halted by Mira/],
+  ["a halt that was looked at", evaluated(taken(false)), /halted by Mira/],
   ["a blocked commit", unlocked(taken(true)), /b200000 .*is quarantined: rolled back in prod3/],
   ["a withdrawn commit", withdrawnFromProduction(), /a force push removed it/],
   ["a region that left the file", withoutProd4(), /prod4 was removed from immunity\.yaml/],
@@ -153,13 +153,13 @@ const notArrived = ({ state }: CoreWorld): Application => ({
   ),
 })
 
-for (const [name, world, says, conditions = []] of states)
+for (const [name, world, message, conditions = []] of states)
   it(`the status reports ${name} and suggests a valid command`, () => {
     const state = conditions === busy ? notArrived(world) : world.state
     const { sentence, todo } = appSummary(state, conditions, world.now)
-    expect(sentence).toMatch(says)
-    const orders = [...todo.matchAll(/immunity [^.`|,]*/g)].flatMap(([line]) => commandOf(line) ?? [])
-    expect(orders.length > 0 || /push/i.test(todo), todo).toBe(true)
-    for (const order of orders)
-      expect(decide(state, { ...order, at: world.now, by: "Eva" }), todo).not.toHaveProperty("refused")
+    expect(sentence).toMatch(message)
+    const commands = [...todo.matchAll(/immunity [^.`|,]*/g)].flatMap(([line]) => commandOf(line) ?? [])
+    expect(commands.length > 0 || /push/i.test(todo), todo).toBe(true)
+    for (const command of commands)
+      expect(decide(state, { ...command, at: world.now, by: "Eva" }), todo).not.toHaveProperty("refused")
   })

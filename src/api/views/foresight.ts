@@ -46,11 +46,11 @@ const lengthOf = (intervals: readonly Interval[]): number =>
 function trafficOf(metric: MetricPolicy, intervals: readonly Interval[]) {
   const seen = intervals.flatMap(({ measurements }) => measurements.filter((m) => m.metric === metric.name))
   const canary = seen.map((m) => counted(m.canary))
-  const control = seen.map((m) => counted(m.control))
-  const requests = sum([...canary, ...control].map(({ n }) => n))
+  const baselineSide = seen.map((m) => counted(m.control))
+  const requests = sum([...canary, ...baselineSide].map(({ n }) => n))
   if (requests === 0) return undefined
-  const kept = sum(control.map(({ n }) => n))
-  const baseline = kept > 0 ? sum(control.map(({ k }) => k)) / kept : 0
+  const kept = sum(baselineSide.map(({ n }) => n))
+  const baseline = kept > 0 ? sum(baselineSide.map(({ k }) => k)) / kept : 0
   const alone = seen.findLast((m) => instancesOf(m.control).length > 0)
   return {
     perSecond: requests / (lengthOf(intervals) / 1_000),

@@ -9,16 +9,16 @@ const summary = ({ state }: CoreWorld, conditions: readonly Condition[] = []) =>
 
 const refuse = (world: CoreWorld, id: string, problems: readonly string[]): void => {
   const commit = id.padEnd(40, "0")
-  const told = { subject: `change ${id}`, author: "Ana", email: "ana@example.com" }
-  world.give(
-    { type: "commit-seen", commit, ...told, committedAt: world.now, changed: [], config: { problems } },
+  const details = { subject: `change ${id}`, author: "Ana", email: "ana@example.com" }
+  world.dispatch(
+    { type: "commit-seen", commit, ...details, committedAt: world.now, changed: [], config: { problems } },
     "immunity",
   )
 }
 
 it("the status names a refused newest commit, the reason and the remedy", () => {
   const world = new CoreWorld()
-  world.give({ type: "add-app", source: { url: "/srv/papi.git", branch: "main" } }, "Mira")
+  world.dispatch({ type: "add-app", source: { url: "/srv/papi.git", branch: "main" } }, "Mira")
   expect(summary(world).sentence).toBe("No commit has been read from main yet; nothing is in production yet.")
   refuse(world, "b2", ["there is no immunity.yaml at this commit; write one with: immunity init"])
   expect(summary(world)).toMatchObject({
@@ -53,7 +53,7 @@ it("reports a newest commit that failed to build or is quarantined", () => {
   world.push("b2", papiPolicy())
   const { state } = world.state.commits.at(-1) ?? {}
   const job = state?.name === "building" ? state.job : ""
-  world.give({ type: "job-ended", job, outcome: { kind: "failed", because: "no such file" } }, "immunity")
+  world.dispatch({ type: "job-ended", job, outcome: { kind: "failed", because: "no such file" } }, "immunity")
   expect(summary(world)).toMatchObject({
     sentence: expect.stringMatching(
       /the newest commit b200000 .* could not be built: no such file.*a100000 is live in production/,
@@ -88,7 +88,7 @@ it("reports why the newest commit's files cannot be fetched", () => {
 
 it("reports an unreadable repository and how to fix it", () => {
   const world = new CoreWorld()
-  world.give({ type: "add-app", source: { url: "/srv/papo.git", branch: "main" } }, "Mira")
+  world.dispatch({ type: "add-app", source: { url: "/srv/papo.git", branch: "main" } }, "Mira")
   const unread = [{ kind: "source-unreadable", message: "/srv/papo.git is no repository." }] as const
   expect(summary(world, unread)).toMatchObject({
     sentence:

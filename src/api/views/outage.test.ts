@@ -9,7 +9,7 @@ const allGone = (world: CoreWorld) => {
   const others = world.state.regions.flatMap(({ name, instances: known }) =>
     name === "prod3" ? [] : Object.values(known),
   )
-  world.give(
+  world.dispatch(
     {
       type: "observed",
       servers: [
@@ -36,12 +36,12 @@ it("reports a production outage first, with the reason why instances cannot star
   const world = served()
   expect(appSummary(world.state, [], 0).sentence).toMatch(/^Healthy: .* is live in production/)
   expect(allGone(world)).toBeGreaterThan(0)
-  const said = appSummary(world.state, [], 0)
-  expect(said).toMatchObject({
+  const summary = appSummary(world.state, [], 0)
+  expect(summary).toMatchObject({
     tone: "bad",
     todo: expect.stringContaining("Replacement instances are starting"),
   })
-  expect(said.sentence).toMatch(/^Outage in prod3 \(0 of \d instances of [0-9a-f]{7} are ready\)\.$/)
+  expect(summary.sentence).toMatch(/^Outage in prod3 \(0 of \d instances of [0-9a-f]{7} are ready\)\.$/)
   const failure = (region: string) =>
     ({
       kind: "start-failed",

@@ -8,11 +8,11 @@ it("an agent of this very program is no matter", () => {
 })
 
 it("reports an outdated agent with the upgrade steps and their impact", () => {
-  const told = outdated({ version: "0.1.0 on Node 24.21.0", pid: 4711 }, program, true)
-  expect(told?.says).toBe(
+  const result = outdated({ version: "0.1.0 on Node 24.21.0", pid: 4711 }, program, true)
+  expect(result?.says).toBe(
     "its agent runs 0.1.0 on Node 24.21.0, but this control plane runs 0.2.0 on Node 24.21.0",
   )
-  expect(told?.next).toMatch(/stop only the agent process \(kill 4711\)\. It restarts automatically/)
+  expect(result?.next).toMatch(/stop only the agent process \(kill 4711\)\. It restarts automatically/)
   expect(outdated({ version: "0.1.0" }, program, true)?.next).toMatch(/stop the agent process\. It restarts/)
 })
 
@@ -24,8 +24,8 @@ it("an outdated remote agent must be restarted on its server", () => {
 })
 
 it("suggests upgrading the control plane if the agent is newer", () => {
-  const told = outdated({ version: "0.10.0 on Node 24.21.0" }, program, false)
-  expect(told).toMatchObject({
+  const result = outdated({ version: "0.10.0 on Node 24.21.0" }, program, false)
+  expect(result).toMatchObject({
     kind: "newer",
     next: expect.stringMatching(/^upgrade this control plane to 0\.10\.0/),
   })

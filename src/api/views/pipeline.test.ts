@@ -28,7 +28,7 @@ it("shows the live release and the one waiting for approval", () => {
 it("shows a canary's weight, and a rollback's lock in its region", () => {
   const { world } = atProd3()
   expect(stageOf(world.state, "prod3")?.rollout).toMatchObject({ word: "deploying", weight: 25 })
-  world.look([verdict("worse", true)])
+  world.evaluate([verdict("worse", true)])
   world.settle()
   expect(stageOf(world.state, "prod3")).toMatchObject({
     word: "healthy",

@@ -6,7 +6,7 @@ import { shortCommit } from "../../core/model/ids.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { RecordView } from "../contract/record-view.ts"
 
-const mostDecisions = 100
+const maxDecisions = 100
 
 /** `others`: the histories of similar applications. */
 export function recordView(
@@ -39,7 +39,7 @@ export function recordView(
       spent: Number(spent.toFixed(3)),
       sentence: `The false-alarm budget for all applications is ${most} per 30 days, of which ${spent.toFixed(2)} is used.`,
     },
-    decisions: trials.flatMap(decisionOf).slice(-mostDecisions).reverse(),
+    decisions: trials.flatMap(decisionOf).slice(-maxDecisions).reverse(),
   }
 }
 
@@ -70,9 +70,9 @@ const wordOf = (bad: boolean | undefined): string =>
 
 function sentenceOf(record: ActionRecord, automatic: boolean): string {
   const { action, agreed, disagreed, rate, borrowed, advice, progress } = record
-  const answered = agreed + disagreed
-  if (answered === 0 && borrowed === 0 && !automatic) return "no operator decisions yet"
-  const cases = `operators agreed in ${agreed} of ${answered} cases${borrowed > 0 ? `, with ${borrowed} cases of similar applications` : ""}`
+  const reviewed = agreed + disagreed
+  if (reviewed === 0 && borrowed === 0 && !automatic) return "no operator decisions yet"
+  const cases = `operators agreed in ${agreed} of ${reviewed} cases${borrowed > 0 ? `, with ${borrowed} cases of similar applications` : ""}`
   const goal = `${Math.round(rate * 100)}%`
   if (advice === "grant") return `${action} can be automated: ${cases}, significantly more than ${goal}`
   if (advice === "withdraw")

@@ -6,7 +6,7 @@ import { papiPolicy } from "../../testing/core-world.ts"
 import { appSummary, appView } from "./app-view.ts"
 import { rolloutView } from "./rollout-view.ts"
 
-const remove = (world: CoreWorld) => world.give({ type: "remove-app", reason: "nobody uses it" })
+const remove = (world: CoreWorld) => world.dispatch({ type: "remove-app", reason: "nobody uses it" })
 const todo = (world: CoreWorld, ...conditions: Condition[]) => appSummary(world.state, conditions, 0).todo
 
 it("reports traffic as stopped only after the routers release every instance", () => {
@@ -47,7 +47,7 @@ it("an application is not offered for removal while the kill switch is set, and 
 it("nothing can be done about a rollout whose application is removed", () => {
   const { world, rollout } = atProd3()
   const view = () => rolloutView(world.state, rollout(), [], [], [], world.now)
-  world.give({ type: "halt", rollout: rollout().number, reason: "stop" })
+  world.dispatch({ type: "halt", rollout: rollout().number, reason: "stop" })
   expect(view().actions).toContain("rollback")
   remove(world)
   expect(view()).toMatchObject({ actions: [], consequences: {} })

@@ -6,9 +6,9 @@ it("resuming an application behind its servers first names the consequences", ()
   const { state } = served()
   expect(resumeView(state)).toBeUndefined()
   const ahead = { ...state, ahead: { at: 1, seen: ["papi-prod3-r9-1"], latest: 9 } }
-  const said = resumeView(ahead)?.join("\n")
-  expect(said).toContain("has no record of papi-prod3-r9-1")
-  expect(said).toMatch(/prod3 returns to [0-9a-f]{7}, the live release according to the journal/)
+  const summary = resumeView(ahead)?.join("\n")
+  expect(summary).toContain("has no record of papi-prod3-r9-1")
+  expect(summary).toMatch(/prod3 returns to [0-9a-f]{7}, the live release according to the journal/)
   expect(resumeView({ ...ahead, removed: { at: 1, by: "Mira", reason: "gone" } })?.at(-1)).toContain(
     "its instances stop",
   )

@@ -64,7 +64,7 @@ describe("a rollout that changes shared data", () => {
     expect(summary.wait?.then).toContain("immunity pools release papi --region sandbox1")
     expect(migration?.waitsForKept).toEqual(["sandbox1"])
     for (const region of ["sandbox1", "sandbox2", "prod3", "prod4"])
-      world.give({ type: "release-pools", region, reason: "b2 is fine" })
+      world.dispatch({ type: "release-pools", region, reason: "b2 is fine" })
     world.allTheWay()
     expect(viewOf(world, "prod4")).toMatchObject({
       actions: [],
@@ -78,7 +78,7 @@ describe("the rollout view", () => {
     const { world, rollout } = atProd3()
     const began = world.events.findLast(({ event }) => event.type === "step-started")?.at ?? 0
     world.now += 4_000
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     world.settle()
     const view = rolloutView(
       world.state,
@@ -97,7 +97,7 @@ describe("the rollout view", () => {
 
   it("plots both cohorts, with gaps for missing data", () => {
     const { world, rollout } = atProd3(papiPolicy({ metrics: [errors] }))
-    const blind: Interval = {
+    const noData: Interval = {
       ...second(2_000, 0),
       measurements: [{ metric: "error_rate", from: 2_000, to: 3_000, blind: "router: gone" }],
     }
@@ -105,7 +105,7 @@ describe("the rollout view", () => {
       world.state,
       rollout(),
       stored(world),
-      [second(0, 5), second(1_000, 0), blind],
+      [second(0, 5), second(1_000, 0), noData],
       [],
       world.now,
     )
@@ -143,8 +143,11 @@ describe("the rollout view", () => {
       const instances = ids.map((id) => ({ id, n: seen.total / ids.length, sum: 0, squares: 0 }))
       const intervals = Array.from({ length: 10 }, (_, i) => {
         const { measurements, ...rest } = second(i * 1_000, 0)
-        const told = { ...seen, instances }
-        return { ...rest, measurements: measurements.map((m) => ({ ...m, canary: told, control: told })) }
+        const observed = { ...seen, instances }
+        return {
+          ...rest,
+          measurements: measurements.map((m) => ({ ...m, canary: observed, control: observed })),
+        }
       })
       return rolloutView(world.state, rollout(), stored(world), intervals, [], world.now).foresight.join()
     }

@@ -24,13 +24,13 @@ import type { Interval } from "../../ports/evidence.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
 import { storedEventType } from "../../protocol/legacy/stored-names.ts"
 import type { RolloutSummary, RolloutView, TimelineEntry } from "../contract/views.ts"
-import { answersOf } from "./answers.ts"
 import { consequencesOf } from "./consequences.ts"
 import { costView } from "./cost.ts"
 import { resultView } from "./drills.ts"
 import { foresightOf } from "./foresight.ts"
 import { hooksOf } from "./hooks.ts"
 import { contractWaitOf, kindOf, migrationOf } from "./migration.ts"
+import { responsesOf } from "./responses.ts"
 import { seriesOf } from "./series.ts"
 import { statusView } from "./status-view.ts"
 import { strengthView } from "./strength.ts"
@@ -112,7 +112,7 @@ export function rolloutView(
     foresight: foresightOf(rollout, intervals, before).map(({ because }) => because),
     rehearsals: rehearsalsOf(app, rollout),
     cost: costView(app, rollout, at),
-    answers: answersOf(app, rollout),
+    answers: responsesOf(app, rollout),
     series: seriesOf(rollout.policy.metrics, intervals, rollout.lastEvaluation?.verdicts),
     actions,
     suggested: suggestedActions(app, rollout, actions, at),

@@ -7,7 +7,7 @@ import type { Interval } from "../../ports/evidence.ts"
 import type { Series } from "../contract/views.ts"
 
 /** The most points that a small chart can show separately. */
-const mostPoints = 48
+const maxPoints = 48
 
 /** Metrics of canary and baseline over time, as lines of a chart; a cohort without data leaves a gap. */
 export function seriesOf(
@@ -17,7 +17,7 @@ export function seriesOf(
 ): Series[] {
   const last = intervals.at(-1)
   const shown = intervals.filter(({ stage }) => stage === last?.stage)
-  const width = Math.max(1, Math.ceil(shown.length / mostPoints))
+  const width = Math.max(1, Math.ceil(shown.length / maxPoints))
   return metrics.flatMap((metric) => {
     const points = Array.from({ length: Math.ceil(shown.length / width) }, (_, i) => {
       const part = shown.slice(i * width, (i + 1) * width)
@@ -30,7 +30,7 @@ export function seriesOf(
         ),
         control: numberOf(
           metric,
-          seen.map(({ control }) => control),
+          seen.map(({ control: baseline }) => baseline),
         ),
       }
     })
@@ -43,10 +43,10 @@ export function seriesOf(
 /** The band of the verdict around the baseline, and the absolute targets where they are stricter. */
 export function toleratedBy(
   { worse, max, min }: MetricPolicy,
-  { control, limit }: Partial<Verdict> = {},
+  { control: baseline, limit }: Partial<Verdict> = {},
 ): Series["tolerated"] {
   const margin =
-    control && limit !== undefined ? control.value + (worse === "up" ? limit : -limit) : undefined
+    baseline && limit !== undefined ? baseline.value + (worse === "up" ? limit : -limit) : undefined
   const highs = [worse === "up" ? margin : undefined, max].filter((high) => high !== undefined)
   const lows = [worse === "down" ? margin : undefined, min].filter((low) => low !== undefined)
   if (highs.length + lows.length === 0) return undefined

@@ -95,15 +95,15 @@ it("shows the doubled time and its reason while analyses are slowed down", () =>
     expect(sentence).toContain(`/${formatDuration(2 * usual)}; 2 applications were rolled back)`)
 
   world.limits = { slower: "2 applications were rolled back" }
-  world.look([verdict("ok", true)], 2 * usual - 1_000)
+  world.evaluate([verdict("ok", true)], 2 * usual - 1_000)
   expect(rollout().phase).toMatchObject({ name: "shifting", step: 0 })
-  world.look([verdict("ok", true)], 2 * usual)
+  world.evaluate([verdict("ok", true)], 2 * usual)
   expect(rollout().phase).not.toMatchObject({ step: 0 })
 })
 
 it("says why the error rate of the status differs from that of the analysis", () => {
   const { world, rollout } = atProd3()
-  world.look([verdict("ok", true)], 1_000)
+  world.evaluate([verdict("ok", true)], 1_000)
   const note = (region: string) =>
     rolloutView(world.state, rollout(), [], [], [], world.now, [failing(region, "6% failed")]).figuresNote
   expect(note("prod3")).toMatch(/^In all of prod3, 6% failed\. The analysis counts each release separately/)
@@ -168,7 +168,7 @@ it("the status reports failing requests in any phase", () => {
       "Requests in prod3 are failing: 22% of 500 requests failed in the last 10s; a100000 is live there.",
     todo: expect.stringMatching(/then push a fix\.$/),
   })
-  world.give({ type: "lock", region: undefined, reason: "the database moves" })
+  world.dispatch({ type: "lock", region: undefined, reason: "the database moves" })
   expect(summary(world, errors).todo).toMatch(/Locked: the database moves.*immunity lock release papi 1/)
 })
 
@@ -232,7 +232,7 @@ it("the status reports a pause even during a rollout", () => {
   const world = served()
   world.push("b2", papiPolicy())
   world.turn()
-  world.give({ type: "pause", reason: "the database moves" })
+  world.dispatch({ type: "pause", reason: "the database moves" })
   expect(summary(world)).toMatchObject({
     word: "Paused",
     sentence: expect.stringMatching(
@@ -255,7 +255,7 @@ describe("trouble with a certificate", () => {
     expect(summary(world, { kind: "certificate-expiring", host: "shop.test", message: ends })).toMatchObject({
       todo: `${ends}.`,
     })
-    rest.give({ type: "lock", region: undefined, reason: "the database moves" })
+    rest.dispatch({ type: "lock", region: undefined, reason: "the database moves" })
     const locked = summary(rest, { kind: "certificate-expiring", host: "shop.test", message: ends })
     expect(locked.sentence).toBe("Locked: the database moves")
     expect(locked.todo).toMatch(/You can then deploy a fix\. The certificate for shop\.test expires/)

@@ -33,8 +33,8 @@ it("shows the recovery from a planned failure, and alerts if there is none", () 
 it("shows a drill's duration, and alerts if it failed", () => {
   const world = served()
   const view = () => appView(world.state, 1, [], 0)
-  const order = () => world.give({ type: "drill", region: "prod4", reason: "the audit" })
-  order()
+  const startDrill = () => world.dispatch({ type: "drill", region: "prod4", reason: "the audit" })
+  startDrill()
   expect(view().drill).toMatchObject({
     state: "under-way",
     sentence: expect.stringMatching(
@@ -53,14 +53,14 @@ it("shows a drill's duration, and alerts if it failed", () => {
     },
   ])
   world.faults = { failingTests: new Set([world.state.commits[0]?.id ?? ""]) }
-  order()
+  startDrill()
   world.settle()
   expect(view()).toMatchObject({
     tone: "bad",
     sentence: expect.stringContaining("prod4 could not be rebuilt from the images of a100000"),
   })
   world.faults = {}
-  order()
+  startDrill()
   world.settle()
   expect(view().todo).toBe("No action is needed.")
 })

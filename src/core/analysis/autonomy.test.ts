@@ -35,7 +35,7 @@ describe.each(combinations)("advance: $advance, halt: $halt, rollback: $rollback
     ["rollback", verdict("worse", true)],
   ] as const)("%s follows its own setting", (action, result) => {
     const { world, rollout } = atProd3(policyWith(autonomy))
-    world.look([result])
+    world.evaluate([result])
     const expected = { auto: action, manual: `propose ${action}`, "dry-run": unhindered }
     expect(outcomeOf(rollout())).toBe(expected[autonomy[action]])
     expect(rollout().lastEvaluation?.decision).toMatchObject({ action, autonomy: autonomy[action] })
@@ -46,7 +46,7 @@ describe.each(modes)("rollback: %s", (rollback) => {
   it.each(["failingTests", "neverHealthy"])("applies to %s in a later step", (fault) => {
     const { world, rollout, commit } = atProd3(policyWith({ rollback }))
     world.faults = { [fault]: new Set([commit]) }
-    world.look([verdict("ok", true)])
+    world.evaluate([verdict("ok", true)])
     world.settle()
     world.turn(600_000)
     world.settle()
@@ -56,7 +56,7 @@ describe.each(modes)("rollback: %s", (rollback) => {
   it("applies to a worker that is halted", () => {
     const { run, ...policy } = policyWith({ rollback })
     const { world, rollout } = atProd3({ ...policy, run: { ...run, health: { ...run.health, runs: true } } })
-    world.look([verdict("worse", false)])
+    world.evaluate([verdict("worse", false)])
     expect(outcomeOf(rollout())).toBe(rollback === "auto" ? "rollback" : "halt")
   })
 
@@ -64,7 +64,7 @@ describe.each(modes)("rollback: %s", (rollback) => {
     const world = served()
     world.push("b2", policyWith({ rollback }))
     advanceTo(world, "prod4")
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     expect(outcomeOf(newest(world, "prod4"))).toBe("rollback")
     expect(outcomeOf(newest(world, "prod3"))).toBe(rollback === "auto" ? "rollback" : "succeeded")
   })
@@ -72,7 +72,7 @@ describe.each(modes)("rollback: %s", (rollback) => {
 
 function advanceTo(world: CoreWorld, region: string): void {
   for (let i = 0; i < 20 && newest(world, region).phase.name !== "shifting"; i++) {
-    world.look([verdict("ok", true)])
+    world.evaluate([verdict("ok", true)])
     world.approveAll()
     world.settle()
   }

@@ -39,6 +39,6 @@ it.each([
 
 it("holds a canary with traffic when the baseline region has none", () => {
   const { world, rollout } = comparedTo("prod4")
-  world.look([verdict("unsure", true, { canary: { value: 1, samples: 50 } })])
+  world.evaluate([verdict("unsure", true, { canary: { value: 1, samples: 50 } })])
   expect(rollout().phase).toMatchObject({ hold: { why: "no-data" } })
 })

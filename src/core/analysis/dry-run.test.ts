@@ -12,11 +12,11 @@ const inProduction = (autonomy: AutonomyPolicy) => atProd3(papiPolicy({ autonomy
 describe("a dry run tracks decisions and executes none", () => {
   it("a regression is recorded, but the rollout follows its schedule", () => {
     const { world, rollout } = inProduction(dry)
-    world.look([worse])
+    world.evaluate([worse])
     expect(rollout().lastEvaluation?.decision).toMatchObject({ action: "rollback", autonomy: "dry-run" })
     expect(rollout().phase.name).toBe("shifting")
-    for (let look = 0; look < 20 && rollout().phase.name !== "succeeded"; look++) {
-      world.look([worse], window * 4)
+    for (let evaluation = 0; evaluation < 20 && rollout().phase.name !== "succeeded"; evaluation++) {
+      world.evaluate([worse], window * 4)
       world.settle()
     }
     expect(rollout().phase.name).toBe("succeeded")
@@ -26,8 +26,8 @@ describe("a dry run tracks decisions and executes none", () => {
 
   it("a manual rollback still works", () => {
     const { world, rollout } = inProduction(dry)
-    world.look([worse])
-    world.give({ type: "rollback", rollout: rollout().number, reason: "users complain" })
+    world.evaluate([worse])
+    world.dispatch({ type: "rollback", rollout: rollout().number, reason: "users complain" })
     world.settle()
     expect(rollout().phase.name).toBe("rolled-back")
   })
@@ -39,7 +39,7 @@ describe("a dry run tracks decisions and executes none", () => {
 
   it("a dry rollback alone leaves advancing to the verdicts' pace", () => {
     const { world, rollout } = inProduction({ ...dry, advance: "auto" })
-    world.look([worse])
+    world.evaluate([worse])
     expect(rollout().phase.name).toBe("shifting")
     expect(rollout().lastEvaluation?.decision.autonomy).toBe("dry-run")
   })

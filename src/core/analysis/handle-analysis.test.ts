@@ -8,7 +8,7 @@ const ok = verdict("ok", true)
 const minute = 60_000
 
 /** A policy that requires approval after an inconclusive analysis. */
-function askingPolicy(): Policy {
+function approvalPolicy(): Policy {
   const policy = papiPolicy()
   const regions = policy.regions.map(({ compare, ...region }) => ({
     ...region,
@@ -18,37 +18,37 @@ function askingPolicy(): Policy {
 }
 
 it("a rollout paused for two days does not fill the journal with identical evaluations", () => {
-  const { world, rollout } = atProd3(askingPolicy())
-  const looks = () => world.events.filter(({ event }) => event.type === "evaluated").length
-  for (let observed = 0; observed < 60 * minute; observed += minute) world.look([unsure], observed)
+  const { world, rollout } = atProd3(approvalPolicy())
+  const evaluations = () => world.events.filter(({ event }) => event.type === "evaluated").length
+  for (let observed = 0; observed < 60 * minute; observed += minute) world.evaluate([unsure], observed)
   expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "unsure" } })
-  const before = looks()
+  const before = evaluations()
   for (let observed = 60 * minute; observed < 2 * 24 * 60 * minute; observed += minute)
-    world.look([unsure], observed)
-  expect(looks() - before).toBeLessThan(60)
-  world.look([ok], 3 * 24 * 60 * minute)
+    world.evaluate([unsure], observed)
+  expect(evaluations() - before).toBeLessThan(60)
+  world.evaluate([ok], 3 * 24 * 60 * minute)
   expect(rollout().lastEvaluation?.verdicts[0]?.kind).toBe("ok")
 })
 
 it("the evaluation that advances a rollout after a lock is stored with its evidence", () => {
   const { world, rollout } = atProd3()
-  world.give({ type: "lock", region: undefined, reason: "an audit" })
-  for (let observed = 10 * minute; observed < 20 * minute; observed += minute) world.look([ok], observed)
+  world.dispatch({ type: "lock", region: undefined, reason: "an audit" })
+  for (let observed = 10 * minute; observed < 20 * minute; observed += minute) world.evaluate([ok], observed)
   const held = rollout()
   expect(held.phase).toMatchObject({ name: "holding", hold: { why: "locked" } })
-  world.give({ type: "unlock", lock: 1, reason: "done", preventive: undefined })
-  world.look([ok], 20 * minute + 1)
+  world.dispatch({ type: "unlock", lock: 1, reason: "done", preventive: undefined })
+  world.evaluate([ok], 20 * minute + 1)
   expect(rollout().evaluations).toBe(held.evaluations + 1)
 })
 
 it("a pause for missing data names the current cause, and keeps its time limit", () => {
   const { world, rollout } = atProd3()
   const missing = (because: string) => verdict("nodata", true, { because })
-  world.look([missing("the canary receives no traffic")], minute)
+  world.evaluate([missing("the canary receives no traffic")], minute)
   const { phase } = rollout()
   const until = phase.name === "holding" ? phase.hold.until : undefined
   expect(until).toBeGreaterThan(0)
-  world.look([missing("the traffic split is wrong")], 2 * minute)
+  world.evaluate([missing("the traffic split is wrong")], 2 * minute)
   expect(rollout().phase).toMatchObject({
     hold: { why: "no-data", because: "metric error_rate has no data (the traffic split is wrong)", until },
   })

@@ -14,12 +14,12 @@ import { addedMetrics } from "./unmeasured.ts"
 
 /** The measurement that a rollout needs now; none while it receives no requests. */
 export function measurements(app: Application, rollout: Rollout): readonly Effect[] {
-  const now = underway(rollout.phase)
-  const stage = now && stageOf(now)
+  const active = underway(rollout.phase)
+  const stage = active && stageOf(active)
   const policy = regionPolicy(rollout)
   const region = app.regions.find((known) => known.name === rollout.region)
   if (
-    !now ||
+    !active ||
     !stage ||
     !region ||
     isLeaving(rollout) ||
@@ -27,10 +27,10 @@ export function measurements(app: Application, rollout: Rollout): readonly Effec
     lacksTraffic(app, rollout)
   )
     return []
-  if (now.name === "baking" && now.window.needed === 0 && !workersAreReady(rollout, region)) return []
-  const afresh = now.since === rollout.comparedSince
-  if (now.name === "shifting" && now.reachedAt === undefined && (now.step === 0 || afresh)) return []
-  const since = now.name === "shifting" ? (now.reachedAt ?? now.since) : now.since
+  if (active.name === "baking" && active.window.needed === 0 && !workersAreReady(rollout, region)) return []
+  const afresh = active.since === rollout.comparedSince
+  if (active.name === "shifting" && active.reachedAt === undefined && (active.step === 0 || afresh)) return []
+  const since = active.name === "shifting" ? (active.reachedAt ?? active.since) : active.since
   const compared = stage !== "baking" && rollout.from !== undefined && policy.compare !== undefined
   if (stage === "shifting" && !compared) return []
   const measure: MeasureSpec = {
@@ -38,11 +38,11 @@ export function measurements(app: Application, rollout: Rollout): readonly Effec
     earlier: earlierAttempts(app, rollout),
     region: rollout.region,
     stage,
-    step: now.name === "mirroring" ? 0 : now.name === "baking" ? rollout.schedule.length : now.step,
+    step: active.name === "mirroring" ? 0 : active.name === "baking" ? rollout.schedule.length : active.step,
     ...cohorts(app, region, rollout, stage),
     ...judgedBy(app, rollout, stage),
     ...(rollout.comparedSince === undefined ? {} : { since: rollout.comparedSince }),
-    window: "window" in now ? now.window.needed : policy.compare?.for,
+    window: "window" in active ? active.window.needed : policy.compare?.for,
     judgeFrom: since + (policy.compare?.warmup ?? 0),
   }
   return [{ kind: "measure", measure }]
@@ -74,14 +74,14 @@ function addedBy(app: Application, rollout: Rollout): Pick<MeasureSpec, "added">
 
 /** Earlier attempts of the same comparison. Their evidence still counts, so a retry is no new chance. */
 export function earlierAttempts(app: Application, rollout: Rollout): readonly number[] {
-  const controlOf = ({ from }: Rollout) => (from === undefined ? undefined : app.rollouts[from]?.release)
+  const baselineOf = ({ from }: Rollout) => (from === undefined ? undefined : app.rollouts[from]?.release)
   return Object.values(app.rollouts)
     .filter(
       (other) =>
         other.number < rollout.number &&
         other.release === rollout.release &&
         other.region === rollout.region &&
-        controlOf(other) === controlOf(rollout),
+        baselineOf(other) === baselineOf(rollout),
     )
     .map(({ number }) => number)
     .sort((a, b) => a - b)

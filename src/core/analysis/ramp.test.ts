@@ -41,22 +41,22 @@ describe("an adaptive ramp", () => {
   it("starts at 1%, and advances when the worst case fits the budget, even if inconclusive", () => {
     const world = climbing()
     expect(weightOf(world)).toBe(1)
-    world.look(seen("unsure", 1), 1_000)
+    world.evaluate(seen("unsure", 1), 1_000)
     world.settle()
     expect(weightOf(world)).toBe(1)
-    world.look(seen("unsure", 0.2), 2_000)
+    world.evaluate(seen("unsure", 0.2), 2_000)
     world.settle()
     expect(weightOf(world)).toBe(2)
-    world.look(seen("unsure", 0.1), 3_000)
+    world.evaluate(seen("unsure", 0.1), 3_000)
     world.settle()
     expect(weightOf(world)).toBe(5)
   })
 
   it("respects its budget even if every metric is ok, and eventually requires a decision", () => {
     const world = climbing()
-    world.look(seen("ok", 0.5))
-    world.look(seen("ok", 0.5))
-    world.look(seen("ok", 0.5))
+    world.evaluate(seen("ok", 0.5))
+    world.evaluate(seen("ok", 0.5))
+    world.evaluate(seen("ok", 0.5))
     world.settle()
     expect(weightOf(world)).toBe(1)
     const { phase } = world.state.rollouts[2] ?? {}
@@ -66,12 +66,12 @@ describe("an adaptive ramp", () => {
   })
 
   it("pauses without data and rolls back on a regression, regardless of the budget", () => {
-    const blind = climbing()
-    blind.look([...seen("unsure", 0.0001), verdict("nodata", false)])
-    blind.settle()
-    expect(weightOf(blind)).toBe(1)
+    const noData = climbing()
+    noData.evaluate([...seen("unsure", 0.0001), verdict("nodata", false)])
+    noData.settle()
+    expect(weightOf(noData)).toBe(1)
     const bad = climbing()
-    bad.look(seen("worse", 0.0001))
+    bad.evaluate(seen("worse", 0.0001))
     bad.settle()
     expect(bad.state.rollouts[2]?.phase.name).toBe("rolled-back")
   })
@@ -79,17 +79,17 @@ describe("an adaptive ramp", () => {
   it("reaches everything only at the end of the window, with an ok or when all of the traffic fits the budget", () => {
     const world = climbing()
     for (let i = 0; i < 5; i++) {
-      world.look(seen("unsure", 0.001), 1_000)
+      world.evaluate(seen("unsure", 0.001), 1_000)
       world.settle()
     }
     expect(weightOf(world)).toBe(50)
-    world.look(seen("ok", 0.0001), 1_000)
+    world.evaluate(seen("ok", 0.0001), 1_000)
     world.settle()
     expect(weightOf(world), "the window is not over").toBe(50)
-    world.look(seen("unsure", 0.0075))
+    world.evaluate(seen("unsure", 0.0075))
     world.settle()
     expect(weightOf(world), "8 failures per minute fail").toBe(50)
-    world.look(seen("unsure", 0.0035), 1_200_000)
+    world.evaluate(seen("unsure", 0.0035), 1_200_000)
     world.settle()
     expect(weightOf(world)).toBe(100)
   })
@@ -102,7 +102,7 @@ describe("an adaptive ramp", () => {
   })
 
   it("never starts a step whose weight exceeds h/(R·U), whatever the judge says in whatever order", () => {
-    const look = fc.record({
+    const evaluation = fc.record({
       kind: fc.constantFrom<VerdictKind>("ok", "unsure", "ok", "unsure", "nodata"),
       upTo: fc.constantFrom(1, 0.5, 0.2, 0.1, 0.05, 0.02, 0.01, 0.005, 0.001),
       perMinute: fc.integer({ min: 1, max: 20_000 }),
@@ -110,11 +110,11 @@ describe("an adaptive ramp", () => {
     })
     let climbed = 0
     fc.assert(
-      fc.property(fc.array(look, { minLength: 1, maxLength: 12 }), (looks) => {
+      fc.property(fc.array(evaluation, { minLength: 1, maxLength: 12 }), (evaluations) => {
         const world = climbing()
-        for (const { kind, upTo, perMinute, observed } of looks) {
+        for (const { kind, upTo, perMinute, observed } of evaluations) {
           const before = world.events.length
-          world.look(seen(kind, upTo, perMinute), observed)
+          world.evaluate(seen(kind, upTo, perMinute), observed)
           world.settle()
           for (const { event } of world.events.slice(before)) {
             if (event.type !== "step-started") continue

@@ -21,14 +21,18 @@ export function allowedShare({ harm }: RampPolicy, verdicts: readonly Verdict[])
 export type Budget = { readonly enough: boolean; readonly because: string }
 
 /** Only for steps between the first weight and the last: a budget alone never allows all traffic. */
-export function budgetFor(rollout: Rollout, now: Underway, verdicts: readonly Verdict[]): Budget | undefined {
+export function budgetFor(
+  rollout: Rollout,
+  active: Underway,
+  verdicts: readonly Verdict[],
+): Budget | undefined {
   const { ramp } = regionPolicy(rollout)
-  if (!ramp || now.name !== "shifting" || now.reachedAt === undefined) return undefined
-  const next: Step | undefined = rollout.schedule[now.step + 1]
+  if (!ramp || active.name !== "shifting" || active.reachedAt === undefined) return undefined
+  const next: Step | undefined = rollout.schedule[active.step + 1]
   if (!next || next === rollout.schedule.at(-1)) return undefined
   const share = allowedShare(ramp, verdicts)
-  const told = verdicts.some(({ kind }) => kind === "worse" || kind === "nodata")
-  const enough = !told && share >= next.weight
+  const isConclusive = verdicts.some(({ kind }) => kind === "worse" || kind === "nodata")
+  const enough = !isConclusive && share >= next.weight
   const budget = `${ramp.harm} extra failures per minute`
   return {
     enough,

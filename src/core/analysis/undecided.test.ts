@@ -17,10 +17,10 @@ function policyWith(compare: Partial<ComparePolicy>): Policy {
 function closedWith(verdicts: readonly Verdict[], compare: Partial<ComparePolicy> = {}) {
   const { world, rollout } = atProd3(policyWith(compare))
   const before = rollout().phase
-  world.look(verdicts, 300_000)
-  const { phase, lastEvaluation: look } = rollout()
+  world.evaluate(verdicts, 300_000)
+  const { phase, lastEvaluation: evaluation } = rollout()
   const step = (at: typeof phase) => ("step" in at ? at.step : -1)
-  return { wentOn: step(phase) > step(before) || phase.name === "baking", phase, look }
+  return { wentOn: step(phase) > step(before) || phase.name === "baking", phase, evaluation }
 }
 
 const seen = (upTo: number, perMinute: number, more: Partial<Verdict> = {}): readonly Verdict[] => [
@@ -29,23 +29,24 @@ const seen = (upTo: number, perMinute: number, more: Partial<Verdict> = {}): rea
 
 it("a sandbox keeps comparing responses while extensions remain", () => {
   const policy = papiPolicy()
-  const answers = { ...policy.metrics[0], name: "answers", kind: "answers" } as Policy["metrics"][number]
-  const comparing = { ...policy, metrics: [...policy.metrics, answers] }
+  const responses = { ...policy.metrics[0], name: "answers", kind: "answers" } as Policy["metrics"][number]
+  const comparing = { ...policy, metrics: [...policy.metrics, responses] }
   const world = served(comparing)
   world.push("b2", comparing)
   world.settle()
   const few = verdict("unsure", true, { metric: "answers", because: "12 requests compared" })
-  world.look([verdict("ok", true), few], 300_000)
+  world.evaluate([verdict("ok", true), few], 300_000)
   expect(active(world, "sandbox2")?.phase).toMatchObject({ name: "mirroring", window: { extensions: 1 } })
-  for (let look = 2; look < 10; look++) world.look([verdict("ok", true), few], look * 300_000)
+  for (let evaluation = 2; evaluation < 10; evaluation++)
+    world.evaluate([verdict("ok", true), few], evaluation * 300_000)
   expect(active(world, "sandbox2")?.phase.name ?? "over").not.toBe("mirroring")
 })
 
 describe("a window that closes undecided", () => {
   it("advances a low-traffic service, and reports the evidence", () => {
-    const { wentOn, look } = closedWith(seen(0.5, 4))
+    const { wentOn, evaluation } = closedWith(seen(0.5, 4))
     expect(wentOn).toBe(true)
-    expect(look?.decision).toMatchObject({
+    expect(evaluation?.decision).toMatchObject({
       action: "advance",
       rule: "undecided",
       because:
@@ -54,9 +55,9 @@ describe("a window that closes undecided", () => {
   })
 
   it("lets a service without any traffic go on", () => {
-    const { wentOn, look } = closedWith([verdict("unsure", true)])
+    const { wentOn, evaluation } = closedWith([verdict("unsure", true)])
     expect(wentOn).toBe(true)
-    expect(look?.decision.because).toContain("no sign of a regression")
+    expect(evaluation?.decision.because).toContain("no sign of a regression")
   })
 
   it("does not go on where much could still fail", () => {
@@ -73,7 +74,7 @@ describe("a window that closes undecided", () => {
     const policy = papiPolicy()
     const regions = policy.regions.map((region) => ({ ...region, sticky: { by: "address" as const } }))
     const { world, rollout } = atProd3({ ...policy, regions })
-    world.look(seen(1, 600, { assignedPerRequest: 0.001 }), 300_000)
+    world.evaluate(seen(1, 600, { assignedPerRequest: 0.001 }), 300_000)
     expect(rollout().phase).toMatchObject({ name: "shifting", window: { extensions: 1 } })
   })
 
@@ -102,7 +103,8 @@ describe("if the policy requires approval", () => {
     ] as const) {
       const { world, rollout } = atProd3(policyWith({ undecided: "approve" }))
       const verdicts = seen(0.5, 4, { logEvidence })
-      for (let observed = 300_000; observed <= 3_000_000; observed += 300_000) world.look(verdicts, observed)
+      for (let observed = 300_000; observed <= 3_000_000; observed += 300_000)
+        world.evaluate(verdicts, observed)
       expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "unsure", weight } })
     }
   })
@@ -116,16 +118,17 @@ it.each([
   const { number } = rollout()
   const phase = () => world.state.rollouts[number]?.phase
   for (let step = 0; step < 10 && phase()?.name !== "baking"; step++) {
-    world.look([verdict("ok", true)])
+    world.evaluate([verdict("ok", true)])
     world.settle()
   }
   const verdicts = [
     verdict("ok", true),
     verdict("unsure", false, { metric: "endpoints", logEvidence, paths: [] }),
   ]
-  world.look(verdicts, 3_600_000)
+  world.evaluate(verdicts, 3_600_000)
   expect(phase()).toMatchObject({ name: "baking", window: { extensions: 1 } })
-  for (let look = 2; look < 10 && phase()?.name === "baking"; look++) world.look(verdicts, look * 3_600_000)
+  for (let evaluation = 2; evaluation < 10 && phase()?.name === "baking"; evaluation++)
+    world.evaluate(verdicts, evaluation * 3_600_000)
   world.settle()
   expect(phase()?.name).toBe(end)
 })

@@ -17,7 +17,7 @@ export const leansTowardsWorse = (verdicts: readonly Verdict[]): boolean =>
  */
 export function undecided(
   rollout: Rollout,
-  now: Underway,
+  active: Underway,
   verdicts: readonly Verdict[],
 ): Undecided | undefined {
   const { compare, ramp, sticky } = regionPolicy(rollout)
@@ -25,13 +25,14 @@ export function undecided(
   const suspect = verdicts.find((verdict) => leansTowardsWorse([verdict]))
   if (suspect)
     return { goesOn: false, because: `inconclusive: ${suspect.metric} is probably worse: ${suspect.because}` }
-  const canWait = "window" in now && now.window.extensions < compare.extensions
+  const canWait = "window" in active && active.window.extensions < compare.extensions
   const doubt =
     canWait && verdicts.find(({ kind, logEvidence }) => kind !== "nodata" && logEvidence >= doubtful)
   if (doubt) return { goesOn: false, because: `${doubt.metric} may be worse: ${doubt.because}` }
-  const answers = canWait && now.name === "mirroring" && verdicts.find((one) => isUncompared(rollout, one))
-  if (answers) return { goesOn: false, because: `responses are still being compared: ${answers.because}` }
-  const next = now.name === "shifting" ? (rollout.schedule[now.step + 1]?.weight ?? 1) : 0
+  const responses =
+    canWait && active.name === "mirroring" && verdicts.find((one) => isUncompared(rollout, one))
+  if (responses) return { goesOn: false, because: `responses are still being compared: ${responses.because}` }
+  const next = active.name === "shifting" ? (rollout.schedule[active.step + 1]?.weight ?? 1) : 0
   const worst = mostHarmful(verdicts)
   if (!worst)
     return { goesOn: true, because: "no sign of a regression, and no error-rate metric applies here" }
@@ -51,8 +52,8 @@ const isUncompared = ({ policy }: Rollout, { metric, kind }: Verdict): boolean =
  * A few sticky clients may all be on one side, where no amount of waiting compares them. The budget then counts
  * clients instead of their requests, unless the canary's own requests fail.
  */
-const exposure = ({ assignedPerRequest = 1, canary, control }: Verdict): number =>
-  (canary?.value ?? 0) <= (control?.value ?? 0) + 0.05 ? assignedPerRequest : 1
+const exposure = ({ assignedPerRequest = 1, canary, control: baseline }: Verdict): number =>
+  (canary?.value ?? 0) <= (baseline?.value ?? 0) + 0.05 ? assignedPerRequest : 1
 
 type Bounded = Verdict & { readonly harm: NonNullable<Verdict["harm"]> }
 
@@ -76,8 +77,8 @@ function known({ canary }: Verdict, could: number): string {
   const requests = canary?.samples ?? 0
   if (requests === 0) return "it received no requests; its tests and health checks passed"
   const failed = Math.round((canary?.value ?? 0) * requests)
-  const most = Math.ceil(could)
+  const max = Math.ceil(could)
   return failed === 0
-    ? `${requests} requests, none failed; continuing risks at most ${most} failures per minute`
-    : `${requests} requests, ${failed} failed; continuing risks at most ${most} extra failures per minute`
+    ? `${requests} requests, none failed; continuing risks at most ${max} failures per minute`
+    : `${requests} requests, ${failed} failed; continuing risks at most ${max} extra failures per minute`
 }

@@ -17,20 +17,20 @@ const enoughRequests = 10
 export function markUnmeasured(
   app: Application,
   rollout: Rollout,
-  now: Underway,
+  active: Underway,
   verdicts: readonly Verdict[],
 ): readonly Verdict[] {
-  if (now.name !== "shifting" && now.name !== "mirroring") return verdicts
+  if (active.name !== "shifting" && active.name !== "mirroring") return verdicts
   const metricOf = ({ metric }: Verdict) => rollout.policy.metrics.find(({ name }) => name === metric)
   const traffic = verdicts.find((verdict) => countsRequests(metricOf(verdict)))
-  const weight = now.name === "shifting" ? (rollout.schedule[now.step]?.weight ?? 1) : 0.5
+  const weight = active.name === "shifting" ? (rollout.schedule[active.step]?.weight ?? 1) : 0.5
   const added = addedMetrics(app, rollout)
-  const other = now.name === "shifting" ? baselineRegion(app, rollout) : undefined
+  const other = active.name === "shifting" ? baselineRegion(app, rollout) : undefined
   return verdicts.map((verdict) => {
-    const { kind, canary, control } = verdict
+    const { kind, canary, control: baseline } = verdict
     const metric = metricOf(verdict)
-    const present = canary ?? control
-    if (kind !== "unsure" || !present || (canary && control) || verdict.pending) return verdict
+    const present = canary ?? baseline
+    if (kind !== "unsure" || !present || (canary && baseline) || verdict.pending) return verdict
     if (other && verdict === traffic && (canary?.samples ?? 0) >= enoughRequests)
       return {
         ...verdict,

@@ -19,7 +19,7 @@ export type DeadRow = {
 }
 
 /** The most situations that are checked; more would take longer than a few seconds. */
-const mostCases = 500_000
+const maxCases = 500_000
 
 /**
  * Checks a table against every combination of verdicts, monitoring, baseline, probes and reversibility.
@@ -30,20 +30,20 @@ export function checkTable(
   metrics: readonly Pick<MetricPolicy, "name" | "critical">[],
 ): TableCheck | undefined {
   const groups = groupsOf(table, metrics)
-  const cases = groups.reduce((product, group) => product * group.length, worlds.length)
-  if (cases > mostCases) return undefined
+  const cases = groups.reduce((product, group) => product * group.length, circumstances.length)
+  if (cases > maxCases) return undefined
   const deciding = new Set<Rule>()
   const winners = new Map<Rule, Set<Rule>>(table.rules.map((rule) => [rule, new Set<Rule>()]))
   let gaps = 0
   let gap: Situation | undefined
   for (const verdicts of product(groups)) {
-    for (const world of worlds) {
-      const now: Situation = { metrics: verdicts, ...world }
-      const matching = table.rules.filter((rule) => matches(rule.when, now))
+    for (const circumstance of circumstances) {
+      const situation: Situation = { metrics: verdicts, ...circumstance }
+      const matching = table.rules.filter((rule) => matches(rule.when, situation))
       const [first, ...rest] = matching
       if (!first) {
         gaps++
-        gap ??= now
+        gap ??= situation
         continue
       }
       const winner = rest.reduce((best, rule) => (caution(rule) > caution(best) ? rule : best), first)
@@ -61,11 +61,11 @@ const caution = (rule: Rule): number => actionsByCaution.indexOf(rule.then)
 const kinds: readonly VerdictKind[] = ["ok", "worse", "unsure", "nodata"]
 const sides = [true, false] as const
 
-type World = Omit<Situation, "metrics">
-const worlds: readonly World[] = (["ok", "broken"] as const).flatMap((monitoring) =>
-  (["ok", "bad"] as const).flatMap((control) =>
+type Circumstances = Omit<Situation, "metrics">
+const circumstances: readonly Circumstances[] = (["ok", "broken"] as const).flatMap((monitoring) =>
+  (["ok", "bad"] as const).flatMap((baseline) =>
     (["ok", "failing"] as const).flatMap((probes) =>
-      sides.map((reversible) => ({ monitoring, control, probes, reversible })),
+      sides.map((reversible) => ({ monitoring, control: baseline, probes, reversible })),
     ),
   ),
 )

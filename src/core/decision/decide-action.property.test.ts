@@ -32,36 +32,49 @@ const rule: fc.Arbitrary<Rule> = fc.record({
 })
 const caution = (
   rules: readonly Rule[],
-  now: Situation,
+  situation: Situation,
   fallback: (typeof actionsByCaution)[number] = "advance",
-) => actionsByCaution.indexOf(decideAction({ fallback, rules }, now).action)
+) => actionsByCaution.indexOf(decideAction({ fallback, rules }, situation).action)
 
 describe("the decision table", () => {
   it("never becomes less cautious when a row is added", () => {
     fc.assert(
-      fc.property(fc.array(rule, { maxLength: 5 }), rule, fc.nat(5), situation, (rules, added, at, now) => {
-        expect(caution(rules.toSpliced(at, 0, added), now)).toBeGreaterThanOrEqual(caution(rules, now))
-      }),
+      fc.property(
+        fc.array(rule, { maxLength: 5 }),
+        rule,
+        fc.nat(5),
+        situation,
+        (rules, added, at, situation) => {
+          expect(caution(rules.toSpliced(at, 0, added), situation)).toBeGreaterThanOrEqual(
+            caution(rules, situation),
+          )
+        },
+      ),
     )
   })
 
   it("never depends on the order of its rows", () => {
     fc.assert(
-      fc.property(fc.array(rule, { maxLength: 5 }), situation, (rules, now) => {
-        expect(caution(rules.toReversed(), now, "hold")).toBe(caution(rules, now, "hold"))
+      fc.property(fc.array(rule, { maxLength: 5 }), situation, (rules, situation) => {
+        expect(caution(rules.toReversed(), situation, "hold")).toBe(caution(rules, situation, "hold"))
       }),
     )
   })
 
   it("by default advances only if every metric is ok, and rolls back only on a regression or failure", () => {
     fc.assert(
-      fc.property(situation, (now) => {
-        const { action } = decideAction(defaultTable, now)
-        const worse = now.metrics.some((one) => one.kind === "worse")
-        if (action === "advance") expect(now.metrics.every((one) => one.kind === "ok")).toBe(true)
-        if (action === "rollback") expect(worse || now.probes === "failing").toBe(true)
-        if (action === "rollback") expect(now.reversible).toBe(true)
-        if (now.metrics.length > 0 && now.monitoring === "broken" && !worse && now.probes === "ok")
+      fc.property(situation, (situation) => {
+        const { action } = decideAction(defaultTable, situation)
+        const worse = situation.metrics.some((one) => one.kind === "worse")
+        if (action === "advance") expect(situation.metrics.every((one) => one.kind === "ok")).toBe(true)
+        if (action === "rollback") expect(worse || situation.probes === "failing").toBe(true)
+        if (action === "rollback") expect(situation.reversible).toBe(true)
+        if (
+          situation.metrics.length > 0 &&
+          situation.monitoring === "broken" &&
+          !worse &&
+          situation.probes === "ok"
+        )
           expect(["hold"]).toContain(action)
       }),
     )

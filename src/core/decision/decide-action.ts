@@ -37,10 +37,10 @@ export type Chosen = { readonly action: Action; readonly rule: string; readonly 
  * The most cautious action among the matching rows wins (DMN's hit policy `priority`), so the order never
  * matters; among equals the first row gives the reason. A new row never makes the system bolder.
  */
-export function decideAction(table: DecisionTable, now: Situation): Chosen {
+export function decideAction(table: DecisionTable, situation: Situation): Chosen {
   let chosen: Chosen | undefined
   for (const rule of table.rules) {
-    if (!matches(rule.when, now)) continue
+    if (!matches(rule.when, situation)) continue
     if (chosen && caution(chosen.action) >= caution(rule.then)) continue
     chosen = { action: rule.then, rule: rule.id, because: rule.because ?? inWords(rule.when) }
   }
@@ -54,18 +54,19 @@ const adjectives = { ...verdictLabels, nodata: "missing data" }
 const caution = (action: Action): number => actionsByCaution.indexOf(action)
 
 /** Whether all parts of a condition hold now. */
-export function matches(when: Condition, now: Situation): boolean {
-  const of = (kind: VerdictKind) => now.metrics.filter((metric) => metric.kind === kind)
+export function matches(when: Condition, situation: Situation): boolean {
+  const of = (kind: VerdictKind) => situation.metrics.filter((metric) => metric.kind === kind)
   if (when.critical && !of(when.critical).some((metric) => metric.critical)) return false
   if (when.any && of(when.any).length < (when.count ?? 1)) return false
-  if (when.all && (now.metrics.length === 0 || of(when.all).length < now.metrics.length)) return false
+  if (when.all && (situation.metrics.length === 0 || of(when.all).length < situation.metrics.length))
+    return false
   for (const [name, kind] of Object.entries(when.metric ?? {})) {
     if (!of(kind).some((metric) => metric.name === name)) return false
   }
-  if (when.monitoring && when.monitoring !== now.monitoring) return false
-  if (when.control && when.control !== now.control) return false
-  if (when.probes && when.probes !== now.probes) return false
-  return when.reversible === undefined || when.reversible === now.reversible
+  if (when.monitoring && when.monitoring !== situation.monitoring) return false
+  if (when.control && when.control !== situation.control) return false
+  if (when.probes && when.probes !== situation.probes) return false
+  return when.reversible === undefined || when.reversible === situation.reversible
 }
 
 /** A condition as a sentence. */

@@ -6,8 +6,8 @@ import type { DrillPolicy } from "../model/policy.ts"
 const hour = 3_600_000
 const day = 24 * hour
 const drilling = (drill: DrillPolicy) => served(papiPolicy({ drill }))
-const order = (world: CoreWorld, region?: string) =>
-  world.give({ type: "drill", region, reason: "the yearly audit" }).refused
+const startDrill = (world: CoreWorld, region?: string) =>
+  world.dispatch({ type: "drill", region, reason: "the yearly audit" }).refused
 const placed = (world: CoreWorld) =>
   world.state.drill ? Object.values(world.state.drill.place.instances) : []
 const results = (world: CoreWorld) => (world.state.drills ?? []).map(({ region, kind }) => [region, kind])
@@ -23,7 +23,7 @@ describe("a drill", () => {
   it("builds and tests an isolated copy of a region, reports the duration, and cleans up", () => {
     const world = served()
     const before = users(world)
-    expect(order(world, "prod4")).toBeUndefined()
+    expect(startDrill(world, "prod4")).toBeUndefined()
     expect(placed(world).map(({ id }) => id)).toEqual(["papi-prod4-d1-1", "papi-prod4-d1-2"])
     const started = world.wants().flatMap((e) => (e.kind === "start-instance" ? [e.instance] : []))
     const rebuilt = started.find(({ id }) => id === "papi-prod4-d1-1")
@@ -60,23 +60,23 @@ describe("a drill", () => {
     const tests = served()
     const release = tests.state.commits[0]?.id ?? ""
     tests.faults = { failingTests: new Set([release]) }
-    order(tests)
+    startDrill(tests)
     tests.settle()
     const crashes = served()
-    order(crashes)
+    startDrill(crashes)
     for (let i = 0; i < 6; i++) {
       for (const { id } of placed(crashes)) crashes.crash(id)
       crashes.observe()
       crashes.turn(0)
     }
     crashes.settle()
-    const sick = served()
-    sick.faults = { neverHealthy: new Set([release]) }
-    order(sick)
-    later(sick, 10_000)
-    expect(sick.state.drill?.result).toBeUndefined()
-    later(sick, 300_000)
-    for (const world of [tests, crashes, sick]) {
+    const unhealthy = served()
+    unhealthy.faults = { neverHealthy: new Set([release]) }
+    startDrill(unhealthy)
+    later(unhealthy, 10_000)
+    expect(unhealthy.state.drill?.result).toBeUndefined()
+    later(unhealthy, 300_000)
+    for (const world of [tests, crashes, unhealthy]) {
       expect(results(world)).toEqual([["prod3", "failed"]])
       expect(world.state.drill).toBeUndefined()
       expect(world.state.locks).toEqual([])
@@ -85,7 +85,7 @@ describe("a drill", () => {
 
   it("yields to a rollout immediately, without a result", () => {
     const [with_, without] = [served(), served()]
-    order(with_, "prod4")
+    startDrill(with_, "prod4")
     for (const world of [with_, without]) world.push("b2", papiPolicy())
     for (let i = 0; i < 3; i++) {
       with_.turn()
@@ -100,18 +100,20 @@ describe("a drill", () => {
   })
 
   it("yields its capacity before a rollout waits or releases standby pools, or a start is rejected", () => {
-    const room = { servers: { local: { instances: { free: 0, total: 8 } } }, memoryOf: {}, refused: {} }
+    const capacity = { servers: { local: { instances: { free: 0, total: 8 } } }, memoryOf: {}, refused: {} }
     const world = served()
-    order(world, "prod4")
-    world.limits = { room }
+    startDrill(world, "prod4")
+    world.limits = { capacity }
     world.push("b2", papiPolicy())
     for (let i = 0; i < 4; i++) world.turn()
     expect(results(world)).toEqual([["prod4", "gave-way"]])
     expect(world.state.drill).toBeUndefined()
 
     const refused = served()
-    order(refused, "prod4")
-    refused.limits = { room: { ...room, refused: { "papi-prod4-d1-1": "there is room for 8 instances" } } }
+    startDrill(refused, "prod4")
+    refused.limits = {
+      capacity: { ...capacity, refused: { "papi-prod4-d1-1": "there is room for 8 instances" } },
+    }
     refused.turn()
     expect(refused.state.drills?.[0]).toMatchObject({
       kind: "gave-way",
@@ -122,13 +124,13 @@ describe("a drill", () => {
   it("also yields to a crash, a lock, a lost server and the kill switch", () => {
     const disturb: readonly ((world: CoreWorld) => unknown)[] = [
       (world) => world.crash(Object.keys(world.state.regions[3]?.instances ?? {})[0] ?? ""),
-      (world) => world.give({ type: "lock", region: undefined, reason: "look" }),
+      (world) => world.dispatch({ type: "lock", region: undefined, reason: "look" }),
       (world) => world.drained.set("local", "repair"),
       (world) => Object.assign(world, { limits: { killed: "the kill switch is set" } }),
     ]
     for (const happens of disturb) {
       const world = served()
-      order(world, "prod4")
+      startDrill(world, "prod4")
       happens(world)
       world.observe()
       expect(results(world)).toEqual([["prod4", "gave-way"]])
@@ -137,12 +139,12 @@ describe("a drill", () => {
 
   it("is rejected with a reason during other work, or without a live release", () => {
     const world = served()
-    expect(order(world, "prod9")?.code).toBe("unknown")
-    expect(order(world)).toBeUndefined()
-    expect(order(world, "prod4")?.message).toBe("drill 1 is in progress in prod3; wait for it to finish")
+    expect(startDrill(world, "prod9")?.code).toBe("unknown")
+    expect(startDrill(world)).toBeUndefined()
+    expect(startDrill(world, "prod4")?.message).toBe("drill 1 is in progress in prod3; wait for it to finish")
     world.settle()
-    world.give({ type: "lock", region: undefined, reason: "look" })
-    expect(order(world)?.message).toBe("cannot start a drill now: locked by Mira: look")
+    world.dispatch({ type: "lock", region: undefined, reason: "look" })
+    expect(startDrill(world)?.message).toBe("cannot start a drill now: locked by Mira: look")
   })
 
   it("runs automatically once per interval in each production region, one at a time", () => {

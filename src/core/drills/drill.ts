@@ -12,7 +12,7 @@ import { regionPolicy, type TestRun } from "../state/rollout.ts"
 import { isWithin, whyNotIdle } from "./idle.ts"
 
 /** Crashes after which a rebuild counts as failed. */
-const mostCrashes = 3
+const maxCrashes = 3
 
 /** The pause after a drill that gave way. */
 const againAfter = 3_600_000
@@ -161,7 +161,7 @@ function rebuild(draft: Draft, drill: Drill): void {
 function whatWentWrong(draft: Draft, drill: Drill): string | undefined {
   const failed = drill.tests.find(({ passed }) => passed === false)
   if (failed) return `test ${failed.name} failed on the temporary copy`
-  if (drill.crashes >= mostCrashes) return `its instances crashed ${drill.crashes} times`
+  if (drill.crashes >= maxCrashes) return `its instances crashed ${drill.crashes} times`
   if (draft.at < drillDeadline(draft.state, drill)) return undefined
   const ready = instancesOf(drill).filter(({ state, retired }) => state === "ready" && !retired).length
   return drill.readyAt === undefined

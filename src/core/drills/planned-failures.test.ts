@@ -45,7 +45,7 @@ describe("a planned failure", () => {
   it("drains the instance before stopping it, and replaces it", () => {
     const world = failing({ every: day })
     world.now += 2 * day
-    world.give({ type: "tick" }, "immunity")
+    world.dispatch({ type: "tick" }, "immunity")
     const [{ instance } = { instance: "" }] = planned(world)
     const wants = () => world.wants().map((effect) => effect.kind === "release-instance" && effect.instance)
     expect(wants()).toContain(instance)
@@ -56,8 +56,8 @@ describe("a planned failure", () => {
   })
 
   it.each<[string, (world: CoreWorld) => void]>([
-    ["a lock", (world) => world.give({ type: "lock", region: "sandbox1", reason: "wait" })],
-    ["a pause", (world) => world.give({ type: "pause", reason: "lunch" })],
+    ["a lock", (world) => world.dispatch({ type: "lock", region: "sandbox1", reason: "wait" })],
+    ["a pause", (world) => world.dispatch({ type: "pause", reason: "lunch" })],
     [
       "the kill switch",
       (world) => void Object.assign(world, { limits: { killed: "the kill switch is set" } }),
@@ -128,7 +128,7 @@ describe("a planned failure", () => {
     const world = failing({ every: day })
     world.faults = { nothingStarts: true }
     world.now += 2 * day
-    world.give({ type: "tick" }, "immunity")
+    world.dispatch({ type: "tick" }, "immunity")
     expect(planned(world)).toHaveLength(1)
     world.faults = {}
     world.push("b2", papiPolicy({ failures: { every: day }, run: { ...papiPolicy().run, keep: 0 } }))

@@ -70,10 +70,10 @@ describe("the extra cost of a release", () => {
     for (let i = 0; i < 10 && active(world, "prod3")?.phase.name !== "shifting"; i++) {
       world.settle()
       world.approveAll()
-      world.look([verdict("ok", true)])
+      world.evaluate([verdict("ok", true)])
     }
     world.settle()
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     world.settle()
     const bad = newest(world, "prod3")
     expect([bad.phase.name, bad.cost?.extra]).toEqual(["rolled-back", 0])
@@ -124,7 +124,7 @@ describe("the extra cost of a release", () => {
     world.push("c3", oneRegion())
     const full = () => ({ instances: { total: 4, free: 4 - running(world) } })
     for (let i = 0; i < 20; i++) {
-      world.limits = { room: { servers: { local: full() }, memoryOf: {}, refused: {} } }
+      world.limits = { capacity: { servers: { local: full() }, memoryOf: {}, refused: {} } }
       world.turn()
     }
     expect(newest(world, "prod")).toMatchObject({

@@ -12,10 +12,10 @@ export function metered(before: Application, after: Application, at: Instant): A
   for (const region of after.regions) {
     const old = before.regions.find(({ name }) => name === region.name)
     if (old === region) continue
-    const now = extraIn(region)
-    for (const pool of new Set([...now.keys(), ...(old ? extraIn(old).keys() : [])])) {
+    const current = extraIn(region)
+    for (const pool of new Set([...current.keys(), ...(old ? extraIn(old).keys() : [])])) {
       const rollout = rollouts[pool]
-      const extra = now.get(pool) ?? 0
+      const extra = current.get(pool) ?? 0
       if (!rollout || (rollout.cost?.extra ?? 0) === extra) continue
       rollouts = {
         ...rollouts,

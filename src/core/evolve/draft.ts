@@ -12,7 +12,7 @@ export class Draft {
   readonly limits: Limits
   readonly events: Recorded[] = []
   /** Servers that responded to this observation; instances on others are in an unknown state. */
-  answering: ReadonlySet<ServerName> = new Set()
+  responding: ReadonlySet<ServerName> = new Set()
   /** The present results of failed probes. */
   probes: ReadonlyMap<InstanceId, string> = new Map()
   /**

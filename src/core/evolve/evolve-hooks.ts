@@ -9,17 +9,17 @@ export function evolveHooks(app: Application, event: HookEvent, at: Instant): Ap
   const runs = app.hooks ?? []
   if (event.type === "hook-responded") {
     const { job, passed, because } = event
-    const answer: HookResponse = { at, passed, ...(because === undefined ? {} : { because }) }
-    return { ...app, hooks: runs.map((run) => (run.job === job ? { ...run, answer } : run)) }
+    const response: HookResponse = { at, passed, ...(because === undefined ? {} : { because }) }
+    return { ...app, hooks: runs.map((run) => (run.job === job ? { ...run, answer: response } : run)) }
   }
-  const { type: _, ...asked } = event
+  const { type: _, ...request } = event
   const commits = new Set(app.commits.map(({ id }) => id))
   const kept = runs.filter(
     (run) =>
-      !sameQuestion(run, asked) &&
+      !sameQuestion(run, request) &&
       (run.rollout === undefined ? commits.has(run.commit) : app.rollouts[run.rollout] !== undefined),
   )
-  return { ...app, hooks: [...kept, { ...asked, askedAt: at }] }
+  return { ...app, hooks: [...kept, { ...request, askedAt: at }] }
 }
 
 type Question = Pick<HookRun, "hook" | "commit" | "rollout">

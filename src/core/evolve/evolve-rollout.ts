@@ -72,8 +72,8 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
         "window" in now ? { ...now, window: { ...now.window, extensions: event.extensions } } : now,
       )
     case "held": {
-      const now = underway(rollout.phase)
-      return now ? phase({ name: "holding", since: at, during: now, hold: event.hold }) : rollout
+      const active = underway(rollout.phase)
+      return active ? phase({ name: "holding", since: at, during: active, hold: event.hold }) : rollout
     }
     case "hold-ended":
       return resumed(rollout, recorded, event.afresh)
@@ -153,42 +153,42 @@ function resumed(rollout: Rollout, { at, by }: Recorded, isAfresh: true | undefi
 }
 
 /** The same step from its start, with a new window. */
-function afresh(now: Underway, at: Instant): Underway {
-  if (!("window" in now)) return now
-  const again = { ...now, since: at, window: windowOf(now.window.needed) }
+function afresh(active: Underway, at: Instant): Underway {
+  if (!("window" in active)) return active
+  const again = { ...active, since: at, window: windowOf(active.window.needed) }
   return again.name === "shifting" ? { ...again, reachedAt: undefined } : again
 }
 
 const windowOf = (needed: number): Window => ({ needed, observed: 0, extensions: 0 })
 
-function during(rollout: Rollout, change: (now: Underway) => Underway): Rollout {
+function during(rollout: Rollout, change: (active: Underway) => Underway): Rollout {
   const { phase } = rollout
   if (phase.name === "holding") return { ...rollout, phase: { ...phase, during: change(phase.during) } }
-  const now = underway(phase)
-  return now ? { ...rollout, phase: change(now) } : rollout
+  const active = underway(phase)
+  return active ? { ...rollout, phase: change(active) } : rollout
 }
 
 /** A hold that waits for data or for the baseline takes its reason from the latest evaluation. */
-function evaluated(rollout: Rollout, look: Evaluation): Rollout {
-  const next = { ...rollout, evaluations: look.number, lastEvaluation: look }
+function evaluated(rollout: Rollout, evaluation: Evaluation): Rollout {
+  const next = { ...rollout, evaluations: evaluation.number, lastEvaluation: evaluation }
   const { phase } = rollout
-  if (phase.name !== "holding" || look.decision.action !== "hold") return next
+  if (phase.name !== "holding" || evaluation.decision.action !== "hold") return next
   const { hold } = phase
   if (hold.weight === "zero" || (hold.why !== "no-data" && hold.why !== "baseline-unhealthy")) return next
-  return { ...next, phase: { ...phase, hold: { ...hold, because: look.decision.because } } }
+  return { ...next, phase: { ...phase, hold: { ...hold, because: evaluation.decision.because } } }
 }
 
-function tested(now: Underway, job: string, passed: boolean, because?: string): Underway {
-  if (now.name !== "verifying") return now
+function tested(active: Underway, job: string, passed: boolean, because?: string): Underway {
+  if (active.name !== "verifying") return active
   const ended = { passed, ...(because === undefined ? {} : { because }) }
-  return { ...now, tests: now.tests.map((test) => (test.job === job ? { ...test, ...ended } : test)) }
+  return { ...active, tests: active.tests.map((test) => (test.job === job ? { ...test, ...ended } : test)) }
 }
 
-function repeated(now: Underway, job: string, again: string, before: string): Underway {
-  if (now.name !== "verifying") return now
+function repeated(active: Underway, job: string, again: string, before: string): Underway {
+  if (active.name !== "verifying") return active
   return {
-    ...now,
-    tests: now.tests.map((test) => (test.job === job ? { ...test, job: again, before } : test)),
+    ...active,
+    tests: active.tests.map((test) => (test.job === job ? { ...test, job: again, before } : test)),
   }
 }
 

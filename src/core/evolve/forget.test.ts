@@ -61,10 +61,10 @@ describe("the memory of a state", () => {
 
   it("a release that was locked out stays so, however many come after it", () => {
     const { world, commit: bad } = atProd3()
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     world.settle()
     for (const { id } of world.state.locks)
-      world.give({ type: "unlock", lock: id, reason: "understood", preventive: undefined })
+      world.dispatch({ type: "unlock", lock: id, reason: "understood", preventive: undefined })
     const lockedOut = world.state.quarantine[bad]
     expect(lockedOut).toBeDefined()
     released(52, world)

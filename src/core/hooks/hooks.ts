@@ -10,7 +10,7 @@ import type { JobOutcome } from "../state/input.ts"
 import type { Rollout } from "../state/rollout.ts"
 
 /** The delay before a blocking hook is retried. */
-const askedAgain: Duration = 30_000
+const callAgainAfter: Duration = 30_000
 /** The grace period for a late result from a server that was unreachable. */
 const late: Duration = 300_000
 /** Attempts for post-rollout hooks, which block nothing. */
@@ -93,11 +93,11 @@ function callWhenDue(draft: Draft, subject: Subject, hook: HookPolicy): void {
 /** When a run is repeated: never after it passed, and after a pause where it held or was lost. */
 function nextCallAt({ askedAt, answer }: HookRun, { timeout }: HookPolicy): Instant {
   if (answer?.passed) return Number.POSITIVE_INFINITY
-  return answer ? answer.at + askedAgain : askedAt + timeout + late
+  return answer ? answer.at + callAgainAfter : askedAt + timeout + late
 }
 
 /** Records the result of a pending hook run. */
-export function hookAnswered(draft: Draft, job: JobId, outcome: JobOutcome): void {
+export function hookResponded(draft: Draft, job: JobId, outcome: JobOutcome): void {
   const run = draft.state.hooks?.find((known) => known.job === job && !known.answer)
   if (!run) return
   const passed = outcome.kind !== "failed"

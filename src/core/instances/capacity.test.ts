@@ -6,11 +6,11 @@ import type { Capacity } from "../model/capacity.ts"
 
 const MB = 1024 ** 2
 
-const roomOf = (local: Capacity, more: Partial<NonNullable<CoreWorld["limits"]["room"]>> = {}) => ({
-  room: { servers: { local }, memoryOf: {}, refused: {}, ...more },
+const capacityOf = (local: Capacity, more: Partial<NonNullable<CoreWorld["limits"]["capacity"]>> = {}) => ({
+  capacity: { servers: { local }, memoryOf: {}, refused: {}, ...more },
 })
-const instances = (free: number) => roomOf({ instances: { total: 9, free } })
-const told = (world: CoreWorld, type: string) => world.events.filter(({ event }) => event.type === type)
+const instances = (free: number) => capacityOf({ instances: { total: 9, free } })
+const recorded = (world: CoreWorld, type: string) => world.events.filter(({ event }) => event.type === type)
 const poolOf = (world: CoreWorld, number: number) =>
   world.state.regions
     .flatMap((region) => Object.values(region.instances))
@@ -22,7 +22,7 @@ function refuse(world: CoreWorld): void {
     .flatMap((region) => Object.values(region.instances))
     .filter(({ state, retired }) => state === "starting" && !retired)
   world.faults = { nothingStarts: true }
-  world.limits = roomOf(
+  world.limits = capacityOf(
     {},
     { refused: Object.fromEntries(starting.map(({ id }) => [id, "the server is full"])) },
   )
@@ -37,7 +37,7 @@ describe("capacity for a new pool", () => {
     const waiting = active(world, "sandbox1")
     expect(waiting?.phase).toMatchObject({ name: "queued", lacks: { of: "instances" } })
     expect(poolOf(world, waiting?.number ?? 0)).toEqual([])
-    expect(told(world, "capacity-lacking").map(({ because }) => because)).toEqual([
+    expect(recorded(world, "capacity-lacking").map(({ because }) => because)).toEqual([
       "not enough capacity: the servers have capacity for 0 more instances (limit 9), but the rollout needs 1 new instance",
     ])
     world.limits = instances(1)
@@ -53,7 +53,7 @@ describe("capacity for a new pool", () => {
       world.limits = instances(1)
       world.settle()
       world.approveAll()
-      world.look([verdict("ok", true)])
+      world.evaluate([verdict("ok", true)])
     }
     expect(active(world, "prod4")?.phase).toMatchObject({
       name: "queued",
@@ -67,7 +67,7 @@ describe("capacity for a new pool", () => {
     const serving = world.state.regions[0]?.stable ?? 0
     const memoryOf = Object.fromEntries(poolOf(world, serving).map(({ id }) => [id, 300 * MB]))
     const local = { memory: { total: 1_000 * MB, free: 200 * MB } }
-    world.limits = roomOf(local, { memoryOf })
+    world.limits = capacityOf(local, { memoryOf })
     world.push("b2", { ...policy, run: { ...policy.run, memory: 64 * MB } })
     world.turns(3)
     expect(active(world, "sandbox1")?.phase).toMatchObject({
@@ -77,14 +77,14 @@ describe("capacity for a new pool", () => {
           "the servers have 200 MB of memory free, but the rollout needs 1 new instance of 300 MB (based on current usage)",
       },
     })
-    world.limits = roomOf(local)
+    world.limits = capacityOf(local)
     world.turns(2)
     expect(active(world, "sandbox1")?.phase.name).not.toBe("queued")
   })
 
   it("a server with unknown capacity is not treated as full", () => {
     const world = served()
-    world.limits = { room: { servers: {}, memoryOf: {}, refused: {} } }
+    world.limits = { capacity: { servers: {}, memoryOf: {}, refused: {} } }
     world.push("b2", papiPolicy())
     world.settle()
     expect(newest(world, "sandbox1").phase.name).toBe("succeeded")
@@ -104,7 +104,7 @@ describe("capacity for a new pool", () => {
       name: "holding",
       hold: { why: "no-capacity", because: "not enough capacity: the server is full", weight: "frozen" },
     })
-    expect([held?.crashes, told(world, "instance-crashed")]).toEqual([0, []])
+    expect([held?.crashes, recorded(world, "instance-crashed")]).toEqual([0, []])
     world.faults = {}
     world.limits = instances(5)
     world.settle()

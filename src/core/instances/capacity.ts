@@ -38,24 +38,24 @@ function shortageFor(
   const { size, servers } = regionPolicy(rollout)
   const one = sizeOfOne(seen, region, rollout)
   for (const [server, count] of sharesOf(app, region, rollout, size)) {
-    const room = seen.servers[server]
-    if (!room) continue
+    const capacity = seen.servers[server]
+    if (!capacity) continue
     const where = servers.length > 1 ? `${server} has` : "the servers have"
     const these = count === 1 ? "1 new instance" : `${count} new instances`
-    if (room.instances && room.instances.free < count)
+    if (capacity.instances && capacity.instances.free < count)
       return {
         of: "instances",
-        because: `${where} capacity for ${Math.max(0, room.instances.free)} more instances (limit ${room.instances.total}), but the rollout needs ${these}`,
+        because: `${where} capacity for ${Math.max(0, capacity.instances.free)} more instances (limit ${capacity.instances.total}), but the rollout needs ${these}`,
       }
-    if (room.memory && one.memory !== undefined && room.memory.free < count * one.memory)
+    if (capacity.memory && one.memory !== undefined && capacity.memory.free < count * one.memory)
       return {
         of: "memory",
-        because: `${where} ${mb(room.memory.free)} of memory free, but the rollout needs ${these} of ${mb(one.memory)} (${one.measured ? "based on current usage" : "the memory limit"})`,
+        because: `${where} ${mb(capacity.memory.free)} of memory free, but the rollout needs ${these} of ${mb(one.memory)} (${one.measured ? "based on current usage" : "the memory limit"})`,
       }
-    if (room.cpus && one.cpus !== undefined && room.cpus.free < count * one.cpus)
+    if (capacity.cpus && one.cpus !== undefined && capacity.cpus.free < count * one.cpus)
       return {
         of: "cpus",
-        because: `${where} ${Math.round(room.cpus.free * 10) / 10} CPUs free, but the rollout needs ${these} of ${one.cpus} CPUs`,
+        because: `${where} ${Math.round(capacity.cpus.free * 10) / 10} CPUs free, but the rollout needs ${these} of ${one.cpus} CPUs`,
       }
   }
   return undefined
@@ -108,8 +108,8 @@ const mb = (bytes: number): string => `${Math.round(bytes / 1024 / 1024)} MB`
  * remains as a way back. Each reason to wait is reported once.
  */
 export function hasCapacity(draft: Draft, rollout: Rollout, region: Region): boolean {
-  const { room } = draft.limits
-  const lack = room && shortageFor(draft.state, room, region, rollout)
+  const { capacity } = draft.limits
+  const lack = capacity && shortageFor(draft.state, capacity, region, rollout)
   if (!lack) return true
   if (drillHasCapacity(draft)) return false
   if (region.kept.length > 0) {
@@ -150,7 +150,7 @@ export function holdForCapacity(draft: Draft, region: Region, pool: number): Hol
 
 /** Why a server is rejecting an instance of this pool for lack of capacity, if it is. */
 export function refusedIn(draft: Draft, region: Region, pool: number): string | undefined {
-  const refused = draft.limits.room?.refused ?? {}
+  const refused = draft.limits.capacity?.refused ?? {}
   return runningIn(region)
     .filter((one) => one.pool === pool && !one.retired)
     .map(({ id }) => refused[id])

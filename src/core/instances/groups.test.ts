@@ -20,7 +20,7 @@ function serving() {
   const world = new CoreWorld()
   const platform = new MemoryPlatform()
   world.platform = platform
-  world.give({ type: "add-app", source: { url: "repo", branch: "main" } })
+  world.dispatch({ type: "add-app", source: { url: "repo", branch: "main" } })
   world.observe()
   world.push("a1", policy)
   world.settle()
@@ -91,7 +91,7 @@ describe("a pool on a platform that manages groups", () => {
 
   it("drains members before the scale command lowers the size", () => {
     const { world, platform, sizes } = serving()
-    world.give({ type: "scale", sizes: { web: 1 }, reason: "a quiet night" })
+    world.dispatch({ type: "scale", sizes: { web: 1 }, reason: "a quiet night" })
     world.settle()
     expect([sizes(), platform.undrained]).toEqual([{ [stable]: 1 }, []])
   })
@@ -110,7 +110,7 @@ describe("a pool on a platform that manages groups", () => {
     const { world, sizes, resize } = inCanary()
     resize(canary, 4)
     expect(sizes()).toEqual({ [stable]: 4, [canary]: 4 })
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     world.settle()
     expect(world.state.rollouts[2]?.phase.name).toBe("rolled-back")
     expect(sizes()).toEqual({ [stable]: 6 })
@@ -120,7 +120,7 @@ describe("a pool on a platform that manages groups", () => {
     const { world, sizes, resize } = inCanary()
     resize(stable, 2)
     expect(sizes()).toEqual({ [stable]: 2, [canary]: 2 })
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     world.settle()
     expect(sizes()).toEqual({ [stable]: 4 })
   })
@@ -137,7 +137,7 @@ describe("a pool on a platform that manages groups", () => {
     const { world, platform } = serving()
     platform.apply = () => undefined
     world.limits = {
-      room: { servers: {}, memoryOf: {}, refused: {}, failing: { [canary]: "denied by policy" } },
+      capacity: { servers: {}, memoryOf: {}, refused: {}, failing: { [canary]: "denied by policy" } },
     }
     world.push("b2", policy)
     world.settle()
@@ -148,7 +148,7 @@ describe("a pool on a platform that manages groups", () => {
 
   it("is removed with its application", () => {
     const { world, sizes } = serving()
-    world.give({ type: "remove-app", reason: "retired" })
+    world.dispatch({ type: "remove-app", reason: "retired" })
     world.settle()
     expect([sizes(), world.state.removed?.clearedAt]).toEqual([{}, expect.any(Number)])
   })

@@ -1,6 +1,6 @@
 import type { Draft } from "../evolve/draft.ts"
 import type { GroupId } from "../model/ids.ts"
-import { most } from "../model/most.ts"
+import { maxima } from "../model/maxima.ts"
 import type { Application, Group, Instance, Region } from "../state/application.ts"
 import { activeIn, groupsIn } from "../state/places.ts"
 import { declaredSize, ofType, sizeOf, typeOf, web } from "../state/process-types.ts"
@@ -105,7 +105,7 @@ export function restoreCapacity(draft: Draft, region: Region): void {
   const { id, pool, server, size, min } = group
   const extra = size - group.wanted
   const because = `the previous release takes over the load of ${extra} more instances`
-  const limit = Math.max(sizeOf(active, web), regionPolicy(active).autoscale?.max ?? most.instances)
+  const limit = Math.max(sizeOf(active, web), regionPolicy(active).autoscale?.max ?? maxima.instances)
   draft.conclude(
     { type: "group-requested", region: region.name, group: id, pool, server, wanted: size, size, min },
     because,
@@ -116,6 +116,6 @@ export function restoreCapacity(draft: Draft, region: Region): void {
 function autoscale(draft: Draft, rollout: Rollout, type: string, size: number, because: string): void {
   const declared = declaredSize(rollout.policy, rollout.region, type)
   if (declared === undefined || size === sizeOf(rollout, type)) return
-  const scaled = { region: rollout.region, process: type, size: Math.min(size, most.instances), declared }
+  const scaled = { region: rollout.region, process: type, size: Math.min(size, maxima.instances), declared }
   draft.conclude({ type: "scaled", ...scaled, min: floorOf(rollout, type) }, because)
 }

@@ -45,7 +45,7 @@ function keepGroup(draft: Draft, name: Region["name"], rollout: Rollout, type: s
     : undefined
   if (group && (wanted === 0 || condemned))
     return retireGroup(draft, name, group, condemned ?? "another instance takes over its work")
-  if (wanted === 0 || (!group && singletonRoom(draft, region, rollout, type, wanted) < wanted)) return
+  if (wanted === 0 || (!group && singletonCapacity(draft, region, rollout, type, wanted) < wanted)) return
   releaseCondemned(draft, region, live, wanted)
   sizeGroup(draft, region, rollout, type, wanted)
 }
@@ -64,11 +64,11 @@ function giveUpStarting(draft: Draft, region: Region): void {
   for (const instance of Object.values(region.instances)) {
     if (instance.state !== "starting" || instance.retired || draft.at < beginOf(draft, instance) + deadline)
       continue
-    const noRoom = draft.limits.room?.refused[instance.id]
+    const noCapacity = draft.limits.capacity?.refused[instance.id]
     // A rollout that is waiting for capacity gets a new deadline when it resumes.
-    if (noRoom !== undefined && draft.rollout(instance.pool)?.phase.name === "holding") continue
-    if (noRoom !== undefined) {
-      retire(draft, region, instance, `not enough capacity: ${noRoom}`)
+    if (noCapacity !== undefined && draft.rollout(instance.pool)?.phase.name === "holding") continue
+    if (noCapacity !== undefined) {
+      retire(draft, region, instance, `not enough capacity: ${noCapacity}`)
       continue
     }
     if (isLost(draft.state, instance.server)) {
@@ -76,7 +76,7 @@ function giveUpStarting(draft: Draft, region: Region): void {
       continue
     }
     // The server is silent but not lost yet, so the state of its instance is unknown.
-    if (!draft.answering.has(instance.server)) continue
+    if (!draft.responding.has(instance.server)) continue
     const because = `it was not healthy within ${Math.round(deadline / 1_000)}s`
     const exit = { code: undefined, signal: undefined, because }
     draft.conclude({ type: "instance-crashed", region: region.name, instance: instance.id, exit }, because)
@@ -109,8 +109,8 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
   const paused = (replacing && draft.at < newest + replacementPause) || isBackingOff(rollout, type, draft.at)
   const missing = Math.min(
     wanted - good.length,
-    roomFor(draft, rollout, wanted, instances),
-    singletonRoom(draft, region, rollout, type, wanted),
+    capacityFor(draft, rollout, wanted, instances),
+    singletonCapacity(draft, region, rollout, type, wanted),
   )
   for (let more = missing; more > 0 && !paused; more--) request(draft, region.name, rollout, type, step)
   releaseCondemned(draft, region, live, wanted)
@@ -118,7 +118,13 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
 }
 
 /** A singleton starts only after its predecessor has exited, or an operator has drained its unreachable server. */
-function singletonRoom(draft: Draft, region: Region, rollout: Rollout, type: string, wanted: number): number {
+function singletonCapacity(
+  draft: Draft,
+  region: Region,
+  rollout: Rollout,
+  type: string,
+  wanted: number,
+): number {
   const running = runningIn(region).filter((instance) => {
     const left = draft.state.left?.[instance.server]
     return typeOf(instance) === type && !(left?.lost && left.drained)
@@ -144,7 +150,7 @@ function singletonRoom(draft: Draft, region: Region, rollout: Rollout, type: str
  * How many instances may be added. Instances on lost or drained servers may still run, so at most one server's
  * worth is added until they stop.
  */
-function roomFor(draft: Draft, rollout: Rollout, wanted: number, instances: readonly Instance[]): number {
+function capacityFor(draft: Draft, rollout: Rollout, wanted: number, instances: readonly Instance[]): number {
   if (!instances.some(({ server }) => isLeft(draft.state, server))) return Number.POSITIVE_INFINITY
   const share = Math.ceil(wanted / regionPolicy(rollout).servers.length)
   return wanted + share - instances.length

@@ -67,7 +67,7 @@ export function scaledIn({ at }: Draft, region: Region, { group: id = "" }: Inst
 }
 
 /** More exits than this in one observation would change no decision. */
-const mostRestarts = 5
+const maxRestarts = 5
 
 /** Each restart in place counts like a crash, but the instance stays. */
 export function restarted(
@@ -77,6 +77,6 @@ export function restarted(
   { count, exit }: NonNullable<InstanceFacts["crashes"]>,
 ): void {
   const lost = exit.lost ? { lost: true } : {}
-  for (let restarts = Math.max(known, count - mostRestarts) + 1; restarts <= count; restarts++)
+  for (let restarts = Math.max(known, count - maxRestarts) + 1; restarts <= count; restarts++)
     draft.conclude({ type: "instance-crashed", region, instance, exit, restarts, ...lost }, exit.because)
 }

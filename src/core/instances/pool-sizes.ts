@@ -31,10 +31,10 @@ function wantedWeb(app: Application, region: Region, rollout: Rollout): number |
     return takesOver ? Math.max(size, sizeOf(active, web)) : size
   }
   if (isSingleton(rollout, web) && isLeaving(rollout)) return 0
-  const now = underway(rollout.phase)
-  if (!now || awaitsReleaseCommand(app, rollout)) return undefined
-  if (now.name === "baking") return size
-  const step = rollout.schedule[now.name === "mirroring" ? 0 : now.step]
+  const current = underway(rollout.phase)
+  if (!current || awaitsReleaseCommand(app, rollout)) return undefined
+  if (current.name === "baking") return size
+  const step = rollout.schedule[current.name === "mirroring" ? 0 : current.step]
   return step && instancesFor(step, size)
 }
 
@@ -58,9 +58,9 @@ function wantedWorkers(app: Application, region: Region, rollout: Rollout, type:
  * The step that a new instance belongs to: the one being provisioned, or for a replacement the one reached.
  */
 export function stepOf(rollout: Rollout): number {
-  const now = underway(rollout.phase)
-  if (now?.name === "provisioning" || now?.name === "verifying") return now.step
-  if (now?.name === "mirroring") return 0
+  const active = underway(rollout.phase)
+  if (active?.name === "provisioning" || active?.name === "verifying") return active.step
+  if (active?.name === "mirroring") return 0
   const step = trafficStep(rollout)
   return Number.isFinite(step) ? Math.max(0, step) : rollout.schedule.length - 1
 }

@@ -52,7 +52,7 @@ describe("a region over several servers", () => {
       world.turn()
       for (const { pool, server, id } of known(world))
         if (pool === 2 && !order.includes(`${server} ${id}`)) order.push(`${server} ${id}`)
-      world.look([ok])
+      world.evaluate([ok])
     }
     // One server after the other.
     expect(order.map((one) => one[0])).toEqual(["a", "b", "c"])
@@ -132,7 +132,7 @@ describe("a region over several servers", () => {
     lose(world, "c")
     for (let i = 0; i < 60; i++) {
       world.turn()
-      world.look([ok])
+      world.evaluate([ok])
       // Two pools, each with one server's worth of replacements.
       expect(counts(world).reduce((a, b) => a + b)).toBeLessThanOrEqual(2 * (size + share))
     }
@@ -148,7 +148,7 @@ describe("a region over several servers", () => {
     world.push("b2", { ...papiPolicy(), tests: [], regions: [prod(world).policy] })
     for (let i = 0; i < 10 && active(world, "prod")?.phase.name !== "shifting"; i++) world.turn()
     lose(world, "c")
-    world.give({ type: "rollback", rollout: 2, reason: "not what we wanted" })
+    world.dispatch({ type: "rollback", rollout: 2, reason: "not what we wanted" })
     world.turns(20)
     expect(world.state.rollouts[2]?.phase.name).toBe("rolled-back")
     expect(counts(world)[2]).toBeGreaterThan(0)

@@ -16,13 +16,15 @@ export function followServers(draft: Draft, standings: readonly ServerStatus[]):
   for (const server of serversOf(draft.state)) {
     const standing = named.get(server)
     const before = draft.state.left?.[server]
-    const now: Left = { lost: lostBecause(standing, before), drained: standing?.drained }
-    if (now.lost === before?.lost && now.drained === before?.drained) continue
+    const current: Left = { lost: lostBecause(standing, before), drained: standing?.drained }
+    if (current.lost === before?.lost && current.drained === before?.drained) continue
     const because =
-      now.lost ??
-      (now.drained === undefined ? "the server is reachable and not drained" : `drained: ${now.drained}`)
-    draft.conclude({ type: "server-left", server, ...now }, because)
-    if (now.lost === undefined && now.drained === undefined) back.push(server)
+      current.lost ??
+      (current.drained === undefined
+        ? "the server is reachable and not drained"
+        : `drained: ${current.drained}`)
+    draft.conclude({ type: "server-left", server, ...current }, because)
+    if (current.lost === undefined && current.drained === undefined) back.push(server)
   }
   return back
 }

@@ -46,16 +46,16 @@ function inRoute(
 
 /** The step whose instances are in the route; a finished pool serves with all instances. */
 export function trafficStep(rollout: Rollout): number {
-  const now = underway(rollout.phase)
-  if (!now) return rollout.phase.name === "queued" ? -1 : Number.POSITIVE_INFINITY
-  switch (now.name) {
+  const active = underway(rollout.phase)
+  if (!active) return rollout.phase.name === "queued" ? -1 : Number.POSITIVE_INFINITY
+  switch (active.name) {
     case "provisioning":
     case "verifying":
-      return now.step - 1
+      return active.step - 1
     case "mirroring":
       return -1
     default:
-      return now.name === "shifting" ? now.step : Number.POSITIVE_INFINITY
+      return active.name === "shifting" ? active.step : Number.POSITIVE_INFINITY
   }
 }
 
@@ -63,16 +63,16 @@ export function trafficStep(rollout: Rollout): number {
 function desiredWeight(rollout: Rollout): number {
   const { phase } = rollout
   if (phase.name === "holding" && phase.hold.weight === "zero") return 0
-  const now = underway(phase)
-  if (!now) return 0
-  switch (now.name) {
+  const active = underway(phase)
+  if (!active) return 0
+  switch (active.name) {
     case "provisioning":
     case "verifying":
-      return now.step > 0 ? (rollout.schedule[now.step - 1]?.weight ?? 0) : 0
+      return active.step > 0 ? (rollout.schedule[active.step - 1]?.weight ?? 0) : 0
     case "mirroring":
       return 0
     case "shifting":
-      return rollout.schedule[now.step]?.weight ?? 0
+      return rollout.schedule[active.step]?.weight ?? 0
     default:
       return lastWeight(rollout.schedule)
   }
@@ -80,8 +80,9 @@ function desiredWeight(rollout: Rollout): number {
 
 /** Whether one baseline instance keeps receiving traffic alongside the full new pool. */
 export function holdsBack({ phase, schedule }: Rollout): boolean {
-  const now = underway(phase)
-  const isLast = now?.name === "baking" || (now?.name === "shifting" && now.step === schedule.length - 1)
+  const active = underway(phase)
+  const isLast =
+    active?.name === "baking" || (active?.name === "shifting" && active.step === schedule.length - 1)
   return isLast && lastWeight(schedule) < 1
 }
 

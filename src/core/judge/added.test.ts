@@ -12,11 +12,11 @@ const queue = metricOf("queue", "gauge", {
 const level = (value: number) => ({ kind: "gauge" as const, values: [value] })
 
 /** Two minutes with this queue length on the canary; the baseline may lack the metric. */
-function watched(policy: MetricPolicy, canary: number | undefined, control?: number): JudgeState {
+function watched(policy: MetricPolicy, canary: number | undefined, baseline?: number): JudgeState {
   let state = startJudge([policy], { added: ["queue"] })
   for (let i = 0; i < 120; i++) {
     const seen = canary === undefined ? undefined : level(canary + (i % 3) / 10)
-    const other = control === undefined ? undefined : level(control + (i % 3) / 10)
+    const other = baseline === undefined ? undefined : level(baseline + (i % 3) / 10)
     state = observe(state, second(i, policy, seen, other))
   }
   return state

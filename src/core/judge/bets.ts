@@ -47,11 +47,11 @@ export function settle(
 ): Bets {
   // Parts of a whole with a known logarithm need one exponential per guess and only one logarithm.
   const { shares, anew } = rules
-  const most = Math.min(cap, maxLogGain)
+  const max = Math.min(cap, maxLogGain)
   const held = new Array<number>(parts.length)
   let sum = 0
   for (let i = 0; i < held.length; i++) {
-    const gain = i < logEs.length ? Math.exp(Math.min(logEs[i] ?? 0, most)) : 1
+    const gain = i < logEs.length ? Math.exp(Math.min(logEs[i] ?? 0, max)) : 1
     const wealth = ((parts[i] ?? 0) * (1 - anew) + (shares[i] ?? 0) * anew) * gain
     held[i] = wealth
     sum += wealth
@@ -70,10 +70,10 @@ export const capWealth = <Wealth extends { readonly log: number }>(bets: Wealth,
 
 /** ln Σ exp(x), without overflow. */
 export function logSum(logs: readonly number[]): number {
-  let most = Number.NEGATIVE_INFINITY
-  for (const log of logs) if (log > most) most = log
-  if (most === Number.NEGATIVE_INFINITY) return most
+  let max = Number.NEGATIVE_INFINITY
+  for (const log of logs) if (log > max) max = log
+  if (max === Number.NEGATIVE_INFINITY) return max
   let sum = 0
-  for (const log of logs) sum += Math.exp(log - most)
-  return most + Math.log(sum)
+  for (const log of logs) sum += Math.exp(log - max)
+  return max + Math.log(sum)
 }

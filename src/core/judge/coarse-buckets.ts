@@ -56,11 +56,11 @@ const unresolved = 6
 export function growthWhenSlower(wide: WideBuckets, edge: number, slower: number): number {
   let at = wide.edges.indexOf(edge)
   if (slower <= 1 || at < 0) return 1
-  const now = wide.odds[at] ?? 0
+  const current = wide.odds[at] ?? 0
   const below = wide.odds[at - 1]
   // Nearly all requests may lie just before the edge, so its whole bucket is assumed to cross it.
-  if (below !== undefined && below - now > unresolved) return shareOf(below) / shareOf(now)
-  let then = now
+  if (below !== undefined && below - current > unresolved) return shareOf(below) / shareOf(current)
+  let then = current
   for (let left = Math.log2(slower); left > 0; at--) {
     const width = octavesBefore(wide, at)
     const step = Math.min(left, width)
@@ -71,7 +71,7 @@ export function growthWhenSlower(wide: WideBuckets, edge: number, slower: number
     then += step * (before + ((after ?? before) - before) * 0.5 * bend)
     left -= step
   }
-  return shareOf(then) / shareOf(now)
+  return shareOf(then) / shareOf(current)
 }
 
 const shareOf = (odds: number): number => 1 / (1 + Math.exp(-odds))

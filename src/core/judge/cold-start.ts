@@ -113,7 +113,7 @@ const progressOf = ({ since, requestsByInstance }: ColdStart, fold: Fold): Progr
 function coldMargins(
   policy: MetricPolicy,
   { age, requests }: Progress,
-  { control }: LatencyState,
+  { control: baseline }: LatencyState,
   { previousStarts }: JudgeOptions,
 ): MetricPolicy | undefined {
   if (age > longestStart) return undefined
@@ -127,7 +127,7 @@ function coldMargins(
   const isYoung = age <= graceTime
   if (!previous && (requests < unknownStart.requests || (isYoung && record.length === 0)))
     return widened(0, unknownStart.ms)
-  const slowdowns = typicalLatencies(control).flatMap((warm, i) => {
+  const slowdowns = typicalLatencies(baseline).flatMap((warm, i) => {
     const cold = previous?.[i] ?? 0
     return cold > warm * (1 + policy.tolerateRatio) + policy.tolerateDelta ? [cold / warm] : []
   })

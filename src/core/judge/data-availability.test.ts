@@ -29,10 +29,10 @@ describe("a metric without data is never ok and never worse", () => {
 
   it("after three intervals without a canary, whatever was known before", () => {
     for (const known of [bad(20), good(60)]) {
-      const blind = (count: number) =>
+      const withoutData = (count: number) =>
         watched(known, count, (i) => second(60 + i, errors, undefined, undefined, "router: connect ENOENT"))
-      expect(only(blind(2)).kind).not.toBe("nodata")
-      expect(only(blind(3))).toMatchObject({
+      expect(only(withoutData(2)).kind).not.toBe("nodata")
+      expect(only(withoutData(3))).toMatchObject({
         kind: "nodata",
         because: "no measurements in the last 3 intervals: router: connect ENOENT",
       })
@@ -76,8 +76,8 @@ describe("a metric without data is never ok and never worse", () => {
   })
 
   it("and is judged again as soon as it is seen", () => {
-    const blind = watched(good(60), 10, (i) => second(60 + i, errors, undefined, undefined))
-    expect(only(observe(blind, second(70, errors, requests(50, 0), requests(50, 0)))).kind).toBe("ok")
+    const withoutData = watched(good(60), 10, (i) => second(60 + i, errors, undefined, undefined))
+    expect(only(observe(withoutData, second(70, errors, requests(50, 0), requests(50, 0)))).kind).toBe("ok")
   })
 
   it("and adds nothing: a gap leaves the evidence as it was", () => {

@@ -10,8 +10,8 @@ export type DataAvailability = {
   /** Canary requests, seconds or samples so far. */
   readonly canary: number
   /** The baseline's amount during the canary's present silence, and before it. */
-  readonly controlMeanwhile: number
-  readonly controlBefore: number
+  readonly baselineMeanwhile: number
+  readonly baselineBefore: number
   readonly blind: string | undefined
   /** With sticky clients: the assignments that the canary was due during its present silence. */
   readonly due?: number | undefined
@@ -22,8 +22,8 @@ export const nothingMeasured: DataAvailability = {
   unseen: 0,
   silent: 0,
   canary: 0,
-  controlMeanwhile: 0,
-  controlBefore: 0,
+  baselineMeanwhile: 0,
+  baselineBefore: 0,
   blind: undefined,
 }
 
@@ -34,9 +34,9 @@ const tolerable = 3
 export function addAvailability(
   past: DataAvailability,
   canary: number | undefined,
-  control: number | undefined,
-  blind: string | undefined,
-  told?: ConfiguredWeight | undefined,
+  baseline: number | undefined,
+  noDataReason: string | undefined,
+  configured?: ConfiguredWeight | undefined,
 ): DataAvailability {
   const silent = canary === undefined || canary === 0
   return {
@@ -44,11 +44,15 @@ export function addAvailability(
     unseen: canary === undefined ? past.unseen + 1 : 0,
     silent: silent ? past.silent + 1 : 0,
     canary: past.canary + (canary ?? 0),
-    controlMeanwhile: silent ? past.controlMeanwhile + (control ?? 0) : 0,
+    baselineMeanwhile: silent ? past.baselineMeanwhile + (baseline ?? 0) : 0,
     // With thin traffic most requests arrive while the other side has none, so they count for the share.
-    controlBefore: silent ? past.controlBefore : past.controlBefore + past.controlMeanwhile + (control ?? 0),
-    blind: canary === undefined ? (blind ?? past.blind) : undefined,
-    ...(told?.assigned ? { due: silent ? (past.due ?? 0) + told.assigned.control * told.share : 0 } : {}),
+    baselineBefore: silent
+      ? past.baselineBefore
+      : past.baselineBefore + past.baselineMeanwhile + (baseline ?? 0),
+    blind: canary === undefined ? (noDataReason ?? past.blind) : undefined,
+    ...(configured?.assigned
+      ? { due: silent ? (past.due ?? 0) + configured.assigned.control * configured.share : 0 }
+      : {}),
   }
 }
 
@@ -68,10 +72,10 @@ export const certain = 10
 const leastShare = 0.01
 
 /** The expected canary requests during its silence, from the earlier shares. */
-function expectedMeanwhile({ canary, controlBefore, controlMeanwhile, due }: DataAvailability): number {
+function expectedMeanwhile({ canary, baselineBefore, baselineMeanwhile, due }: DataAvailability): number {
   if (due !== undefined) return due
-  const share = canary > 0 && controlBefore > 0 ? canary / controlBefore : leastShare
-  return controlMeanwhile * share
+  const share = canary > 0 && baselineBefore > 0 ? canary / baselineBefore : leastShare
+  return baselineMeanwhile * share
 }
 
 /** Whether the canary is measured but has too little traffic to judge. */
@@ -96,7 +100,7 @@ export function describeMissingData(availability: DataAvailability): string {
     availability.silent === 1 ? "in the last interval" : `in the last ${availability.silent} intervals`
   if (availability.unseen > 0 && availability.unseen === availability.silent) {
     const why = availability.blind ? `: ${availability.blind}` : ""
-    return availability.controlMeanwhile > 0
+    return availability.baselineMeanwhile > 0
       ? `the baseline has data, but the canary had none ${forHowLong}${why}`
       : `no measurements ${forHowLong}${why}`
   }

@@ -1,7 +1,7 @@
 import type { Histogram } from "../model/measurement.ts"
 import { bucketsPerOctave } from "../model/measurement.ts"
 import type { PackedCounts } from "./packed-counts.ts"
-import { addPacked, countAt, noCounts, pack, placesOf, roomIn, sumFrom, unpack } from "./packed-counts.ts"
+import { addPacked, capacityOf, countAt, noCounts, pack, placesOf, sumFrom, unpack } from "./packed-counts.ts"
 
 /**
  * Latency counts by bucket without gaps, because an array is added and searched much faster than pairs.
@@ -30,9 +30,9 @@ export function addHistogram(past: DenseHistogram, histogram: Histogram): DenseH
   for (let i = 0; i < histogram.length; i++) total += histogram[i]?.[1] ?? 0
   const counts = addPacked(past.counts, past.first, histogram)
   if (counts) return { first: past.first, counts, total }
-  const none = roomIn(past.counts) === 0
+  const none = capacityOf(past.counts) === 0
   const first = none ? within(low[0]) : Math.min(past.first, within(low[0]))
-  const end = Math.max(none ? first : past.first + roomIn(past.counts), within(high[0]) + 1)
+  const end = Math.max(none ? first : past.first + capacityOf(past.counts), within(high[0]) + 1)
   const row = new Array<number>(end - first).fill(0)
   const before = unpack(past.counts)
   for (let i = 0; i < before.length; i++) row[past.first - first + i] = before[i] ?? 0

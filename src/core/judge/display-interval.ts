@@ -50,11 +50,11 @@ export function quantileInterval(spread: DenseHistogram, q: number): Interval | 
 }
 
 /** Newcombe's interval of a difference, from the intervals of its two sides. */
-export function differenceOf(canary: Interval, control: Interval): Interval {
-  const estimate = canary.estimate - control.estimate
+export function differenceOf(canary: Interval, baseline: Interval): Interval {
+  const estimate = canary.estimate - baseline.estimate
   return {
     estimate,
-    low: estimate - Math.hypot(canary.estimate - canary.low, control.high - control.estimate),
-    high: estimate + Math.hypot(canary.high - canary.estimate, control.estimate - control.low),
+    low: estimate - Math.hypot(canary.estimate - canary.low, baseline.high - baseline.estimate),
+    high: estimate + Math.hypot(canary.high - canary.estimate, baseline.estimate - baseline.low),
   }
 }

@@ -71,22 +71,22 @@ export function foldEvents(
   seen: ObservedInterval,
 ): EventsState {
   const canary = readCounts(seen.canary)
-  const control = options.solo ? noEvents : readCounts(seen.control)
+  const baseline = options.solo ? noEvents : readCounts(seen.control)
   const tally =
     policy.worse === "up"
-      ? { n1: canary.n, k1: canary.k, n0: control.n, k0: control.k }
-      : { n1: control.n, k1: control.k, n0: canary.n, k0: canary.k }
+      ? { n1: canary.n, k1: canary.k, n0: baseline.n, k0: baseline.k }
+      : { n1: baseline.n, k1: baseline.k, n0: canary.n, k0: canary.k }
   const phi = phiOf(past.dispersion, tally)
   const logEs = riskRatioLogEs(tally, marginOf(policy), worseBy, phi)
   // A cold start may be slow, but crashes and lost sign-ups count in every phase.
-  const compared = canary.n > 0 && control.n > 0
+  const compared = canary.n > 0 && baseline.n > 0
   const worse = compared ? settle(past.worse, betRules, logEs, pace.accusation) : past.worse
   const dispersion = withSplit(past.dispersion, tally, "exposure")
   const both = {
     ...past,
     begun: hasBegun(past, seen.phase),
     canary: addForDisplay(past, canary, seen.phase, add, noEvents),
-    control: add(past.control, control),
+    control: add(past.control, baseline),
     worse,
     lesson: isInitialWarmUp(past, seen.phase) ? worse.log : past.lesson,
     dispersion,
@@ -94,7 +94,15 @@ export function foldEvents(
   if (seen.phase === "warming") return both
   return {
     ...both,
-    guards: foldGuards(past.guards, policy, options, { canary, control }, phi, pace, (counts) => counts),
+    guards: foldGuards(
+      past.guards,
+      policy,
+      options,
+      { canary, control: baseline },
+      phi,
+      pace,
+      (counts) => counts,
+    ),
   }
 }
 
@@ -115,21 +123,21 @@ export function summariseEvents(
   policy: MetricPolicy,
   options: JudgeOptions,
 ): MetricSummary {
-  const { canary, control } = state
+  const { canary, control: baseline } = state
   const targets = summariseTargets(policy, state.guards, options)
-  const both = canary.n > 0 && control.n > 0
-  const base = rateOf(control)
+  const both = canary.n > 0 && baseline.n > 0
+  const base = rateOf(baseline)
   const worst = toleratedRate(base, policy)
   const up = policy.worse === "up"
   return {
     unit: "per min",
     canary: canary.n > 0 ? { value: rateOf(canary) * perMinute, samples: canary.k } : undefined,
-    control: control.n > 0 ? { value: base * perMinute, samples: control.k } : undefined,
-    difference: both ? differenceOf(inMinutes(canary), inMinutes(control)) : undefined,
+    control: baseline.n > 0 ? { value: base * perMinute, samples: baseline.k } : undefined,
+    difference: both ? differenceOf(inMinutes(canary), inMinutes(baseline)) : undefined,
     limit: both ? Math.abs(worst - base) * perMinute : undefined,
     comparison: options.solo ? undefined : evidenceWithoutTrial(state.worse.log, state.lesson),
     targets,
-    numbers: `${describe(canary)}${control.n > 0 ? `, baseline ${describe(control)}` : ""}`,
+    numbers: `${describe(canary)}${baseline.n > 0 ? `, baseline ${describe(baseline)}` : ""}`,
     tolerated: both ? `at ${up ? "most" : "least"} ${tolerated(worst, canary)}` : undefined,
     promotion: promotionOf(state, policy, options, targets),
   }
@@ -158,7 +166,7 @@ function toleratedRate(base: number, policy: MetricPolicy): number {
  * showed no more than is tolerated.
  */
 function promotionOf(
-  { canary, control }: EventsState,
+  { canary, control: baseline }: EventsState,
   policy: MetricPolicy,
   options: JudgeOptions,
   targets: TargetSummary,
@@ -169,8 +177,8 @@ function promotionOf(
       ? { enough: false, because: `${targets.words}, which is currently violated` }
       : { enough: true, because: targets.words }
   }
-  if (control.n === 0) return nothingToCompare
-  const worst = toleratedRate(rateOf(control), policy)
+  if (baseline.n === 0) return nothingToCompare
+  const worst = toleratedRate(rateOf(baseline), policy)
   const within = policy.worse === "up" ? rateOf(canary) <= worst : rateOf(canary) >= worst
   return within
     ? { enough: true, because: "within the tolerance" }

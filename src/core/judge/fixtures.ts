@@ -68,10 +68,17 @@ export function second(
   i: number,
   metric: MetricPolicy,
   canary: Observation | undefined,
-  control: Observation | undefined,
-  blind?: string,
+  baseline: Observation | undefined,
+  noDataReason?: string,
 ): Measurement {
-  return { metric: metric.name, from: i * 1000, to: (i + 1) * 1000, canary, control, blind }
+  return {
+    metric: metric.name,
+    from: i * 1000,
+    to: (i + 1) * 1000,
+    canary,
+    control: baseline,
+    blind: noDataReason,
+  }
 }
 
 /** Folds `count` seconds, each made by `make`. */
@@ -122,8 +129,8 @@ export function verdictAfter(
   count: number,
   metric: MetricPolicy,
   canary: Observation | undefined,
-  control: Observation | undefined,
+  baseline: Observation | undefined,
   options: Partial<JudgeOptions> = {},
 ): Verdict {
-  return only(watched(startJudge([metric], options), count, (i) => second(i, metric, canary, control)))
+  return only(watched(startJudge([metric], options), count, (i) => second(i, metric, canary, baseline)))
 }

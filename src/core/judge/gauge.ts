@@ -42,24 +42,32 @@ export function foldGauge(
   seen: ObservedInterval,
 ): GaugeState {
   const canary = readGauge(seen.canary) ?? []
-  const control = (options.solo ? undefined : readGauge(seen.control)) ?? []
+  const baseline = (options.solo ? undefined : readGauge(seen.control)) ?? []
   const shift = foldShift(
     past.shift,
     policy,
     options,
-    seen.phase === "warming" ? undefined : { canary, control },
+    seen.phase === "warming" ? undefined : { canary, control: baseline },
     pace,
   )
-  if (seen.phase === "warming") return { ...past, control: addLevel(past.control, control), shift }
+  if (seen.phase === "warming") return { ...past, control: addLevel(past.control, baseline), shift }
   return {
     kind: "gauge",
     shift,
     canary: addLevel(past.canary, canary),
-    control: addLevel(past.control, control),
-    guards: foldGuards(past.guards, policy, options, { canary, control }, 1, pace, (values, target) => ({
-      n: values.length > 0 ? 1 : 0,
-      k: isBeyond(values, target) ? 1 : 0,
-    })),
+    control: addLevel(past.control, baseline),
+    guards: foldGuards(
+      past.guards,
+      policy,
+      options,
+      { canary, control: baseline },
+      1,
+      pace,
+      (values, target) => ({
+        n: values.length > 0 ? 1 : 0,
+        k: isBeyond(values, target) ? 1 : 0,
+      }),
+    ),
   }
 }
 
@@ -83,21 +91,21 @@ export function summariseGauge(
 ): MetricSummary {
   const targets = summariseTargets(policy, state.guards, options)
   const canary = summaryOf(state.canary)
-  const control = summaryOf(state.control)
+  const baseline = summaryOf(state.control)
   return {
     unit: gaugeUnit(policy),
     canary,
-    control,
+    control: baseline,
     comparison: options.solo ? undefined : evidenceWithoutTrial(logShift(state.shift)),
     targets,
     numbers: [
       canary &&
         `${formatQuantity(policy, canary.value)} on average over ${formatCount(canary.samples)} samples`,
-      control && `baseline ${formatQuantity(policy, control.value)}`,
+      baseline && `baseline ${formatQuantity(policy, baseline.value)}`,
     ]
       .filter((part) => part !== undefined)
       .join(", "),
-    tolerated: control && describeTolerance(policy, partsOf(policy).tolerated),
+    tolerated: baseline && describeTolerance(policy, partsOf(policy).tolerated),
     promotion: promotionOf(state, policy, options, targets),
   }
 }
@@ -108,13 +116,13 @@ const describeTolerance = ({ worse }: MetricPolicy, part: number): string =>
   `${formatNumber(part * 100)}% ${worse === "up" ? "more" : "less"} is tolerated`
 
 function promotionOf(
-  { shift, control }: GaugeState,
+  { shift, control: baseline }: GaugeState,
   policy: MetricPolicy,
   options: JudgeOptions,
   targets: TargetSummary,
 ): Promotion {
   if (targets.evidence !== undefined || options.solo) return promotionByTargets(targets)
-  if (control.samples === 0) return nothingToCompare
+  if (baseline.samples === 0) return nothingToCompare
   const worse = `${formatNumber(partsOf(policy).excluded * 100)}% ${policy.worse === "up" ? "more" : "less"}`
   return isShiftExcluded(shift, options.promotionAlpha)
     ? { enough: true, because: `${worse} than the baseline is ruled out` }

@@ -20,7 +20,7 @@ type InstanceSum = {
 export const noDifferences: Differences = []
 
 /** Keeps the state small; more instances would add little. */
-const mostInstances = 32
+const maxInstances = 32
 
 /** The sums after one interval of equal instances. Fewer than two show no difference. */
 export function addInstances(
@@ -35,7 +35,7 @@ export function addInstances(
   const sums = new Map(past.map((each) => [each.id, each]))
   for (const { id, n, sum, squares } of seen) {
     const known = sums.get(id)
-    if (!known && sums.size >= mostInstances) continue
+    if (!known && sums.size >= maxInstances) continue
     const before = known ?? { id, due: 0, beyond: 0, squares: 0 }
     sums.set(id, {
       id,
@@ -85,8 +85,8 @@ function beliefs(spread: Differences, kind: "share" | "level", scatter: number):
       return sum + Math.log(sound + broken * density(off, brokenDeviation ** 2 + 1 / worth))
     }, Math.log(prior)),
   )
-  const most = Math.max(...logs)
-  const weights = logs.map((log) => Math.exp(log - most))
+  const max = Math.max(...logs)
+  const weights = logs.map((log) => Math.exp(log - max))
   const all = weights.reduce((a, b) => a + b, 0)
   return weights.map((weight) => weight / all)
 }
@@ -103,7 +103,7 @@ function withinOf(spread: Differences): number {
 /** Instances per side; 0 where the source does not separate them. */
 export type Sides = { readonly canary: number; readonly control: number }
 
-export const areInstancesKnown = ({ canary, control }: Sides): boolean => canary > 0 && control > 0
+export const areInstancesKnown = ({ canary, control: baseline }: Sides): boolean => canary > 0 && baseline > 0
 
 /** The learned difference between instances, or the prior one without data. */
 export type Learned = {

@@ -5,10 +5,10 @@ import { observe, startJudge, verdicts } from "./judge.ts"
 
 const strict = { ...memory, tolerateRatio: 0.05 }
 
-const minutes = (count: number, canary: readonly number[], control: readonly number[]) =>
+const minutes = (count: number, canary: readonly number[], baseline: readonly number[]) =>
   only(
     watched(startJudge([strict]), 60 * count, (i) =>
-      second(i, strict, levels(...canary), levels(...control)),
+      second(i, strict, levels(...canary), levels(...baseline)),
     ),
   )
 
@@ -28,8 +28,14 @@ describe("a level whose equal instances lie far apart", () => {
     const wide = () => 100 * Math.exp(0.2 * (chance() - 0.5))
     let state = startJudge([strict])
     for (let i = 0; i < 120; i++) {
-      const [canary, control] = [levels(1.5 * wide()), levels(wide(), wide(), wide(), wide())]
-      state = observe(state, { metric: strict.name, from: i * 60_000, to: (i + 1) * 60_000, canary, control })
+      const [canary, baseline] = [levels(1.5 * wide()), levels(wide(), wide(), wide(), wide())]
+      state = observe(state, {
+        metric: strict.name,
+        from: i * 60_000,
+        to: (i + 1) * 60_000,
+        canary,
+        control: baseline,
+      })
     }
     expect(only(state).kind).toBe("worse")
   })
@@ -49,8 +55,8 @@ function accused(side: (values: readonly number[]) => readonly number[]): number
     let state = startJudge([strict], { alpha: 0.01 })
     for (let i = 0; i < 60; i++) {
       wander = wander.map((one) => 0.8 * one + 0.6 * normal(chance))
-      const [canary = 0, ...control] = wander.map((one) => 50 * Math.exp(0.1 * one))
-      const seen = { canary: levels(...side([canary])), control: levels(...side(control)) }
+      const [canary = 0, ...baseline] = wander.map((one) => 50 * Math.exp(0.1 * one))
+      const seen = { canary: levels(...side([canary])), control: levels(...side(baseline)) }
       state = observe(state, { metric: strict.name, from: i * 60_000, to: (i + 1) * 60_000, ...seen })
       if (verdicts(state).some(({ kind }) => kind === "worse")) {
         count++

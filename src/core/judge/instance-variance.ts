@@ -21,21 +21,24 @@ export const noVariance: InstanceVariance = {
 }
 
 /** Keeps the state small; more instances would add little. */
-const mostInstances = 8
+const maxInstances = 8
 
 /** Adds one interval with the logarithms of both sides' instances, each in the same order. */
-export function addToVariance(past: InstanceVariance, { canary, control }: Sides): InstanceVariance {
-  const now = { canary: canary.slice(0, mostInstances), control: control.slice(0, mostInstances) }
+export function addToVariance(
+  past: InstanceVariance,
+  { canary, control: baseline }: Sides,
+): InstanceVariance {
+  const current = { canary: canary.slice(0, maxInstances), control: baseline.slice(0, maxInstances) }
   const begins = past.intervals === 0
   const alike =
-    now.canary.length === past.sums.canary.length && now.control.length === past.sums.control.length
+    current.canary.length === past.sums.canary.length && current.control.length === past.sums.control.length
   // With an instance missing, the values cannot be assigned, so the interval is skipped.
   if (!begins && !alike) return past
   const add = (sums: readonly number[], logs: readonly number[]) =>
     begins ? logs : logs.map((log, i) => log + (sums[i] ?? 0))
   return {
     ...past,
-    sums: { canary: add(past.sums.canary, now.canary), control: add(past.sums.control, now.control) },
+    sums: { canary: add(past.sums.canary, current.canary), control: add(past.sums.control, current.control) },
     intervals: past.intervals + 1,
   }
 }

@@ -31,7 +31,7 @@ describe("the evidence is a fold", () => {
   const metrics = [errors, { ...latency, max: 400 }, crashes, { ...memory, max: 256 }]
   const stream: fc.Arbitrary<readonly Measurement[]> = fc
     .array(fc.tuple(fc.constantFrom(...metrics), observation, observation), { maxLength: 60 })
-    .map((rows) => rows.map(([metric, canary, control], i) => second(i, metric, canary, control)))
+    .map((rows) => rows.map(([metric, canary, baseline], i) => second(i, metric, canary, baseline)))
   const options = fc.record({ solo: fc.boolean(), minSamples: fc.nat(100) })
 
   it("the same measurements give bit-identical verdicts, also through JSON in the middle", () => {
@@ -56,10 +56,10 @@ describe("the evidence is a fold", () => {
       fc.property(stream, options, (measurements, given) => {
         const state = measurements.reduce(observe, startJudge(metrics, given))
         for (const verdict of verdicts(state)) {
-          const { canary, control, difference, limit, logEvidence } = verdict
+          const { canary, control: baseline, difference, limit, logEvidence } = verdict
           const numbers = [
             canary?.value,
-            control?.value,
+            baseline?.value,
             difference?.low,
             difference?.high,
             limit,
@@ -89,9 +89,9 @@ describe("the warm-up", () => {
     expect(only(minute(taught)).logEvidence).toBeLessThan(only(minute(startJudge([errors]))).logEvidence)
   })
 
-  const warmed = (metric: MetricPolicy, canary: Observation, control: Observation) =>
+  const warmed = (metric: MetricPolicy, canary: Observation, baseline: Observation) =>
     only(
-      Array.from({ length: 60 }, (_, i) => second(i, metric, canary, control)).reduce(
+      Array.from({ length: 60 }, (_, i) => second(i, metric, canary, baseline)).reduce(
         observeWarmUp,
         startJudge([metric]),
       ),

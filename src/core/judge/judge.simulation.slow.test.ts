@@ -33,7 +33,7 @@ const strict = { ...errors, tolerateRatio: 0, tolerateDelta: 0 }
 
 describe("a good release is almost never flagged, even if evaluated every second", () => {
   // 400 rollouts at alpha 0.005: 2 expected at most, more than 7 has a chance of one in a thousand.
-  const [rollouts, most] = [400, 7]
+  const [rollouts, max] = [400, 7]
 
   for (const rate of [0.004, 0.03, 0.2]) {
     it(`with ${rate * 100} % errors on both sides and no margin at all`, () => {
@@ -48,7 +48,7 @@ describe("a good release is almost never flagged, even if evaluated every second
         )
           accused++
       }
-      expect(accused).toBeLessThanOrEqual(most)
+      expect(accused).toBeLessThanOrEqual(max)
     })
   }
 
@@ -85,7 +85,7 @@ describe("a good release is almost never flagged, even if evaluated every second
       )
       if (found) accused++
     }
-    expect(accused).toBeLessThanOrEqual(most)
+    expect(accused).toBeLessThanOrEqual(max)
   })
 
   it("during an outage that hits both sides alike", () => {
@@ -101,19 +101,19 @@ describe("a good release is almost never flagged, even if evaluated every second
       )
         accused++
     }
-    expect(accused).toBeLessThanOrEqual(most)
+    expect(accused).toBeLessThanOrEqual(max)
   })
 })
 
 describe("a bad release is found", () => {
   /** The fraction of 400 rollouts flagged by that second, with errors rising from 0.4% to 8%. */
-  function found(canary: number, control: number): (bySecond: number) => number {
+  function found(canary: number, baseline: number): (bySecond: number) => number {
     const seconds: number[] = []
     for (let seed = 1; seed <= 400; seed++) {
       const chance = chanceFrom(seed)
       const hit = firstAccused(startJudge([errors]), 30, (s, i) => {
         const bad = requests(canary, binomial(chance, canary, 0.08))
-        return observe(s, second(i, errors, bad, requests(control, binomial(chance, control, 0.004))))
+        return observe(s, second(i, errors, bad, requests(baseline, binomial(chance, baseline, 0.004))))
       })
       seconds.push(hit ?? Number.POSITIVE_INFINITY)
     }

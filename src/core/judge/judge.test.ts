@@ -187,10 +187,10 @@ describe("events", () => {
 
 describe("gauges", () => {
   const tolerant = { ...memory, tolerateRatio: 0.1 }
-  const minutes = (count: number, canary: (i: number) => readonly number[], control: readonly number[]) =>
+  const minutes = (count: number, canary: (i: number) => readonly number[], baseline: readonly number[]) =>
     only(
       watched(startJudge([tolerant]), 60 * count, (i) =>
-        second(i, tolerant, levels(...canary(i)), levels(...control)),
+        second(i, tolerant, levels(...canary(i)), levels(...baseline)),
       ),
     )
 

@@ -106,7 +106,7 @@ export function observe(state: JudgeState, measurement: Measurement): JudgeState
 
 function observed(options: JudgeOptions, metric: MetricState, measurement: Measurement): MetricState {
   const { policy, availability } = metric
-  const { blind, told, copies } = measurement
+  const { blind: noDataReason, told: configured, copies } = measurement
   if (isLate(metric, measurement)) {
     return {
       ...metric,
@@ -118,10 +118,10 @@ function observed(options: JudgeOptions, metric: MetricState, measurement: Measu
       ),
     }
   }
-  const { canary, control } = amountsIn(policy, observedInterval(policy, measurement, "judged"))
+  const { canary, control: baseline } = amountsIn(policy, observedInterval(policy, measurement, "judged"))
   return addInterval(options, metric, measurement, "judged", {
-    availability: addAvailability(availability, canary, control, blind, told),
-    split: told ? addTraffic(metric.split, told, canary ?? 0, control ?? 0) : metric.split,
+    availability: addAvailability(availability, canary, baseline, noDataReason, configured),
+    split: configured ? addTraffic(metric.split, configured, canary ?? 0, baseline ?? 0) : metric.split,
     copies: copies ? addCopies(metric.copies, copies) : metric.copies,
   })
 }
@@ -143,7 +143,7 @@ const warmedUp = (options: JudgeOptions, metric: MetricState, measurement: Measu
  * Adds an interval from when the present baseline was a canary, only to learn how its instances differ.
  * Unknown metrics are ignored.
  */
-export function observeControlBefore(state: JudgeState, { metric: name, canary }: Measurement): JudgeState {
+export function observeBaselineBefore(state: JudgeState, { metric: name, canary }: Measurement): JudgeState {
   return {
     ...state,
     metrics: state.metrics.map((metric) =>
@@ -216,10 +216,10 @@ function fold(
   { availability, split, copies }: IntervalFields,
 ): MetricState {
   const { policy, statistic, spread } = metric
-  const { canary, control } = seen
+  const { canary, control: baseline } = seen
   const canaries = instancesOf(canary).length
-  const controls = instancesOf(control).length
-  const sizes = canaries > 0 && controls > 0 ? { canary: canaries, control: controls } : metric.sizes
+  const baselineSize = instancesOf(baseline).length
+  const sizes = canaries > 0 && baselineSize > 0 ? { canary: canaries, control: baselineSize } : metric.sizes
   // Based on earlier intervals only, so that the data cannot choose its own test.
   const margin = withLearnedMargin(policy, learnedOf(options, { policy, statistic, spread, sizes }))
   const folded = foldStatistic(statistic, margin, options, paceOf(options, to - from), seen)
@@ -230,7 +230,7 @@ function fold(
     ...(mayBeCold && folded.kind === "latency"
       ? foldColdStart(metric.start, folded, { policy: margin, options, seen, from, to })
       : { statistic: folded }),
-    spread: learnDifferences(metric, control),
+    spread: learnDifferences(metric, baseline),
     sizes,
     split,
     copies,
@@ -308,7 +308,7 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
       ...(split.requests ? { assignedPerRequest: Math.min(1, split.all / split.requests) } : {}),
       ...(doubt ? { advisory: doubt.because } : {}),
       logEvidence: withoutRoundingError(accusation.evidence),
-      controlAlsoBad: summary.targets.controlBreaks,
+      controlAlsoBad: summary.targets.baselineBreaks,
       ...(summary.paths ? { paths: summary.paths } : {}),
     }
     return accusation.guilty === "target" ? verdict : explainStart(verdict, start, until)
@@ -357,7 +357,7 @@ function conclude(
   { guilty }: RegressionFinding,
   doubt: Doubt | undefined,
 ): Conclusion {
-  const say = (kind: VerdictKind, ...parts: readonly (string | undefined)[]): Conclusion => ({
+  const verdictOf = (kind: VerdictKind, ...parts: readonly (string | undefined)[]): Conclusion => ({
     kind,
     because: parts.filter((part) => part !== undefined && part !== "").join("; "),
   })
@@ -365,18 +365,20 @@ function conclude(
   // A warm-up counts no measurements, but can still prove a release worse.
   const convictedWarming = guilty !== undefined && availability.intervals === 0
   if (isDataMissing(availability) && !convictedWarming)
-    return say("nodata", describeMissingData(availability))
-  if (summary.proven !== undefined) return say("worse", numbers, summary.proven)
+    return verdictOf("nodata", describeMissingData(availability))
+  if (summary.proven !== undefined) return verdictOf("worse", numbers, summary.proven)
   if (guilty === "target") {
     const keeps = summary.control === undefined ? "" : " and the baseline meets it"
-    return say("worse", numbers, `${targets.words}${keeps}`)
+    return verdictOf("worse", numbers, `${targets.words}${keeps}`)
   }
-  if (guilty === "comparison") return elsewhere ? say("worse", elsewhere) : say("worse", numbers, tolerated)
-  if (doubt) return say(doubt.kind, numbers, `advisory only: ${doubt.because}`)
-  if (isTrafficMissing(availability)) return say("unsure", describeMissingTraffic(availability))
-  if (targets.controlBreaks) {
-    return say("unsure", numbers, `${targets.words}, which the baseline also violates`)
+  if (guilty === "comparison")
+    return elsewhere ? verdictOf("worse", elsewhere) : verdictOf("worse", numbers, tolerated)
+  if (doubt) return verdictOf(doubt.kind, numbers, `advisory only: ${doubt.because}`)
+  if (isTrafficMissing(availability)) return verdictOf("unsure", describeMissingTraffic(availability))
+  if (targets.baselineBreaks) {
+    return verdictOf("unsure", numbers, `${targets.words}, which the baseline also violates`)
   }
-  if (targets.canaryBreaks) return say("unsure", numbers, `${targets.words}, which is currently violated`)
-  return say(promotion.enough ? "ok" : "unsure", numbers, promotion.because)
+  if (targets.canaryBreaks)
+    return verdictOf("unsure", numbers, `${targets.words}, which is currently violated`)
+  return verdictOf(promotion.enough ? "ok" : "unsure", numbers, promotion.because)
 }

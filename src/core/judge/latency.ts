@@ -74,7 +74,7 @@ export function foldLatency(
   seen: ObservedInterval,
 ): LatencyState {
   const canary = seen.latencies?.canary ?? noTails
-  const control = (options.solo ? undefined : seen.latencies?.control) ?? noTails
+  const baseline = (options.solo ? undefined : seen.latencies?.control) ?? noTails
   const up = policy.worse === "up"
   const warming = seen.phase === "warming"
   const patient = { ...policy, tolerateRatio: Math.max(policy.tolerateRatio, warmUpSlowness) }
@@ -85,15 +85,15 @@ export function foldLatency(
   const edges = edgesOf(seen.control)
   const lately = edges ?? past.edges
   const compared = up
-    ? { suspect: canary, reference: control, before: past.control, edges }
-    : { suspect: control, reference: canary, before: past.canary, edges }
+    ? { suspect: canary, reference: baseline, before: past.control, edges }
+    : { suspect: baseline, reference: canary, before: past.canary, edges }
   const phi = scatterAtLevel(past.rows, past.levels.indexOf(ownLevel(policy)))
   const evidence = foldLevels(past, past.levels, ownLevel(policy), compared, tolerances, pace, seen.phase)
   return {
     kind: "latency",
     begun: hasBegun(past, seen.phase),
     canary: addForDisplay(past, canary.histogram, seen.phase, addHistogram, emptyHistogram),
-    control: addHistogram(past.control, control.histogram),
+    control: addHistogram(past.control, baseline.histogram),
     ...(lately ? { edges: lately } : {}),
     levels: past.levels,
     rows: evidence.rows,
@@ -101,10 +101,18 @@ export function foldLatency(
     ...(evidence.taught ? { taught: evidence.taught } : {}),
     guards: warming
       ? past.guards
-      : foldGuards(past.guards, policy, options, { canary, control }, phi, pace, (side, { value }) => ({
-          n: totalOf(side),
-          k: countAbove(side, bucketAtOrAbove(Math.max(value, 1e-6))),
-        })),
+      : foldGuards(
+          past.guards,
+          policy,
+          options,
+          { canary, control: baseline },
+          phi,
+          pace,
+          (side, { value }) => ({
+            n: totalOf(side),
+            k: countAbove(side, bucketAtOrAbove(Math.max(value, 1e-6))),
+          }),
+        ),
   }
 }
 
@@ -113,13 +121,13 @@ export function summariseLatency(
   policy: MetricPolicy,
   options: JudgeOptions,
 ): MetricSummary {
-  const { canary, control } = state
+  const { canary, control: baseline } = state
   const q = ownLevel(policy)
   const targets = summariseTargets(policy, state.guards, options)
   const canaryInterval = quantileInterval(canary, q)
-  const controlInterval = quantileInterval(control, q)
+  const baselineInterval = quantileInterval(baseline, q)
   const canarySummary = canaryInterval && { value: canaryInterval.estimate, samples: canary.total }
-  const baselineSummary = controlInterval && { value: controlInterval.estimate, samples: control.total }
+  const baselineSummary = baselineInterval && { value: baselineInterval.estimate, samples: baseline.total }
   const tolerated = baselineSummary && baselineSummary.value * policy.tolerateRatio + policy.tolerateDelta
   const up = policy.worse === "up"
   const phrases = [
@@ -141,7 +149,7 @@ export function summariseLatency(
     unit: "ms",
     canary: canarySummary,
     control: baselineSummary,
-    difference: canaryInterval && controlInterval && differenceOf(canaryInterval, controlInterval),
+    difference: canaryInterval && baselineInterval && differenceOf(canaryInterval, baselineInterval),
     limit: canarySummary ? tolerated : undefined,
     comparison: options.solo ? undefined : evidenceOf(state, q),
     targets,
@@ -169,7 +177,7 @@ export const logEvidenceOf = (state: LatencyState, policy: MetricPolicy): number
 
 /** How much more than independent requests they scatter, at the level with the most. */
 export const scatterOfLatency = ({ levels, rows }: LatencyState): number =>
-  levels.reduce((most, _, place) => Math.max(most, scatterAtLevel(rows, place)), 1)
+  levels.reduce((max, _, place) => Math.max(max, scatterAtLevel(rows, place)), 1)
 
 /** The weighted mean of the levels' e-values; needs no correction, because all levels are judged together. */
 function evidenceOf(state: LatencyState, own: number): Evidence {
@@ -194,7 +202,7 @@ function decisive(state: LatencyState, own: number): string | undefined {
 }
 
 function promotionOf(
-  { canary, control, fine }: LatencyState,
+  { canary, control: baseline, fine }: LatencyState,
   options: JudgeOptions,
   targets: TargetSummary,
   /** The tolerated value, where the canary exceeds it. */
@@ -203,7 +211,7 @@ function promotionOf(
   const few = tooFewRequests(canary.total, options.minSamples)
   if (few) return few
   if (options.solo) return promotionByTargets(targets)
-  if (control.total === 0) return nothingToCompare
+  if (baseline.total === 0) return nothingToCompare
   if (exceeded !== undefined)
     return {
       enough: false,

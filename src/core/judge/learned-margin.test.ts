@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest"
 import type { ConfiguredWeight, InstanceShare, Observation } from "../model/measurement.ts"
 import { binomial, type Chance, chanceFrom, errors, latencies, latency, logNormal, only } from "./fixtures.ts"
 import { shareOf } from "./instance-share.ts"
-import { type JudgeState, observe, observeControlBefore, startJudge } from "./judge.ts"
+import { type JudgeState, observe, observeBaselineBefore, startJudge } from "./judge.ts"
 
 type Seen = Extract<Observation, { kind: "proportion" }>
 
@@ -16,27 +16,27 @@ function side(chance: Chance, first: number, rates: readonly number[]): Seen {
   return { kind: "proportion", total: sum(({ n }) => n), bad: sum((one) => one.sum), instances }
 }
 
-const interval = (i: number, canary: Observation, control: Observation, told?: ConfiguredWeight) => ({
+const interval = (i: number, canary: Observation, baseline: Observation, configured?: ConfiguredWeight) => ({
   metric: errors.name,
   from: i * 10_000,
   to: (i + 1) * 10_000,
   canary,
-  control,
-  ...(told ? { told } : {}),
+  control: baseline,
+  ...(configured ? { told: configured } : {}),
 })
 
 const strict = { ...errors, tolerateRatio: 0.1, tolerateDelta: 0 }
 
-function heard(
+function observed(
   intervals: number,
   canary: readonly number[],
-  control: readonly number[],
+  baseline: readonly number[],
   seed = 1,
 ): JudgeState {
   const chance = chanceFrom(seed)
   let state = startJudge([strict])
   for (let i = 0; i < intervals; i++)
-    state = observe(state, interval(i, side(chance, 100, canary), side(chance, 0, control)))
+    state = observe(state, interval(i, side(chance, 100, canary), side(chance, 0, baseline)))
   return state
 }
 
@@ -45,23 +45,23 @@ const unlike = [0.02, 0.025, 0.028, 0.03, 0.03, 0.032, 0.036, 0.042]
 
 describe("the margin learned from baseline instances", () => {
   it("stays as written while its instances are alike", () => {
-    const verdict = only(heard(120, [0.03, 0.03], alike))
+    const verdict = only(observed(120, [0.03, 0.03], alike))
     expect(verdict.because).not.toMatch(/instances differ/)
     expect(verdict.limit).toBeLessThan(0.004)
-    expect(only(heard(120, [0.045, 0.045], alike)).kind).toBe("worse")
+    expect(only(observed(120, [0.045, 0.045], alike)).kind).toBe("worse")
   })
 
   it("matches their spread, and is reported", () => {
-    const odd = only(heard(120, [0.039, 0.039], unlike))
+    const odd = only(observed(120, [0.039, 0.039], unlike))
     expect(odd.kind).not.toBe("worse")
     expect(odd.limit).toBeGreaterThan(0.008)
-    const bad = only(heard(120, [0.09, 0.09], unlike))
+    const bad = only(observed(120, [0.09, 0.09], unlike))
     expect(bad.kind).toBe("worse")
     expect(bad.because).toMatch(/is tolerated, because the 8 baseline instances differ by \d+(\.\d)?%/)
   })
 
   it("is no wider for one broken instance of the baseline", () => {
-    const verdict = only(heard(120, [0.05, 0.05], [0.2, ...alike]))
+    const verdict = only(observed(120, [0.05, 0.05], [0.2, ...alike]))
     expect(verdict.advisory).toBeUndefined()
     expect(verdict.limit ?? 1).toBeLessThan(0.015)
   })
@@ -71,16 +71,16 @@ describe("the margin learned from baseline instances", () => {
     let state = startJudge([strict])
     for (let i = 0; i < 120; i++) {
       const rate = i < 60 ? 0.01 : 0.06
-      const control = [rate, rate, rate, ...(i < 60 ? [] : [rate, rate])]
-      state = observe(state, interval(i, side(chance, 100, [rate]), side(chance, 0, control)))
+      const baseline = [rate, rate, rate, ...(i < 60 ? [] : [rate, rate])]
+      state = observe(state, interval(i, side(chance, 100, [rate]), side(chance, 0, baseline)))
     }
     expect(only(state).because).not.toMatch(/instances differ/)
   })
 
   it("uses a prior with one instance per side: 1.5 times may be noise, 4 times is not", () => {
-    const half = only(heard(120, [0.045], [0.03]))
+    const half = only(observed(120, [0.045], [0.03]))
     expect(half.kind).not.toBe("worse")
-    const many = only(heard(60, [0.12], [0.03]))
+    const many = only(observed(60, [0.12], [0.03]))
     expect(many.kind).toBe("worse")
     expect(many.because).toMatch(
       /tolerated, because normal variation cannot be estimated from one baseline instance/,
@@ -90,14 +90,14 @@ describe("the margin learned from baseline instances", () => {
   })
 
   it("is not mentioned if it has no effect, as with an error-free baseline", () => {
-    const worse = only(heard(60, [0.12], [0]))
+    const worse = only(observed(60, [0.12], [0]))
     expect(worse.kind).toBe("worse")
     expect(worse.because).not.toMatch(/cannot be estimated/)
   })
 
   it("for one instance widens only the regression threshold, not the ok threshold", () => {
-    expect(only(heard(120, [0.01], [0.01])).kind).toBe("ok")
-    const doubled = only(heard(30, [0.06], [0.03]))
+    expect(only(observed(120, [0.01], [0.01])).kind).toBe("ok")
+    const doubled = only(observed(30, [0.06], [0.03]))
     expect(doubled.kind).not.toBe("ok")
   })
 
@@ -118,7 +118,7 @@ describe("the margin learned from baseline instances", () => {
     const chance = chanceFrom(5)
     let state = startJudge([strict])
     for (let i = 0; i < 120; i++)
-      state = observeControlBefore(state, {
+      state = observeBaselineBefore(state, {
         ...interval(i, side(chance, 0, unlike), side(chance, 0, unlike)),
       })
     state = observe(state, interval(200, side(chance, 100, [0.03]), side(chance, 0, unlike)))
@@ -137,10 +137,10 @@ describe("the margin learned from baseline instances", () => {
       const instances = seen.flatMap((one, i) => shareOf(`i${first + i}`, one) ?? [])
       return all.kind === "histogram" ? { ...all, instances } : all
     }
-    const run = (canary: readonly number[], control: readonly number[]) => {
+    const run = (canary: readonly number[], baseline: readonly number[]) => {
       let state = startJudge([latency])
       for (let i = 0; i < 40; i++)
-        state = observe(state, { ...interval(i, slow(100, canary), slow(0, control)), metric: latency.name })
+        state = observe(state, { ...interval(i, slow(100, canary), slow(0, baseline)), metric: latency.name })
       return only(state)
     }
     const apart = [0.75, 0.85, 0.95, 1, 1.05, 1.2, 1.35]
@@ -151,7 +151,7 @@ describe("the margin learned from baseline instances", () => {
 
 describe("a metric of which an assumption does not hold", () => {
   it("is advisory where instances differ so much that a doubling could be chance: it neither convicts nor passes", () => {
-    const verdict = only(heard(120, [0.09], [0.01, 0.09]))
+    const verdict = only(observed(120, [0.09], [0.01, 0.09]))
     expect(verdict.kind).toBe("unsure")
     expect(verdict.advisory).toMatch(/the 2 baseline instances differ from each other/)
     expect(verdict.because).toMatch(/advisory only: /)
@@ -204,7 +204,7 @@ describe("dropped mirrored requests", () => {
 
 describe("requests that deviate from the configured weights", () => {
   /** 1,000 requests an interval, of which this share reaches the canary. */
-  const split = (share: number, rate: number, told: ConfiguredWeight, intervals = 30) => {
+  const split = (share: number, rate: number, configured: ConfiguredWeight, intervals = 30) => {
     const chance = chanceFrom(4)
     let state = startJudge([errors])
     for (let i = 0; i < intervals; i++) {
@@ -214,7 +214,7 @@ describe("requests that deviate from the configured weights", () => {
         total,
         bad: binomial(chance, total, p),
       })
-      state = observe(state, interval(i, seen(n, rate), seen(1_000 - n, 0.01), told))
+      state = observe(state, interval(i, seen(n, rate), seen(1_000 - n, 0.01), configured))
     }
     return only(state)
   }

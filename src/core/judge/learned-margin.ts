@@ -121,7 +121,7 @@ export const withoutComparison = (summary: MetricSummary): MetricSummary =>
 const oneAlone = "normal variation cannot be estimated from one baseline instance"
 
 /** A learned margin that adds less than this share of the tolerance is not mentioned. */
-const leastTold = 0.1
+const minReported = 0.1
 
 /** Explains a margin that does not come from the policy. */
 export function explainMargin(
@@ -132,7 +132,7 @@ export function explainMargin(
   if (!learned || summary.tolerated === undefined) return summary
   // For a baseline near 0 a wider ratio adds next to nothing.
   const added = (summary.control?.value ?? 0) * (ratioOf(learned) - tolerateRatio)
-  if (added <= leastTold * (summary.limit ?? 0)) return summary
+  if (added <= minReported * (summary.limit ?? 0)) return summary
   if (learned.instances < 2) {
     const because = `${summary.promotion.because}; ${oneAlone}`
     return {

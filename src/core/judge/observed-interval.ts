@@ -19,14 +19,14 @@ type Latencies = { readonly canary: Tails | undefined; readonly control: Tails |
 /** The interval as this metric reads it. */
 export const observedInterval = (
   { kind }: MetricPolicy,
-  { canary, control }: Measurement,
+  { canary, control: baseline }: Measurement,
   phase: ObservedInterval["phase"],
 ): ObservedInterval => ({
   canary,
-  control,
+  control: baseline,
   phase,
   latencies:
-    kind === "latency-quantile" ? { canary: readTails(canary), control: readTails(control) } : undefined,
+    kind === "latency-quantile" ? { canary: readTails(canary), control: readTails(baseline) } : undefined,
 })
 
 /**
@@ -35,13 +35,13 @@ export const observedInterval = (
  */
 export function addForDisplay<Numbers, Now>(
   past: { readonly begun: boolean; readonly canary: Numbers },
-  now: Now,
+  current: Now,
   phase: ObservedInterval["phase"],
-  add: (past: Numbers, now: Now) => Numbers,
+  add: (past: Numbers, current: Now) => Numbers,
   none: Numbers,
 ): Numbers {
-  if (phase === "warming") return past.begun ? past.canary : add(past.canary, now)
-  return add(past.begun ? past.canary : none, now)
+  if (phase === "warming") return past.begun ? past.canary : add(past.canary, current)
+  return add(past.begun ? past.canary : none, current)
 }
 
 /** Whether judging has begun after an interval of this phase. */

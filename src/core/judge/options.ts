@@ -63,7 +63,7 @@ const secondsShortOfProof = 2.1
 // A short failure fills only a part of a longer interval. Where the warm-up showed the same, such an
 // interval may therefore add twice as much: still no proof by itself.
 const momentSeconds = 5
-const mostMoments = 2
+const maxMoments = 2
 
 // Excess evidence for ok is given up, so that a late regression need not first make up for a good past.
 const praiseToSpare = 3
@@ -77,7 +77,7 @@ export function paceOf({ alpha, promotionAlpha }: JudgeOptions, length: Duration
   return {
     seconds,
     accusation,
-    confirmed: accusation * Math.min(mostMoments, Math.max(1, seconds / momentSeconds)),
+    confirmed: accusation * Math.min(maxMoments, Math.max(1, seconds / momentSeconds)),
     praise: (share * proofOfPraise) / secondsShortOfProof,
     praiseCeiling: proofOfPraise + praiseToSpare,
   }

@@ -1,7 +1,7 @@
 import fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import type { Histogram } from "../model/measurement.ts"
-import { addPacked, countAt, noCounts, pack, placesOf, roomIn, sumFrom, unpack } from "./packed-counts.ts"
+import { addPacked, capacityOf, countAt, noCounts, pack, placesOf, sumFrom, unpack } from "./packed-counts.ts"
 
 const count = fc.oneof(
   fc.constant(0),
@@ -50,10 +50,10 @@ describe("packed counts", () => {
           expect(unpack(next)).toEqual(sums)
           expect(next.most).toBeGreaterThanOrEqual(Math.max(0, ...sums))
         } else {
-          const fits = sums.length <= roomIn(packed) && packed.each > 1
+          const fits = sums.length <= capacityOf(packed) && packed.each > 1
           const limit = packed.each > 1 ? 2 ** Math.floor(53 / packed.each) - 1 : 0
-          const most = packed.most + Math.max(0, ...by.slice(0, at.length), 1)
-          expect(fits && most <= limit).toBe(false)
+          const max = packed.most + Math.max(0, ...by.slice(0, at.length), 1)
+          expect(fits && max <= limit).toBe(false)
         }
       }),
     )

@@ -48,25 +48,25 @@ const packingOf = ({ each }: PackedCounts): Packing | undefined => byEach[each]
 export const noCounts: PackedCounts = { each: 8, most: 0, numbers: [] }
 
 /** The number of places, including unused zeros at the end. */
-export const roomIn = ({ each, numbers }: PackedCounts): number => each * numbers.length
+export const capacityOf = ({ each, numbers }: PackedCounts): number => each * numbers.length
 
 /** Packs counts as densely as the largest of them allows. */
 export function pack(counts: readonly number[]): PackedCounts {
-  let most = 0
+  let max = 0
   let whole = true
   for (const count of counts) {
-    if (count > most) most = count
+    if (count > max) max = count
     if (!(Number.isInteger(count) && count >= 0)) whole = false
   }
-  const as = whole ? packings.find(({ mask }) => most <= mask) : undefined
-  if (!as) return { each: 1, most, numbers: counts }
+  const as = whole ? packings.find(({ mask }) => max <= mask) : undefined
+  if (!as) return { each: 1, most: max, numbers: counts }
   const { each, units } = as
   const numbers = new Array<number>(Math.ceil(counts.length / each)).fill(0)
   for (let i = 0; i < counts.length; i++) {
     const at = Math.floor(i / each)
     numbers[at] = (numbers[at] ?? 0) + (counts[i] ?? 0) * (units[i - at * each] ?? 0)
   }
-  return { each, most, numbers }
+  return { each, most: max, numbers }
 }
 
 /** The counts one by one, with zeros for unused places. */
@@ -96,24 +96,24 @@ export function addPacked(counts: PackedCounts, first: number, added: Histogram)
   if (!as) return undefined
   const { each, mask, units } = as
   const numbers = counts.numbers.slice()
-  const room = each * numbers.length
+  const capacity = each * numbers.length
   const share = 1 / each
-  let most = 0
+  let max = 0
   let last = -1
   for (let i = 0; i < added.length; i++) {
     const bucket = added[i]
     if (!bucket) continue
     const at = bucket[0] - first
     const count = bucket[1]
-    if (!(at > last && at < room && count >= 0 && count === (count | 0))) return undefined
+    if (!(at > last && at < capacity && count >= 0 && count === (count | 0))) return undefined
     last = at
-    if (count > most) most = count
+    if (count > max) max = count
     // The half keeps clear of both edges, so that rounding does not matter.
     const number = ((at + 0.5) * share) | 0
     numbers[number] = (numbers[number] ?? 0) + count * (units[at - number * each] ?? 0)
   }
-  most += counts.most
-  return most <= mask ? { each, most, numbers } : undefined
+  max += counts.most
+  return max <= mask ? { each, most: max, numbers } : undefined
 }
 
 /** The places at which the cumulative count reaches each of these rising ranks; fewer where it never does. */

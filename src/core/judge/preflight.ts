@@ -20,7 +20,7 @@ export type PreflightOptions = {
 
 const ratios = [1.2, 1.5, 2, 3, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000]
 /** Above this ratio the text names the share instead. */
-const largestTold = 20
+const maxReported = 20
 /** The factor over the information bound that the tests need, on average in simulations. */
 const overBound = 1.3
 /** The cap on the evidence of one second makes every proof at least this long. */
@@ -70,7 +70,7 @@ export function preflight(
     const seconds = secondsFor(found)
     const share = formatPercent(Math.min(0.995, found * p0))
     const finds =
-      found <= largestTold || latency
+      found <= maxReported || latency
         ? `${found} × ${what}`
         : `an error rate of ${share} (${formatPercent(p0)} now)`
     const because = `${metric.name}: detects ${finds} in about ${duration(seconds)} at ${traffic}`

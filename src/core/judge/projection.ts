@@ -1,7 +1,7 @@
 import type { Margin } from "./interval-counts.ts"
 
 const edge = 1e-12
-const mostSteps = 60
+const maxSteps = 60
 /** The relative length of a step after which Newton's method ends. */
 const near = 1e-10
 
@@ -23,10 +23,10 @@ export function project(pa: number, pb: number, n1: number, n0: number, { r, d }
   const within = (q: number) => Math.min(highest, Math.max(lowest, q))
   // The minimum lies between the optima of the canary's term, (pa − d)/r, and of the baseline's term, pb.
   const ofCanary = within((pa - d) / r)
-  const ofControl = within(pb)
-  let low = Math.min(ofCanary, ofControl)
-  let high = Math.max(ofCanary, ofControl)
-  let q0 = (n1 * ofCanary + n0 * ofControl) / (n1 + n0)
+  const ofBaseline = within(pb)
+  let low = Math.min(ofCanary, ofBaseline)
+  let high = Math.max(ofCanary, ofBaseline)
+  let q0 = (n1 * ofCanary + n0 * ofBaseline) / (n1 + n0)
   // The numerator of the slope r·n1·(q1 − pa)/(q1·(1 − q1)) + n0·(q0 − pb)/(q0·(1 − q0)), a cubic of the same
   // sign: a3·q0³ + a2·q0² + a1·q0 + a0.
   const rn1 = r * n1
@@ -35,7 +35,7 @@ export function project(pa: number, pb: number, n1: number, n0: number, { r, d }
   const a1 = rn1 * (d - pa) + n0 * (d * (1 - d) - r * pb * (1 - 2 * d))
   const a0 = -n0 * pb * d * (1 - d)
   // Newton's method, with bisection where it would leave the remaining range.
-  for (let i = 0; i < mostSteps; i++) {
+  for (let i = 0; i < maxSteps; i++) {
     const slope = ((a3 * q0 + a2) * q0 + a1) * q0 + a0
     if (slope > 0) high = q0
     else low = q0

@@ -83,11 +83,11 @@ export function foldProportion(
   seen: ObservedInterval,
 ): ProportionState {
   const canary = readProportion(seen.canary) ?? noCounts
-  const control = (options.solo ? undefined : readProportion(seen.control)) ?? noCounts
+  const baseline = (options.solo ? undefined : readProportion(seen.control)) ?? noCounts
   const up = policy.worse === "up"
   const tally = up
-    ? { n1: canary.n, k1: canary.k, n0: control.n, k0: control.k }
-    : { n1: control.n, k1: control.k, n0: canary.n, k0: canary.k }
+    ? { n1: canary.n, k1: canary.k, n0: baseline.n, k0: baseline.k }
+    : { n1: baseline.n, k1: baseline.k, n0: canary.n, k0: canary.k }
   const phi = phiOf(past.dispersion, tally)
   // The test and its guess depend only on earlier intervals of the reference, so that a failing canary cannot
   // choose its own test. Recent intervals only, because outages pass.
@@ -125,17 +125,25 @@ export function foldProportion(
     kind: "proportion",
     begun: hasBegun(past, seen.phase),
     canary: addForDisplay(past, canary, seen.phase, addCounts, noCounts),
-    control: addCounts(past.control, control),
+    control: addCounts(past.control, baseline),
     worse,
     ...(taught ? { taught } : {}),
     fine,
     dispersion: withSplit(past.dispersion, tally, "requests"),
     deciding: addDecidingCounts(past.deciding, tally, patient, logWealthOf(worse)),
     guards: judged
-      ? foldGuards(past.guards, policy, options, { canary, control }, phi, pace, ({ n, k }, { side }) => ({
-          n,
-          k: side === "max" ? k : n - k,
-        }))
+      ? foldGuards(
+          past.guards,
+          policy,
+          options,
+          { canary, control: baseline },
+          phi,
+          pace,
+          ({ n, k }, { side }) => ({
+            n,
+            k: side === "max" ? k : n - k,
+          }),
+        )
       : past.guards,
   }
   if (past.harm === undefined) return next
@@ -159,25 +167,25 @@ export function summariseProportion(
   policy: MetricPolicy,
   options: JudgeOptions,
 ): MetricSummary {
-  const { canary, control } = state
+  const { canary, control: baseline } = state
   const up = policy.worse === "up"
   const targets = summariseTargets(policy, state.guards, options)
   const { r, d } = toleratedBy(policy)
-  const base = rateOf(control)
+  const base = rateOf(baseline)
   const worst = up ? Math.min(1, r * base + d) : Math.max(0, (base - d) / r)
-  const both = canary.n > 0 && control.n > 0
+  const both = canary.n > 0 && baseline.n > 0
   const failed = up ? " failed" : ""
   const isSeen = rateOf(canary) > worst && formatPercent(rateOf(canary)) !== formatPercent(worst)
   return {
     unit: "%",
     canary: canary.n > 0 ? { value: rateOf(canary), samples: canary.n } : undefined,
-    control: control.n > 0 ? { value: base, samples: control.n } : undefined,
-    difference: both ? differenceOf(wilson(canary), wilson(control)) : undefined,
+    control: baseline.n > 0 ? { value: base, samples: baseline.n } : undefined,
+    difference: both ? differenceOf(wilson(canary), wilson(baseline)) : undefined,
     limit: both ? Math.abs(worst - base) : undefined,
     comparison: options.solo ? undefined : combineWithTrial(state.worse, state.taught),
     targets,
     numbers: `${formatPercent(rateOf(canary))} of ${formatCount(canary.n)} requests${failed}${
-      control.n > 0 ? `, baseline ${formatPercent(base)} of ${formatCount(control.n)}` : ""
+      baseline.n > 0 ? `, baseline ${formatPercent(base)} of ${formatCount(baseline.n)}` : ""
     }`,
     tolerated: both ? `at ${up ? "most" : "least"} ${formatPercent(worst)} is tolerated` : undefined,
     // Where less is worse, the sides are swapped, and the text would read the wrong way round.
@@ -188,7 +196,7 @@ export function summariseProportion(
 }
 
 function promotionOf(
-  { canary, control, fine }: ProportionState,
+  { canary, control: baseline, fine }: ProportionState,
   policy: MetricPolicy,
   options: JudgeOptions,
   targets: TargetSummary,
@@ -196,10 +204,10 @@ function promotionOf(
   const few = tooFewRequests(canary.n, options.minSamples)
   if (few) return few
   if (options.solo) return promotionByTargets(targets)
-  if (control.n === 0) return nothingToCompare
+  if (baseline.n === 0) return nothingToCompare
   const { r, d } = excludedFor(policy)
   const up = policy.worse === "up"
-  const bound = up ? r * rateOf(control) + d : (rateOf(control) - d) / r
+  const bound = up ? r * rateOf(baseline) + d : (rateOf(baseline) - d) / r
   const excluded =
     bound >= 1 || bound <= 0
       ? "a regression of that size"

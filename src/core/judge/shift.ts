@@ -53,8 +53,8 @@ const betRules = bettingRules([1, 1, 1, 1])
 const usualSpread = 0.035
 const worthOfUsual = 8
 /** The limits of one minute's deviation, in standard deviations. */
-const most = 3
-const mostAgainst = 4
+const max = 3
+const maxAgainst = 4
 /**
  * No bet follows a minute this many standard deviations below the tolerance: a young process that fills its
  * caches would otherwise use up the wealth that later reveals a leak.
@@ -62,7 +62,7 @@ const mostAgainst = 4
 const hopeless = 2
 /** The most that one minute may add, as a part of a proof, and as evidence for ok. */
 const partOfProof = 2 / 3
-const mostPraise = 3
+const maxImprovement = 3
 /** Neighbouring minutes resemble each other, so their jumps show less than all of their variance. */
 const resemblance = 1.5
 /**
@@ -125,8 +125,8 @@ export function foldShift(
 }
 
 /** The mean level of every second instance of the baseline, minus that of the others. */
-function betweenHalves(control: readonly number[], policy: MetricPolicy): number {
-  const logs = control.map((value) => Math.log(value + policy.tolerateDelta))
+function betweenHalves(baseline: readonly number[], policy: MetricPolicy): number {
+  const logs = baseline.map((value) => Math.log(value + policy.tolerateDelta))
   if (logs.length < 2 || !logs.every(Number.isFinite)) return 0
   const meanOf = (rest: number) => {
     const half = logs.filter((_, i) => i % 2 === rest)
@@ -137,14 +137,14 @@ function betweenHalves(control: readonly number[], policy: MetricPolicy): number
 
 function remember(past: Memory, difference: number): Memory {
   const first = past.first ?? difference
-  const now = difference - first
+  const current = difference - first
   return {
     first,
-    last: now,
+    last: current,
     minutes: past.minutes + 1,
-    sum: past.sum + now,
-    products: past.products + (past.last === undefined ? 0 : past.last * now),
-    squares: past.squares + now ** 2,
+    sum: past.sum + current,
+    products: past.products + (past.last === undefined ? 0 : past.last * current),
+    squares: past.squares + current ** 2,
   }
 }
 
@@ -223,10 +223,10 @@ function foldMinute(past: Shift, policy: MetricPolicy, proof: number, pace: Pace
   const accusing = past.sizes.control < 2 ? Math.max(memory, priorMemory) : memory
   const bet = (limit: number, sign: 1 | -1, memory: number) => {
     // The new part of this minute, and its variation: jumps show 1 − memory of a minute's variance.
-    const news = past.last === undefined ? 1 / Math.sqrt(1 - memory) : Math.sqrt(1 + memory)
+    const innovation = past.last === undefined ? 1 / Math.sqrt(1 - memory) : Math.sqrt(1 + memory)
     const remembered = past.last === undefined ? 0 : memory * (past.last - limit)
     const fresh = difference - limit - remembered
-    const z = Math.max(-mostAgainst, Math.min(most, (sign * fresh) / (spread * news)))
+    const z = Math.max(-maxAgainst, Math.min(max, (sign * fresh) / (spread * innovation)))
     return steps.map((step) => step * z - loss * step * step)
   }
   const { tolerated, excluded } = limitsOf(policy)
@@ -238,7 +238,7 @@ function foldMinute(past: Shift, policy: MetricPolicy, proof: number, pace: Pace
     worse: staked
       ? settle(past.worse, betRules, bet(tolerated, 1, accusing), partOfProof * proof)
       : past.worse,
-    fine: settle(past.fine, betRules, bet(excluded, -1, memory), mostPraise, pace.praiseCeiling),
+    fine: settle(past.fine, betRules, bet(excluded, -1, memory), maxImprovement, pace.praiseCeiling),
     last: difference,
     squares: past.squares + square,
     jumps: past.jumps + (jump === undefined ? 0 : 1),
@@ -267,15 +267,15 @@ function limitsOf(policy: MetricPolicy): { readonly tolerated: number; readonly 
  * Both sides on a logarithmic scale. The tolerated difference is added to all levels, so that those near 0
  * can be compared. Undefined without data on a side or for a level without a logarithm.
  */
-function logsOf({ canary, control }: Levels, policy: MetricPolicy): Levels | undefined {
-  if (canary.length === 0 || control.length === 0) return undefined
+function logsOf({ canary, control: baseline }: Levels, policy: MetricPolicy): Levels | undefined {
+  if (canary.length === 0 || baseline.length === 0) return undefined
   const logOf = (value: number) => Math.log(value + policy.tolerateDelta)
-  const logs = { canary: canary.map(logOf), control: control.map(logOf) }
+  const logs = { canary: canary.map(logOf), control: baseline.map(logOf) }
   return [...logs.canary, ...logs.control].every(Number.isFinite) ? logs : undefined
 }
 
 /** The canary's mean beyond the baseline's median, which one noisy instance does not move. */
-function differenceOf({ canary, control }: Levels, policy: MetricPolicy): number {
-  const beyond = canary.reduce((a, b) => a + b, 0) / canary.length - median(control)
+function differenceOf({ canary, control: baseline }: Levels, policy: MetricPolicy): number {
+  const beyond = canary.reduce((a, b) => a + b, 0) / canary.length - median(baseline)
   return policy.worse === "up" ? beyond : -beyond
 }

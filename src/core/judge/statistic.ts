@@ -1,14 +1,6 @@
 import type { Observation } from "../model/measurement.ts"
 import type { MetricPolicy } from "../model/policy.ts"
 import { unreachable } from "../model/unreachable.ts"
-import {
-  type AnswersState,
-  answersAtMost,
-  foldAnswers,
-  openAnswers,
-  readAnswers,
-  summariseAnswers,
-} from "./answers.ts"
 import { capWealth } from "./bets.ts"
 import { scatterOf } from "./dispersion.ts"
 import type { EventsState } from "./events.ts"
@@ -26,13 +18,21 @@ import type { JudgeOptions, Pace } from "./options.ts"
 import type { ProportionState } from "./proportion.ts"
 import { foldProportion, openProportion, summariseProportion } from "./proportion.ts"
 import { readEvents, readGauge, readProportion } from "./readings.ts"
+import {
+  foldResponses,
+  openResponses,
+  type ResponsesState,
+  readResponses,
+  responsesAtMost,
+  summariseResponses,
+} from "./responses.ts"
 import type { ChanceDifference } from "./shift.ts"
 import { chanceDifferenceOfShift, isShiftAutocorrelated, scatterOfLevel } from "./shift.ts"
 import { capWarmUpEvidence } from "./warm-up-evidence.ts"
 import { capTrialBets } from "./warm-up-learning.ts"
 
 /** The evidence on one metric, by its kind. */
-export type Statistic = ProportionState | LatencyState | EventsState | GaugeState | AnswersState
+export type Statistic = ProportionState | LatencyState | EventsState | GaugeState | ResponsesState
 
 export function openStatistic(policy: MetricPolicy, options: JudgeOptions): Statistic {
   switch (policy.kind) {
@@ -45,7 +45,7 @@ export function openStatistic(policy: MetricPolicy, options: JudgeOptions): Stat
     case "gauge":
       return openGauge(policy, options)
     case "answers":
-      return openAnswers
+      return openResponses
     default:
       return unreachable(policy.kind)
   }
@@ -68,7 +68,7 @@ export function foldStatistic(
     case "gauge":
       return foldGauge(past, policy, options, pace, seen)
     case "answers":
-      return foldAnswers(past, seen)
+      return foldResponses(past, seen)
     default:
       return unreachable(past)
   }
@@ -89,7 +89,7 @@ export function summariseStatistic(
     case "gauge":
       return summariseGauge(statistic, policy, options)
     case "answers":
-      return summariseAnswers(statistic, policy, options)
+      return summariseResponses(statistic, policy, options)
     default:
       return unreachable(statistic)
   }
@@ -97,7 +97,7 @@ export function summariseStatistic(
 
 /** Caps the evidence for a regression at this log e-value. */
 export function capEvidence(past: Statistic, ceiling: number): Statistic {
-  if (past.kind === "answers") return answersAtMost(past, ceiling)
+  if (past.kind === "answers") return responsesAtMost(past, ceiling)
   const guards = past.guards.map((guard) => ({ ...guard, broken: capWealth(guard.broken, ceiling) }))
   switch (past.kind) {
     case "latency":
@@ -127,14 +127,17 @@ export function capEvidence(past: Statistic, ceiling: number): Statistic {
  * The amount of data per side: requests, instance-seconds or samples. Undefined when absent, invalid or of
  * another kind than the metric; 0 when there was nothing to measure.
  */
-export function amountsIn(policy: MetricPolicy, { canary, control, latencies }: ObservedInterval): Amounts {
+export function amountsIn(
+  policy: MetricPolicy,
+  { canary, control: baseline, latencies }: ObservedInterval,
+): Amounts {
   if (latencies) {
     return {
       canary: latencies.canary && totalOf(latencies.canary),
       control: latencies.control && totalOf(latencies.control),
     }
   }
-  return { canary: amountIn(policy, canary), control: amountIn(policy, control) }
+  return { canary: amountIn(policy, canary), control: amountIn(policy, baseline) }
 }
 
 type Amounts = { readonly canary: number | undefined; readonly control: number | undefined }
@@ -148,7 +151,7 @@ function amountIn({ kind }: MetricPolicy, seen: Observation | undefined): number
     case "gauge":
       return readGauge(seen)?.length
     case "answers":
-      return readAnswers(seen)?.compared
+      return readResponses(seen)?.compared
     // `amountsIn` reads latencies itself.
     case "latency-quantile":
       return undefined

@@ -22,7 +22,7 @@ import {
   totalOf,
   upperEdge,
 } from "./histogram.ts"
-import { roomIn } from "./packed-counts.ts"
+import { capacityOf } from "./packed-counts.ts"
 
 describe("overdispersion", () => {
   /** The dispersion learned from intervals with 100 requests a side. */
@@ -123,7 +123,7 @@ describe("histograms", () => {
       [0, 2],
       [1e9, 3],
     ])
-    expect(roomIn(spread.counts)).toBeLessThan(1500)
+    expect(capacityOf(spread.counts)).toBeLessThan(1500)
     expect(spread.total).toBe(6)
     expect(countBeyond(spread, 0)).toBe(3)
   })
@@ -153,11 +153,11 @@ describe("display intervals", () => {
     let lost = 0
     for (let seed = 1; seed <= 300; seed++) {
       const chance = chanceFrom(seed)
-      let [canary, control] = [0, 0]
+      let [canary, baseline] = [0, 0]
       for (let n = 50; n <= 5000; n += 50) {
         canary += binomial(chance, 50, 0.08)
-        control += binomial(chance, 50, 0.03)
-        const { low, high } = differenceOf(wilson({ n, k: canary }), wilson({ n, k: control }))
+        baseline += binomial(chance, 50, 0.03)
+        const { low, high } = differenceOf(wilson({ n, k: canary }), wilson({ n, k: baseline }))
         if (low <= 0.05 && 0.05 <= high) continue
         lost++
         break

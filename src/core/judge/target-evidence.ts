@@ -43,28 +43,31 @@ export function addTargetEvidence(
   guard: TargetEvidence,
   bound: Bound,
   canary: Counts | undefined,
-  control: Counts | "none" | undefined,
+  baseline: Counts | "none" | undefined,
   phi: number,
   pace: Pace,
 ): TargetEvidence {
-  const seenControl = control === undefined || control === "none" || control.n === 0 ? undefined : control
-  const recentControl = seenControl ? fade(guard.control, seenControl) : guard.control
-  if (!canary || canary.n === 0) return { ...guard, control: recentControl }
-  const worldKeepsIt =
-    control === "none" ||
-    (seenControl !== undefined &&
-      !isTargetBroken(seenControl, bound) &&
-      !isTargetBroken(recentControl, bound))
+  const seenBaseline =
+    baseline === undefined || baseline === "none" || baseline.n === 0 ? undefined : baseline
+  const recentBaseline = seenBaseline ? fade(guard.control, seenBaseline) : guard.control
+  if (!canary || canary.n === 0) return { ...guard, control: recentBaseline }
+  const baselineMeetsTarget =
+    baseline === "none" ||
+    (seenBaseline !== undefined &&
+      !isTargetBroken(seenBaseline, bound) &&
+      !isTargetBroken(recentBaseline, bound))
   const logEs = (towards: "bad" | "good") =>
     factors.map((factor) => {
       const effect = (towards === "bad") === (bound.bad === "above") ? factor : 1 / factor
       return logE(bound, canary, effect) / phi
     })
   return {
-    broken: worldKeepsIt ? settle(guard.broken, betRules, logEs("bad"), pace.accusation) : guard.broken,
+    broken: baselineMeetsTarget
+      ? settle(guard.broken, betRules, logEs("bad"), pace.accusation)
+      : guard.broken,
     kept: settle(guard.kept, betRules, logEs("good"), pace.praise, pace.praiseCeiling),
     canary: fade(guard.canary, canary),
-    control: recentControl,
+    control: recentBaseline,
   }
 }
 
@@ -82,4 +85,5 @@ function logE({ of, limit }: Bound, counts: Counts, effect: number): number {
     : oneSamplePoissonLogE(counts, strict, effect)
 }
 
-const fade = (past: Counts, now: Counts): Counts => addCounts({ n: past.n * fading, k: past.k * fading }, now)
+const fade = (past: Counts, current: Counts): Counts =>
+  addCounts({ n: past.n * fading, k: past.k * fading }, current)

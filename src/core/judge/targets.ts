@@ -56,13 +56,13 @@ export function foldGuards<Side>(
   past: readonly TargetEvidence[],
   policy: MetricPolicy,
   { solo }: JudgeOptions,
-  { canary, control }: { readonly canary: Side; readonly control: Side },
+  { canary, control: baseline }: { readonly canary: Side; readonly control: Side },
   phi: number,
   pace: Pace,
   countsOf: (side: Side, target: Target) => Counts,
 ): readonly TargetEvidence[] {
   return targetsOf(policy, solo).map((target, i) => {
-    const against = solo ? "none" : countsOf(control, target)
+    const against = solo ? "none" : countsOf(baseline, target)
     const guard = past[i] ?? openTargetEvidence
     return addTargetEvidence(guard, boundOf(policy, target), countsOf(canary, target), against, phi, pace)
   })
@@ -74,7 +74,7 @@ export type TargetSummary = {
   readonly evidence: number | undefined
   readonly kept: boolean
   readonly canaryBreaks: boolean
-  readonly controlBreaks: boolean
+  readonly baselineBreaks: boolean
   /** For instance `the target is at most 5%`; empty without a target. */
   readonly words: string
 }
@@ -100,7 +100,7 @@ export function summariseTargets(
     evidence: watched.length > 0 ? logSum(evidence) - Math.log(watched.length) : undefined,
     kept: watched.length > 0 && watched.every((w) => isTargetKept(w.guard, promotionAlpha)),
     canaryBreaks: watched.some((w) => isTargetBroken(w.guard.canary, w.bound)),
-    controlBreaks: watched.some(baselineViolates),
+    baselineBreaks: watched.some(baselineViolates),
     words: watched.map((w) => inWords(policy, w.target)).join(" and "),
   }
 }

@@ -7,15 +7,15 @@ import { observe, observeWarmUp, startJudge } from "./judge.ts"
 function trickle(seed: number, failing: number, seconds: number) {
   const chance = chanceFrom(seed)
   let state = startJudge([errors])
-  let asked = 0
+  let sent = 0
   for (let i = 0; i < seconds; i++) {
     const canary = chance() < 0.25 ? 1 : 0
-    asked += canary
+    sent += canary
     const seen = requests(canary, binomial(chance, canary, failing))
     state = observe(state, second(i, errors, seen, requests(1 - canary, 0)))
-    if (only(state).kind === "worse") return { verdict: only(state), asked, found: true }
+    if (only(state).kind === "worse") return { verdict: only(state), sent, found: true }
   }
-  return { verdict: only(state), asked, found: false }
+  return { verdict: only(state), sent, found: false }
 }
 
 const seeds = Array.from({ length: 30 }, (_, i) => i + 1)
@@ -24,7 +24,7 @@ describe("a request a second", () => {
   it("is enough to find every fifth request failing within a hundred of the canary's", () => {
     const found = seeds.map((seed) => trickle(seed, 0.2, 1_200))
     expect(found.every(({ found: was }) => was)).toBe(true)
-    expect(found.filter(({ asked }) => asked > 100)).toEqual([])
+    expect(found.filter(({ sent }) => sent > 100)).toEqual([])
   })
 
   it("does not flag a canary that equals the baseline", () => {
@@ -33,8 +33,8 @@ describe("a request a second", () => {
 })
 
 describe("an interval without requests on one side", () => {
-  const apart = (canary: Observation, control: Observation, none: Observation, metric = errors) => [
-    second(0, metric, none, control),
+  const apart = (canary: Observation, baseline: Observation, none: Observation, metric = errors) => [
+    second(0, metric, none, baseline),
     second(1, metric, canary, none),
   ]
 
@@ -67,7 +67,7 @@ describe("an interval without requests on one side", () => {
   })
 
   it("does not wait where the other side had so many that it was plainly out", () => {
-    const sick = {
+    const unhealthy = {
       ...second(0, errors, requests(400, 200), requests(0, 0)),
       told: { share: 0.5, sticky: false },
     }
@@ -75,7 +75,7 @@ describe("an interval without requests on one side", () => {
       ...second(1, errors, requests(40, 0), requests(40, 0)),
       told: { share: 0.5, sticky: false },
     }
-    expect(only(observe(observe(startJudge([errors]), sick), back)).logEvidence).toBeLessThanOrEqual(0)
+    expect(only(observe(observe(startJudge([errors]), unhealthy), back)).logEvidence).toBeLessThanOrEqual(0)
   })
 
   it("does not wait for one of another share of the traffic", () => {

@@ -11,21 +11,24 @@ export type WaitingInterval = { readonly phase: ObservedInterval["phase"]; reado
 type Amounts = { readonly canary: number | undefined; readonly control: number | undefined }
 
 /** Whether an interval with these amounts should wait for more. */
-export const isTrafficThin = ({ canary, control, told }: Measurement, amounts: Amounts): boolean =>
+export const isTrafficThin = (
+  { canary, control: baseline, told: configured }: Measurement,
+  amounts: Amounts,
+): boolean =>
   isCounted(canary) &&
-  isCounted(control) &&
+  isCounted(baseline) &&
   amounts.canary !== undefined &&
   amounts.control !== undefined &&
-  ((amounts.canary === 0 && isByChance(told?.assigned?.control ?? amounts.control, told?.share)) ||
-    (amounts.control === 0 && isByChance(told?.assigned?.canary ?? amounts.canary, told && 1 - told.share)))
+  ((amounts.canary === 0 &&
+    isByChance(configured?.assigned?.control ?? amounts.control, configured?.share)) ||
+    (amounts.control === 0 &&
+      isByChance(configured?.assigned?.canary ?? amounts.canary, configured && 1 - configured.share)))
 
 /** Limits for silence by chance: the expected requests, or the other side's where the share is unknown. */
-const [mostDue, mostElsewhere] = [7, 100]
+const [maxDue, maxElsewhere] = [7, 100]
 
 const isByChance = (elsewhere: number, share: number | undefined): boolean =>
-  share === undefined || share >= 1
-    ? elsewhere <= mostElsewhere
-    : (elsewhere * share) / (1 - share) <= mostDue
+  share === undefined || share >= 1 ? elsewhere <= maxElsewhere : (elsewhere * share) / (1 - share) <= maxDue
 
 const isCounted = (seen: Observation | undefined): boolean =>
   seen?.kind === "proportion" || seen?.kind === "histogram" || seen?.kind === "events"
@@ -39,8 +42,8 @@ export function joinIntervals(
   const { interval } = thin
   if (thin.phase !== phase || interval.told?.share !== next.told?.share) return undefined
   const canary = sumOf(interval.canary, next.canary)
-  const control = sumOf(interval.control, next.control)
-  return canary && control ? { ...next, from: interval.from, canary, control } : undefined
+  const baseline = sumOf(interval.control, next.control)
+  return canary && baseline ? { ...next, from: interval.from, canary, control: baseline } : undefined
 }
 
 function sumOf(a: Observation | undefined, b: Observation | undefined): Observation | undefined {
@@ -58,9 +61,9 @@ function sumOf(a: Observation | undefined, b: Observation | undefined): Observat
   return undefined
 }
 
-type ToldApart = { readonly instances?: readonly InstanceShare[] | undefined }
+type Breakdown = { readonly instances?: readonly InstanceShare[] | undefined }
 
-function instancesOfBoth(a: ToldApart, b: ToldApart): ToldApart {
+function instancesOfBoth(a: Breakdown, b: Breakdown): Breakdown {
   const sums = new Map<string, InstanceShare>()
   for (const { id, n, sum, squares } of [...(a.instances ?? []), ...(b.instances ?? [])]) {
     const known = sums.get(id)

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest"
 import { addTraffic, mismatchOf, noSplit, type Split } from "./traffic-split.ts"
 
-const repeat = (past: Split, times: number, canary: number, control: number, share = 0.25): Split =>
+const repeat = (past: Split, times: number, canary: number, baseline: number, share = 0.25): Split =>
   Array.from({ length: times }).reduce<Split>(
-    (split) => addTraffic(split, { share, sticky: false }, canary, control),
+    (split) => addTraffic(split, { share, sticky: false }, canary, baseline),
     past,
   )
 
@@ -23,8 +23,8 @@ describe("an outage of one side that no probe reported", () => {
   it.each([
     ["canary", 0, 48],
     ["baseline", 48, 0],
-  ])("is a mismatch only until the %s receives requests again", (_, canary, control) => {
-    const during = repeat(repeat(noSplit, 12, 12, 36), 120, canary, control)
+  ])("is a mismatch only until the %s receives requests again", (_, canary, baseline) => {
+    const during = repeat(repeat(noSplit, 12, 12, 36), 120, canary, baseline)
     expect(mismatchOf(during)).toBeDefined()
     expect(mismatchOf(repeat(during, 1, 12, 36))).toBeUndefined()
   })

@@ -33,7 +33,7 @@ export type Split = {
 type Gap = { readonly side: "canary" | "control"; readonly due: number; readonly before: Split }
 
 /** A side that drops out more often than this is not receiving its share. */
-const mostOutages = 3
+const maxOutages = 3
 
 const ratios = effectsOf([1.3, 2, 6])
 const betRules = bettingRules([1, 1, 1])
@@ -64,23 +64,28 @@ const exposure = 1e9
  * The test after one interval with these requests on the two sides. Where the router counts assignments, they are
  * tested instead, so that a heavy sticky client weighs no more than any other.
  */
-export function addTraffic(past: Split, told: ConfiguredWeight, canary: number, control: number): Split {
-  if (!told.assigned) return addUnits(past, told, canary, control)
-  const requests = (past.requests ?? past.all) + canary + control
-  return { ...addUnits(past, told, told.assigned.canary, told.assigned.control), requests }
+export function addTraffic(
+  past: Split,
+  configured: ConfiguredWeight,
+  canary: number,
+  baseline: number,
+): Split {
+  if (!configured.assigned) return addUnits(past, configured, canary, baseline)
+  const requests = (past.requests ?? past.all) + canary + baseline
+  return { ...addUnits(past, configured, configured.assigned.canary, configured.assigned.control), requests }
 }
 
-function addUnits(past: Split, told: ConfiguredWeight, canary: number, control: number): Split {
-  const all = canary + control
+function addUnits(past: Split, configured: ConfiguredWeight, canary: number, baseline: number): Split {
+  const all = canary + baseline
   // Its traffic failed over before detection, and returned some time after it was ready.
-  if (told.share === 0 || told.share === 1) return { ...noSplit, interrupted: true }
-  if (all === 0 || (past.interrupted && (canary === 0 || control === 0))) return past
-  const units = { canary, control }
+  if (configured.share === 0 || configured.share === 1) return { ...noSplit, interrupted: true }
+  if (all === 0 || (past.interrupted && (canary === 0 || baseline === 0))) return past
+  const units = { canary, control: baseline }
   const base = past.gap && units[past.gap.side] > 0 ? afterGap(past, past.gap) : past
-  const next = { ...tested(base, told, canary, control), outages: base.outages }
-  if (canary > 0 && control > 0) return next
+  const next = { ...tested(base, configured, canary, baseline), outages: base.outages }
+  if (canary > 0 && baseline > 0) return next
   const side = canary === 0 ? "canary" : "control"
-  const due = all * (canary === 0 ? told.share : 1 - told.share) + (base.gap?.due ?? 0)
+  const due = all * (canary === 0 ? configured.share : 1 - configured.share) + (base.gap?.due ?? 0)
   return { ...next, gap: { side, due, before: base.gap?.before ?? base } }
 }
 
@@ -90,18 +95,18 @@ function addUnits(past: Split, told: ConfiguredWeight, canary: number, control: 
  */
 function afterGap(split: Split, { due, before }: Gap): Split {
   const outages = split.outages ?? 0
-  if (due < certain || outages >= mostOutages) return { ...split, gap: undefined }
+  if (due < certain || outages >= maxOutages) return { ...split, gap: undefined }
   return { ...before, outages: outages + 1 }
 }
 
-function tested(past: Split, told: ConfiguredWeight, canary: number, control: number): Split {
-  const all = canary + control
-  const n = { canary: told.share * exposure, control: (1 - told.share) * exposure }
+function tested(past: Split, configured: ConfiguredWeight, canary: number, baseline: number): Split {
+  const all = canary + baseline
+  const n = { canary: configured.share * exposure, control: (1 - configured.share) * exposure }
   const phi = scatterOf(past.dispersion)
-  const r = told.sticky ? toleratedOfUsers : tolerated
+  const r = configured.sticky ? toleratedOfUsers : tolerated
   const test = (bets: Bets, of: "canary" | "control") => {
     const [n1, k1, n0, k0] =
-      of === "canary" ? [n.canary, canary, n.control, control] : [n.control, control, n.canary, canary]
+      of === "canary" ? [n.canary, canary, n.control, baseline] : [n.control, baseline, n.canary, canary]
     const logEs = riskRatioLogEs({ n1, k1, n0, k0 }, { r, d: 0 }, ratios, phi)
     return settle(bets, betRules, logEs, atOnce)
   }
@@ -110,12 +115,12 @@ function tested(past: Split, told: ConfiguredWeight, canary: number, control: nu
     fewer: test(past.fewer, "control"),
     dispersion: withSplit(
       past.dispersion,
-      { n1: n.canary, k1: canary, n0: n.control, k0: control },
+      { n1: n.canary, k1: canary, n0: n.control, k0: baseline },
       "exposure",
     ),
     canary: past.canary + canary,
     all: past.all + all,
-    due: past.due + told.share * all,
+    due: past.due + configured.share * all,
   }
 }
 

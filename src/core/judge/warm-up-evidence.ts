@@ -49,7 +49,7 @@ export function addToEvidenceRow(
   const size = shares.length
   const warming = at + 1
   const judged = warming + size
-  const most = Math.min(cap, maxLogGain)
+  const max = Math.min(cap, maxLogGain)
   let warmingLaid = 0
   let judgedLaid = 0
   for (let i = 0; i < size; i++) {
@@ -59,7 +59,7 @@ export function addToEvidenceRow(
   const keep = 1 - anew
   let sum = 0
   for (let i = 0; i < size; i++) {
-    const gain = i < logEs.length ? Math.exp(Math.min(logEs[i] ?? 0, most)) : 1
+    const gain = i < logEs.length ? Math.exp(Math.min(logEs[i] ?? 0, max)) : 1
     const share = shares[i] ?? 0
     const inWarmUp = ((row[warming + i] ?? 0) * keep + share * warmingLaid) * gain
     const waiting = row[judged + i] ?? 0

@@ -29,9 +29,9 @@ test("an application's next step depends on its maturity", () => {
     return steps.find(({ done }) => !done)?.step
   }
   const ten = Array.from({ length: 10 }, (_, i) => trial(i))
-  const untold = ten.map(({ truth: _, ...one }) => one)
+  const unlabelled = ten.map(({ truth: _, ...one }) => one)
   expect(next(true, [])).toBe("decisions on record")
-  expect(next(true, untold)).toBe("known truth")
+  expect(next(true, unlabelled)).toBe("known truth")
   expect(next(true, ten)).toBe("automation")
   expect(next(false, ten)).toBeUndefined()
 })

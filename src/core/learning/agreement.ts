@@ -26,12 +26,12 @@ export function evidenceBelow(rate: number, cases: readonly boolean[]): number {
   const rates = grid.map((share) => rate * share)
   const weights = rates.map(() => -Math.log(grid.length))
   let counted = none
-  let most = 0
+  let max = 0
   for (const agreed of cases.toReversed()) {
     counted = { agreed: counted.agreed + Number(agreed), disagreed: counted.disagreed + Number(!agreed) }
-    most = Math.max(most, mixture(rates, weights, rate, counted, none))
+    max = Math.max(max, mixture(rates, weights, rate, counted, none))
   }
-  return most
+  return max
 }
 
 /** The likelihood of the cases under a mixture of other rates, divided by that under `rate`. */
@@ -50,6 +50,6 @@ function mixture(
 }
 
 function logSum(logs: readonly number[]): number {
-  const most = Math.max(...logs)
-  return most + Math.log(logs.reduce((sum, log) => sum + Math.exp(log - most), 0))
+  const max = Math.max(...logs)
+  return max + Math.log(logs.reduce((sum, log) => sum + Math.exp(log - max), 0))
 }

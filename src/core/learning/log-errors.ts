@@ -12,7 +12,7 @@ export type LoggedError = {
   readonly isNew: boolean
 }
 
-const mostShown = 20
+const maxShown = 20
 const longest = 300
 const longestLine = 4_096
 
@@ -46,7 +46,7 @@ export function errorsIn(log: string, before: string): readonly LoggedError[] {
   }
   return [...found.values()]
     .sort((a, b) => Number(b.isNew) - Number(a.isNew) || b.count - a.count)
-    .slice(0, mostShown)
+    .slice(0, maxShown)
 }
 
 /** Next.js logs this for an old tab's action, which the router then sends to the release that has it. */
@@ -58,7 +58,7 @@ export function countErrors(log: string): Counts {
     linesOf(log).filter((line) => !line.includes(unknownServerAction)),
     kindOf,
   )
-  const frequent = [...groups].sort(([, a], [, b]) => b.length - a.length).slice(0, mostShown)
+  const frequent = [...groups].sort(([, a], [, b]) => b.length - a.length).slice(0, maxShown)
   return Object.fromEntries(frequent.map(([signature, lines]) => [signature, lines.length]))
 }
 

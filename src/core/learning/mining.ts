@@ -30,7 +30,7 @@ export function mine(episodes: readonly Episode[]): readonly Candidate[] {
   return candidates.sort((a, b) => b.evidence - a.evidence || (a.series < b.series ? -1 : 1))
 }
 
-function candidateOf(series: string, episodes: readonly Episode[], looked: number): Candidate | undefined {
+function candidateOf(series: string, episodes: readonly Episode[], examined: number): Candidate | undefined {
   const differences = (bad: boolean) =>
     episodes.flatMap((episode) => {
       const pair = episode.bad === bad ? episode.series[series] : undefined
@@ -52,7 +52,7 @@ function candidateOf(series: string, episodes: readonly Episode[], looked: numbe
   return {
     series,
     worse: sign > 0 ? "up" : "down",
-    evidence: evidence - Math.log(looked),
+    evidence: evidence - Math.log(examined),
     found,
     of: bad.length,
     minute: minutes.length === 0 ? undefined : meanOf(minutes),
@@ -66,9 +66,9 @@ const meanOf = (values: readonly number[]): number =>
   values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length)
 
 /** Relative differences, between -2 and 2, so that a series of any unit and size compares with others. */
-const differencesIn = ({ canary, control }: Pair): readonly number[] =>
-  canary.slice(0, control.length).map((value, i) => {
-    const other = control[i] ?? 0
+const differencesIn = ({ canary, control: baseline }: Pair): readonly number[] =>
+  canary.slice(0, baseline.length).map((value, i) => {
+    const other = baseline[i] ?? 0
     const level = (Math.abs(value) + Math.abs(other)) / 2
     return level === 0 ? 0 : (value - other) / level
   })

@@ -9,7 +9,7 @@ const worse = verdict("worse", true)
 /** A release that was automatically rolled back in production. */
 function takenBack() {
   const { world } = atProd3()
-  world.look([worse])
+  world.evaluate([worse])
   world.settle()
   const { number } = newest(world, "prod3")
   const trial = (): Trial | undefined =>
@@ -25,7 +25,7 @@ describe("the quality of each metric is tracked", () => {
     const { world, trial } = takenBack()
     expect(trial()).toMatchObject({ outcome: "taken-back", decided: { action: "rollback" } })
     expect(trial()?.truth).toBeUndefined()
-    world.give({ type: "unlock", lock: 1, reason: "I looked", preventive: undefined, finding })
+    world.dispatch({ type: "unlock", lock: 1, reason: "I looked", preventive: undefined, finding })
     expect(trial()?.truth).toMatchObject({ bad, by: "person" })
     const [record] = metricRecords(world.events.reduce(learn, emptyHistory))
     expect(record).toMatchObject({ metric: worse.metric, accused: 1, precision: { right, of: 1 } })
@@ -33,7 +33,13 @@ describe("the quality of each metric is tracked", () => {
 
   it("another cause teaches nothing about the metric", () => {
     const { world, trial } = takenBack()
-    world.give({ type: "unlock", lock: 1, reason: "the database", preventive: undefined, finding: "other" })
+    world.dispatch({
+      type: "unlock",
+      lock: 1,
+      reason: "the database",
+      preventive: undefined,
+      finding: "other",
+    })
     expect(trial()?.truth?.bad).toBeUndefined()
     const [record] = metricRecords(world.events.reduce(learn, emptyHistory))
     expect(record?.precision.of).toBe(0)
@@ -43,11 +49,13 @@ describe("the quality of each metric is tracked", () => {
     const { world, number, trial } = takenBack()
     const [first] = world.events.reduce(learn, emptyHistory).trials
     expect(first?.truth).toMatchObject({ bad: false, by: "outcome" })
-    world.give({ type: "report-incident", rollout: first?.rollout ?? 0, reason: "orders were lost" })
+    world.dispatch({ type: "report-incident", rollout: first?.rollout ?? 0, reason: "orders were lost" })
     const { trials } = world.events.reduce(learn, emptyHistory)
     expect(trials[0]?.truth).toMatchObject({ bad: true, by: "person" })
     expect(trial()?.rollout).toBe(number)
-    expect(world.give({ type: "report-incident", rollout: 99, reason: "x" }).refused?.code).toBe("unknown")
+    expect(world.dispatch({ type: "report-incident", rollout: 99, reason: "x" }).refused?.code).toBe(
+      "unknown",
+    )
   })
 
   it("a revert of its commit makes a release bad", () => {

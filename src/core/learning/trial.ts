@@ -59,10 +59,10 @@ export type TestHistory = { readonly runs: number; readonly failed: number; read
 export const emptyHistory: History = { trials: [], locks: {}, subjects: {}, tests: {} }
 
 /** The most trials that are kept, about ten years of weekly releases into two regions. */
-const mostTrials = 1_000
+const maxTrials = 1_000
 
 /** Older commits are released no more: a state knows fifty. */
-const mostSubjects = 100
+const maxSubjects = 100
 
 /** The history after one more event; events that teach nothing change nothing. */
 export function learn(history: History, { event, at, by }: Recorded): History {
@@ -81,7 +81,7 @@ export function learn(history: History, { event, at, by }: Recorded): History {
       )
     case "analysis-ended":
       return inTrial(history, event.analysis, (trial) => ({
-        ...looked(
+        ...afterEvaluation(
           event.outcome === "pass"
             ? weigh(trial, { bad: false, by: "outcome", because: "it passed its analysis", at })
             : trial,
@@ -95,7 +95,7 @@ export function learn(history: History, { event, at, by }: Recorded): History {
         ? inTrial(history, event.analysis, (trial) => ({ ...trial, outcome: "taken-back" }))
         : history
     case "evaluated":
-      return inTrial(history, event.rollout, (trial) => looked(trial, event.evaluation))
+      return inTrial(history, event.rollout, (trial) => afterEvaluation(trial, event.evaluation))
     case "rollout-succeeded":
       return inTrial(history, event.rollout, (trial) => ({
         ...weigh(trial, {
@@ -145,7 +145,7 @@ const withSubject = (
   subjects: History["subjects"],
   { commit, subject }: Extract<Event, { type: "commit-found" }>,
 ): History["subjects"] =>
-  Object.fromEntries([...Object.entries(subjects), [commit, subject]].slice(-mostSubjects))
+  Object.fromEntries([...Object.entries(subjects), [commit, subject]].slice(-maxSubjects))
 
 function tested(history: History, job: string, ended: "passed" | "failed" | "flaky"): History {
   const name = testOf(job)
@@ -200,18 +200,18 @@ function queued(
     outcome: "under-way",
     metrics: {},
   }
-  return { ...history, trials: [...history.trials, trial].slice(-mostTrials) }
+  return { ...history, trials: [...history.trials, trial].slice(-maxTrials) }
 }
 
-function looked(
+function afterEvaluation(
   trial: Trial,
   { at, verdicts, decision }: Pick<Evaluation, "at" | "verdicts" | "decision">,
 ): Trial {
   const metrics = { ...trial.metrics }
-  for (const { metric, kind, canary, control } of verdicts) {
+  for (const { metric, kind, canary, control: baseline } of verdicts) {
     const before = metrics[metric]
     const isFirst = kind === "worse" && before?.accusedAt === undefined
-    const excess = canary && control?.value ? Math.abs(canary.value / control.value - 1) : undefined
+    const excess = canary && baseline?.value ? Math.abs(canary.value / baseline.value - 1) : undefined
     metrics[metric] = {
       ...before,
       ...(isFirst ? { accusedAt: at, excess } : {}),

@@ -21,7 +21,7 @@ export const spend = (spent: Spent | undefined, expected: number, at: Instant): 
 
 /** The probability of a false alarm for a new comparison; undefined: the usual one fits into the budget. */
 export function allowance(usual: number, budget: number, spent: number): number | undefined {
-  const most = Math.max(0, budget - spent) * partOfRest
+  const max = Math.max(0, budget - spent) * partOfRest
   // With an allowance of zero, a comparison could never flag a regression.
-  return most >= usual ? undefined : Math.max(most, usual / 1000)
+  return max >= usual ? undefined : Math.max(max, usual / 1000)
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { atJsonPath, readJsonPath } from "./json-path.ts"
 
-const at = (answer: unknown, path: string) => atJsonPath(answer, readJsonPath(path))
+const at = (response: unknown, path: string) => atJsonPath(response, readJsonPath(path))
 
 describe("a path into a JSON response", () => {
   it("resolves through arrays and objects", () => {

@@ -19,21 +19,25 @@ export function readJsonPath(text: string): readonly string[] {
  * The value at a path; undefined for null, or for an empty list or object on the way. Throws, with the
  * content found, where the path does not fit.
  */
-export function atJsonPath(answer: unknown, path: readonly string[]): unknown {
-  let now = answer
+export function atJsonPath(response: unknown, path: readonly string[]): unknown {
+  let current = response
   for (const [i, part] of path.entries()) {
-    if (now === null || now === undefined) return undefined
-    if (typeof now !== "object")
-      throw new Error(`the response has no ${path.join(".")}: ${placeOf(path, i)} is ${JSON.stringify(now)}`)
-    const keys = Object.keys(now)
+    if (current === null || current === undefined) return undefined
+    if (typeof current !== "object")
+      throw new Error(
+        `the response has no ${path.join(".")}: ${placeOf(path, i)} is ${JSON.stringify(current)}`,
+      )
+    const keys = Object.keys(current)
     if (keys.length === 0) return undefined
-    if (!Object.prototype.propertyIsEnumerable.call(now, part)) {
-      const there = Array.isArray(now) ? `${now.length} items` : keys.slice(0, 8).join(", ").slice(0, 200)
+    if (!Object.prototype.propertyIsEnumerable.call(current, part)) {
+      const there = Array.isArray(current)
+        ? `${current.length} items`
+        : keys.slice(0, 8).join(", ").slice(0, 200)
       throw new Error(`the response has no ${path.join(".")}: ${placeOf(path, i)} has ${there}`)
     }
-    now = (now as Record<string, unknown>)[part]
+    current = (current as Record<string, unknown>)[part]
   }
-  return now ?? undefined
+  return current ?? undefined
 }
 
 const placeOf = (path: readonly string[], i: number): string => (i === 0 ? "it" : path.slice(0, i).join("."))

@@ -1,5 +1,5 @@
 /** The longest pattern. */
-const mostCharacters = 200
+const maxCharacters = 200
 
 /**
  * Parses a log pattern with `*` wildcards. Unlike a regular expression, it matches in linear time. Throws if
@@ -8,8 +8,8 @@ const mostCharacters = 200
 export function readLinePattern(pattern: string): (line: string) => boolean {
   const parts = pattern.split("*").filter((part) => part !== "")
   if (parts.length === 0) throw new Error("the pattern * matches every line; add some literal text")
-  if (pattern.length > mostCharacters || /[\r\n]/.test(pattern))
-    throw new Error(`a pattern must be one line of at most ${mostCharacters} characters`)
+  if (pattern.length > maxCharacters || /[\r\n]/.test(pattern))
+    throw new Error(`a pattern must be one line of at most ${maxCharacters} characters`)
   return (line) => {
     let at = 0
     for (const part of parts) {

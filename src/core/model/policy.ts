@@ -327,14 +327,14 @@ export type MetricSourcePolicy =
       readonly accept: readonly string[]
     })
   /** A system that speaks PromQL. */
-  | (Asked & Credentials & { readonly type: "prometheus"; readonly url: string })
+  | (QueriedMetric & Credentials & { readonly type: "prometheus"; readonly url: string })
   /** The instances themselves, in Prometheus' or OpenMetrics' text; `query` and `bad` are selectors. */
   /** `beside`: the traffic port plus one, passed to instances as METRICS_PORT. */
-  | (Asked & { readonly type: "scrape"; readonly path: string; readonly beside?: true | undefined })
+  | (QueriedMetric & { readonly type: "scrape"; readonly path: string; readonly beside?: true | undefined })
   /** A JSON endpoint queried per instance; `query`, `bad` and `time` are paths into the response. */
-  | (Asked & { readonly type: "json"; readonly url: string; readonly time?: string | undefined })
+  | (QueriedMetric & { readonly type: "json"; readonly url: string; readonly time?: string | undefined })
   /** Another HTTP query API, such as Graphite; `system` names its provider. */
-  | (Asked &
+  | (QueriedMetric &
       Credentials & {
         readonly type: "system"
         readonly system: string
@@ -347,7 +347,7 @@ export type MetricSourcePolicy =
         readonly delay?: Duration | undefined
       })
   /** The logs of the instances; `query` is a text that lines have, with `*` for anything. */
-  | (Asked & { readonly type: "log" })
+  | (QueriedMetric & { readonly type: "log" })
   /** Instances push their values to the API. */
   | (Every & { readonly type: "push" })
 
@@ -363,7 +363,7 @@ type Every = {
   readonly every?: Duration | undefined
 }
 
-type Asked = Every & {
+type QueriedMetric = Every & {
   readonly query: string
   /** For proportions: selects the bad ones, while `query` selects all. */
   readonly bad?: string | undefined
@@ -538,4 +538,4 @@ export type NotifyPolicy = {
 }
 
 /** Git host channels, which receive commit statuses. */
-export const forges: readonly string[] = ["github", "gitlab", "gitea"]
+export const gitHosts: readonly string[] = ["github", "gitlab", "gitea"]

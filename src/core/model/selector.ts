@@ -9,7 +9,7 @@ export type Selector = {
 export type Matcher = { readonly label: string; readonly is: boolean; readonly pattern: RegExp }
 
 /** Characters of a label value that are compared, which limits the time of a pattern. */
-const mostCharacters = 500
+const maxCharacters = 500
 
 /**
  * Parses a PromQL selector, also `{"a.name",label="value"}`. Throws on patterns that might run forever:
@@ -33,7 +33,7 @@ export const selects = ({ matchers }: Selector, labels: Labels): boolean =>
 type Labels = Readonly<Record<string, string | undefined>>
 
 export const matches = ({ label, is, pattern }: Matcher, labels: Labels): boolean =>
-  valuesOf(label, labels[label] ?? "").some((text) => pattern.test(text.slice(0, mostCharacters))) === is
+  valuesOf(label, labels[label] ?? "").some((text) => pattern.test(text.slice(0, maxCharacters))) === is
 
 /** The bound of a bucket, written as `1`, `1.0`, `1e0` or `+Inf`; NaN for other text. */
 export const boundOf = (text: string): number =>

@@ -2,13 +2,13 @@ import { expect, it } from "vitest"
 import { CoreWorld, papiPolicy } from "../../testing/core-world.ts"
 
 const add = (world: CoreWorld, url: string) =>
-  world.give({ type: "add-app", source: { url, branch: "main" } }, "Mira")
+  world.dispatch({ type: "add-app", source: { url, branch: "main" } }, "Mira")
 
 it("a poll result from the former repository is ignored", () => {
   const world = new CoreWorld()
   add(world, "/srv/git/papi.git")
   const { source } = world.state
-  world.give({ type: "remove-app", reason: "the wrong one" })
+  world.dispatch({ type: "remove-app", reason: "the wrong one" })
   add(world, "/srv/git/other.git")
   world.push("a1", papiPolicy(), [], source)
   world.push("a1", papiPolicy(), [], { ...world.state.source, branch: "next" })
@@ -34,7 +34,8 @@ it("a mistyped address may be given anew until a commit was read, and then stays
 it("a deploy before any commit was read leads to the reason, and names no commit called none", () => {
   const world = new CoreWorld()
   add(world, "/srv/git/papi.git")
-  const deploy = (commit?: string) => world.give({ type: "deploy", commit, reason: "now" }).refused?.message
+  const deploy = (commit?: string) =>
+    world.dispatch({ type: "deploy", commit, reason: "now" }).refused?.message
   expect(deploy()).toBe(
     "no commit has been read from main yet; push one, or check for repository errors: immunity status papi",
   )

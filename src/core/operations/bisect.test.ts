@@ -20,13 +20,13 @@ function judgeUntil(world: CoreWorld, faulty: string, isOver: () => boolean): vo
   for (let i = 0; i < 40 && !isOver(); i++) {
     world.settle()
     const release = active(world, "sandbox2")?.release
-    if (release !== undefined) world.look([release.slice(0, 2) >= faulty ? worse : ok])
+    if (release !== undefined) world.evaluate([release.slice(0, 2) >= faulty ? worse : ok])
   }
   world.settle()
 }
 
 const bisect = (world: CoreWorld) =>
-  world.give({ type: "bisect", rollout: newest(world, "sandbox2").number, reason: "which one is it?" })
+  world.dispatch({ type: "bisect", rollout: newest(world, "sandbox2").number, reason: "which one is it?" })
 
 describe("several commits that were released together, of which one is at fault", () => {
   it.each(batch)("%s is found by trying the others on copied traffic", (faulty) => {
@@ -49,7 +49,7 @@ describe("several commits that were released together, of which one is at fault"
     judgeUntil(world, "c3", () => world.state.bisection === undefined)
     expect(world.state.regions.map(({ stable }) => stable).slice(1)).toEqual(before.slice(1))
     for (const { id } of world.state.locks)
-      world.give({ type: "unlock", lock: id, reason: "seen", preventive: "more tests" })
+      world.dispatch({ type: "unlock", lock: id, reason: "seen", preventive: "more tests" })
     const fix = world.push("d1", papiPolicy())
     world.allTheWay()
     expect(newest(world, "prod3")).toMatchObject({ release: fix, phase: { name: "succeeded" } })

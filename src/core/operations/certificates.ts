@@ -1,5 +1,5 @@
 import type { Draft } from "../evolve/draft.ts"
-import { type CertificateTrouble, isPressing } from "../model/certificate-trouble.ts"
+import { type CertificateProblem, isPressing } from "../model/certificate-problem.ts"
 import type { ServerFacts } from "../state/input.ts"
 
 /**
@@ -7,26 +7,26 @@ import type { ServerFacts } from "../state/input.ts"
  * reporting server can clear it.
  */
 export function followCertificates(draft: Draft, servers: readonly ServerFacts[]): void {
-  const seen = new Map<string, { readonly server: string; readonly trouble: CertificateTrouble }>()
+  const seen = new Map<string, { readonly server: string; readonly problem: CertificateProblem }>()
   for (const { server, certificates = [] } of servers)
-    for (const trouble of certificates) {
-      const known = seen.get(trouble.host)
-      if (!known || endOf(trouble) < endOf(known.trouble)) seen.set(trouble.host, { server, trouble })
+    for (const problem of certificates) {
+      const known = seen.get(problem.host)
+      if (!known || endOf(problem) < endOf(known.problem)) seen.set(problem.host, { server, problem })
     }
-  for (const [host, { server, trouble }] of seen) {
+  for (const [host, { server, problem }] of seen) {
     const known = draft.state.uncertified?.[host]
-    const pressing = isPressing(trouble, draft.at)
+    const pressing = isPressing(problem, draft.at)
     if (known && (known.pressing || !pressing)) continue
-    const { until } = trouble
-    draft.conclude({ type: "certificate-failing", host, server, until, pressing }, trouble.problem)
+    const { until } = problem
+    draft.conclude({ type: "certificate-failing", host, server, until, pressing }, problem.problem)
   }
-  const answering = new Set(servers.flatMap(({ server, certificates }) => (certificates ? [server] : [])))
+  const responding = new Set(servers.flatMap(({ server, certificates }) => (certificates ? [server] : [])))
   for (const [host, { server }] of Object.entries(draft.state.uncertified ?? {}))
-    if (!seen.has(host) && answering.has(server))
+    if (!seen.has(host) && responding.has(server))
       draft.conclude(
         { type: "certificate-mended", host },
         "the router no longer reports a certificate problem",
       )
 }
 
-const endOf = ({ until }: CertificateTrouble): number => until ?? 0
+const endOf = ({ until }: CertificateProblem): number => until ?? 0

@@ -10,7 +10,7 @@ const plain = (key: string, text: string, region?: string): ConfigChange => ({
   value: { plain: text },
 })
 const configure = (world: CoreWorld, ...changes: readonly ConfigChange[]) =>
-  world.give({ type: "configure", changes, reason: "the partner moved" })
+  world.dispatch({ type: "configure", changes, reason: "the partner moved" })
 
 /** The versions that the instances of a region run with now. */
 const versions = (world: CoreWorld, region: string) =>
@@ -63,10 +63,10 @@ describe("a configuration", () => {
     for (let i = 0; i < 30 && moving()?.phase.name !== "shifting"; i++) {
       world.settle()
       world.approveAll()
-      world.look([verdict("ok", true)])
+      world.evaluate([verdict("ok", true)])
     }
     const bad = moving()
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     world.settle()
     expect(world.state.rollouts[bad?.number ?? 0]?.phase.name).toBe("rolled-back")
     expect(versions(world, "prod3")).toEqual(expect.arrayContaining([0]))
@@ -82,7 +82,7 @@ describe("a configuration", () => {
     const second = world.push("b", papiPolicy())
     world.allTheWay()
     const { number } = world.state.rollouts[world.state.regions.at(-1)?.stable ?? 0] ?? { number: 0 }
-    world.give({ type: "rollback", rollout: number, reason: "wrong" })
+    world.dispatch({ type: "rollback", rollout: number, reason: "wrong" })
     world.settle()
     expect(world.state.quarantine[second]).toBeDefined()
     configure(world, plain("A", "1"))
@@ -92,7 +92,7 @@ describe("a configuration", () => {
 
   it("can be set before the first build, which gets it", () => {
     const world = new CoreWorld()
-    world.give({ type: "add-app", source: { url: "file:///papi", branch: "main" } })
+    world.dispatch({ type: "add-app", source: { url: "file:///papi", branch: "main" } })
     configure(world, plain("A", "1"))
     const commit = world.push("a", papiPolicy())
     world.settle()
@@ -103,12 +103,12 @@ describe("a configuration", () => {
     const world = served()
     configure(world, plain("A", "1"))
     configure(world, plain("A", "2"), plain("B", "3"))
-    const restored = world.give({ type: "restore-configuration", version: 1, reason: "it was better" })
+    const restored = world.dispatch({ type: "restore-configuration", version: 1, reason: "it was better" })
     expect(restored.refused).toBeUndefined()
     expect(world.state.configuration).toMatchObject({ version: 3, common: { A: { plain: "1" } } })
-    const again = world.give({ type: "restore-configuration", version: 1, reason: "again" })
+    const again = world.dispatch({ type: "restore-configuration", version: 1, reason: "again" })
     expect(again.refused?.message).toContain("nothing changes")
-    const unknown = world.give({ type: "restore-configuration", version: 9, reason: "why not" })
+    const unknown = world.dispatch({ type: "restore-configuration", version: 9, reason: "why not" })
     expect(unknown.refused?.code).toBe("unknown")
   })
 
@@ -123,11 +123,11 @@ describe("a configuration", () => {
       Object.values(world.state.rollouts).find(({ phase }) => phase.name === "queued" && phase.gate)
     for (let i = 0; i < 20 && !gated(); i++) {
       world.settle()
-      world.look([verdict("ok", true)])
+      world.evaluate([verdict("ok", true)])
     }
-    const order = { type: "approve", rollout: gated()?.number ?? 0, reason: "mine", bound: {} } as const
-    expect(world.give(order, "Mira").refused?.code).toBe("not-allowed")
-    expect(world.give(order, "Noor").refused).toBeUndefined()
+    const command = { type: "approve", rollout: gated()?.number ?? 0, reason: "mine", bound: {} } as const
+    expect(world.dispatch(command, "Mira").refused?.code).toBe("not-allowed")
+    expect(world.dispatch(command, "Noor").refused).toBeUndefined()
   })
 
   it.each([
@@ -135,10 +135,10 @@ describe("a configuration", () => {
     ["a region that is not there", plain("A", "1", "mars"), "has no region mars"],
     ["a value without end", plain("A", "x".repeat(40_000)), "longer than"],
     ["taking away what is not there", { key: "A", region: undefined, value: undefined }, "A is not set"],
-  ] as const)("refuses %s, and changes nothing", (_, change, says) => {
+  ] as const)("refuses %s, and changes nothing", (_, change, message) => {
     const world = served()
     const { refused, events } = configure(world, plain("GOOD", "1"), change)
-    expect(refused?.message).toContain(says)
+    expect(refused?.message).toContain(message)
     expect(events).toEqual([])
     expect(world.state.configuration).toEqual(noConfiguration)
   })

@@ -1,14 +1,14 @@
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import type { ConfigChange, Configuration, ConfigValue } from "../model/configuration.ts"
 import { changesBetween, noConfiguration, reconfigured } from "../model/configuration.ts"
-import { most } from "../model/most.ts"
+import { maxima } from "../model/maxima.ts"
 import type { Application } from "../state/application.ts"
 import { configurationBase } from "../state/soundness.ts"
 
 /** Keys that programs can use: letters, digits, `_`, `.` and `-`. */
 const keyPattern = /^[A-Za-z_][A-Za-z0-9_.-]{0,99}$/
 /** The length of the longest value once it is sealed: four bytes per character, in Base64, after a header. */
-const longestSealed = Math.ceil((most.variable * 4 * 4) / 3) + 64
+const longestSealed = Math.ceil((maxima.variable * 4 * 4) / 3) + 64
 
 /** Changes the configuration, which creates a new release that is rolled out like a build. */
 export function configure(
@@ -18,22 +18,22 @@ export function configure(
 ): Refusal | undefined {
   const wrong = changes.map((change) => problemOf(draft.state, change)).find((found) => found !== undefined)
   if (wrong) return wrong
-  const now = draft.state.configuration
-  const next = reconfigured(now, changes)
-  const real = changesBetween(now, next)
+  const current = draft.state.configuration
+  const next = reconfigured(current, changes)
+  const real = changesBetween(current, next)
   if (real.length === 0)
     return refuse("wrong-phase", "the configuration already has these values; nothing changes")
   const keys = keysIn(next)
-  if (keys > most.keys)
+  if (keys > maxima.keys)
     return refuse(
       "bad-request",
-      `the configuration would have ${keys} keys, but the limit is ${most.keys}: remove some, or move them to external storage`,
+      `the configuration would have ${keys} keys, but the limit is ${maxima.keys}: remove some, or move them to external storage`,
     )
   const size = sizeOf(next)
-  if (size > most.configuration)
+  if (size > maxima.configuration)
     return refuse(
       "bad-request",
-      `the configuration would have ${size} characters, but the limit is ${most.configuration}: move large values to external storage`,
+      `the configuration would have ${size} characters, but the limit is ${maxima.configuration}: move large values to external storage`,
     )
   const base = configurationBase(draft.state)
   draft.add(
@@ -73,7 +73,10 @@ function problemOf(app: Application, { key, region, value }: ConfigChange): Refu
     return refuse("unknown", `${app.app} has no region ${region}; it has ${has}`)
   }
   if (value !== undefined && isTooLong(value)) {
-    return refuse("bad-request", `the value of ${key} is longer than ${most.variable} characters; shorten it`)
+    return refuse(
+      "bad-request",
+      `the value of ${key} is longer than ${maxima.variable} characters; shorten it`,
+    )
   }
   const { common, regions } = app.configuration
   const values = region === undefined ? common : (regions[region] ?? {})
@@ -84,7 +87,7 @@ function problemOf(app: Application, { key, region, value }: ConfigChange): Refu
 }
 
 const isTooLong = (value: ConfigValue): boolean =>
-  "plain" in value ? [...value.plain].length > most.variable : value.sealed.length > longestSealed
+  "plain" in value ? [...value.plain].length > maxima.variable : value.sealed.length > longestSealed
 
 const lengthOf = (value: NonNullable<ConfigChange["value"]>): number =>
   "plain" in value ? value.plain.length : value.sealed.length

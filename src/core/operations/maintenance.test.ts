@@ -3,7 +3,7 @@ import { active, oneRegion, release, served } from "../../testing/core-scenarios
 
 it("neither fails nor passes a release, whose analysis starts again afterwards", () => {
   const world = served(oneRegion())
-  world.give({ type: "start-maintenance", message: "Back at noon", reason: "database upgrade" })
+  world.dispatch({ type: "start-maintenance", message: "Back at noon", reason: "database upgrade" })
   release(world, "b2", oneRegion())
   for (const { id } of world.instances("prod")) world.crash(id)
   world.turn(86_400_000)
@@ -11,7 +11,7 @@ it("neither fails nor passes a release, whose analysis starts again afterwards",
   expect(active(world, "prod")).toMatchObject({ crashes: 0, phase: { hold: { why: "maintenance" } } })
   expect(world.measures()).toEqual([])
   expect(world.routes()[0]?.maintenance).toContain("Back at noon")
-  world.give({ type: "end-maintenance", reason: "done" })
+  world.dispatch({ type: "end-maintenance", reason: "done" })
   const endedAt = world.now
   world.settle()
   expect(world.measures()).toMatchObject([{ since: endedAt }])

@@ -22,12 +22,12 @@ describe("a preview", () => {
   it("is removed at its end, which can be put off", () => {
     const world = new CoreWorld("papi-checkout")
     const end = world.now + hour
-    world.give(of(end))
+    world.dispatch(of(end))
     world.push("c1", previewPolicy(policy, "papi-checkout", { of: "papi", until: end }))
     world.settle()
     expect(world.state.regions[0]?.stable).toBe(1)
     expect(wanted(world.state, world.now).wakeAt).toBe(end)
-    expect(world.give(of(end + hour)).refused).toBeUndefined()
+    expect(world.dispatch(of(end + hour)).refused).toBeUndefined()
     world.now = end
     world.settle()
     expect(world.state.removed).toBeUndefined()

@@ -16,11 +16,13 @@ it("a commit that CI builds waits until its image is named, and is released with
   const commit = world.push("a", byCi)
   world.settle()
   expect([stateOf(world, commit), builds(world)]).toEqual(["waiting", []])
-  expect(world.give({ type: "deploy", commit, reason: "now" }).refused?.message).toContain("immunity release")
+  expect(world.dispatch({ type: "deploy", commit, reason: "now" }).refused?.message).toContain(
+    "immunity release",
+  )
   expect(
-    world.give({ type: "release-image", commit: commit.slice(0, 7), image, reason }).refused,
+    world.dispatch({ type: "release-image", commit: commit.slice(0, 7), image, reason }).refused,
   ).toBeUndefined()
-  world.give({ type: "tick" }, "immunity")
+  world.dispatch({ type: "tick" }, "immunity")
   expect(builds(world)).toMatchObject([{ kind: "build", commit, image }])
   world.allTheWay()
   const stable = world.state.regions.map((region) => world.state.rollouts[region.stable ?? 0]?.release)
@@ -31,7 +33,7 @@ it("the image of an older commit does not wait for that of a newer one", () => {
   const world = new CoreWorld()
   const older = world.push("a", byCi)
   const newer = world.push("b", byCi)
-  world.give({ type: "release-image", commit: older, image, reason })
+  world.dispatch({ type: "release-image", commit: older, image, reason })
   world.settle()
   expect([stateOf(world, older), stateOf(world, newer)]).toEqual(["built", "waiting"])
 })
@@ -40,9 +42,9 @@ it("a commit keeps its first artifact, and an unknown one has none", () => {
   const world = new CoreWorld()
   const commit = world.push("a", policy)
   world.settle()
-  expect(world.give({ type: "release-image", commit, image, reason }).refused?.message).toContain(
+  expect(world.dispatch({ type: "release-image", commit, image, reason }).refused?.message).toContain(
     "already has an artifact",
   )
-  const unknown = world.give({ type: "release-image", commit: "ffff", image, reason })
+  const unknown = world.dispatch({ type: "release-image", commit: "ffff", image, reason })
   expect(unknown.refused?.message).toContain("push the commit before you release its image")
 })

@@ -2,13 +2,13 @@ import { describe, expect, it } from "vitest"
 import { atProd3, served } from "../../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy } from "../../testing/core-world.ts"
 
-const remove = (world: CoreWorld) => world.give({ type: "remove-app", reason: "nobody uses it" })
+const remove = (world: CoreWorld) => world.dispatch({ type: "remove-app", reason: "nobody uses it" })
 const add = (world: CoreWorld) =>
-  world.give({ type: "add-app", source: { url: "/srv/git/papi.git", branch: "main" } })
+  world.dispatch({ type: "add-app", source: { url: "/srv/git/papi.git", branch: "main" } })
 const instances = (world: CoreWorld) =>
   world.state.regions.flatMap((region) => Object.values(region.instances))
 const types = (world: CoreWorld) => world.events.map(({ event }) => event.type)
-const orders = (world: CoreWorld, kind: string) => world.wants().filter((effect) => effect.kind === kind)
+const commands = (world: CoreWorld, kind: string) => world.wants().filter((effect) => effect.kind === kind)
 
 describe("an application being removed", () => {
   it("closes its routes immediately, and drains its instances", () => {
@@ -16,14 +16,14 @@ describe("an application being removed", () => {
     const before = instances(world).length
     expect(remove(world).refused).toBeUndefined()
     expect(world.routes()).toEqual([])
-    expect(orders(world, "start-instance")).toEqual([])
-    expect(orders(world, "release-instance")).toHaveLength(before)
-    expect(orders(world, "stop-instance")).toEqual([])
+    expect(commands(world, "start-instance")).toEqual([])
+    expect(commands(world, "release-instance")).toHaveLength(before)
+    expect(commands(world, "stop-instance")).toEqual([])
     world.settle()
     expect(instances(world)).toEqual([])
     expect(world.state.removed).toMatchObject({ by: "Mira", reason: "nobody uses it" })
     expect(types(world).at(-1)).toBe("app-cleared")
-    expect(orders(world, "stop-instance")).toEqual([])
+    expect(commands(world, "stop-instance")).toEqual([])
   })
 
   it("is protected during an active rollout, but cancels waiting and paused ones", () => {
@@ -33,7 +33,7 @@ describe("an application being removed", () => {
       code: "wrong-phase",
       message: `rollout ${number} is in progress in prod3 (shifting): wait for it to finish, or halt it (immunity halt papi#${number}), and then remove papi`,
     })
-    world.give({ type: "halt", rollout: number, reason: "stop" })
+    world.dispatch({ type: "halt", rollout: number, reason: "stop" })
     expect(rollout().phase.name).toBe("holding")
     expect(remove(world).refused).toBeUndefined()
     expect(world.state.rollouts[number]?.phase).toMatchObject({ name: "cancelled", by: "Mira" })
@@ -44,7 +44,7 @@ describe("an application being removed", () => {
   it("suggests waiting instead of halting during a rollback", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
-    world.give({ type: "rollback", rollout: number, reason: "it is slow" })
+    world.dispatch({ type: "rollback", rollout: number, reason: "it is slow" })
     expect(rollout().phase.name).toBe("aborting")
     expect(remove(world).refused?.message).toBe(
       `rollout ${number} is in progress in prod3 (aborting): wait for it to finish, and then remove papi`,
@@ -80,7 +80,7 @@ describe("an application being removed", () => {
     world.settle()
     world.push("c3", papiPolicy())
     expect(world.state.commits).toEqual([])
-    expect(world.give({ type: "pause", reason: "lunch" }).refused).toEqual({
+    expect(world.dispatch({ type: "pause", reason: "lunch" }).refused).toEqual({
       code: "removed",
       message:
         "papi was removed by Mira: nobody uses it. Add it again with: immunity app add URL --name papi",
@@ -89,15 +89,15 @@ describe("an application being removed", () => {
 
   it("can be added again without reusing numbers or names", () => {
     const world = served()
-    world.give({
+    world.dispatch({
       type: "configure",
       reason: "a colour",
       changes: [{ key: "COLOUR", region: undefined, value: { plain: "red" } }],
     })
     world.allTheWay()
-    world.give({ type: "drill", region: undefined, reason: "the audit" })
+    world.dispatch({ type: "drill", region: undefined, reason: "the audit" })
     world.settle()
-    world.give({ type: "lock", region: undefined, reason: "wait" })
+    world.dispatch({ type: "lock", region: undefined, reason: "wait" })
     const used = new Set(
       world.events.flatMap(({ event }) => (event.type === "instance-requested" ? [event.instance] : [])),
     )
@@ -115,7 +115,7 @@ describe("an application being removed", () => {
         .every((number) => number >= last),
     ).toBe(true)
     expect(instances(world).every(({ state }) => state === "ready")).toBe(true)
-    world.give({ type: "drill", region: undefined, reason: "the audit" })
+    world.dispatch({ type: "drill", region: undefined, reason: "the audit" })
     world.settle()
     const requested = world.events.flatMap(({ event }) =>
       event.type === "instance-requested" ? [event.instance] : [],

@@ -28,10 +28,10 @@ function afterThree(policy = papiPolicy(), changed?: string[]) {
 describe("a rollback to a retained release", () => {
   it("reaches all of production under a lock and a pause, without a build, gate, test, migration or analysis", () => {
     const world = afterThree(papiPolicy({ releaseCommand: { command: "migrate", timeout: 1_000 } }))
-    world.give({ type: "lock", region: undefined, reason })
-    world.give({ type: "pause", reason })
+    world.dispatch({ type: "lock", region: undefined, reason })
+    world.dispatch({ type: "pause", reason })
     const before = world.events.length
-    expect(world.give({ type: "rollback-app", to: "a100", reason }).refused).toBeUndefined()
+    expect(world.dispatch({ type: "rollback-app", to: "a100", reason }).refused).toBeUndefined()
     world.settle()
     expect(serving(world)).toEqual(["c3", "c3", "a1", "a1"])
     expect(
@@ -45,12 +45,12 @@ describe("a rollback to a retained release", () => {
   it("rolls back one release at a time, and stays there after an unlock and a configuration change", () => {
     const world = afterThree()
     for (const expected of ["b2", "a1"]) {
-      world.give({ type: "rollback-app", reason })
-      expect(world.give({ type: "rollback-app", reason }).refused?.code).toBe("wrong-phase")
+      world.dispatch({ type: "rollback-app", reason })
+      expect(world.dispatch({ type: "rollback-app", reason }).refused?.code).toBe("wrong-phase")
       world.settle()
       expect(serving(world).slice(2)).toEqual([expected, expected])
     }
-    expect(world.give({ type: "rollback-app", reason }).refused?.code).toBe("not-allowed")
+    expect(world.dispatch({ type: "rollback-app", reason }).refused?.code).toBe("not-allowed")
     unlockAll(world)
     setKey(world, "LOG", "debug")
     world.allTheWay()
@@ -66,7 +66,7 @@ describe("a rollback to a retained release", () => {
     const world = afterThree(oneRegion())
     world.push("d4", oneRegion())
     world.settle()
-    world.give({ type: "rollback-app", to, reason })
+    world.dispatch({ type: "rollback-app", to, reason })
     unlockAll(world)
     world.allTheWay()
     expect(serving(world)).toEqual([expected])
@@ -79,7 +79,7 @@ describe("a rollback to a retained release", () => {
     const world = afterThree(oneRegion())
     setKey(world, "PASSWORD", "new")
     world.allTheWay()
-    world.give({ type: "rollback-app", to: "a100", keepConfig, reason })
+    world.dispatch({ type: "rollback-app", to: "a100", keepConfig, reason })
     world.settle()
     expect(running(world)).toEqual(["web a1", "web a1"])
     expect(world.state.releases[world.stableRelease("prod") ?? ""]?.configuration.common).toEqual(values)
@@ -91,17 +91,17 @@ describe("a rollback to a retained release", () => {
       oneRegion({ migrations: { paths: ["sql/*"], contract: ["sql/drop"], shared: [] } }),
       [path],
     )
-    expect(world.give({ type: "rollback-app", to: "a100", reason }).refused?.code).toBe("not-allowed")
-    expect(world.give({ type: "rollback-app", to: "b200", reason }).refused).toBeUndefined()
-    world.give({ type: "override", region: undefined, duration: 60_000, reason })
-    world.give({ type: "rollback-app", to: "a100", reason })
+    expect(world.dispatch({ type: "rollback-app", to: "a100", reason }).refused?.code).toBe("not-allowed")
+    expect(world.dispatch({ type: "rollback-app", to: "b200", reason }).refused).toBeUndefined()
+    world.dispatch({ type: "override", region: undefined, duration: 60_000, reason })
+    world.dispatch({ type: "rollback-app", to: "a100", reason })
     world.settle()
     expect(serving(world)).toEqual(["a1"])
   })
 
   it("cannot bypass a gate", () => {
     const { world, commit } = atGate()
-    expect(world.give({ type: "rollback-app", to: commit, reason }).refused).toMatchObject({
+    expect(world.dispatch({ type: "rollback-app", to: commit, reason }).refused).toMatchObject({
       code: "unknown",
       message: expect.stringContaining("a100000"),
     })
@@ -110,7 +110,7 @@ describe("a rollback to a retained release", () => {
   it("leaves traffic where it is if the older release does not start", () => {
     const world = afterThree(oneRegion())
     world.faults = { neverHealthy: new Set(["a1".padEnd(40, "0")]) }
-    world.give({ type: "rollback-app", to: "a100", reason })
+    world.dispatch({ type: "rollback-app", to: "a100", reason })
     world.turn(400_000)
     world.settle()
     expect(newest(world, "prod").phase.name).toBe("failed")
@@ -125,11 +125,11 @@ describe("a rollback to a retained release", () => {
     world.turn(3_600_000)
     world.settle()
     expect(running(world)).not.toContain("web b2")
-    world.give({ type: "rollback", rollout: 3, reason })
+    world.dispatch({ type: "rollback", rollout: 3, reason })
     world.settle()
     expect(serving(world)).toEqual(["b2"])
     unlockAll(world)
-    world.give({ type: "retry", rollout: 3, reason })
+    world.dispatch({ type: "retry", rollout: 3, reason })
     world.allTheWay()
     expect(serving(world)).toEqual(["c3"])
   })
@@ -146,18 +146,18 @@ describe("a rollback in a gated region", () => {
   it.each(["c300", "a100"])("to %s keeps the values that serve, while a new one stays at the gate", (to) => {
     const world = afterThree(oneRegion({}, { gate }))
     setKey(world, "PASSWORD", "approved")
-    world.give({ type: "approve", rollout: 4, reason, bound: {} }, "Cem")
+    world.dispatch({ type: "approve", rollout: 4, reason, bound: {} }, "Cem")
     world.allTheWay()
     setKey(world, "PAYEE", "unapproved")
-    world.give({ type: "rollback-app", to, keepConfig: true, reason }, "Ben")
+    world.dispatch({ type: "rollback-app", to, keepConfig: true, reason }, "Ben")
     world.settle()
     unlockAll(world)
     world.settle()
     expect(serving(world)[0]).toMatch(to.slice(0, 2))
     expect(valuesIn(world, "prod")).toEqual({ PASSWORD: { plain: "approved" } })
     const approval = { type: "approve", rollout: newest(world, "prod").number, reason, bound: {} } as const
-    expect(world.give(approval).refused?.code).toBe("not-allowed")
-    world.give(approval, "Cem")
+    expect(world.dispatch(approval).refused?.code).toBe("not-allowed")
+    world.dispatch(approval, "Cem")
     world.allTheWay()
     expect(valuesIn(world, "prod")).toHaveProperty("PAYEE")
   })
@@ -165,9 +165,9 @@ describe("a rollback in a gated region", () => {
   it("keeps the values of a canary that has traffic", () => {
     const world = afterThree(oneRegion({}, { gate }))
     setKey(world, "PASSWORD", "rotated")
-    world.give({ type: "approve", rollout: 4, reason, bound: {} }, "Cem")
+    world.dispatch({ type: "approve", rollout: 4, reason, bound: {} }, "Cem")
     world.settle()
-    world.give({ type: "rollback-app", to: "a100", keepConfig: true, reason })
+    world.dispatch({ type: "rollback-app", to: "a100", keepConfig: true, reason })
     world.settle()
     expect(serving(world)).toEqual(["a1.c1"])
   })
@@ -176,7 +176,7 @@ describe("a rollback in a gated region", () => {
     const world = afterThree(gatedSecond)
     setKey(world, "PAYEE", "unapproved")
     world.settle()
-    world.give({ type: "rollback-app", to: "a100", keepConfig: true, reason })
+    world.dispatch({ type: "rollback-app", to: "a100", keepConfig: true, reason })
     world.settle()
     expect(serving(world)).toEqual(["a1.c1", "a1"])
   })
@@ -185,9 +185,9 @@ describe("a rollback in a gated region", () => {
     const world = served(gatedSecond)
     world.push("b2", gatedSecond)
     world.settle()
-    world.give({ type: "reject", rollout: newest(world, "second").number, reason })
+    world.dispatch({ type: "reject", rollout: newest(world, "second").number, reason })
     release(world, "c3", gatedSecond)
-    world.give({ type: "rollback-app", reason })
+    world.dispatch({ type: "rollback-app", reason })
     world.settle()
     expect(serving(world)).toEqual(["b2", "a1"])
     unlockAll(world)
@@ -200,7 +200,7 @@ describe("deploying an older commit", () => {
   it("waits at a gate that was added later", () => {
     const world = served(oneRegion())
     release(world, "b2", oneRegion({}, { gate: { expires: 86_400_000, notAuthor: true } }))
-    world.give({ type: "deploy", commit: "a100", reason })
+    world.dispatch({ type: "deploy", commit: "a100", reason })
     expect(active(world, "prod")?.phase).toMatchObject({ name: "queued", gate: { notAuthor: true } })
   })
 
@@ -208,7 +208,7 @@ describe("deploying an older commit", () => {
     const world = afterThree()
     setKey(world, "PASSWORD", "new")
     world.allTheWay()
-    world.give({ type: "deploy", commit: "a100", hotfix, reason })
+    world.dispatch({ type: "deploy", commit: "a100", hotfix, reason })
     world.allTheWay()
     expect(serving(world)).toEqual(Array(4).fill("a1.c1"))
     setKey(world, "LOG", "debug")
@@ -220,7 +220,7 @@ describe("deploying an older commit", () => {
 describe("a configuration change", () => {
   it("does not bring back a commit that was rejected", () => {
     const { world } = atGate()
-    world.give({ type: "reject", rollout: newest(world, "prod3").number, reason })
+    world.dispatch({ type: "reject", rollout: newest(world, "prod3").number, reason })
     setKey(world, "LOG", "debug")
     world.allTheWay()
     expect(serving(world)).toEqual(Array(4).fill("a1.c1"))
@@ -231,7 +231,7 @@ describe("a configuration change", () => {
     world.push("b2", oneRegion())
     world.settle()
     setKey(world, "PASSWORD", "new")
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     unlockAll(world)
     world.allTheWay()
     expect(serving(world)).toEqual(["a1.c1"])
@@ -241,7 +241,7 @@ describe("a configuration change", () => {
     const world = served(oneRegion())
     setKey(world, "PASSWORD", "new")
     world.settle()
-    world.give({ type: "deploy", commit: undefined, hotfix: true, reason })
+    world.dispatch({ type: "deploy", commit: undefined, hotfix: true, reason })
     expect(active(world, "prod")).toMatchObject({ number: 2, phase: { name: "shifting" } })
   })
 
@@ -252,7 +252,7 @@ describe("a configuration change", () => {
       setKey(world, "POOL", "0")
       world.push("b2", oneRegion())
       world.settle()
-      world.look([verdict("worse", critical)])
+      world.evaluate([verdict("worse", critical)])
       unlockAll(world)
       world.allTheWay()
       expect(serving(world)).toEqual(["b2.c2"])
@@ -266,12 +266,12 @@ describe("a configuration change", () => {
     setKey(world, "PASSWORD", "new")
     for (const expected of [["USER", "PASSWORD"], []]) {
       world.settle()
-      world.look([verdict("worse", true)])
+      world.evaluate([verdict("worse", true)])
       unlockAll(world)
       expect(Object.keys(world.state.configuration.common)).toEqual(expected)
     }
     world.settle()
-    world.give({ type: "retry", rollout: 3, reason })
+    world.dispatch({ type: "retry", rollout: 3, reason })
     world.allTheWay()
     expect(serving(world)).toEqual(["a1.c2"])
     expect(Object.keys(world.state.configuration.common)).toHaveLength(2)

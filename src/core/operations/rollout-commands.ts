@@ -116,8 +116,8 @@ function applyProposal(draft: Draft, rollout: Rollout, reason: string): Refusal 
   const blocked = blockerOf(draft, "advance", rollout)
   if (blocked) return refuse(blocked.why, blocked.because)
   draft.add({ type: "hold-ended", rollout: rollout.number, because: reason }, reason)
-  const now = draft.rollout(rollout.number)
-  if (now) advanceStep(draft, now)
+  const current = draft.rollout(rollout.number)
+  if (current) advanceStep(draft, current)
   return undefined
 }
 

@@ -15,14 +15,14 @@ const run = {
 it("runs once on the serving release, during a canary, a lock and maintenance", () => {
   const world = served(oneRegion())
   release(world, "b2", oneRegion())
-  world.give({ type: "lock", region: undefined, reason: "incident" })
-  world.give({ type: "start-maintenance", reason: "incident" })
-  world.give(run)
+  world.dispatch({ type: "lock", region: undefined, reason: "incident" })
+  world.dispatch({ type: "start-maintenance", reason: "incident" })
+  world.dispatch(run)
   expect(runEffects(world.state)).toMatchObject([
     { job: { instance: { release: world.stableRelease("prod") } } },
   ])
-  world.give({ type: "job-ended", job: "papi-run-1", outcome: { kind: "passed" }, exitCode: 0 })
-  expect(world.give(run).refused?.message).toContain("already been used")
+  world.dispatch({ type: "job-ended", job: "papi-run-1", outcome: { kind: "passed" }, exitCode: 0 })
+  expect(world.dispatch(run).refused?.message).toContain("already been used")
   expect(runEffects(world.state)).toEqual([])
 })
 
@@ -30,29 +30,29 @@ it("uses a first release that is baking, but not one that needs approval", () =>
   const world = new CoreWorld()
   world.push("a1", oneRegion({}, { gate: { expires: 86_400_000, notAuthor: false } }))
   world.settle()
-  expect(world.give(run).refused?.message).toContain("no release")
+  expect(world.dispatch(run).refused?.message).toContain("no release")
   world.approveAll()
   world.settle()
   expect(world.region("prod")?.stable).toBeUndefined()
-  expect(world.give(run).refused).toBeUndefined()
+  expect(world.dispatch(run).refused).toBeUndefined()
 })
 
 it("refuses invalid input, too many commands, and any under the kill switch", () => {
   const world = served(oneRegion())
-  expect(world.give({ ...run, command: " " }).refused?.code).toBe("bad-request")
-  expect(world.give({ ...run, region: "mars" }).refused?.message).toContain("use one of prod")
-  for (let count = 0; count < 10; count++) world.give({ ...run, runId: `a${count}` })
-  expect(world.give(run).refused?.code).toBe("no-room")
+  expect(world.dispatch({ ...run, command: " " }).refused?.code).toBe("bad-request")
+  expect(world.dispatch({ ...run, region: "mars" }).refused?.message).toContain("use one of prod")
+  for (let count = 0; count < 10; count++) world.dispatch({ ...run, runId: `a${count}` })
+  expect(world.dispatch(run).refused?.code).toBe("no-room")
   world.limits = { killed: "set" }
-  expect(world.give(run).refused?.message).toContain("kill switch")
+  expect(world.dispatch(run).refused?.message).toContain("kill switch")
 })
 
 it("abandons a command whose server stays unreachable past its timeout", () => {
   const world = served(oneRegion())
-  world.give(run)
+  world.dispatch(run)
   for (const remaining of [1, 0]) {
     world.now += 300_000
-    world.give({ type: "observed", servers: [] })
+    world.dispatch({ type: "observed", servers: [] })
     expect(runEffects(world.state)).toHaveLength(remaining)
   }
 })

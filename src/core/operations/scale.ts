@@ -1,6 +1,6 @@
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import { retireSurplus } from "../instances/instances.ts"
-import { most } from "../model/most.ts"
+import { maxima } from "../model/maxima.ts"
 import type { Command } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { declaredSize, typesOf, web } from "../state/process-types.ts"
@@ -34,8 +34,8 @@ export function scale(
 }
 
 function sizeProblem(process: string, size: number): string | undefined {
-  if (!Number.isInteger(size) || size < 0 || size > most.instances)
-    return `use a whole number of instances, up to ${most.instances}`
+  if (!Number.isInteger(size) || size < 0 || size > maxima.instances)
+    return `use a whole number of instances, up to ${maxima.instances}`
   if (size === 0 && process === web)
     return "web needs at least 1 instance; to stop traffic, use immunity maintenance on"
   return undefined

@@ -5,7 +5,7 @@ import type { ServerFacts } from "../state/input.ts"
 
 const types = (world: CoreWorld) => world.events.map(({ event }) => event.type)
 const shows = (world: CoreWorld, facts: Partial<ServerFacts>) =>
-  world.give(
+  world.dispatch(
     {
       type: "observed",
       servers: [{ server: "local", instances: [], routes: undefined, released: [], ...facts }],
@@ -28,7 +28,7 @@ describe("servers that are ahead of the journal", () => {
     world.push("c0ffee", papiPolicy())
     expect(world.events).toHaveLength(events)
     expect(world.state.regions).toEqual(before)
-    const refused = world.give({ type: "deploy", commit: undefined, reason: "now" }).refused
+    const refused = world.dispatch({ type: "deploy", commit: undefined, reason: "now" }).refused
     expect(refused?.code).toBe("behind")
     expect(refused?.message).toContain(later)
     expect(refused?.message).toContain("immunity resume papi --reason WHY")
@@ -45,7 +45,7 @@ describe("servers that are ahead of the journal", () => {
     const last = world.state.nextRollout - 1
     shows(world, { instances: [ready(`papi-prod3-r${last + 4}-1`)] })
     expect(
-      world.give({ type: "resume", rollout: undefined, reason: "no later backup" }).refused,
+      world.dispatch({ type: "resume", rollout: undefined, reason: "no later backup" }).refused,
     ).toBeUndefined()
     expect(world.state.ahead).toBeUndefined()
     expect(world.state.nextRollout).toBe(1_001)
@@ -82,19 +82,21 @@ describe("servers that are ahead of the journal", () => {
 
   it("a removed application can also be resumed", () => {
     const world = served()
-    world.give({ type: "remove-app", reason: "nobody uses it" })
+    world.dispatch({ type: "remove-app", reason: "nobody uses it" })
     world.settle()
     shows(world, { instances: [ready(`papi-prod3-r${world.state.nextRollout}-1`)] })
     expect(world.state.ahead).toBeDefined()
-    const refused = world.give({ type: "remove-app", reason: "again" }).refused
+    const refused = world.dispatch({ type: "remove-app", reason: "again" }).refused
     expect(refused?.message).toContain(
       "stops all instances, because the journal records the application as removed",
     )
     expect(
-      world.give({ type: "resume", rollout: undefined, reason: "it was removed" }).refused,
+      world.dispatch({ type: "resume", rollout: undefined, reason: "it was removed" }).refused,
     ).toBeUndefined()
     expect(world.state).toMatchObject({ removed: { reason: "nobody uses it" } })
     expect(world.state.ahead).toBeUndefined()
-    expect(world.give({ type: "resume", rollout: undefined, reason: "again" }).refused?.code).toBe("removed")
+    expect(world.dispatch({ type: "resume", rollout: undefined, reason: "again" }).refused?.code).toBe(
+      "removed",
+    )
   })
 })

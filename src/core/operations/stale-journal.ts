@@ -4,15 +4,18 @@ import type { Ahead, Application } from "../state/application.ts"
 import { type Fact, poolNumber, type ServerFacts } from "../state/input.ts"
 
 /** No store loses this many rollouts: a higher number is an error, and is ignored. */
-const mostLost = 1_000_000
+const maxLost = 1_000_000
 /** The most ids that the event names. */
-const mostNamed = 20
+const maxNamed = 20
 
 /**
  * Detects a stale journal, restored from a backup or short of lost writes. Rollouts are numbered in the
  * journal first, so a server that shows an unassigned number proves it.
  */
-export function lookAhead(draft: Draft, { servers }: Extract<Fact, { type: "observed" }>): undefined {
+export function detectStaleJournal(
+  draft: Draft,
+  { servers }: Extract<Fact, { type: "observed" }>,
+): undefined {
   const { nextRollout } = draft.state
   const later = laterThan(draft.state, servers)
   if (later.length === 0) return
@@ -20,7 +23,7 @@ export function lookAhead(draft: Draft, { servers }: Extract<Fact, { type: "obse
   // Pools are named only where nothing else shows the rollout.
   const named = later.filter(({ id }) => id !== undefined)
   const shown = named.length > 0 ? named : later
-  const ids = [...new Set(shown.map(({ id, of }) => id ?? `pool r${of}`))].slice(0, mostNamed)
+  const ids = [...new Set(shown.map(({ id, of }) => id ?? `pool r${of}`))].slice(0, maxNamed)
   draft.conclude(
     { type: "servers-ahead", seen: ids, latest },
     `the journal ends at rollout ${nextRollout - 1}, but the servers have newer resources: ${ids.join(", ")}`,
@@ -41,7 +44,7 @@ export function laterThan(
     ),
     ...poolsIn(routes).map((of) => ({ id: undefined, of })),
   ])
-  return seen.filter(({ of }) => of >= nextRollout && of < nextRollout + mostLost)
+  return seen.filter(({ of }) => of >= nextRollout && of < nextRollout + maxLost)
 }
 
 /**

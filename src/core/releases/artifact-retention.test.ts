@@ -47,7 +47,7 @@ describe("pinned artifacts", () => {
     expect(pinned).not.toContain(digestOf(commits[0] ?? ""))
     const last = newest(world, "prod4").number
     expect(
-      world.give({ type: "rollback", rollout: last, reason: "a customer called" }).refused,
+      world.dispatch({ type: "rollback", rollout: last, reason: "a customer called" }).refused,
     ).toBeUndefined()
     for (let i = 0; i < 20; i++) {
       expect(pinned).toEqual(expect.arrayContaining([...startsFrom(world)]))
@@ -63,7 +63,7 @@ describe("pinned artifacts", () => {
     for (let i = 0; i < 10 && !active(world, "prod3"); i++) {
       world.settle()
       world.approveAll()
-      world.look([])
+      world.evaluate([])
     }
     expect(pinnedArtifacts(world.state)).toEqual(
       expect.arrayContaining([digestOf(next), digestOf(commits[0] ?? "")]),
@@ -79,12 +79,12 @@ describe("pinned artifacts", () => {
     expect(failed?.phase.name).toBe("failed")
     expect(pinnedArtifacts(world.state)).toContain(digestOf(bad))
     const retry = { type: "retry", rollout: failed?.number ?? 0, reason: "the test was wrong" } as const
-    expect(world.give(retry).refused).toBeUndefined()
+    expect(world.dispatch(retry).refused).toBeUndefined()
   })
 
   it("includes a drill's artifact", () => {
     const { world } = releases(1)
-    world.give({ type: "drill", region: "prod4", reason: "the yearly audit" })
+    world.dispatch({ type: "drill", region: "prod4", reason: "the yearly audit" })
     const release = world.state.drill?.release ?? ""
     expect(pinnedArtifacts(world.state)).toContain(digestOf(release))
   })
@@ -95,12 +95,14 @@ describe("pinned artifacts", () => {
     const release = world.state.releases[old]
     expect(release && artifactGone(world.state, release)).toContain("is no longer retained")
     const before = world.events.length
-    const asked = world.give({ type: "deploy", commit: old, reason: "it was better", hotfix: true })
-    expect(asked.refused).toMatchObject({
+    const result = world.dispatch({ type: "deploy", commit: old, reason: "it was better", hotfix: true })
+    expect(result.refused).toMatchObject({
       code: "not-allowed",
       message: expect.stringContaining("push a commit"),
     })
     expect(world.events.length).toBe(before)
-    expect(world.give({ type: "deploy", commit: recent, reason: "it was better" }).refused).toBeUndefined()
+    expect(
+      world.dispatch({ type: "deploy", commit: recent, reason: "it was better" }).refused,
+    ).toBeUndefined()
   })
 })

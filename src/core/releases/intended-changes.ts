@@ -1,9 +1,9 @@
-import { acceptEntry, isAccepted } from "../answers/accepted.ts"
 import type { ReleaseId } from "../model/ids.ts"
 import type { MetricPolicy } from "../model/policy.ts"
 import { shellQuoted } from "../model/shell.ts"
 import type { SignalsPolicy } from "../model/signals.ts"
 import type { DifferingPath, Verdict } from "../model/verdict.ts"
+import { acceptEntry, isAccepted } from "../responses/accepted.ts"
 import type { Application } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
 

@@ -11,7 +11,7 @@ function changing(paths: readonly string[], major?: "slower") {
   for (let i = 0; i < 10 && newest(world, "prod3").phase.name === "succeeded"; i++) {
     world.settle()
     world.approveAll()
-    world.look([verdict("ok", true)])
+    world.evaluate([verdict("ok", true)])
   }
   return newest(world, "prod3")
 }

@@ -48,9 +48,9 @@ describe("migrations", () => {
 
   it("of commits that were passed over, or refused for their file, count with the release that carries them", () => {
     const world = twice()
-    world.give({ type: "pause", reason: "look" })
+    world.dispatch({ type: "pause", reason: "look" })
     world.push("c3", policy(), [drop])
-    world.give({
+    world.dispatch({
       type: "commit-seen",
       commit: "d4".padEnd(40, "0"),
       subject: "broken",
@@ -61,7 +61,7 @@ describe("migrations", () => {
       config: { problems: ["immunity.yaml:1:1 error"] },
     })
     world.push("e5", policy())
-    world.give({ type: "resume", rollout: undefined, reason: "on" })
+    world.dispatch({ type: "resume", rollout: undefined, reason: "on" })
     world.settle()
     expect(newest(world, "sandbox1").migrations?.contract).toEqual([drop, "db/3_contract_more.sql"])
   })
@@ -74,8 +74,8 @@ describe("a contract step", () => {
     expect(world.state.rollouts[kept]?.release).toContain("a1")
     const commit = world.push("c3", policy(), [drop])
     world.settle()
-    const told = world.events.filter(({ event }) => event.type === "contract-held")
-    expect(told.map(({ because }) => because)).toEqual([
+    const recorded = world.events.filter(({ event }) => event.type === "contract-held")
+    expect(recorded.map(({ because }) => because)).toEqual([
       `its contract migration (${drop}) removes data that a100000 may need, and that release is on standby in sandbox1 for instant rollback`,
     ])
     expect(active(world, "sandbox1")).toMatchObject({ release: commit, phase: { name: "queued" } })
@@ -93,7 +93,7 @@ describe("a contract step", () => {
     later(world, 2 * hour)
     for (let i = 0; i < 60 && newest(world, "prod3").release !== commit; i++) {
       world.turn()
-      world.look([verdict("ok", true)])
+      world.evaluate([verdict("ok", true)])
     }
     world.approveAll()
     for (let i = 0; i < 40 && newest(world, "prod3").phase.name !== "provisioning"; i++) world.turn()
@@ -111,11 +111,11 @@ describe("a contract step", () => {
     later(world, 1_000 * hour)
     expect(active(world, "sandbox1")).toMatchObject({ release: commit, phase: { name: "queued" } })
     expect(
-      world.give({ type: "release-pools", region: "sandbox1", reason: "b2 is fine" }).refused,
+      world.dispatch({ type: "release-pools", region: "sandbox1", reason: "b2 is fine" }).refused,
     ).toBeUndefined()
     world.settle()
     expect(serving(world, "sandbox1")).toBe(commit)
-    expect(world.give({ type: "release-pools", region: "sandbox2", reason: " " }).refused?.code).toBe(
+    expect(world.dispatch({ type: "release-pools", region: "sandbox2", reason: " " }).refused?.code).toBe(
       "reason-missing",
     )
   })
@@ -128,15 +128,15 @@ describe("a contract step", () => {
     for (let i = 0; i < 200 && !serving(world, "prod3")?.startsWith("b2"); i++) {
       world.turn()
       world.approveAll()
-      world.look([verdict("ok", true)])
+      world.evaluate([verdict("ok", true)])
     }
-    world.give({ type: "lock", region: "prod4", reason: "prod4 is being looked at" })
+    world.dispatch({ type: "lock", region: "prod4", reason: "prod4 is being looked at" })
     world.push("c3", policy(), [drop])
     world.now += 2 * hour
     for (let i = 0; i < 40; i++) {
       world.settle()
       world.approveAll()
-      world.look([verdict("ok", true)])
+      world.evaluate([verdict("ok", true)])
     }
     expect(newest(world, "prod3")).toMatchObject({
       phase: { name: "queued" },
@@ -151,10 +151,10 @@ describe("a contract step", () => {
     for (let i = 0; i < 100 && active(world, "prod3")?.phase.name !== "shifting"; i++) {
       world.turn()
       world.approveAll()
-      if (active(world, "prod3")?.phase.name !== "shifting") world.look([verdict("ok", true)])
+      if (active(world, "prod3")?.phase.name !== "shifting") world.evaluate([verdict("ok", true)])
     }
     world.settle()
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     world.settle()
     expect(newest(world, "prod3")).toMatchObject({ release: commit, phase: { name: "rolled-back" } })
     expect(serving(world, "prod3")).toContain("b2")
@@ -166,15 +166,15 @@ describe("a contract step", () => {
     world.now += 2 * hour
     world.allTheWay()
     const { number } = newest(world, "prod4")
-    const back = () => world.give({ type: "rollback", rollout: number, reason: "it feels slow" })
+    const back = () => world.dispatch({ type: "rollback", rollout: number, reason: "it feels slow" })
     expect(back().refused).toMatchObject({
       code: "not-allowed",
       message: expect.stringContaining(`removed data that b200000 may need (contract migration ${drop})`),
     })
-    expect(world.give({ type: "deploy", commit: "b2", reason: "the old one" }).refused?.message).toContain(
-      drop,
-    )
-    world.give({
+    expect(
+      world.dispatch({ type: "deploy", commit: "b2", reason: "the old one" }).refused?.message,
+    ).toContain(drop)
+    world.dispatch({
       type: "override",
       region: "prod4",
       duration: hour,

@@ -3,7 +3,7 @@ import { active, atGate, atProd3, served } from "../../testing/core-scenarios.ts
 import { CoreWorld, papiPolicy } from "../../testing/core-world.ts"
 
 const rewritten = (world: CoreWorld, head: string, gone: readonly string[], back: readonly string[] = []) =>
-  world.give({ type: "branch-rewritten", head, gone, back }, "immunity")
+  world.dispatch({ type: "branch-rewritten", head, gone, back }, "immunity")
 
 const releaseAt = (world: CoreWorld, region: string) => {
   const stable = world.state.regions.find(({ name }) => name === region)?.stable
@@ -35,10 +35,10 @@ it("a withdrawn canary returns its traffic without failing", () => {
 
 it("a commit restored to the branch continues, and one that it superseded is built", () => {
   const world = new CoreWorld()
-  world.give({ type: "add-app", source: { url: "/srv/papi.git", branch: "main" } })
-  world.give({ type: "pause", reason: "three at once" })
+  world.dispatch({ type: "add-app", source: { url: "/srv/papi.git", branch: "main" } })
+  world.dispatch({ type: "pause", reason: "three at once" })
   const [older, newer] = [world.push("a", papiPolicy()), world.push("b", papiPolicy())]
-  world.give({ type: "resume", rollout: undefined, reason: "go on" })
+  world.dispatch({ type: "resume", rollout: undefined, reason: "go on" })
   world.settle()
   expect(world.state.releases[older]).toBeUndefined()
   rewritten(world, older, [newer])
@@ -46,14 +46,14 @@ it("a commit restored to the branch continues, and one that it superseded is bui
   expect(world.state.releases[older]).toBeDefined()
   rewritten(world, newer, [], [newer])
   expect(world.state.commits.filter(({ withdrawn }) => withdrawn)).toEqual([])
-  expect(world.give({ type: "deploy", commit: newer, reason: "" }).refused).toBeUndefined()
+  expect(world.dispatch({ type: "deploy", commit: newer, reason: "" }).refused).toBeUndefined()
 })
 
 it("a withdrawn commit cannot be deployed", () => {
   const world = served()
   const commit = world.push("b2", papiPolicy())
   rewritten(world, "f".repeat(40), [commit])
-  expect(world.give({ type: "deploy", commit, reason: "all the same" }).refused?.message).toMatch(
+  expect(world.dispatch({ type: "deploy", commit, reason: "all the same" }).refused?.message).toMatch(
     /a force push removed b200000 from .*; push it again first/,
   )
 })

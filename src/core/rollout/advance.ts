@@ -71,9 +71,9 @@ export function advanceStep(draft: Draft, rollout: Rollout): void {
 function succeed(draft: Draft, rollout: Rollout, because: string): void {
   const region = draft.region(rollout.region)
   const observed = region?.weights[rollout.number] ?? 0
-  const asked = region ? (targetWeights(draft.state, region)[rollout.number] ?? 0) : 0
+  const targets = region ? (targetWeights(draft.state, region)[rollout.number] ?? 0) : 0
   const all = lastWeight(rollout.schedule) * 100
-  if (Math.min(observed, asked) < all - 0.01 || !region || !agreed(region)) return
+  if (Math.min(observed, targets) < all - 0.01 || !region || !agreed(region)) return
   if (!live(rollout, region).some(({ state }) => state === "ready") || !workersAreReady(rollout, region))
     return
   draft.conclude({ type: "rollout-succeeded", rollout: rollout.number }, because)
@@ -128,8 +128,8 @@ function provision(
     const fresh = rollout.purpose !== "restore" && ready.some((instance) => instance.step === phase.step)
     return fresh ? startVerifying(draft, rollout, phase.step) : startStep(draft, rollout, phase.step)
   }
-  const noRoom = holdForCapacity(draft, region, rollout.number)
-  if (noRoom) return holdRollout(draft, rollout, noRoom)
+  const noCapacity = holdForCapacity(draft, region, rollout.number)
+  if (noCapacity) return holdRollout(draft, rollout, noCapacity)
   if (!rollout.hadTraffic && rollout.crashes >= crashesBeforeHealthy) {
     const because = `its instances crashed ${rollout.crashes} times before they were healthy${lastCrash(rollout)}`
     return rollBack(draft, rollout, { because, automatic: true, judged: false })
@@ -142,7 +142,7 @@ function provision(
       return startProvisioning(draft, rollout, phase.step)
     const [failure] = runningIn(region)
       .filter(({ pool, retired }) => pool === rollout.number && !retired)
-      .flatMap(({ id }) => draft.probes.get(id) ?? draft.limits.room?.failing?.[id] ?? [])
+      .flatMap(({ id }) => draft.probes.get(id) ?? draft.limits.capacity?.failing?.[id] ?? [])
     const because = `only ${ready.length} of ${needed} instances became healthy before the deadline${failure === undefined ? "" : `: ${failure}`}`
     rollBack(draft, rollout, { because, automatic: true, judged: rollout.hadTraffic })
   }
@@ -152,7 +152,7 @@ const lastCrash = ({ crashed }: Rollout): string => (crashed === undefined ? "" 
 
 /** Ends a wait for capacity and restarts the deadline. */
 function resumeWithCapacity(draft: Draft, rollout: Rollout, region: Region, during: Underway): void {
-  if (!draft.limits.room || refusedIn(draft, region, rollout.number) !== undefined) return
+  if (!draft.limits.capacity || refusedIn(draft, region, rollout.number) !== undefined) return
   const because = "capacity is available again"
   draft.conclude({ type: "hold-ended", rollout: rollout.number, because }, because)
   if (during.name === "provisioning") startProvisioning(draft, rollout, during.step)

@@ -4,12 +4,12 @@ import { verdict } from "../../testing/core-world.ts"
 
 it("stops measuring without traffic, and restarts the comparison when it returns", () => {
   const { world, rollout } = atProd3()
-  world.look([verdict("worse", false)])
+  world.evaluate([verdict("worse", false)])
   expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "halted", weight: "zero" } })
   world.settle()
   expect(world.measures()).toEqual([])
-  world.give({ type: "unlock", lock: 1, reason: "a job next to it", preventive: undefined })
-  world.give({ type: "resume", rollout: rollout().number, reason: "a job next to it" })
+  world.dispatch({ type: "unlock", lock: 1, reason: "a job next to it", preventive: undefined })
+  world.dispatch({ type: "resume", rollout: rollout().number, reason: "a job next to it" })
   const resumedAt = rollout().comparedSince
   expect(rollout().phase).toMatchObject({ name: "shifting", reachedAt: undefined, window: { observed: 0 } })
   expect(world.measures(), "until the router sends users again").toEqual([])

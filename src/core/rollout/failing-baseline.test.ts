@@ -4,10 +4,10 @@ import { type CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts
 import { metricOf } from "../../testing/metric.ts"
 import type { Policy, RegionPolicy } from "../model/policy.ts"
 
-const errors = (canary: number, control: number, samples = 20) =>
+const errors = (canary: number, baseline: number, samples = 20) =>
   verdict("unsure", true, {
     canary: { value: canary, samples },
-    control: { value: control, samples: 3 * samples },
+    control: { value: baseline, samples: 3 * samples },
   })
 
 function canary(more: Partial<Policy> = {}, region: Partial<RegionPolicy> = {}) {
@@ -25,7 +25,7 @@ function canary(more: Partial<Policy> = {}, region: Partial<RegionPolicy> = {}) 
 }
 
 function weightAfter(world: CoreWorld, ...verdicts: ReturnType<typeof verdict>[]) {
-  world.look(verdicts, 5_000)
+  world.evaluate(verdicts, 5_000)
   world.settle()
   return weights(world, "prod")?.[2] ?? 0
 }
@@ -46,17 +46,17 @@ it.each([
 ])("with %s, an operator approves the shortcut", (_, start) => {
   const world = start()
   expect(weightAfter(world, errors(0, 1))).toBe(25)
-  world.give({ type: "approve", rollout: 2, reason: "test", bound: {} })
+  world.dispatch({ type: "approve", rollout: 2, reason: "test", bound: {} })
   world.settle()
   expect(weights(world, "prod")).toEqual({ 2: 100 })
 })
 
 it("takes no shortcut under a lock, nor afterwards if the baseline has recovered", () => {
   const world = canary()
-  world.give({ type: "lock", region: undefined, reason: "test" })
+  world.dispatch({ type: "lock", region: undefined, reason: "test" })
   expect(weightAfter(world, errors(0, 1))).toBe(25)
   unlockAll(world)
-  world.look([verdict("ok", true)])
+  world.evaluate([verdict("ok", true)])
   world.settle()
   expect(weights(world, "prod")?.[2]).toBe(50)
 })

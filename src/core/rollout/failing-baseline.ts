@@ -58,9 +58,11 @@ export function escapeFailingBaseline(
 }
 
 function sharesWithBaseline({ phase, schedule, purpose }: Rollout): boolean {
-  const now = underway(phase)
-  if (now?.name === "shifting") return now.reachedAt !== undefined && now.step < schedule.length - 1
-  return now?.name === "baking" ? lastWeight(schedule) < 1 : now?.name === "mirroring" && purpose !== "bisect"
+  const active = underway(phase)
+  if (active?.name === "shifting") return active.reachedAt !== undefined && active.step < schedule.length - 1
+  return active?.name === "baking"
+    ? lastWeight(schedule) < 1
+    : active?.name === "mirroring" && purpose !== "bisect"
 }
 
 function baselineIsDown(draft: Draft, { region: name, from, hadTraffic }: Rollout): boolean {

@@ -38,19 +38,19 @@ describe("early-access users", () => {
     expect(route()).toMatchObject({ first: { keys: ["anna"], pool: undefined }, holdRequests: 200 })
     world.push("b2", policy)
     const seen = new Set<string>()
-    const look = () => {
+    const observeShare = () => {
       const share = route()?.pools.find(({ pool }) => pool === poolName(2))?.weight ?? 0
       expect(route()?.first?.pool).toBe(share > 0 && share < 100 ? poolName(2) : undefined)
       seen.add(share > 0 ? "shared" : "alone")
     }
     for (let i = 0; i < 15; i++) {
       world.turn()
-      look()
+      observeShare()
     }
-    world.look([worse])
+    world.evaluate([worse])
     for (let i = 0; i < 15; i++) {
       world.turn()
-      look()
+      observeShare()
     }
     expect(seen).toEqual(new Set(["alone", "shared"]))
     expect(route()?.first?.pool).toBeUndefined()

@@ -5,8 +5,8 @@ import { holdRollout } from "./hold.ts"
 
 /** Whether maintenance has stopped the traffic by which a rollout is judged. */
 export function lacksTraffic(app: Application, rollout: Rollout): boolean {
-  const now = underway(rollout.phase)
-  const source = now?.name === "mirroring" ? regionPolicy(rollout).mirror?.from : rollout.region
+  const active = underway(rollout.phase)
+  const source = active?.name === "mirroring" ? regionPolicy(rollout).mirror?.from : rollout.region
   return app.regions.some(({ name, maintenance }) => maintenance && name === source)
 }
 
@@ -31,7 +31,9 @@ export function followMaintenance(draft: Draft, rollout: Rollout): void {
 }
 
 function awaitsAnalysis({ phase, schedule }: Rollout): boolean {
-  const now = underway(phase)
-  if (!now || !("window" in now) || now.window.needed === 0) return false
-  return now.name !== "shifting" || (now.reachedAt !== undefined && schedule[now.step]?.analysis === true)
+  const active = underway(phase)
+  if (!active || !("window" in active) || active.window.needed === 0) return false
+  return (
+    active.name !== "shifting" || (active.reachedAt !== undefined && schedule[active.step]?.analysis === true)
+  )
 }

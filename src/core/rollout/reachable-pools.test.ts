@@ -54,14 +54,14 @@ it("makes a canary reachable only once it has traffic", () => {
 it.each(["halt", "rollback"] as const)("makes a canary unreachable immediately on %s", (type) => {
   const { world, route } = secondRelease()
   world.settle()
-  world.give({ type, rollout: 2, reason: "broken" })
+  world.dispatch({ type, rollout: 2, reason: "broken" })
   expect(route()?.skew).toEqual({ current: ["r1"], kept: [] })
 })
 
 it("keeps the previous release reachable during the bake and after it, until its pool is released", () => {
   const { world, route } = secondRelease()
   for (let step = 0; step < 10 && route()?.pools[0]?.weight !== 0; step++) {
-    world.look([verdict("ok", true)])
+    world.evaluate([verdict("ok", true)])
     world.settle()
   }
   expect(route()).toMatchObject({ pools: [{ weight: 0 }, { weight: 100 }], skew: { current: ["r2", "r1"] } })
@@ -71,7 +71,7 @@ it("keeps the previous release reachable during the bake and after it, until its
     current: ["r2"],
     kept: [{ pool: "r1", until, instances: { length: 4 } }],
   })
-  world.give({ type: "release-pools", region: "prod", reason: "cost" })
+  world.dispatch({ type: "release-pools", region: "prod", reason: "cost" })
   expect(route()?.skew?.kept).toEqual([])
 })
 
@@ -93,14 +93,14 @@ it("applies sticky and skewProtection to the rollout that changes them, until it
   world.settle()
   expect(route()).toMatchObject({ sticky: { by: "address" }, first: { pool: "r2" } })
   expect(route()).not.toHaveProperty("skew")
-  world.give({ type: "rollback", rollout: 2, reason: "broken" })
+  world.dispatch({ type: "rollback", rollout: 2, reason: "broken" })
   expect(route()).toMatchObject({ sticky: { by: "none" }, skew: { current: ["r1"] } })
 })
 
 it("closes previous releases on request, and keeps them running for a rollback", () => {
   const { world, route } = secondRelease()
   world.allTheWay()
-  world.give({ type: "close-pools", reason: "security fix" })
+  world.dispatch({ type: "close-pools", reason: "security fix" })
   expect([route()?.skew?.kept, world.region("prod")?.kept]).toEqual([[], [1]])
   world.push("c3", policyWith())
   world.allTheWay()
@@ -113,7 +113,7 @@ it.each([
 ] as const)("after $type, the previous release is reachable only while it has traffic", (command) => {
   const { world, route } = secondRelease()
   world.settle()
-  world.give(command)
+  world.dispatch(command)
   expect(route()?.skew?.current).toEqual(["r2", "r1"])
   world.allTheWay()
   expect([route()?.skew, world.region("prod")?.kept]).toEqual([{ current: ["r2"], kept: [] }, [1]])

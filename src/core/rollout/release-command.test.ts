@@ -32,12 +32,12 @@ it("runs before any instance, may outlast their deadline, and is not repeated by
   const world = migrating()
   world.turn(1_000_000)
   expect([tasks(world), running(world)]).toEqual([[job], ["web a1", "web a1"]])
-  world.give({ type: "job-ended", job, outcome: { kind: "passed" } })
+  world.dispatch({ type: "job-ended", job, outcome: { kind: "passed" } })
   world.settle()
-  world.look([verdict("worse", true)])
+  world.evaluate([verdict("worse", true)])
   world.settle()
   unlockAll(world)
-  world.give({ type: "retry", rollout: 2, reason })
+  world.dispatch({ type: "retry", rollout: 2, reason })
   world.allTheWay()
   expect(world.stableRelease("prod")).toMatch(/^b2/)
 })
@@ -47,7 +47,7 @@ it.each([
   ["db/migrate/irreversible", 1],
 ])("stops the rollout of %s when it fails, with %i locks", (path, locks) => {
   const world = migrating([path])
-  world.give({ type: "job-ended", job, outcome: { kind: "failed", because: "exit code 1" } })
+  world.dispatch({ type: "job-ended", job, outcome: { kind: "failed", because: "exit code 1" } })
   world.settle()
   expect(newest(world, "prod").phase).toMatchObject({
     name: "failed",
@@ -59,10 +59,10 @@ it.each([
 it("waits for the command of a rollout that was cancelled", () => {
   const world = migrating()
   world.push("c3", policy)
-  world.give({ type: "deploy", commit: "c3", hotfix: true, reason })
+  world.dispatch({ type: "deploy", commit: "c3", hotfix: true, reason })
   world.turns(100)
   expect(tasks(world)).toEqual([])
-  world.give({ type: "job-ended", job, outcome: { kind: "passed" } })
+  world.dispatch({ type: "job-ended", job, outcome: { kind: "passed" } })
   expect(tasks(world)).toEqual(["papi-release-r3-0"])
 })
 
@@ -78,22 +78,22 @@ describe("an operator", () => {
     { type: "rollback-app", to: "a100", reason },
   ])("stops it with %j but not with a halt, and a retry runs it again", (command) => {
     const world = migrating()
-    world.give({ type: "halt", rollout: 2, reason })
+    world.dispatch({ type: "halt", rollout: 2, reason })
     expect(isRunning(world)).toBe(true)
-    world.give(command)
+    world.dispatch(command)
     expect(isRunning(world)).toBe(false)
     expect(world.state.rollouts[2]?.releaseCommand).toMatchObject({ passed: false, stoppedBy: "Mira" })
     unlockAll(world)
-    world.give({ type: "retry", rollout: 2, reason })
+    world.dispatch({ type: "retry", rollout: 2, reason })
     expect(tasks(world)).toEqual(["papi-release-r3-0"])
   })
 
   it("stops it after a hotfix has cancelled its rollout", () => {
     const world = migrating()
     world.push("c3", policy)
-    world.give({ type: "deploy", commit: "c3", hotfix: true, reason })
+    world.dispatch({ type: "deploy", commit: "c3", hotfix: true, reason })
     expect(isRunning(world)).toBe(true)
-    expect(world.give({ type: "rollback", rollout: 2, reason }).refused).toBeUndefined()
+    expect(world.dispatch({ type: "rollback", rollout: 2, reason }).refused).toBeUndefined()
     world.settle()
     expect(tasks(world)).toEqual(["papi-release-r3-0"])
   })
@@ -103,10 +103,10 @@ describe("an operator", () => {
       undefined,
       oneRegion({ releaseCommand: { ...releaseCommand, interruptible: false } }),
     )
-    world.give({ type: "rollback", rollout: 2, reason })
+    world.dispatch({ type: "rollback", rollout: 2, reason })
     expect(isRunning(world)).toBe(true)
-    world.give({ type: "override", region: undefined, duration: 60_000, reason })
-    world.give({ type: "rollback", rollout: 2, reason })
+    world.dispatch({ type: "override", region: undefined, duration: 60_000, reason })
+    world.dispatch({ type: "rollback", rollout: 2, reason })
     expect(isRunning(world)).toBe(false)
   })
 })
@@ -116,7 +116,7 @@ describe("for a configuration change", () => {
     const pipeline = papiPolicy({ releaseCommand })
     const world = served(pipeline)
     release(world, "b2", pipeline)
-    world.give({ type: "rollback-app", reason })
+    world.dispatch({ type: "rollback-app", reason })
     world.settle()
     world.faults = { slowTasks: true }
     setKey(world, "API_KEY", "new")
@@ -134,10 +134,10 @@ describe("for a configuration change", () => {
     const world = start()
     const outcome = { kind: "failed", because: "exit code 1" } as const
     world.faults = { slowTasks: true }
-    world.give({ type: "job-ended", job, outcome })
+    world.dispatch({ type: "job-ended", job, outcome })
     setKey(world, "API_KEY", "new")
     world.settle()
-    world.give({ type: "job-ended", job: tasks(world)[0] ?? "", outcome })
+    world.dispatch({ type: "job-ended", job: tasks(world)[0] ?? "", outcome })
     world.allTheWay()
     expect(world.stableRelease("prod")).toMatch(expected)
   })
@@ -153,8 +153,8 @@ it("does not run a contract step while an older release can come back", () => {
   world.faults = { slowTasks: true }
   release(world, "c3", contracting, ["sql/drop"])
   expect(tasks(world)).toEqual([])
-  world.give({ type: "release-pools", region: "prod", reason })
+  world.dispatch({ type: "release-pools", region: "prod", reason })
   world.settle()
   expect(tasks(world)).toHaveLength(1)
-  expect(world.give({ type: "rollback-app", to: "a100", reason }).refused?.code).toBe("not-allowed")
+  expect(world.dispatch({ type: "rollback-app", to: "a100", reason }).refused?.code).toBe("not-allowed")
 })

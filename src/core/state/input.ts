@@ -1,4 +1,4 @@
-import type { CertificateTrouble } from "../model/certificate-trouble.ts"
+import type { CertificateProblem } from "../model/certificate-problem.ts"
 import type { ConfigChange } from "../model/configuration.ts"
 import type { Finding } from "../model/finding.ts"
 import type {
@@ -224,7 +224,7 @@ export type ServerFacts = {
   /** Acknowledged weights in percent, by route and pool; absent if no router responded. */
   readonly routes: Readonly<Record<string, Readonly<Record<string, number>>>> | undefined
   /** The application's certificate problems; absent if no router responded. */
-  readonly certificates?: readonly CertificateTrouble[] | undefined
+  readonly certificates?: readonly CertificateProblem[] | undefined
   /** Ids that the router refuses forever. */
   readonly released: readonly InstanceId[]
 }

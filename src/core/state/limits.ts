@@ -16,7 +16,7 @@ export type Limits = {
   /** Local time in a time zone; the core has no calendar of its own. */
   readonly local?: ((at: Instant, zone: string) => LocalTime) | undefined
   /** The servers' last reports of their free capacity. */
-  readonly room?: ObservedCapacity | undefined
+  readonly capacity?: ObservedCapacity | undefined
 }
 
 /** `day`: 0 for Sunday. `minute`: since midnight. */

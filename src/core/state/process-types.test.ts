@@ -30,7 +30,7 @@ describe("background processes", () => {
     world.allTheWay()
     expect(routed(world)).toHaveLength(2)
     expect(workers(world)).toEqual(["clock b2", "worker b2"])
-    world.give({ type: "rollback-app", reason })
+    world.dispatch({ type: "rollback-app", reason })
     run()
     expect(running(world)).toEqual(["clock a1", "web a1", "web a1", "worker a1"])
   })
@@ -64,7 +64,7 @@ describe("strategy: recreate", () => {
     if (end === "failed") world.faults = { failingTests: new Set([next]) }
     for (let i = 0; i < 20; i++) {
       world.turn()
-      if (i === 1 && end === "queued") world.give({ type: "lock", region: undefined, reason })
+      if (i === 1 && end === "queued") world.dispatch({ type: "lock", region: undefined, reason })
       expect(running(world).length).toBeLessThan(2)
       expect(world.routes()[0]?.waitForPool).toBeGreaterThan(0)
     }
@@ -77,8 +77,8 @@ describe("strategy: recreate", () => {
 describe("scale", () => {
   it("applies under a lock without a rollout, and lasts until a commit changes the size", () => {
     const world = served(procfile)
-    world.give({ type: "lock", region: undefined, reason })
-    world.give({ type: "scale", sizes: { web: 5, worker: 0 }, reason })
+    world.dispatch({ type: "lock", region: undefined, reason })
+    world.dispatch({ type: "scale", sizes: { web: 5, worker: 0 }, reason })
     world.settle()
     expect([routed(world)?.length, workers(world), world.state.nextRollout]).toEqual([5, ["clock a1"], 2])
     unlockAll(world)
@@ -86,10 +86,10 @@ describe("scale", () => {
     expect(routed(world)).toHaveLength(5)
     release(world, "c3", oneRegion({ processes: procfile.processes }, { size: 3 }))
     expect([routed(world)?.length, workers(world)]).toEqual([3, ["clock c3"]])
-    world.give({ type: "rollback-app", to: "a100", reason })
+    world.dispatch({ type: "rollback-app", to: "a100", reason })
     world.settle()
     expect(routed(world)).toHaveLength(3)
-    world.give({ type: "scale", sizes: { web: 1 }, reason })
+    world.dispatch({ type: "scale", sizes: { web: 1 }, reason })
     expect(routed(world)).toHaveLength(1)
   })
 
@@ -97,14 +97,14 @@ describe("scale", () => {
     const world = served(oneRegion())
     world.push("b2", oneRegion())
     world.settle()
-    world.give({ type: "scale", sizes: { web: 20 }, reason })
+    world.dispatch({ type: "scale", sizes: { web: 20 }, reason })
     expect(world.routes()[0]?.pools.map(({ weight }) => weight)).toEqual([75, 25])
   })
 
   it.each<Record<string, number>>([{ web: 0 }, { web: 1.5 }, { web: 3, constructor: 1 }])(
     "rejects %j as a whole",
     (sizes) => {
-      expect(served(procfile).give({ type: "scale", sizes, reason })).toMatchObject({
+      expect(served(procfile).dispatch({ type: "scale", sizes, reason })).toMatchObject({
         events: [],
         refused: { code: expect.any(String) },
       })

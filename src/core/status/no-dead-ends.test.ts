@@ -31,12 +31,12 @@ describe("a first release", () => {
     const world = firstRelease()
     const { number } = newest(world, "prod3")
     expect(
-      world.give({ type: "rollback", rollout: number, reason: "half of it fails" }).refused,
+      world.dispatch({ type: "rollback", rollout: number, reason: "half of it fails" }).refused,
     ).toBeUndefined()
     world.settle()
     expect(world.state.rollouts[number]?.phase.name).toBe("rolled-back")
     expect(world.state.regions[0]?.weights).toEqual({})
-    world.give({ type: "unlock", lock: 1, reason: "fixed", preventive: undefined })
+    world.dispatch({ type: "unlock", lock: 1, reason: "fixed", preventive: undefined })
     world.push("b2", simple)
     world.settle()
     expect(newest(world, "prod3").phase.name).toBe("baking")
@@ -45,11 +45,11 @@ describe("a first release", () => {
   it("that is halted and reviewed keeps its traffic until the fix is live", () => {
     const world = firstRelease()
     const { number } = newest(world, "prod3")
-    world.give({ type: "halt", rollout: number, reason: "half of it fails" })
+    world.dispatch({ type: "halt", rollout: number, reason: "half of it fails" })
     const fix = world.push("b2", simple)
     world.settle()
     expect(active(world, "prod3")?.number).toBe(number)
-    world.give({ type: "unlock", lock: 1, reason: "a fix is there", preventive: undefined })
+    world.dispatch({ type: "unlock", lock: 1, reason: "a fix is there", preventive: undefined })
     world.settle()
     expect(active(world, "prod3")?.release).toBe(fix)
     expect(world.state.regions[0]?.stable).toBe(number)
@@ -61,7 +61,7 @@ describe("a first release", () => {
     const commit = world.push("a1", simple)
     world.settle()
     expect(newest(world, "prod3").phase.name).toBe("failed")
-    expect(world.give(set("DATABASE_URL", "postgres://db")).refused).toBeUndefined()
+    expect(world.dispatch(set("DATABASE_URL", "postgres://db")).refused).toBeUndefined()
     world.settle()
     expect(newest(world, "prod3")).toMatchObject({ release: `${commit}.c1`, phase: { name: "baking" } })
   })
@@ -99,7 +99,7 @@ it("a rollout that never receives traffic yields to a newer release", () => {
         effect.job.kind === "build"
           ? ({ kind: "built", digest: "sha256:2", bytes: 1 } as const)
           : ({ kind: "passed" } as const)
-      world.give({ type: "job-ended", job: effect.job.id, outcome }, "immunity")
+      world.dispatch({ type: "job-ended", job: effect.job.id, outcome }, "immunity")
     }
     const routes = { "papi/prod3": Object.fromEntries(Object.entries(weights).map(([r, w]) => [`r${r}`, w])) }
     const ready = Object.values(instances).map(({ id }) => ({
@@ -109,7 +109,7 @@ it("a rollout that never receives traffic yields to a newer release", () => {
       exit: undefined,
       differences: [],
     }))
-    world.give(
+    world.dispatch(
       { type: "observed", servers: [{ server: "local", instances: ready as never, routes, released: [] }] },
       "immunity",
     )
@@ -126,14 +126,14 @@ it("a rollout that never receives traffic yields to a newer release", () => {
 it("a halted rollout yields to a newer release once unlocked", () => {
   const { world, rollout } = atProd3()
   const { number } = rollout()
-  world.give({ type: "halt", rollout: number, reason: "it looks odd" })
+  world.dispatch({ type: "halt", rollout: number, reason: "it looks odd" })
   const fix = world.push("c3", papiPolicy())
   for (let i = 0; i < 4; i++) {
     world.settle()
-    world.look([verdict("ok", true)])
+    world.evaluate([verdict("ok", true)])
   }
   expect(active(world, "prod3")?.number).toBe(number)
-  world.give({ type: "unlock", lock: 1, reason: "seen", preventive: undefined })
+  world.dispatch({ type: "unlock", lock: 1, reason: "seen", preventive: undefined })
   world.allTheWay()
   expect(world.state.rollouts[number]?.phase.name).toBe("cancelled")
   expect(world.state.rollouts[world.state.regions[2]?.stable ?? 0]?.release).toBe(fix)
@@ -142,11 +142,11 @@ it("a halted rollout yields to a newer release once unlocked", () => {
 describe("a quarantined release", () => {
   it("does not return through a change of the configuration", () => {
     const { world, commit, rollout } = atProd3()
-    world.give(set("LOG", "debug"))
-    world.look([verdict("worse", true)])
+    world.dispatch(set("LOG", "debug"))
+    world.evaluate([verdict("worse", true)])
     world.settle()
     expect(rollout().phase.name).toBe("rolled-back")
-    world.give({ type: "unlock", lock: 1, reason: "seen", preventive: undefined })
+    world.dispatch({ type: "unlock", lock: 1, reason: "seen", preventive: undefined })
     world.allTheWay()
     const inProduction = world.state.rollouts[world.state.regions[2]?.stable ?? 0]?.release
     expect(inProduction).not.toContain(commit)
@@ -156,10 +156,10 @@ describe("a quarantined release", () => {
     const { world, commit } = atProd3()
     const serves = () => world.state.rollouts[world.state.regions[0]?.stable ?? 0]?.release
     const good = world.state.rollouts[world.state.regions[2]?.stable ?? 0]?.release
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     world.settle()
     expect(serves()).toBe(commit)
-    world.give({ type: "unlock", lock: 1, reason: "seen", preventive: undefined })
+    world.dispatch({ type: "unlock", lock: 1, reason: "seen", preventive: undefined })
     world.settle()
     expect(serves()).toBe(good)
   })
@@ -167,13 +167,13 @@ describe("a quarantined release", () => {
   it("is retried with the current configuration", () => {
     const { world, commit, rollout } = atProd3()
     const { number } = rollout()
-    world.look([verdict("worse", true)])
+    world.evaluate([verdict("worse", true)])
     world.settle()
-    world.give({ type: "unlock", lock: 1, reason: "it lacked a value", preventive: undefined })
-    world.give(set("PARTNER", "https://partner"))
+    world.dispatch({ type: "unlock", lock: 1, reason: "it lacked a value", preventive: undefined })
+    world.dispatch(set("PARTNER", "https://partner"))
     world.settle()
     expect(
-      world.give({ type: "retry", rollout: number, reason: "it has its value now" }).refused,
+      world.dispatch({ type: "retry", rollout: number, reason: "it has its value now" }).refused,
     ).toBeUndefined()
     expect(newest(world, "prod3").release).toBe(`${commit}.c1`)
   })
@@ -182,11 +182,11 @@ describe("a quarantined release", () => {
 it("a region deleted from immunity.yaml runs until an operator removes it", () => {
   const world = served()
   const remove = { type: "remove-region", region: "prod4", reason: "unused" } as const
-  expect(world.give(remove).refused?.message).toMatch(/prod4/)
+  expect(world.dispatch(remove).refused?.message).toMatch(/prod4/)
   world.push("b2", papiPolicy({ regions: papiPolicy().regions.filter(({ name }) => name !== "prod4") }))
   world.allTheWay()
   expect(leftOver(world.state).map(({ name }) => name)).toEqual(["prod4"])
-  expect(world.give(remove).refused).toBeUndefined()
+  expect(world.dispatch(remove).refused).toBeUndefined()
   world.settle()
   expect(world.state.regions.map(({ name }) => name)).toEqual(["sandbox1", "sandbox2", "prod3"])
 })
@@ -202,22 +202,24 @@ it("a gate that excludes the author rejects anonymous approval", () => {
     reason: "fine",
     bound: {},
   } as const
-  expect(world.give(approve, "operator").refused?.message).toMatch(/identify yourself: set IMMUNITY_ACTOR/)
-  expect(world.give(approve, "Ana").refused?.message).toMatch(/ask another approver/)
-  expect(world.give(approve, "Mira").refused).toBeUndefined()
+  expect(world.dispatch(approve, "operator").refused?.message).toMatch(
+    /identify yourself: set IMMUNITY_ACTOR/,
+  )
+  expect(world.dispatch(approve, "Ana").refused?.message).toMatch(/ask another approver/)
+  expect(world.dispatch(approve, "Mira").refused).toBeUndefined()
 })
 
 it("every state that needs an operator suggests a valid command", () => {
   const paused = served()
-  paused.give({ type: "pause", reason: "the database moves" })
+  paused.dispatch({ type: "pause", reason: "the database moves" })
   const locked = atProd3().world
-  locked.look([verdict("worse", true)])
-  const asking = atGate().world
+  locked.evaluate([verdict("worse", true)])
+  const awaitingApproval = atGate().world
   const halted = firstRelease()
-  halted.give({ type: "halt", rollout: 1, reason: "odd" })
-  for (const world of [paused, locked, asking, halted]) {
+  halted.dispatch({ type: "halt", rollout: 1, reason: "odd" })
+  for (const world of [paused, locked, awaitingApproval, halted]) {
     const found = standstills(world.state, world.now)
     expect(found.length).toBeGreaterThan(0)
-    for (const { what, orders } of found) expect(orders, what).not.toHaveLength(0)
+    for (const { what, commands } of found) expect(commands, what).not.toHaveLength(0)
   }
 })

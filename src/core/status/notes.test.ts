@@ -28,7 +28,7 @@ it("reports a rollback that waits for the budget, also while requests fail", () 
   world.push("b2", oneRegion())
   world.settle()
   world.limits = { noAutomaticRollback: "3 automatic rollbacks in ten minutes" }
-  world.look([verdict("worse", true)])
+  world.evaluate([verdict("worse", true)])
   world.settle()
   const text = status(world, failing("prod", "34% failed"))
   expect(text).toContain("rollback of b200000 in prod (papi#2) is pending")
@@ -48,9 +48,9 @@ it("names a running release command, and suspects it if the errors began with it
   expect(suspected).toMatch(running)
   expect(suspected).toContain("may be the cause")
   expect(suspected).not.toContain("previous release")
-  world.give({ type: "halt", rollout: 2, reason: "test" })
+  world.dispatch({ type: "halt", rollout: 2, reason: "test" })
   expect(status(world)).toMatch(running)
-  world.give({ type: "rollback", rollout: 2, reason: "test" })
+  world.dispatch({ type: "rollback", rollout: 2, reason: "test" })
   expect(
     status(world, { kind: "stop-failed", target: "papi-release-r2-0", message: "unknown endpoint" }),
   ).toContain("could not be stopped yet")
@@ -60,7 +60,7 @@ it("names a failing baseline, and does not suggest rolling back the fix", () => 
   const world = served(oneRegion({ metrics: [metricOf("error_rate", "error-proportion")] }))
   setKey(world, "PASSWORD", "new")
   world.settle()
-  world.look(
+  world.evaluate(
     [verdict("unsure", true, { canary: { value: 0, samples: 3 }, control: { value: 1, samples: 9 } })],
     1_000,
   )
@@ -73,7 +73,7 @@ it("names a setting that was reverted, and the command that applies it again", (
   const world = served(oneRegion())
   setKey(world, "POOL_SIZE", "0")
   world.settle()
-  world.look([verdict("worse", true)])
+  world.evaluate([verdict("worse", true)])
   unlockAll(world)
   world.settle()
   expect(status(world)).toMatch(/POOL_SIZE was reverted.*immunity config restore papi 1/)
@@ -102,7 +102,7 @@ it.each([undefined, "worker"])("shows the exit code and the log of a crash loop 
 it("says that the newest commit was displaced by an older one", () => {
   const world = served(oneRegion())
   release(world, "b2", oneRegion())
-  world.give({ type: "deploy", commit: "a100", reason: "test" })
+  world.dispatch({ type: "deploy", commit: "a100", reason: "test" })
   world.allTheWay()
   expect(status(world)).toContain("b200000 is not being deployed")
 })

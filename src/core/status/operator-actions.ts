@@ -19,23 +19,23 @@ export const activeRollouts = (app: Application): readonly Rollout[] =>
   app.regions.flatMap(({ active }) => (active === undefined ? [] : (app.rollouts[active] ?? [])))
 
 /** A state that only an operator can resolve, with the applicable commands, best first. */
-export type Standstill = { readonly what: string; readonly orders: readonly Command[] }
+export type Standstill = { readonly what: string; readonly commands: readonly Command[] }
 
 /** All standstills, each with the commands that would be accepted now; there must always be one. */
 export const standstills = (app: Application, at: Instant, limits: Limits = {}): readonly Standstill[] =>
-  waitsFor(app).map(({ what, orders }) => ({ what, orders: firstSteps(app, orders, at, limits) }))
+  waitsFor(app).map(({ what, commands }) => ({ what, commands: firstSteps(app, commands, at, limits) }))
 
 /** The accepted commands or, where only locks or a pause prevent them, the commands that lift those first. */
 function firstSteps(
   app: Application,
-  orders: readonly Command[],
+  commands: readonly Command[],
   at: Instant,
   limits: Limits,
 ): readonly Command[] {
-  const direct = acceptable(app, orders, at, limits)
+  const direct = acceptable(app, commands, at, limits)
   if (direct.length > 0) return direct
-  if (acceptable({ ...app, locks: [], paused: undefined }, orders, at, limits).length === 0) return []
-  const lifts = waitsFor({ ...app, regions: [] }).flatMap((blocker) => blocker.orders)
+  if (acceptable({ ...app, locks: [], paused: undefined }, commands, at, limits).length === 0) return []
+  const lifts = waitsFor({ ...app, regions: [] }).flatMap((blocker) => blocker.commands)
   const accepted = acceptable(app, lifts, at, limits)
   return accepted.length === lifts.length ? accepted : []
 }
@@ -44,21 +44,21 @@ function firstSteps(
 export function waitsFor(app: Application): readonly Standstill[] {
   const reason = "reviewed"
   const again: Command = { type: "resume", rollout: undefined, reason }
-  if (app.ahead) return [{ what: "its journal is behind its servers", orders: [again] }]
+  if (app.ahead) return [{ what: "its journal is behind its servers", commands: [again] }]
   if (app.removed) return []
   return [
     ...app.locks.map(
       ({ id, because }): Standstill => ({
         what: `lock ${id}: ${because}`,
-        orders: [{ type: "unlock", lock: id, reason, preventive: reason }],
+        commands: [{ type: "unlock", lock: id, reason, preventive: reason }],
       }),
     ),
-    ...(app.paused ? [{ what: "the application is paused", orders: [again] }] : []),
+    ...(app.paused ? [{ what: "the application is paused", commands: [again] }] : []),
     ...activeRollouts(app)
       .filter(needsOperator)
       .map((rollout) => ({
         what: `rollout ${rollout.number} needs a decision`,
-        orders: decisionsAbout(rollout),
+        commands: decisionsAbout(rollout),
       })),
   ]
 }
@@ -76,11 +76,11 @@ export function decisionsAbout({ number, phase }: Rollout): readonly Command[] {
 /** The commands that the rules would accept, each on its own. */
 export const acceptable = (
   app: Application,
-  orders: readonly Command[],
+  commands: readonly Command[],
   at: Instant,
   limits: Limits = {},
 ): readonly Command[] =>
-  orders.filter((command) => refusalOf(app, { ...command, at, by: anyOperator }, limits) === undefined)
+  commands.filter((command) => refusalOf(app, { ...command, at, by: anyOperator }, limits) === undefined)
 
 /** A name that is neither an author's nor the anonymous one. */
 const anyOperator = "an operator"

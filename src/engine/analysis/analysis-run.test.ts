@@ -44,7 +44,7 @@ const spec = (rollout: number, earlier: readonly number[] = []): MeasureSpec => 
 class Second {
   at = 0
   #canary: Counters = { requests: 0, bad: 0, latency: [] }
-  #control: Counters = { requests: 0, bad: 0, latency: [] }
+  #baseline: Counters = { requests: 0, bad: 0, latency: [] }
   /** Mirrored requests dropped per second. */
   dropping = 0
   #dropped = 0
@@ -98,7 +98,7 @@ class Second {
   }
 
   /** Passes a second in which this many of 40 requests fail on the canary and on the baseline. */
-  async look(
+  async evaluate(
     watch: AnalysisRun,
     measure: MeasureSpec,
     failed: number,
@@ -112,26 +112,26 @@ class Second {
     })
     this.#dropped += this.dropping
     this.#canary = grown(this.#canary, failed, 210)
-    this.#control = grown(this.#control, beside, 200)
+    this.#baseline = grown(this.#baseline, beside, 200)
     const counters: RouterCounters = {
       boot: "b",
       at: this.at,
       routes: {
         "papi/prod3": {
-          pools: { r2: { "r2-1": this.#canary }, r1: { "r1-1": this.#control } },
+          pools: { r2: { "r2-1": this.#canary }, r1: { "r1-1": this.#baseline } },
           mirror: {
             to: "papi/preview",
             sent: this.#canary.requests,
             dropped: this.#dropped,
-            primary: this.#control,
+            primary: this.#baseline,
             candidate: this.#canary,
           },
         },
       },
     }
-    const looked = await watch.look(this.#state, measure, counters, AbortSignal.timeout(30_000))
-    if (looked === "fenced") throw new Error("fenced")
-    return looked
+    const evaluated = await watch.evaluate(this.#state, measure, counters, AbortSignal.timeout(30_000))
+    if (evaluated === "fenced") throw new Error("fenced")
+    return evaluated
   }
 }
 
@@ -144,7 +144,7 @@ describe("an external source with a pending first query", () => {
     const watch = await world.open(spec(2))
     const kinds: string[] = []
     for (let i = 0; i < 22; i++) {
-      const found = verdictsOf(await world.look(watch, spec(2), 0)).find(
+      const found = verdictsOf(await world.evaluate(watch, spec(2), 0)).find(
         ({ metric }) => metric === levels.name,
       )
       if (found) kinds.push(`${found.kind}: ${found.because}`)
@@ -160,8 +160,8 @@ describe("an external source with a pending first query", () => {
     world.outside = () => Promise.reject(new Error("it answers 503"))
     const watch = await world.open(spec(2))
     // Two 5s queries overlap the warm-up; the third covers only evaluated time.
-    for (let i = 0; i < 13; i++) await world.look(watch, spec(2), 0)
-    const found = verdictsOf(await world.look(watch, spec(2), 0))
+    for (let i = 0; i < 13; i++) await world.evaluate(watch, spec(2), 0)
+    const found = verdictsOf(await world.evaluate(watch, spec(2), 0))
     expect(found.at(-1)).toMatchObject({ kind: "nodata", because: expect.stringContaining("it answers 503") })
   })
 })
@@ -170,13 +170,13 @@ describe("a comparison that starts afresh", () => {
   it("ignores this rollout's earlier measurements", async () => {
     const world = new Second()
     const before = await world.open(spec(2))
-    for (let i = 0; i < 10; i++) await world.look(before, spec(2), 20)
+    for (let i = 0; i < 10; i++) await world.evaluate(before, spec(2), 20)
     expect(before.verdicts()[0]?.kind).toBe("worse")
     const afresh = { ...spec(2), since: world.at, judgeFrom: world.at }
     expect(before.judges(afresh)).toBe(false)
     const watch = await world.open(afresh)
     expect(watch.verdicts()[0]).toMatchObject({ logEvidence: 0 })
-    for (let i = 0; i < 10; i++) await world.look(watch, afresh, 0)
+    for (let i = 0; i < 10; i++) await world.evaluate(watch, afresh, 0)
     expect(watch.verdicts()[0]).toMatchObject({ kind: "unsure", canary: { value: 0 } })
   })
 })
@@ -185,13 +185,13 @@ describe("a comparison in the router's counters", () => {
   it("records per-instance data, and the configured weight while it is constant", async () => {
     const world = new Second()
     const watch = await world.open(spec(2))
-    for (let i = 0; i < 4; i++) await world.look(watch, spec(2), 0)
+    for (let i = 0; i < 4; i++) await world.evaluate(watch, spec(2), 0)
     const stored = await world.evidence.intervals("papi", 2)
     const first = stored[0]?.measurements.find(({ metric }) => metric === errors.name)
     expect(first?.control).toMatchObject({ instances: [{ id: "r1-1", n: 40, sum: 0 }] })
     expect(first?.told).toBeUndefined()
     world.weigh({ 1: 90, 2: 10 })
-    for (let i = 0; i < 12; i++) await world.look(watch, spec(2), 0)
+    for (let i = 0; i < 12; i++) await world.evaluate(watch, spec(2), 0)
     const told = (await world.evidence.intervals("papi", 2)).map(({ measurements }) => measurements[0]?.told)
     expect(told[3]).toBeUndefined()
     expect(told[4]).toEqual({ share: 0.1, sticky: false })
@@ -207,12 +207,12 @@ describe("a pool without a ready instance", () => {
     const world = new Second()
     const watch = await world.open(spec(2))
     world.weigh({ 1: 90, 2: 10 })
-    for (let i = 0; i < 12; i++) await world.look(watch, spec(2), 0)
+    for (let i = 0; i < 12; i++) await world.evaluate(watch, spec(2), 0)
     expect(watch.verdicts()[0]).toHaveProperty("advisory")
     world.weigh({ 1: 90, 2: 10 }, 2)
-    for (let i = 0; i < 2; i++) await world.look(watch, spec(2), 0)
+    for (let i = 0; i < 2; i++) await world.evaluate(watch, spec(2), 0)
     world.weigh({ 1: 50, 2: 50 })
-    for (let i = 0; i < 4; i++) await world.look(watch, spec(2), 0)
+    for (let i = 0; i < 4; i++) await world.evaluate(watch, spec(2), 0)
     expect(watch.verdicts()[0]).toMatchObject({ kind: "ok" })
     expect(watch.verdicts()[0]).not.toHaveProperty("advisory")
   })
@@ -230,10 +230,10 @@ describe("a comparison on mirrored requests", () => {
       metrics: [errors],
     }
     const watch = await world.open(measure)
-    for (let i = 0; i < 60; i++) await world.look(watch, measure, 0)
+    for (let i = 0; i < 60; i++) await world.evaluate(watch, measure, 0)
     expect(watch.verdicts()[0]?.kind).toBe("ok")
     world.dropping = 30
-    for (let i = 0; i < 60; i++) await world.look(watch, measure, 0)
+    for (let i = 0; i < 60; i++) await world.evaluate(watch, measure, 0)
     const stored = await world.evidence.intervals("papi", 2)
     expect(stored.at(-1)?.measurements[0]?.copies).toEqual({ made: 40, dropped: 30 })
     expect(watch.verdicts()[0]).toMatchObject({
@@ -250,7 +250,7 @@ describe("the control plane is killed in the middle of a comparison", () => {
     const measure = spec(2)
     const world = new Second()
     const living = await world.open(measure)
-    for (let i = 0; i < 40; i++) await world.look(living, measure, i % 4 === 0 ? 1 : 0)
+    for (let i = 0; i < 40; i++) await world.evaluate(living, measure, i % 4 === 0 ? 1 : 0)
     const before = JSON.stringify(living.verdicts())
     expect(before).toContain("logEvidence")
     const reborn = await world.open(measure)
@@ -261,8 +261,8 @@ describe("the control plane is killed in the middle of a comparison", () => {
     const measure = { ...spec(2), harm: true }
     const world = new Second()
     const living = await world.open(measure)
-    for (let i = 0; i < 39; i++) await world.look(living, measure, 0)
-    const harm = verdictsOf(await world.look(living, measure, 0)).find((one) => one.harm)?.harm
+    for (let i = 0; i < 39; i++) await world.evaluate(living, measure, 0)
+    const harm = verdictsOf(await world.evaluate(living, measure, 0)).find((one) => one.harm)?.harm
     expect(harm?.perMinute).toBeCloseTo(4_800, 6)
     expect(harm?.upTo).toBeLessThan(0.05)
     expect(JSON.stringify((await world.open(measure)).verdicts())).toBe(JSON.stringify(living.verdicts()))
@@ -273,7 +273,7 @@ describe("the control plane is killed in the middle of a comparison", () => {
     const measure = { ...spec(2), metrics: [errors, slow], judge }
     const world = new Second()
     const living = await world.open(measure)
-    for (let i = 0; i < 260; i++) await world.look(living, measure, i % 3)
+    for (let i = 0; i < 260; i++) await world.evaluate(living, measure, i % 3)
     const before = JSON.stringify(living.verdicts())
     expect(before).toContain("Kayenta result High")
     expect(JSON.stringify((await world.open(measure)).verdicts())).toBe(before)
@@ -284,32 +284,32 @@ describe("a watch whose application is another's by now", () => {
   it("leaves no measurement behind, and says so", async () => {
     const world = new Second()
     const late = await world.open(spec(2))
-    for (let i = 0; i < 5; i++) await world.look(late, spec(2), 0)
+    for (let i = 0; i < 5; i++) await world.evaluate(late, spec(2), 0)
     const before = await world.evidence.intervals("papi", 2)
     world.epoch = 2
-    for (let i = 0; i < 3; i++) await expect(world.look(late, spec(2), 40)).rejects.toThrow("fenced")
+    for (let i = 0; i < 3; i++) await expect(world.evaluate(late, spec(2), 40)).rejects.toThrow("fenced")
     expect(await world.evidence.intervals("papi", 2)).toEqual(before)
-    expect(verdictsOf(await world.look(await world.open(spec(2)), spec(2), 0))).toEqual([])
+    expect(verdictsOf(await world.evaluate(await world.open(spec(2)), spec(2), 0))).toEqual([])
   })
 })
 
 describe("a warm-up", () => {
-  const looked = async (failed: number) => {
+  const evaluated = async (failed: number) => {
     const measure = { ...spec(2), metrics: [errors], judgeFrom: 60_000 }
     const world = new Second()
     const watch = await world.open(measure)
     const facts: (Fact | undefined)[] = []
-    for (let i = 0; i < 20; i++) facts.push(await world.look(watch, measure, failed))
+    for (let i = 0; i < 20; i++) facts.push(await world.evaluate(watch, measure, failed))
     return facts.flatMap(verdictsOf)
   }
 
   it("reports nothing for a healthy start or a normal cold start", async () => {
-    expect(await looked(0)).toEqual([])
-    expect(await looked(1)).toEqual([])
+    expect(await evaluated(0)).toEqual([])
+    expect(await evaluated(1)).toEqual([])
   })
 
   it("flags a release that is far worse than any cold start", async () => {
-    expect((await looked(20))[0]).toMatchObject({ metric: "error_rate", kind: "worse" })
+    expect((await evaluated(20))[0]).toMatchObject({ metric: "error_rate", kind: "worse" })
   })
 })
 
@@ -321,7 +321,7 @@ describe("a control plane that stood still while it watched", () => {
     const observed: number[] = []
     for (const stoodStill of [0, 0, 60_000, 0]) {
       world.at += stoodStill
-      const fact = await world.look(watch, measure, 0)
+      const fact = await world.evaluate(watch, measure, 0)
       if (fact?.type === "evaluated") observed.push(fact.observed)
     }
     expect(observed).toEqual([1_000, 2_000, 3_000])
@@ -335,8 +335,8 @@ describe("a lost response from the store", () => {
     const living = await world.open(measure)
     for (let i = 0; i < 12; i++) {
       world.lost = i === 5 ? 1 : 0
-      const look = world.look(living, measure, 1)
-      await (i === 5 ? expect(look).rejects.toThrow("does not answer") : look)
+      const evaluation = world.evaluate(living, measure, 1)
+      await (i === 5 ? expect(evaluation).rejects.toThrow("does not answer") : evaluation)
     }
     const reborn = await world.open(measure)
     expect(JSON.stringify(reborn.verdicts())).toBe(JSON.stringify(living.verdicts()))
@@ -348,12 +348,12 @@ describe("a retry of the same release", () => {
     const world = new Second()
     const first = spec(2)
     const watch = await world.open(first)
-    for (let i = 0; i < 7; i++) await world.look(watch, first, 2)
+    for (let i = 0; i < 7; i++) await world.evaluate(watch, first, 2)
     world.at += 60_000
     const second = { ...spec(3, earlier), judgeFrom: world.at }
     const again = await world.open(second)
-    await world.look(again, second, 0)
-    return verdictsOf(await world.look(again, second, 0))
+    await world.evaluate(again, second, 0)
+    return verdictsOf(await world.evaluate(again, second, 0))
   }
 
   it("continues with the evidence of its earlier attempt", async () => {
@@ -382,7 +382,7 @@ describe("the baking time of the baseline's instances", () => {
     for (const interval of baked) await world.evidence.addInterval({ app: "papi", epoch: 1 }, 1, interval)
     world.at = 200_000
     const watch = await world.open(spec(2))
-    for (let i = 0; i < 3; i++) await world.look(watch, spec(2), 4, 4)
+    for (let i = 0; i < 3; i++) await world.evaluate(watch, spec(2), 4, 4)
     return watch.verdicts()[0]?.limit
   }
 

@@ -38,7 +38,7 @@ export class AnalysisRun {
   readonly #parts: Parts
   readonly #by: Writer
   readonly #comparison: Comparison
-  readonly #asked: string
+  readonly #specKey: string
   readonly #window: Duration
   #intervals: { readonly step: number; readonly observed: number }[] = []
   /** Uninterrupted periods outside of warm-ups, including those of earlier steps. */
@@ -66,7 +66,7 @@ export class AnalysisRun {
       answersWithin: parts.pace.call,
       previousStarts: startsIn(previous),
     })
-    this.#asked = askedBy(spec)
+    this.#specKey = specKeyOf(spec)
     this.#window = spec.window ?? 0
     this.#delayedMetrics = new Set(spec.metrics.filter(isDelayedRouter).map(({ name }) => name))
   }
@@ -77,11 +77,11 @@ export class AnalysisRun {
     const previous = spec.control ? await parts.evidence.intervals(app, poolNumber(spec.control.pool)) : []
     const watch = new AnalysisRun(by, spec, parts, previous)
     if (spec.stage === "shifting")
-      watch.#comparison.recallControl(previous.filter(({ stage }) => stage === "baking"))
+      watch.#comparison.recallBaseline(previous.filter(({ stage }) => stage === "baking"))
     for (const earlier of spec.earlier)
       watch.#comparison.recall(await parts.evidence.intervals(app, earlier, spec.stage))
     for (const interval of await parts.evidence.intervals(app, spec.rollout, spec.stage))
-      if (interval.from >= (spec.since ?? interval.from)) watch.#hear(interval)
+      if (interval.from >= (spec.since ?? interval.from)) watch.#observe(interval)
     return watch
   }
 
@@ -91,43 +91,43 @@ export class AnalysisRun {
 
   /** Whether this run uses the metrics and the start time that `spec` asks for. */
   judges(spec: MeasureSpec): boolean {
-    return askedBy(spec) === this.#asked
+    return specKeyOf(spec) === this.#specKey
   }
 
   /**
    * Takes one reading. Undefined until there is an interval to report; "fenced" when another control plane
    * holds the application by now.
    */
-  async look(
+  async evaluate(
     state: Application,
     spec: MeasureSpec,
     read: RouterCounters | { readonly blind: string },
     signal: AbortSignal,
     servers: ClusterView["servers"] = new Map(),
   ): Promise<Fact | "fenced" | undefined> {
-    const now: Reading = {
+    const current: Reading = {
       at: this.#parts.clock.now(),
       counters: read,
       crashes: crashesOf(state, spec),
-      told: toldOf(state, spec),
+      told: configuredWeightOf(state, spec),
     }
     const last = this.#last
-    this.#last = now
+    this.#last = current
     if (!("blind" in read))
       this.#signals.collect(
         state,
         spec,
-        { at: now.at, counters: read, weight: now.told?.share, servers },
+        { at: current.at, counters: read, weight: current.told?.share, servers },
         signal,
       )
-    if (!last || now.at <= last.at) return undefined
+    if (!last || current.at <= last.at) return undefined
     const interval: Interval = {
       stage: spec.stage,
       step: spec.step,
       from: last.at,
-      to: now.at,
+      to: current.at,
       judged: last.at >= spec.judgeFrom,
-      measurements: this.#measure(state, spec, last, now, signal),
+      measurements: this.#measure(state, spec, last, current, signal),
     }
     this.#unstored = [...this.#unstored, interval]
     if ((await this.#store(spec)) === "fenced") return "fenced"
@@ -170,13 +170,13 @@ export class AnalysisRun {
     for (let next = this.#unstored[0]; next; next = this.#unstored[0]) {
       if ((await this.#parts.evidence.addInterval(this.#by, spec.rollout, next)) === "fenced") return "fenced"
       this.#unstored = this.#unstored.slice(1)
-      this.#hear(next)
+      this.#observe(next)
     }
     return "kept"
   }
 
-  #hear(interval: Interval): void {
-    this.#comparison.hear(interval)
+  #observe(interval: Interval): void {
+    this.#comparison.observe(interval)
     if (!interval.judged) return
     for (const one of interval.measurements)
       if (this.#delayedMetrics.has(one.metric)) this.#delayed.record(one)
@@ -196,25 +196,25 @@ export class AnalysisRun {
     state: Application,
     spec: MeasureSpec,
     last: Reading,
-    now: Reading,
+    current: Reading,
     signal: AbortSignal,
   ): readonly Measurement[] {
-    if (!("blind" in now.counters)) {
-      const copied = now.counters.routes[spec.canary.route]?.mirror?.recent
-      if (copied) this.#outside.hearCopied(copied, now.counters.at)
+    if (!("blind" in current.counters)) {
+      const copied = current.counters.routes[spec.canary.route]?.mirror?.recent
+      if (copied) this.#outside.recordMirrored(copied, current.counters.at)
     }
     const isDelayed = this.#delayedMetrics.size > 0
-    const reported = isDelayed ? this.#delayed.advance(spec.canary.route, now.counters) : undefined
-    if (!isDelayed) this.#traffic.read(now.at, requestsOf(spec, last, now))
+    const reported = isDelayed ? this.#delayed.advance(spec.canary.route, current.counters) : undefined
+    if (!isDelayed) this.#traffic.read(current.at, requestsOf(spec, last, current))
     else if (reported) this.#traffic.spread(reported[0].at, reported[1].at, requestsOf(spec, ...reported))
     const seen = spec.metrics.flatMap((metric): readonly Measurement[] => {
       switch (metric.source.type) {
         case "router":
-          return isDelayed ? [] : [fromRouter(metric, spec, last, now)]
+          return isDelayed ? [] : [fromRouter(metric, spec, last, current)]
         case "agent":
-          return [fromAgents(metric, spec, last, now)]
+          return [fromAgents(metric, spec, last, current)]
         default:
-          this.#outside.ask(metric, state, spec, now.at, signal)
+          this.#outside.query(metric, state, spec, current.at, signal)
           return []
       }
     })
@@ -224,7 +224,7 @@ export class AnalysisRun {
       this.#judgedPeriods.some((period) => period.from <= from && to <= period.to)
     const names = new Set(spec.metrics.filter(followsTraffic).map(({ name }) => name))
     const results = [...this.#awaitingTraffic, ...this.#outside.take()]
-    const overdue = now.at - 2 * routerDelayOf(spec.metrics) - 120_000
+    const overdue = current.at - 2 * routerDelayOf(spec.metrics) - 120_000
     const waits = ({ metric, to }: Measurement): boolean =>
       isDelayed && names.has(metric) && to > Math.max(this.#delayed.until, overdue)
     this.#awaitingTraffic = results.filter(waits)
@@ -244,18 +244,18 @@ export class AnalysisRun {
   }
 }
 
-const askedBy = ({ metrics, signals, since }: MeasureSpec): string =>
+const specKeyOf = ({ metrics, signals, since }: MeasureSpec): string =>
   JSON.stringify([metrics, signals, since])
 
 function fromRouter(
   metric: MetricPolicy,
   spec: MeasureSpec,
   last: RouterReading,
-  now: RouterReading,
+  current: RouterReading,
 ): Measurement {
-  const interval = { metric: metric.name, from: last.at, to: now.at }
+  const interval = { metric: metric.name, from: last.at, to: current.at }
   const { counters: before } = last
-  const { counters: after } = now
+  const { counters: after } = current
   if ("blind" in after) return { ...interval, blind: after.blind }
   if ("blind" in before) return { ...interval, blind: before.blind }
   const shape = metric.kind === "latency-quantile" ? histogram : proportion
@@ -264,21 +264,21 @@ function fromRouter(
   const side = (cohort: Cohort | undefined, which: "canary" | "control"): Delta | undefined =>
     cohort && deltaOf(cohort, which, before, after, counted)
   const canary = side(spec.canary, "canary")
-  const control = side(spec.control, "control")
-  const blind = canary ? undefined : "the router's counters were reset"
-  const share = sameShare(last.told, now.told)
+  const baseline = side(spec.control, "control")
+  const noDataReason = canary ? undefined : "the router's counters were reset"
+  const share = sameShare(last.told, current.told)
   const assigned = spec.control && assignedOf(spec.canary, spec.control, before, after)
-  const told = share && assigned ? { ...share, sticky: true, assigned } : share
-  const seen = { canary: canary && shape(canary), control: control && shape(control), blind }
+  const configured = share && assigned ? { ...share, sticky: true, assigned } : share
+  const seen = { canary: canary && shape(canary), control: baseline && shape(baseline), blind: noDataReason }
   const copies = copiesOf(spec.canary, before, after)
-  return { ...interval, ...seen, ...(told ? { told } : {}), ...(copies ? { copies } : {}) }
+  return { ...interval, ...seen, ...(configured ? { told: configured } : {}), ...(copies ? { copies } : {}) }
 }
 
 /** Requests of both sides between two readings; undefined where that is unknown. */
-function requestsOf({ canary, control }: MeasureSpec, last: TimedCounters, now: TimedCounters) {
-  if (!control || "blind" in last.counters || "blind" in now.counters) return undefined
-  const mine = deltaOf(canary, "canary", last.counters, now.counters)
-  const other = deltaOf(control, "control", last.counters, now.counters)
+function requestsOf({ canary, control: baseline }: MeasureSpec, last: TimedCounters, current: TimedCounters) {
+  if (!baseline || "blind" in last.counters || "blind" in current.counters) return undefined
+  const mine = deltaOf(canary, "canary", last.counters, current.counters)
+  const other = deltaOf(baseline, "control", last.counters, current.counters)
   return mine && other && { canary: requestsIn(mine), control: requestsIn(other) }
 }
 
@@ -288,13 +288,13 @@ const requestsIn = ({ requests, of = [] }: Delta): Requests => ({
 })
 
 /** The traffic split that the router acknowledged; undefined where the two sides do not share one route. */
-function toldOf(
+function configuredWeightOf(
   state: Application,
-  { canary, control, region: name }: MeasureSpec,
+  { canary, control: baseline, region: name }: MeasureSpec,
 ): ConfiguredWeight | undefined {
   const region = state.regions.find((known) => known.name === name)
-  if (!region || !control || canary.mirrored || canary.route !== control.route) return undefined
-  const [mine, other] = [poolNumber(canary.pool), poolNumber(control.pool)]
+  if (!region || !baseline || canary.mirrored || canary.route !== baseline.route) return undefined
+  const [mine, other] = [poolNumber(canary.pool), poolNumber(baseline.pool)]
   const policy = state.rollouts[mine]?.policy.regions.find((known) => known.name === name)
   const sticky = policy !== undefined && policy.sticky.by !== "none"
   // A pool that is out soon has no weight either.
@@ -315,22 +315,22 @@ function isOut(region: Region, number: RolloutNumber): boolean {
 
 const sameShare = (
   before: ConfiguredWeight | undefined,
-  now: ConfiguredWeight | undefined,
-): ConfiguredWeight | undefined => (before?.share === now?.share ? now : undefined)
+  current: ConfiguredWeight | undefined,
+): ConfiguredWeight | undefined => (before?.share === current?.share ? current : undefined)
 
 /** Crashes that agents reported; one instance running for one second is an exposure of 1. */
-function fromAgents(metric: MetricPolicy, spec: MeasureSpec, last: Reading, now: Reading): Measurement {
-  const seconds = (now.at - last.at) / 1_000
+function fromAgents(metric: MetricPolicy, spec: MeasureSpec, last: Reading, current: Reading): Measurement {
+  const seconds = (current.at - last.at) / 1_000
   const side = (cohort: Cohort | undefined): Observation | undefined => {
     if (!cohort) return undefined
     const pool = poolNumber(cohort.pool)
-    const events = Math.max(0, (now.crashes[pool] ?? 0) - (last.crashes[pool] ?? 0))
+    const events = Math.max(0, (current.crashes[pool] ?? 0) - (last.crashes[pool] ?? 0))
     return { kind: "events", events, exposure: Math.max(1, cohort.instances.length) * seconds }
   }
   return {
     metric: metric.name,
     from: last.at,
-    to: now.at,
+    to: current.at,
     canary: side(spec.canary),
     control: side(spec.control),
   }

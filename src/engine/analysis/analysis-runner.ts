@@ -91,7 +91,7 @@ export class AnalysisRunner {
   }
 
   async #measureRollout(spec: MeasureSpec, counters: CounterReading): Promise<Measured> {
-    const { parts, ledger, world } = this.#of
+    const { parts, ledger, cluster } = this.#of
     const key = `${spec.rollout}/${spec.stage}`
     const known = this.#runs.get(key)
     // Accepting a difference re-evaluates all measurements.
@@ -100,7 +100,7 @@ export class AnalysisRunner {
       : await AnalysisRun.open(this.#by, this.#withOwnHistory(spec), parts)
     this.#runs.set(key, run)
     const reading = this.#unattributed.check(counters, spec.canary.route)
-    return run.look(ledger.state, spec, reading, this.#signal, world().servers)
+    return run.evaluate(ledger.state, spec, reading, this.#signal, cluster().servers)
   }
 
   #externalTask(analysis: ExternalAnalysis, requests: RequestMetrics): Task {
@@ -129,7 +129,7 @@ export class AnalysisRunner {
   /** Adds the routers' own reports about instances, which need no monitoring. */
   #withRouting(fact: Fact): Fact {
     if (fact.type !== "evaluated") return fact
-    const routers = [...this.#of.world().servers.values()].flatMap(({ router }) => router ?? [])
+    const routers = [...this.#of.cluster().servers.values()].flatMap(({ router }) => router ?? [])
     return {
       ...fact,
       refusing: routers.flatMap((router) => router.refusing ?? []),

@@ -13,25 +13,25 @@ const signups = metricOf("signups", "events", {
   tolerateRatio: 0.2,
 })
 
-const asked = (all: number): Requests => ({ all, by: new Map([["seen", all / 2]]) })
+const requestsOf = (all: number): Requests => ({ all, by: new Map([["seen", all / 2]]) })
 
 /**
  * Ten minutes of 200 requests a second, a tenth of them to one of two instances, with these sign-up rates.
  */
-function judged(canary: number, control: number, seed = 1) {
+function judged(canary: number, baseline: number, seed = 1) {
   const chance = chanceFrom(seed)
   const traffic = new Traffic()
   let judge = startJudge([signups])
   for (let i = 0; i < 120; i++) {
     const [from, to] = [i * 5_000, (i + 1) * 5_000]
     for (let at = from + 1_000; at <= to; at += 1_000)
-      traffic.read(at, { canary: asked(20), control: asked(180) })
+      traffic.read(at, { canary: requestsOf(20), control: requestsOf(180) })
     const seen: Measurement = {
       metric: signups.name,
       from,
       to,
       canary: { kind: "events", events: binomial(chance, 100, canary), exposure: 5 },
-      control: { kind: "events", events: binomial(chance, 900, control), exposure: 5 },
+      control: { kind: "events", events: binomial(chance, 900, baseline), exposure: 5 },
     }
     judge = observe(judge, byTraffic(seen, traffic))
   }
@@ -52,16 +52,16 @@ describe("events by users", () => {
 })
 
 describe("an interval of events", () => {
-  const seen = (canary: number, control: number): Measurement => ({
+  const seen = (canary: number, baseline: number): Measurement => ({
     metric: "signups",
     from: 0,
     to: 5_000,
     canary: { kind: "events", events: canary, exposure: 5 },
-    control: { kind: "events", events: control, exposure: 5 },
+    control: { kind: "events", events: baseline, exposure: 5 },
   })
-  const read = (canary: number, control: number): Traffic => {
+  const read = (canary: number, baseline: number): Traffic => {
     const traffic = new Traffic()
-    traffic.read(2_000, { canary: asked(canary), control: asked(control) })
+    traffic.read(2_000, { canary: requestsOf(canary), control: requestsOf(baseline) })
     return traffic
   }
 

@@ -7,7 +7,7 @@ export type Requests = { readonly all: number; readonly by: ReadonlyMap<string, 
 type Both = { readonly canary: Requests; readonly control: Requests }
 
 /** Ten minutes at two readings a second: some systems have their values minutes after an interval. */
-const mostReadings = 1_200
+const maxReadings = 1_200
 
 /** The requests of each side, reading by reading. */
 export class Traffic {
@@ -15,7 +15,7 @@ export class Traffic {
 
   /** `requests`: since the previous reading; undefined where unknown. */
   read(at: Instant, requests: Both | undefined): void {
-    if (requests) this.#readings = [...this.#readings, { at, ...requests }].slice(-mostReadings)
+    if (requests) this.#readings = [...this.#readings, { at, ...requests }].slice(-maxReadings)
   }
 
   /** Distributes the requests of a longer period evenly over its seconds. */
@@ -58,16 +58,16 @@ export const followsTraffic = ({ kind, source, per }: MetricPolicy): boolean =>
  * with a tenth of the requests is expected to have a tenth of the events.
  */
 export function byTraffic(measurement: Measurement, traffic: Traffic): Measurement {
-  const { canary, control, from, to } = measurement
-  if (canary?.kind !== "events" || control?.kind !== "events") return measurement
+  const { canary, control: baseline, from, to } = measurement
+  if (canary?.kind !== "events" || baseline?.kind !== "events") return measurement
   const mine = traffic.between(from, to, "canary", canary.of)
-  const others = traffic.between(from, to, "control", control.of)
+  const others = traffic.between(from, to, "control", baseline.of)
   if (mine === undefined || others === undefined)
     return { ...measurement, canary: undefined, control: undefined, blind: "the router reported no requests" }
   const all = mine + others
   // Events without any request are not caused by users.
   if (all === 0) return measurement
-  const time = canary.exposure + control.exposure
+  const time = canary.exposure + baseline.exposure
   const dealt = (seen: typeof canary, own: number): Observation => ({
     ...seen,
     exposure: (time * own) / all,
@@ -76,6 +76,6 @@ export function byTraffic(measurement: Measurement, traffic: Traffic): Measureme
   return {
     ...measurement,
     canary: dealt(canary, mine),
-    control: dealt(control, others),
+    control: dealt(baseline, others),
   }
 }

@@ -45,7 +45,7 @@ function judge(curve: Curve, rollout: Rollout = {}) {
   })
   const seconds: (readonly Verdict[])[] = []
   for (const interval of intervalsOf(curve, rollout)) {
-    comparison.hear(interval)
+    comparison.observe(interval)
     const verdicts = comparison.verdictsAfter(interval)
     seconds.push(isReported(interval, verdicts) ? verdicts : [])
     const worse = verdicts.find(({ kind }) => kind === "worse")
@@ -106,7 +106,7 @@ describe("a canary that starts cold", () => {
     for (const interval of intervalsOf(() => 80, {}).slice(0, 60)) {
       const { from, to, judged, measurements } = interval
       const more = judged ? [{ metric: "signal:endpoints", from, to, signal }] : []
-      comparison.hear({ ...interval, measurements: [...measurements, ...more] })
+      comparison.observe({ ...interval, measurements: [...measurements, ...more] })
     }
     expect(comparison.verdicts().at(-1)).toMatchObject({ metric: "endpoints", kind })
   })
@@ -148,7 +148,7 @@ describe("a single endpoint that starts cold", () => {
         canary: counts(3, bits(5 * i)),
         baseline: counts(9, 4),
       } as const
-      comparison.hear({
+      comparison.observe({
         stage: "shifting",
         step: 0,
         from,

@@ -46,12 +46,12 @@ export class Comparison {
    * Learns how equal instances differ, from the time when the baseline itself was baking. Overlapping
    * intervals are skipped: a control plane that had lost its lease may have added them.
    */
-  recallControl(intervals: readonly Interval[]): void {
+  recallBaseline(intervals: readonly Interval[]): void {
     let watchedUntil = Number.NEGATIVE_INFINITY
     for (const { from, to, measurements } of intervals) {
       if (from < watchedUntil) continue
       watchedUntil = to
-      for (const measurement of measurements) this.#judge.observeControlBefore(measurement)
+      for (const measurement of measurements) this.#judge.observeBaselineBefore(measurement)
     }
   }
 
@@ -67,7 +67,7 @@ export class Comparison {
     if (intervals.length > 0) this.#judge.tryAgain()
   }
 
-  hear({ judged, measurements: all, step, from, to }: Interval): void {
+  observe({ judged, measurements: all, step, from, to }: Interval): void {
     // Default signals are collected after the warm-up only.
     for (const { signal } of all)
       if (signal)

@@ -17,7 +17,7 @@ export type CounterSources = {
   readonly parts: Pick<Dependencies, "agents" | "clock">
   readonly observer: Pick<ServerObserver, "counters">
   readonly conditions: ConditionSet
-  readonly world: () => ClusterView
+  readonly cluster: () => ClusterView
 }
 
 /** Reads the request counters of one application from all routers that carry its traffic. */
@@ -50,12 +50,12 @@ export class CounterReader {
   /** With several routers, analysis continues while at least one of those that receive traffic responds. */
   async #counters(primary: Agent, signal: AbortSignal): Promise<RouterCounters> {
     const { parts, observer } = this.#sources
-    const world = this.#sources.world()
+    const cluster = this.#sources.cluster()
     const read = (agent: Agent): Promise<RouterCounters> => observer.counters(this.#app, agent, signal)
-    const listed = listedRouters(world, this.#app)
+    const listed = listedRouters(cluster, this.#app)
     if (listed.length === 0) return read(primary)
     const reachable = [...parts.agents.values()].filter(
-      ({ server }) => routesOn(world, this.#app, server).length > 0,
+      ({ server }) => routesOn(cluster, this.#app, server).length > 0,
     )
     const readings = await readRouters(reachable, read).catch(() => new Map())
     const counters = this.#sum.add(readings, parts.clock.now())

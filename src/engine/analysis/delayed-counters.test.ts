@@ -57,7 +57,7 @@ class LateRouter {
     this.#run ??= await AnalysisRun.open({ app: "shop", epoch: 1 }, spec, parts as unknown as Dependencies)
     let fact: Fact | "fenced" | undefined
     for (let i = 0; i < seconds; i++, this.now += 1_000) {
-      fact = await this.#run.look(
+      fact = await this.#run.evaluate(
         emptyApplication("shop"),
         spec,
         this.#counters(),

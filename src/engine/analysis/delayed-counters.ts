@@ -55,8 +55,8 @@ export class DelayedCounters {
   }
 
   /** Has no length, so that the data that arrives afterwards does not count as stale. */
-  #gap(blind: string): readonly [TimedCounters, TimedCounters] {
-    const reading = { at: this.until, counters: { blind } }
+  #gap(noDataReason: string): readonly [TimedCounters, TimedCounters] {
+    const reading = { at: this.until, counters: { blind: noDataReason } }
     return [reading, reading]
   }
 }

@@ -63,15 +63,15 @@ export function growthOf(
 /** Random assignments between two readings; undefined where every request was one. */
 export function assignedOf(
   canary: Cohort,
-  control: Cohort,
+  baseline: Cohort,
   before: RouterCounters,
   after: RouterCounters,
 ): ConfiguredWeight["assigned"] {
-  const all = [canary, control].flatMap((cohort) => Object.values(instanceCounters(cohort, after)))
+  const all = [canary, baseline].flatMap((cohort) => Object.values(instanceCounters(cohort, after)))
   if (before.boot !== after.boot || !all.some(({ repeated }) => repeated)) return undefined
   const side = (cohort: Cohort): number =>
     growthOf(cohort, before, after, ({ requests, repeated }) => requests - (repeated?.pinned ?? 0))
-  return { canary: side(canary), control: side(control) }
+  return { canary: side(canary), control: side(baseline) }
 }
 
 /** Mirrored requests made and dropped between two readings; undefined without a mirror or after a reset. */

@@ -27,22 +27,23 @@ const outside = (observe: MetricsSource["observe"], metric = queue) => {
     metrics: { [metric.source.type]: { observe } },
     pace: defaultPace,
   })
-  const ask = (now: number) => out.ask(metric, new CoreWorld().state, spec, now, new AbortController().signal)
+  const send = (now: number) =>
+    out.query(metric, new CoreWorld().state, spec, now, new AbortController().signal)
   const settled = () => new Promise((resolve) => setImmediate(resolve))
-  return { ask, take: () => out.take(), settled }
+  return { send, take: () => out.take(), settled }
 }
 
 it("queries contiguous intervals, at most at the metric's frequency", async () => {
-  const asked: MetricQuery[] = []
-  const { ask, take, settled } = outside(async (question) => {
-    asked.push(question)
+  const requests: MetricQuery[] = []
+  const { send, take, settled } = outside(async (question) => {
+    requests.push(question)
     return { kind: "gauge", values: [1] }
   })
   for (let now = 100_000; now <= 125_000; now += 700) {
-    ask(now)
+    send(now)
     await settled()
   }
-  const canary = asked.filter(({ cohort: { pool } }) => pool === "r2")
+  const canary = requests.filter(({ cohort: { pool } }) => pool === "r2")
   expect(canary.map(({ from, to }) => [from, to])).toEqual([
     [90_000, 100_000],
     [100_000, 110_500],
@@ -62,9 +63,9 @@ it("queries a delayed source once per interval, when its data is complete", asyn
     every: 10_000,
     delay: 30_000,
   } as const
-  const { ask, take, settled } = outside(async () => ({ kind: "gauge", values: [1] }), { ...queue, source })
+  const { send, take, settled } = outside(async () => ({ kind: "gauge", values: [1] }), { ...queue, source })
   for (const now of [100_000, 110_000, 120_000]) {
-    ask(now)
+    send(now)
     await settled()
   }
   expect(take().map(({ from, to }) => [from, to])).toEqual([
@@ -75,35 +76,35 @@ it("queries a delayed source once per interval, when its data is complete", asyn
 })
 
 it("neither waits for a hung source nor queries it concurrently", async () => {
-  let answer = (): void => undefined
-  let asked = 0
-  const { ask, take, settled } = outside(async () => {
-    asked++
+  let respond = (): void => undefined
+  let requestCount = 0
+  const { send, take, settled } = outside(async () => {
+    requestCount++
     await new Promise<void>((resolve) => {
-      const before = answer
-      answer = () => {
+      const before = respond
+      respond = () => {
         before()
         resolve()
       }
     })
     return { kind: "gauge", values: [1] }
   })
-  ask(100_000)
-  ask(120_000)
+  send(100_000)
+  send(120_000)
   await settled()
   expect(take()).toEqual([])
-  expect(asked).toBe(2)
-  answer()
+  expect(requestCount).toBe(2)
+  respond()
   await settled()
   expect(take()).toMatchObject([{ metric: "queue", from: 90_000, to: 100_000, canary: { values: [1] } }])
 })
 
 it("keeps one side's data if the other has none", async () => {
-  const { ask, take, settled } = outside(async ({ cohort: { pool } }) => {
+  const { send, take, settled } = outside(async ({ cohort: { pool } }) => {
     if (pool === "r2") throw new Error("it answered 500")
     return { kind: "gauge", values: [4] }
   })
-  ask(100_000)
+  send(100_000)
   await settled()
   expect(take()).toEqual([
     {
@@ -118,26 +119,26 @@ it("keeps one side's data if the other has none", async () => {
 })
 
 it("explains missing canary data, and tolerates missing baseline data", async () => {
-  const blindWithout = async (dark: string) => {
-    const { ask, take, settled } = outside(async ({ cohort: { pool } }) => {
+  const noDataWithout = async (dark: string) => {
+    const { send, take, settled } = outside(async ({ cohort: { pool } }) => {
       if (pool === dark) throw new NoData("the page has no metric queue")
       return { kind: "gauge", values: [4] }
     })
-    ask(100_000)
+    send(100_000)
     await settled()
     return take()[0]?.blind
   }
-  expect(await blindWithout("r2")).toBe("the page has no metric queue")
-  expect(await blindWithout("r1")).toBeUndefined()
+  expect(await noDataWithout("r2")).toBe("the page has no metric queue")
+  expect(await noDataWithout("r1")).toBeUndefined()
 })
 
 it("compares no latencies that the two sides count in different buckets", async () => {
-  const { ask, take, settled } = outside(async ({ cohort: { pool } }) => ({
+  const { send, take, settled } = outside(async ({ cohort: { pool } }) => ({
     kind: "histogram",
     buckets: [[10, 5]],
     edges: pool === "r2" ? [10, 40] : [10, 20, 40],
   }))
-  ask(100_000)
+  send(100_000)
   await settled()
   expect(take()).toEqual([
     {

@@ -1,7 +1,7 @@
-import type { MirroredRequest } from "../../core/answers/copied.ts"
 import type { Measurement, Observation } from "../../core/model/measurement.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
+import type { MirroredRequest } from "../../core/responses/copied.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
 import { errorText } from "../../lib/error-text.ts"
@@ -12,7 +12,7 @@ import type { Dependencies } from "../dependencies.ts"
 const usually: Duration = 5_000
 
 /** Copied requests that wait to be sent to both sides; older ones are dropped. */
-const mostCopied = 40
+const maxCopied = 40
 
 /**
  * Queries external metrics in the background, so that a hung monitoring system does not delay router
@@ -35,7 +35,7 @@ export class ExternalMetrics {
   }
 
   /** Sends the queries that are due. A metric's intervals have no gaps or overlaps. */
-  ask(metric: MetricPolicy, state: Application, spec: MeasureSpec, at: Instant, signal: AbortSignal): void {
+  query(metric: MetricPolicy, state: Application, spec: MeasureSpec, at: Instant, signal: AbortSignal): void {
     const now = isPerMinute(metric) ? at - ((at - delayOf(metric)) % minute) : at
     const every = everyOf(metric)
     const lastQuery = this.#queriedAt.get(metric.name)
@@ -53,10 +53,10 @@ export class ExternalMetrics {
   }
 
   /** Keeps a few of the recently copied requests, each once. */
-  hearCopied(recent: readonly MirroredRequest[], now: Instant): void {
+  recordMirrored(recent: readonly MirroredRequest[], now: Instant): void {
     // After the clock went back, new requests must not count as old.
     const since = Math.min(this.#copiedUntil, now)
-    this.#copied = [...this.#copied, ...recent.filter(({ at }) => at > since)].slice(-mostCopied)
+    this.#copied = [...this.#copied, ...recent.filter(({ at }) => at > since)].slice(-maxCopied)
     this.#copiedUntil = Math.max(since, ...recent.map(({ at }) => at))
   }
 
@@ -100,21 +100,21 @@ export class ExternalMetrics {
       )
     }
     // One side without data does not discard the other: its values still count.
-    let [canary, control] = await Promise.allSettled([observe(spec.canary), observe(spec.control)])
-    if ([canary, control].some((side) => side.status === "fulfilled" && side.value))
+    let [canary, baseline] = await Promise.allSettled([observe(spec.canary), observe(spec.control)])
+    if ([canary, baseline].some((side) => side.status === "fulfilled" && side.value))
       this.#reported.add(metric.name)
     if (omitsZeros(metric) && this.#reported.has(metric.name)) {
       canary = withZeros(canary, spec.canary, to - from)
       if (spec.control && !spec.added?.includes(metric.name))
-        control = withZeros(control, spec.control, to - from)
+        baseline = withZeros(baseline, spec.control, to - from)
     }
     // An older version may lack a metric: a baseline without data is no fault of the source.
-    const failed = [canary, control]
+    const failed = [canary, baseline]
       .filter((side) => side.status === "rejected")
       .find((side) => side === canary || !(side.reason instanceof NoData))
     const seen = {
       canary: canary.status === "fulfilled" ? canary.value : undefined,
-      control: control.status === "fulfilled" ? control.value : undefined,
+      control: baseline.status === "fulfilled" ? baseline.value : undefined,
     }
     if (!comparable(seen.canary, seen.control))
       return { ...interval, blind: `canary and baseline use different histogram buckets for ${metric.name}` }

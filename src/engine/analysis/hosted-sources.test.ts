@@ -46,7 +46,7 @@ async function measure(
   const run = await AnalysisRun.open({ app: "shop", epoch: 1 }, spec, parts as unknown as Dependencies)
   for (; now < start + 10 * minute; now += 10_000) {
     const step = Math.floor((now - start - 1) / (2 * minute))
-    await run.look(
+    await run.evaluate(
       emptyApplication("shop"),
       { ...spec, step, judgeFrom: start + step * 2 * minute },
       { blind: "no router" },

@@ -3,7 +3,7 @@ import {
   type JudgeOptions,
   type JudgeState,
   observe,
-  observeControlBefore,
+  observeBaselineBefore,
   observeWarmUp,
   sourceBroken,
   startJudge,
@@ -31,7 +31,7 @@ export interface Judge {
   /**
    * Learns how instances differ, from when the baseline was a canary. Skips metrics that it does not judge.
    */
-  observeControlBefore(measurement: Measurement): void
+  observeBaselineBefore(measurement: Measurement): void
   /** Marks everything read so far as an earlier attempt. */
   tryAgain(): void
   verdicts(): readonly Verdict[]
@@ -66,7 +66,7 @@ export function judgeFor({
     return folding<JudgeState>(own, names, {
       observe,
       observeWarmUp,
-      observeControlBefore,
+      observeBaselineBefore,
       tryAgain,
       verdicts,
       sourceBroken,
@@ -75,7 +75,7 @@ export function judgeFor({
   return folding(startKayenta(own, judge), names, {
     observe: observeKayenta,
     observeWarmUp: calibrateKayenta,
-    observeControlBefore: (state) => state,
+    observeBaselineBefore: (state) => state,
     tryAgain: tryKayentaAgain,
     verdicts: kayentaVerdicts,
     sourceBroken: (state) => sourceBroken(state.own),
@@ -89,7 +89,7 @@ function folding<S>(
   how: {
     readonly observe: (state: S, measurement: Measurement) => S
     readonly observeWarmUp: (state: S, measurement: Measurement) => S
-    readonly observeControlBefore: (state: S, measurement: Measurement) => S
+    readonly observeBaselineBefore: (state: S, measurement: Measurement) => S
     readonly tryAgain: (state: S) => S
     readonly verdicts: (state: S) => readonly Verdict[]
     readonly sourceBroken: (state: S) => boolean
@@ -105,8 +105,8 @@ function folding<S>(
     observeWarmUp(measurement) {
       state = how.observeWarmUp(state, measurement)
     },
-    observeControlBefore(measurement) {
-      state = how.observeControlBefore(state, measurement)
+    observeBaselineBefore(measurement) {
+      state = how.observeBaselineBefore(state, measurement)
     },
     tryAgain() {
       state = how.tryAgain(state)

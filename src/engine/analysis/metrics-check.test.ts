@@ -49,9 +49,9 @@ it("queries each region's newest instances once, and skips empty regions", async
   expect(found.prod3).toEqual({ kind: "read", seen: { kind: "gauge", values: [4] } })
   const empty = state.regions.filter(({ instances }) => Object.keys(instances).length === 0)
   for (const { name } of empty) expect(found[name]).toMatchObject({ kind: "not-asked" })
-  const asked = questions.flatMap(({ cohort }) => cohort.instances)
+  const requests = questions.flatMap(({ cohort }) => cohort.instances)
   expect(questions).toHaveLength(state.regions.length - empty.length)
-  const releases = asked.map(
+  const releases = requests.map(
     (id) =>
       state.regions.flatMap(({ instances }) => Object.values(instances)).find((one) => one.id === id)
         ?.release,
@@ -111,9 +111,9 @@ it("does not fail a release for a metric that only a later one defines", async (
 it("distinguishes zero failures from a selector that matches nothing", async () => {
   const bad = `sum(increase(failed_total{code="5xx"}[\${window}])) or vector(0)`
   const source = { type: "prometheus", url: "http://x", query: "all", bad } as const
-  const { found } = await check(metric("error-proportion", source), ({ metric: asked }) => {
-    if (asked.kind === "error-proportion") return { kind: "proportion", total: 9, bad: 0 }
-    expect(asked.source).toMatchObject({ query: bad.replace(" or vector(0)", "") })
+  const { found } = await check(metric("error-proportion", source), ({ metric: request }) => {
+    if (request.kind === "error-proportion") return { kind: "proportion", total: 9, bad: 0 }
+    expect(request.source).toMatchObject({ query: bad.replace(" or vector(0)", "") })
     throw new NoData("the query finds no series")
   })
   expect(found.prod3).toMatchObject({ seen: { total: 9, bad: 0 }, note: "the query finds no series" })

@@ -55,7 +55,7 @@ export type MetricsCheckParts = {
 const maxConcurrent = 16
 /** A counter needs two readings. */
 const betweenReadings: Duration = 1_000
-const longestAnswer: Duration = 10_000
+const queryTimeout: Duration = 10_000
 /** Instances push at their own interval; the check reads values of this time. */
 const pushedWithin: Duration = 60_000
 
@@ -149,7 +149,7 @@ type Counted = RouterCounters | { readonly because: string }
 
 async function countersOf(agents: ReadonlyMap<string, Agent>, app: string): Promise<Counted> {
   return readRouters([...agents.values()], (agent) =>
-    agent.counters([app], AbortSignal.timeout(longestAnswer)),
+    agent.counters([app], AbortSignal.timeout(queryTimeout)),
   )
     .then((readings) =>
       totalOf([...readings.values()].filter(({ routes }, at) => at === 0 || Object.keys(routes).length > 0)),
@@ -158,7 +158,7 @@ async function countersOf(agents: ReadonlyMap<string, Agent>, app: string): Prom
 }
 
 /** `before`: the time of the previous identical query, if any. */
-type Look = { readonly to: Instant; readonly before: Instant | undefined }
+type TimeRange = { readonly to: Instant; readonly before: Instant | undefined }
 
 /** Undefined where a second reading must follow. */
 async function readMetric(
@@ -166,7 +166,7 @@ async function readMetric(
   state: Application,
   { metric, running }: Question,
   counted: Counted | undefined,
-  look: Look,
+  range: TimeRange,
 ): Promise<Found | undefined> {
   const { source } = metric
   if (source.type === "answers")
@@ -184,7 +184,7 @@ async function readMetric(
       return { kind: "read", seen: { kind: "events", events, exposure: 0 } }
     }
     default:
-      return fromOutside(parts, state, metric, cohort, look)
+      return fromOutside(parts, state, metric, cohort, range)
   }
 }
 
@@ -206,24 +206,24 @@ async function fromOutside(
   state: Application,
   metric: MetricPolicy,
   running: Cohort,
-  { to, before }: Look,
+  { to, before }: TimeRange,
 ): Promise<Found | undefined> {
   // A separate pool name leaves the pushed values for the judge.
   const cohort = { ...running, pool: `check-${to}` }
   const addresses = addressesOf(state, cohort)
   const from = metric.source.type === "push" ? to - pushedWithin : (before ?? to - everyOf(metric))
-  const ask = async (asked: MetricPolicy): Promise<Observation | undefined> => {
-    const source = sources[asked.source.type]
-    if (!source) throw new Error(`there is no metrics source of type ${asked.source.type}`)
-    const delay = delayOf(asked)
+  const send = async (queried: MetricPolicy): Promise<Observation | undefined> => {
+    const source = sources[queried.source.type]
+    if (!source) throw new Error(`there is no metrics source of type ${queried.source.type}`)
+    const delay = delayOf(queried)
     const interval = { from: from - delay, to: to - delay }
-    const question = { app: state.app, metric: asked, cohort, addresses, ...interval }
-    return source.observe(question, AbortSignal.timeout(longestAnswer))
+    const question = { app: state.app, metric: queried, cohort, addresses, ...interval }
+    return source.observe(question, AbortSignal.timeout(queryTimeout))
   }
   try {
-    const seen = await ask(metric)
+    const seen = await send(metric)
     if (!seen) return undefined
-    const note = await neverSeen(metric, seen, ask)
+    const note = await neverSeen(metric, seen, send)
     return { kind: "read", seen, over: seen.kind === "gauge" ? undefined : to - from, note }
   } catch (error) {
     const absent = error instanceof NoData
@@ -244,7 +244,7 @@ const orNone = /\s+or\s+vector\(0\)\s*$/
 async function neverSeen(
   { source, ...metric }: MetricPolicy,
   seen: Observation,
-  ask: (metric: MetricPolicy) => Promise<Observation | undefined>,
+  send: (metric: MetricPolicy) => Promise<Observation | undefined>,
 ): Promise<string | undefined> {
   if (source.type !== "scrape" && source.type !== "prometheus" && source.type !== "system") return undefined
   const none = seen.kind === "proportion" ? seen.bad === 0 : seen.kind === "events" && seen.events === 0
@@ -254,7 +254,7 @@ async function neverSeen(
   const query = selector.replace(orNone, "")
   const level: MetricPolicy = { ...metric, kind: "gauge", source: { ...source, query, bad: undefined } }
   try {
-    await ask(level)
+    await send(level)
     return undefined
   } catch (error) {
     return error instanceof NoData ? errorText(error) : undefined

@@ -6,7 +6,7 @@ export type ComparisonHeader = Extract<ComparisonLine, { type: "comparison" }>
 type IntervalLine = Extract<ComparisonLine, { type: "interval" }>
 
 /** One recomputed evaluation. */
-export type Look = {
+export type Reevaluation = {
   readonly interval: IntervalLine
   readonly verdicts: readonly Verdict[]
   readonly sourceBroken: boolean
@@ -18,16 +18,16 @@ export type Look = {
 export function reevaluate(
   comparison: Comparison,
   line: Exclude<ComparisonLine, ComparisonHeader>,
-): Look | undefined {
+): Reevaluation | undefined {
   switch (line.type) {
     case "control-before":
-      comparison.recallControl(line.intervals)
+      comparison.recallBaseline(line.intervals)
       return undefined
     case "earlier-attempt":
       comparison.recall(line.intervals)
       return undefined
     case "interval": {
-      comparison.hear(line)
+      comparison.observe(line)
       const verdicts = comparison.verdictsAfter(line)
       if (!isReported(line, verdicts)) return undefined
       return { interval: line, verdicts, sourceBroken: comparison.sourceBroken() }
@@ -39,7 +39,7 @@ export function reevaluate(
 export function* evaluationsOf(
   lines: readonly ComparisonLine[],
   basis = headerOf(lines)?.basis,
-): Generator<Look> {
+): Generator<Reevaluation> {
   if (!basis) return
   const comparison = new Comparison(basis)
   const judged = new Set(basis.metrics.map(({ name }) => name))
@@ -48,8 +48,8 @@ export function* evaluationsOf(
     // A metric that another basis lacks is not judged.
     const measurements =
       "measurements" in line && line.measurements.filter(({ metric, signal }) => signal || judged.has(metric))
-    const look = reevaluate(comparison, measurements ? { ...line, measurements } : line)
-    if (look) yield look
+    const evaluation = reevaluate(comparison, measurements ? { ...line, measurements } : line)
+    if (evaluation) yield evaluation
   }
 }
 

@@ -62,7 +62,7 @@ export class SelectorAnalysis {
   /** Ignores an interval that was already added. */
   add(interval: Interval): void {
     if (interval.from !== this.#cursor) return
-    this.#comparison.hear(interval)
+    this.#comparison.observe(interval)
     this.#intervals++
     if (interval.measurements.some(({ canary }) => canary)) this.#measured++
   }

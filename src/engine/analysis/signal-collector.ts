@@ -43,12 +43,13 @@ export class SignalCollector {
   }
 
   /** Starts the measurements that are due. */
-  collect(state: Application, spec: MeasureSpec, now: Reading, signal: AbortSignal): void {
-    if (now.at < spec.judgeFrom || this.#last?.counters.boot !== now.counters.boot) this.#last = undefined
-    if (!spec.signals || now.at < spec.judgeFrom) return
-    if (this.#last && now.at - this.#last.at < intervalOf(spec)) return
-    const last = this.#last ?? now
-    this.#last = now
+  collect(state: Application, spec: MeasureSpec, current: Reading, signal: AbortSignal): void {
+    if (current.at < spec.judgeFrom || this.#last?.counters.boot !== current.counters.boot)
+      this.#last = undefined
+    if (!spec.signals || current.at < spec.judgeFrom) return
+    if (this.#last && current.at - this.#last.at < intervalOf(spec)) return
+    const last = this.#last ?? current
+    this.#last = current
     const start = (
       kind: SignalData["kind"],
       names: readonly SignalName[],
@@ -60,18 +61,18 @@ export class SignalCollector {
         .then(
           (data) =>
             data &&
-            this.#collected.push({ metric: `signal:${kind}`, from: last.at, to: now.at, signal: data }),
+            this.#collected.push({ metric: `signal:${kind}`, from: last.at, to: current.at, signal: data }),
         )
         // The loop reports an unreachable server or store; the next interval tries again.
         .catch(() => undefined)
         .finally(() => this.#pending.delete(kind))
     }
     const { clock, pace } = this.#parts
-    start("endpoints", ["endpoints"], async () => endpointsBetween(spec, last, now))
+    start("endpoints", ["endpoints"], async () => endpointsBetween(spec, last, current))
     start("logs", ["log_errors"], () =>
-      withTimeout(clock, pace.call, signal, (limit) => this.#readLogs(spec, last, now, limit)),
+      withTimeout(clock, pace.call, signal, (limit) => this.#readLogs(spec, last, current, limit)),
     )
-    start("resources", ["memory_growth", "cpu_usage"], () => this.#readResources(state, spec, now))
+    start("resources", ["memory_growth", "cpu_usage"], () => this.#readResources(state, spec, current))
   }
 
   /** Measurements that completed since the last call. */
@@ -82,15 +83,15 @@ export class SignalCollector {
   async #readLogs(
     spec: MeasureSpec,
     last: Reading,
-    now: Reading,
+    current: Reading,
     signal: AbortSignal,
   ): Promise<SignalData | undefined> {
     if (!spec.control) return undefined
     const side = async (cohort: Cohort): Promise<LogCounts | undefined> => {
       const sampled = cohort.instances.slice(0, maxInstances)
-      const errors = await this.#logs.newErrors(sampled, now.servers, signal)
+      const errors = await this.#logs.newErrors(sampled, current.servers, signal)
       const grown = (of: Parameters<typeof growthOf>[3]): number =>
-        (growthOf(cohort, last.counters, now.counters, of) * sampled.length) / cohort.instances.length
+        (growthOf(cohort, last.counters, current.counters, of) * sampled.length) / cohort.instances.length
       return (
         errors && {
           errors,
@@ -101,12 +102,16 @@ export class SignalCollector {
       )
     }
     const [canary, baseline] = await Promise.all([side(spec.canary), side(spec.control)])
-    return canary && baseline && last !== now ? { kind: "logs", canary, baseline } : undefined
+    return canary && baseline && last !== current ? { kind: "logs", canary, baseline } : undefined
   }
 
-  async #readResources(state: Application, spec: MeasureSpec, now: Reading): Promise<SignalData | undefined> {
+  async #readResources(
+    state: Application,
+    spec: MeasureSpec,
+    current: Reading,
+  ): Promise<SignalData | undefined> {
     const side = (cohort: Cohort | undefined) =>
-      cohort ? resourceSamples(cohort, now.servers, now.counters).slice(0, maxInstances) : []
+      cohort ? resourceSamples(cohort, current.servers, current.counters).slice(0, maxInstances) : []
     const data = { kind: "resources", canary: side(spec.canary), baseline: side(spec.control) } as const
     if (data.canary.length === 0) return undefined
     const from = state.rollouts[spec.rollout]?.from
@@ -119,14 +124,14 @@ export class SignalCollector {
 
 /** Undefined where the router counts no endpoints. */
 function endpointsBetween(
-  { canary, control }: Pick<MeasureSpec, "canary" | "control">,
+  { canary, control: baseline }: Pick<MeasureSpec, "canary" | "control">,
   last: Pick<Reading, "counters">,
-  now: Pick<Reading, "counters" | "weight">,
+  current: Pick<Reading, "counters" | "weight">,
 ): SignalData | undefined {
-  const [before, after] = [last, now].map(({ counters }) => counters.routes[canary.route]?.endpoints)
-  if (!control || !after || now.weight === undefined) return undefined
+  const [before, after] = [last, current].map(({ counters }) => counters.routes[canary.route]?.endpoints)
+  if (!baseline || !after || current.weight === undefined) return undefined
   const side = ({ pool }: Cohort): EndpointCounts => increase(before?.[pool] ?? {}, after[pool] ?? {})
-  return { kind: "endpoints", weight: now.weight, canary: side(canary), baseline: side(control) }
+  return { kind: "endpoints", weight: current.weight, canary: side(canary), baseline: side(baseline) }
 }
 
 function increase(before: EndpointCounts, after: EndpointCounts): EndpointCounts {

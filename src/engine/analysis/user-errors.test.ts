@@ -13,10 +13,10 @@ async function after(
 ) {
   const until = new AbortController()
   let now = 0
-  let asked = 0
+  let requestCount = 0
   const agent = {
     counters: async () => {
-      const [requests, bad, boot = "b1"] = counts[asked++] ?? [0, 0]
+      const [requests, bad, boot = "b1"] = counts[requestCount++] ?? [0, 0]
       const counted = { requests, bad, latency: [] }
       return {
         boot,
@@ -45,7 +45,7 @@ async function after(
         if (forMs !== 10_000)
           return new Promise((resolve) => signal?.addEventListener("abort", () => resolve()))
         now += forMs
-        if (asked >= counts.length) until.abort()
+        if (requestCount >= counts.length) until.abort()
         return undefined
       },
     } as Dependencies["clock"],
@@ -59,16 +59,16 @@ async function after(
   return { told: errors.of("papi"), traffic: errors.traffic("papi"), errors }
 }
 
-const toldAfter = async (...given: Parameters<typeof after>) => (await after(...given)).told
+const reportedAfter = async (...given: Parameters<typeof after>) => (await after(...given)).told
 
 it("reports failing requests even without a comparison or an instance", async () => {
   const counts = [
     [100, 0],
     [600, 110],
   ] as const
-  const told = new Map([["prod", "22% of 500 requests failed in the last 10s"]])
-  expect(await toldAfter(counts)).toEqual(told)
-  expect(await toldAfter(counts, true)).toEqual(told)
+  const reported = new Map([["prod", "22% of 500 requests failed in the last 10s"]])
+  expect(await reportedAfter(counts)).toEqual(reported)
+  expect(await reportedAfter(counts, true)).toEqual(reported)
 })
 
 it("knows whether the errors began before or after a given time", async () => {
@@ -84,7 +84,7 @@ it("knows whether the errors began before or after a given time", async () => {
 it("ignores occasional failures and counts from before a router restart", async () => {
   expect(
     (
-      await toldAfter([
+      await reportedAfter([
         [100, 0],
         [1_100, 40],
       ])
@@ -92,7 +92,7 @@ it("ignores occasional failures and counts from before a router restart", async 
   ).toBe(0)
   expect(
     (
-      await toldAfter([
+      await reportedAfter([
         [100, 0],
         [104, 4],
       ])
@@ -100,7 +100,7 @@ it("ignores occasional failures and counts from before a router restart", async 
   ).toBe(0)
   expect(
     (
-      await toldAfter([
+      await reportedAfter([
         [500, 400],
         [10, 0, "b2"],
         [90, 0, "b2"],
@@ -112,7 +112,7 @@ it("ignores occasional failures and counts from before a router restart", async 
 it("errors that have stopped are no longer reported", async () => {
   expect(
     (
-      await toldAfter([
+      await reportedAfter([
         [100, 0],
         [600, 110],
         [700, 110],

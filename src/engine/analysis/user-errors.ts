@@ -111,18 +111,19 @@ export class UserErrors {
   }
 }
 
-function failingSince(before: Count | undefined, now: Count): Instant | undefined {
-  if (!before || now.requests === before.requests) return before?.failingSince
-  const share = (now.bad - before.bad) / (now.requests - before.requests)
-  return share < enough.share ? undefined : (before.failingSince ?? now.at)
+function failingSince(before: Count | undefined, current: Count): Instant | undefined {
+  if (!before || current.requests === before.requests) return before?.failingSince
+  const share = (current.bad - before.bad) / (current.requests - before.requests)
+  return share < enough.share ? undefined : (before.failingSince ?? current.at)
 }
 
-function grown(known: Traffic = { requests: 0, bad: 0 }, before: Count | undefined, now: Count): Traffic {
-  const goesOn = before?.boot === now.boot && before.requests <= now.requests && before.bad <= now.bad
+function grown(known: Traffic = { requests: 0, bad: 0 }, before: Count | undefined, current: Count): Traffic {
+  const goesOn =
+    before?.boot === current.boot && before.requests <= current.requests && before.bad <= current.bad
   if (!goesOn) return known
   return {
-    requests: known.requests + now.requests - before.requests,
-    bad: known.bad + now.bad - before.bad,
+    requests: known.requests + current.requests - before.requests,
+    bad: known.bad + current.bad - before.bad,
   }
 }
 

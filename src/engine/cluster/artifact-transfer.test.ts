@@ -16,9 +16,9 @@ const clock = {
 }
 
 /** Only the first of two servers has the artifact. The second returns these results and records its calls. */
-function between(...answers: readonly AgentResult[]) {
+function between(...responses: readonly AgentResult[]) {
   const [sent, warned]: [string[], string[]] = [[], []]
-  const left = [...answers]
+  const left = [...responses]
   const from: Partial<Agent> = {
     server: "a",
     hasArtifact: async () => true,

@@ -117,7 +117,7 @@ function watch(clock: Clock, tar: Readable, settled: Duration, stop: (because: s
     },
   })
   tar.on("error", (error) => meter.destroy(error))
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     while (!isOver) {
       await clock.sleep(1_000)
       const late = clock.mono() - last
@@ -127,7 +127,7 @@ function watch(clock: Clock, tar: Readable, settled: Duration, stop: (because: s
         stop(`the server did not confirm the transferred artifact within ${settled / 1_000}s`)
     }
   }
-  void look()
+  void poll()
   const end = () => {
     isOver = true
   }

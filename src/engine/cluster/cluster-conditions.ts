@@ -1,12 +1,12 @@
 import type { Condition } from "../../core/conditions/condition.ts"
-import { isUncertified } from "../../core/model/certificate-trouble.ts"
+import { isUncertified } from "../../core/model/certificate-problem.ts"
 import type { AppName, ServerName } from "../../core/model/ids.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
 import { placesOf, poolOf } from "../../core/state/places.ts"
 import type { Agent } from "../../ports/agent.ts"
 import type { ConditionSet } from "../condition-set.ts"
-import { type ClusterView, troublesIn } from "./cluster-view.ts"
+import { type ClusterView, certificateProblemsIn } from "./cluster-view.ts"
 
 /** The time that a new instance usually needs until its probe passes. */
 const usualStart: Duration = 5_000
@@ -15,25 +15,25 @@ const usualStart: Duration = 5_000
 export function recordServerConditions(
   conditions: ConditionSet,
   state: Application,
-  world: ClusterView,
+  cluster: ClusterView,
   agents: ReadonlyMap<ServerName, Pick<Agent, "instancesOnly">>,
 ): void {
-  const isFailing = (server: ServerName): boolean => world.problems[server] !== undefined
+  const isFailing = (server: ServerName): boolean => cluster.problems[server] !== undefined
   conditions.clearWhere(
     (known) =>
       (known.kind === "server-unreachable" &&
-        (world.servers.has(known.server) || !isFailing(known.server))) ||
-      (known.kind === "router-degraded" && (!world.servers.has(known.server) || !isFailing(known.server))),
+        (cluster.servers.has(known.server) || !isFailing(known.server))) ||
+      (known.kind === "router-degraded" && (!cluster.servers.has(known.server) || !isFailing(known.server))),
   )
-  for (const [server, message] of Object.entries(world.problems)) {
+  for (const [server, message] of Object.entries(cluster.problems)) {
     // If the agent responded, the problem is its router's.
-    if (world.servers.has(server)) conditions.add({ kind: "router-degraded", server, message })
+    if (cluster.servers.has(server)) conditions.add({ kind: "router-degraded", server, message })
     else {
       const isUsed = !agents.get(server)?.instancesOnly || usesServer(state, server)
       conditions.add({ kind: "server-unreachable", server, isUsed, message })
     }
   }
-  conditions.set({ kind: "responses-unreadable" }, unreadableResponses(world))
+  conditions.set({ kind: "responses-unreadable" }, unreadableResponses(cluster))
 }
 
 const usesServer = (state: Application, server: ServerName): boolean =>
@@ -54,23 +54,27 @@ function unreadableResponses({ servers }: ClusterView): string | undefined {
   return undefined
 }
 
-export const certificateConditions = (app: AppName, world: ClusterView, now: Instant): readonly Condition[] =>
-  [...world.servers.values()].flatMap(({ router }) =>
-    (router ? troublesIn(app, router) : []).map((trouble) => ({
-      kind: isUncertified(trouble, now) ? "certificate-missing" : "certificate-expiring",
-      host: trouble.host,
-      message: trouble.problem,
+export const certificateConditions = (
+  app: AppName,
+  cluster: ClusterView,
+  now: Instant,
+): readonly Condition[] =>
+  [...cluster.servers.values()].flatMap(({ router }) =>
+    (router ? certificateProblemsIn(app, router) : []).map((problem) => ({
+      kind: isUncertified(problem, now) ? "certificate-missing" : "certificate-expiring",
+      host: problem.host,
+      message: problem.problem,
     })),
   )
 
 /** The probe results of instances that are not healthy. */
 export const probeConditions = (
   app: AppName,
-  world: ClusterView,
+  cluster: ClusterView,
   application: () => Application,
   now: Instant,
 ): readonly Condition[] =>
-  [...world.servers.values()].flatMap(({ instances }) =>
+  [...cluster.servers.values()].flatMap(({ instances }) =>
     instances.flatMap(({ id, app: owner, state, probe, startedAt }): readonly Condition[] => {
       const isSlow = state === "starting" && now - startedAt > usualStart
       if (owner !== app || probe === undefined || (state !== "unready" && !isSlow)) return []

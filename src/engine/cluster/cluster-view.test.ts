@@ -12,7 +12,7 @@ it("the end of a job is ignored while servers are ahead: a rollout with a number
   core.push("c0ffee", papiPolicy())
   const [job] = core.state.commits.flatMap(({ state }) => (state.name === "building" ? [state.job] : []))
   if (job === undefined) throw new Error("nothing is being built")
-  const heard = (instance: string) => {
+  const outcomeOf = (instance: string) => {
     const outcome = { kind: "failed", because: "no disk" } as const
     const local = {
       ...serverWith("local", [instance]),
@@ -22,12 +22,12 @@ it("the end of a job is ignored while servers are ahead: a rollout with a number
     return factsFor(core.state, world, new Map(), []).map(({ type }) => type)
   }
   const { nextRollout } = core.state
-  expect(heard(`papi-prod3-r${nextRollout - 1}-1`)).toEqual(["job-ended", "observed"])
-  expect(heard(`papi-prod3-r${nextRollout}-1`)).toEqual(["observed"])
+  expect(outcomeOf(`papi-prod3-r${nextRollout - 1}-1`)).toEqual(["job-ended", "observed"])
+  expect(outcomeOf(`papi-prod3-r${nextRollout}-1`)).toEqual(["observed"])
 })
 
 it("a certificate problem affects only its host's application, and is an error after expiry", () => {
-  const trouble = { host: "shop.test", from: 0, until: 1_000, problem: "it is not renewed" }
+  const problem = { host: "shop.test", from: 0, until: 1_000, problem: "it is not renewed" }
   const route = (hosts: readonly string[]) => ({
     epoch: 1,
     generation: 1,
@@ -39,18 +39,18 @@ it("a certificate problem affects only its host's application, and is an error a
     listeners: {},
     inFlight: {},
     released: [],
-    certificateTroubles: [trouble],
+    certificateTroubles: [problem],
     degraded: undefined,
   }
   const world = { servers: new Map([["local", { ...serverWith("local", []), router }]]), problems: {} }
   expect(certificateConditions("papi", world, 999)).toEqual([
-    { kind: "certificate-expiring", host: "shop.test", message: trouble.problem },
+    { kind: "certificate-expiring", host: "shop.test", message: problem.problem },
   ])
   expect(certificateConditions("papi", world, 1_000)).toEqual([
-    { kind: "certificate-missing", host: "shop.test", message: trouble.problem },
+    { kind: "certificate-missing", host: "shop.test", message: problem.problem },
   ])
   expect(certificateConditions("other", world, 999)).toEqual([])
   expect(factsFor(served().state, world, new Map(), [])).toMatchObject([
-    { type: "observed", servers: [{ certificates: [trouble] }] },
+    { type: "observed", servers: [{ certificates: [problem] }] },
   ])
 })

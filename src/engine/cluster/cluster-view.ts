@@ -1,7 +1,7 @@
 import { type Condition, ofKind } from "../../core/conditions/condition.ts"
 import { awaitedJobs } from "../../core/facts.ts"
 import type { ObservedCapacity } from "../../core/model/capacity.ts"
-import type { CertificateTrouble } from "../../core/model/certificate-trouble.ts"
+import type { CertificateProblem } from "../../core/model/certificate-problem.ts"
 import type { AppName, InstanceId, ServerName } from "../../core/model/ids.ts"
 import { laterThan } from "../../core/operations/stale-journal.ts"
 import type { Application } from "../../core/state/application.ts"
@@ -18,12 +18,12 @@ export type ClusterView = {
 /** Turns the reports about one application into facts for the core. */
 export function factsFor(
   app: Application,
-  world: ClusterView,
+  cluster: ClusterView,
   agents: ReadonlyMap<ServerName, Pick<Agent, "instancesOnly">>,
   standings: readonly ServerStatus[],
 ): readonly Fact[] {
-  const letGo = released(world, agents)
-  const servers = [...world.servers.values()].map((seen): ServerFacts => {
+  const letGo = released(cluster, agents)
+  const servers = [...cluster.servers.values()].map((seen): ServerFacts => {
     const table = seen.router?.apps[app.app]
     const routes =
       seen.router &&
@@ -49,7 +49,7 @@ export function factsFor(
       groups: seen.groups?.filter((group) => group.app === app.app),
       jobs: seen.jobs.flatMap(({ id, app: owner }) => (owner === app.app ? [id] : [])),
       routes,
-      certificates: seen.router && troublesIn(app.app, seen.router),
+      certificates: seen.router && certificateProblemsIn(app.app, seen.router),
       released: agents.get(seen.server)?.instancesOnly ? letGo : (seen.router?.released ?? []),
     }
   })
@@ -57,7 +57,7 @@ export function factsFor(
   // The outcome of a job could begin a rollout whose number the servers already know from a later journal.
   if (laterThan(app, servers).length > 0) return [observed]
   const awaited = awaitedJobs(app)
-  const jobs = [...world.servers.values()].flatMap((seen) =>
+  const jobs = [...cluster.servers.values()].flatMap((seen) =>
     seen.jobs.flatMap(({ id, app: owner, outcome, exitCode }): readonly Fact[] =>
       owner === app.app && outcome && awaited.has(id)
         ? [{ type: "job-ended", job: id, outcome, exitCode }]
@@ -68,21 +68,21 @@ export function factsFor(
 }
 
 /** Problems with the certificates of the application's own host names. */
-export function troublesIn(
+export function certificateProblemsIn(
   app: AppName,
   { apps, certificateTroubles = [] }: RouterState,
-): readonly CertificateTrouble[] {
+): readonly CertificateProblem[] {
   const hosts = new Set(apps[app]?.routes.flatMap((route) => route.hosts ?? []))
   return certificateTroubles.filter(({ host }) => hosts.has(host))
 }
 
 /** Free capacity of the servers, and instances that were refused for lack of it. */
-export function roomIn(
-  world: ClusterView,
+export function capacityIn(
+  cluster: ClusterView,
   refused: ReadonlyMap<InstanceId, string>,
   conditions: readonly Condition[] = [],
 ): ObservedCapacity {
-  const seen = [...world.servers.values()]
+  const seen = [...cluster.servers.values()]
   return {
     servers: Object.fromEntries(
       seen.flatMap(({ server, capacity }) => (capacity ? [[server, capacity] as const] : [])),
@@ -106,11 +106,11 @@ export function roomIn(
 
 /** Instances released by all routers; empty while any router is unreachable. */
 export function released(
-  world: ClusterView,
+  cluster: ClusterView,
   agents: ReadonlyMap<ServerName, Pick<Agent, "instancesOnly">>,
 ): readonly string[] {
   const routers = [...agents].filter(([, { instancesOnly }]) => !instancesOnly)
-  const [first, ...others] = routers.map(([server]) => world.servers.get(server)?.router?.released ?? [])
+  const [first, ...others] = routers.map(([server]) => cluster.servers.get(server)?.router?.released ?? [])
   if (others.length === 0) return first ?? []
   return (first ?? []).filter((id) => others.every((known) => known.includes(id)))
 }

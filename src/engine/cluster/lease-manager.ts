@@ -2,7 +2,7 @@ import type { AppName } from "../../core/model/ids.ts"
 import type { Duration } from "../../core/model/time.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { type Lease, presenceOf } from "../../ports/leases.ts"
-import { type Dependencies, news } from "../dependencies.ts"
+import { changesKey, type Dependencies } from "../dependencies.ts"
 
 const presenceFor = 8_000
 const renewEvery = 2_000
@@ -36,19 +36,19 @@ export class LeaseManager {
   readonly #taken = new Map<AppName, Lease>()
   /** Applications whose lease was never requested, and which the store may not know yet. */
   readonly #fresh = new Set<AppName>()
-  readonly #hear: () => Promise<void>
-  #looks = 0
+  readonly #refresh: () => Promise<void>
+  #polls = 0
   #presence: Lease | undefined
   /** Monotonic time just before the last successful request for the presence, so never too late. */
   #requestedAt = Number.NEGATIVE_INFINITY
-  #news = new AbortController()
+  #changed = new AbortController()
   /** Why no lease can be held. */
   problem: string | undefined
 
-  /** `hear` reads the events that other control planes have stored. */
-  constructor(parts: Pick<Dependencies, "leases" | "clock" | "owner" | "log">, hear: () => Promise<void>) {
+  /** `refresh` reads the events that other control planes have stored. */
+  constructor(parts: Pick<Dependencies, "leases" | "clock" | "owner" | "log">, refresh: () => Promise<void>) {
     this.#parts = parts
-    this.#hear = hear
+    this.#refresh = refresh
   }
 
   get held(): number {
@@ -64,7 +64,7 @@ export class LeaseManager {
   add(app: AppName, holding: Holding): void {
     this.#known.set(app, holding)
     this.#fresh.add(app)
-    this.#news.abort()
+    this.#changed.abort()
   }
 
   /** The store reports that another control plane holds the lease. */
@@ -76,38 +76,38 @@ export class LeaseManager {
 
   async hold(signal: AbortSignal): Promise<void> {
     const { clock } = this.#parts
-    signal.addEventListener("abort", () => this.#news.abort())
+    signal.addEventListener("abort", () => this.#changed.abort())
     while (!signal.aborted) {
-      this.#news = new AbortController()
+      this.#changed = new AbortController()
       try {
         await this.#reportDelay(this.#keepPresence(), signal)
         if (!signal.aborted && this.#presence) await this.#acquireFree(signal)
-        this.#tell(undefined)
+        this.#report(undefined)
       } catch (error) {
-        this.#tell(errorText(error))
+        this.#report(errorText(error))
       }
       if (this.age() > actWithin) this.#endAll()
-      if (!signal.aborted) await clock.sleep(scanEvery, this.#news.signal)
+      if (!signal.aborted) await clock.sleep(scanEvery, this.#changed.signal)
     }
   }
 
   /** Queries the cause while a response is late, because it may never arrive. */
-  async #reportDelay(answer: Promise<void>, signal: AbortSignal): Promise<void> {
+  async #reportDelay(pending: Promise<void>, signal: AbortSignal): Promise<void> {
     const { clock, leases } = this.#parts
-    const answered = new AbortController()
-    const asks = async (): Promise<void> => {
+    const responded = new AbortController()
+    const poll = async (): Promise<void> => {
       for (;;) {
-        await clock.sleep(late, answered.signal)
-        if (answered.signal.aborted || signal.aborted) return
+        await clock.sleep(late, responded.signal)
+        if (responded.signal.aborted || signal.aborted) return
         const why = await leases.waitsFor?.().catch(() => undefined)
-        if (why !== undefined && !answered.signal.aborted) this.#tell(why)
+        if (why !== undefined && !responded.signal.aborted) this.#report(why)
       }
     }
-    if (leases.waitsFor) void asks()
+    if (leases.waitsFor) void poll()
     try {
-      await answer
+      await pending
     } finally {
-      answered.abort(news)
+      responded.abort(changesKey)
     }
   }
 
@@ -121,9 +121,9 @@ export class LeaseManager {
   async #keepPresence(): Promise<void> {
     const { clock, leases, log, owner } = this.#parts
     if (this.#presence && this.age() < renewEvery) return
-    const asked = clock.mono()
+    const requestedAt = clock.mono()
     if (this.#presence && (await leases.renew(this.#presence, owner, presenceFor))) {
-      this.#requestedAt = asked
+      this.#requestedAt = requestedAt
       return
     }
     if (this.#presence) log.warn({ part: "lease" }, "another control plane declared this one dead")
@@ -139,7 +139,7 @@ export class LeaseManager {
     const missing = this.#known.size - this.#held.size - this.#taken.size
     if (missing > 0) {
       const { leases, owner } = this.#parts
-      const own = ++this.#looks % ownEvery === 0
+      const own = ++this.#polls % ownEvery === 0
       const open = missing > this.#fresh.size ? await leases.open(owner, own) : []
       const wanted = new Set([...this.#fresh, ...open.map((key) => key.slice(prefix.length))])
       const apps = [...wanted].filter((app) => this.#known.has(app) && !this.#holds(app))
@@ -149,7 +149,7 @@ export class LeaseManager {
       if (keys.length > 0 && !signal.aborted) this.#sort(keys, await leases.take(keys, owner))
     }
     if (this.#taken.size === 0) return
-    await this.#hear()
+    await this.#refresh()
     // The presence may have ended meanwhile, and with it the leases taken under it.
     if (signal.aborted || this.age() > actWithin) return
     for (const [app, lease] of this.#taken) {
@@ -159,9 +159,9 @@ export class LeaseManager {
     this.#taken.clear()
   }
 
-  #sort(asked: readonly string[], given: readonly Lease[]): void {
+  #sort(requestedAt: readonly string[], given: readonly Lease[]): void {
     const ours = new Map(given.map((lease) => [lease.key, lease]))
-    for (const key of asked) {
+    for (const key of requestedAt) {
       const app = key.slice(prefix.length)
       const lease = ours.get(key)
       this.#fresh.delete(app)
@@ -182,7 +182,7 @@ export class LeaseManager {
     this.#taken.clear()
   }
 
-  #tell(problem: string | undefined): void {
+  #report(problem: string | undefined): void {
     if (problem === this.problem) return
     this.problem = problem
     if (problem === undefined) this.#parts.log.info({ part: "lease" }, "recovered")

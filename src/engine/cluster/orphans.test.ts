@@ -11,25 +11,25 @@ const server = (name: string, ids: readonly string[], released?: readonly string
   ...serverWith(name, ids),
   router: released && { pid: 1, apps: {}, inFlight: {}, released, listeners: {}, degraded: undefined },
 })
-const worldOf = (...servers: readonly Observed[]): ClusterView => ({
+const clusterOf = (...servers: readonly Observed[]): ClusterView => ({
   servers: new Map(servers.map((one) => [one.server, one])),
   problems: {},
 })
 
 /** The first server has a router; the others run instances only, and their agents report no released ones. */
-const strays = (app: typeof papi, world: ClusterView, routers: readonly string[] = ["local"]) => {
-  const agents = [...world.servers.keys(), ...routers].map(
+const strays = (app: typeof papi, cluster: ClusterView, routers: readonly string[] = ["local"]) => {
+  const agents = [...cluster.servers.keys(), ...routers].map(
     (name) => [name, routers.includes(name) ? {} : { instancesOnly: true }] as const,
   )
-  return orphansIn(app, world, released(world, new Map(agents)))
+  return orphansIn(app, cluster, released(cluster, new Map(agents)))
 }
 const late = "papi-prod-r1-1"
 
 it("an instance that the journal lacks is released, then ended; those of other applications are not touched", () => {
-  expect(strays(papi, worldOf(server("local", [], []), server("a", [late, "shop-prod-r1-1"], [])))).toEqual([
-    { kind: "release-instance", server: "a", instance: late, drain: 5_000 },
-  ])
-  expect(strays(papi, worldOf(server("local", [], [late]), server("a", [late], [])))).toEqual([
+  expect(strays(papi, clusterOf(server("local", [], []), server("a", [late, "shop-prod-r1-1"], [])))).toEqual(
+    [{ kind: "release-instance", server: "a", instance: late, drain: 5_000 }],
+  )
+  expect(strays(papi, clusterOf(server("local", [], [late]), server("a", [late], [])))).toEqual([
     { kind: "stop-instance", server: "a", instance: late, grace: 5_000 },
   ])
 })
@@ -39,15 +39,15 @@ it("is not stopped while any router still uses it or is unreachable", () => {
   const there = server("a", [late], [])
   const waits = [{ kind: "release-instance" }]
   expect(
-    strays(papi, worldOf(server("local", [], [late]), server("second", [], []), there), both),
+    strays(papi, clusterOf(server("local", [], [late]), server("second", [], []), there), both),
   ).toMatchObject(waits)
-  expect(strays(papi, worldOf(server("local", [], [late]), there), both)).toMatchObject(waits)
-  expect(strays(papi, worldOf(there))).toMatchObject(waits)
+  expect(strays(papi, clusterOf(server("local", [], [late]), there), both)).toMatchObject(waits)
+  expect(strays(papi, clusterOf(there))).toMatchObject(waits)
 })
 
 it("an instance of the journal is no orphan, and one in a routing table is left alone until it leaves the table", () => {
   const known = { ...papi, regions: [{ instances: { [late]: {} } }] } as unknown as typeof papi
-  expect(strays(known, worldOf(server("local", [late], [])))).toEqual([])
+  expect(strays(known, clusterOf(server("local", [late], [])))).toEqual([])
   expect(strays(papi, showing([route([late])], [late]))).toEqual([])
   expect(strays(papi, showing([route([late], 0)], [late]))).toHaveLength(1)
 })
@@ -68,7 +68,7 @@ const showing = (
   state: "ready" | "starting" | "ended" = "ready",
 ) => {
   const seen = server("local", ids, [])
-  return worldOf({
+  return clusterOf({
     ...seen,
     instances: seen.instances.map((instance) => ({ ...instance, state })),
     router: seen.router && { ...seen.router, apps: { papi: { epoch: 3, generation: 1, routes: table } } },

@@ -14,20 +14,20 @@ const grace = 5_000
  */
 export function orphansIn(
   app: Application,
-  world: ClusterView,
+  cluster: ClusterView,
   letGo: readonly InstanceId[],
 ): readonly Effect[] {
   // With a stale journal, servers keep their instances until an operator decides.
   if (app.ahead) return []
-  const strays = [...world.servers.values()].flatMap(({ server, instances }) =>
+  const strays = [...cluster.servers.values()].flatMap(({ server, instances }) =>
     instances
       .filter(({ id, app: of, group }) => of === app.app && group === undefined && !isKnown(app, id))
       .map(({ id }) => ({ id, server })),
   )
-  const groups = strayGroups(app, world)
+  const groups = strayGroups(app, cluster)
   if (strays.length === 0 && groups.length === 0) return []
   const serving = new Set(
-    [...world.servers.values()].flatMap(({ router }) =>
+    [...cluster.servers.values()].flatMap(({ router }) =>
       (router?.apps[app.app]?.routes ?? []).flatMap(servingIn),
     ),
   )
@@ -56,8 +56,8 @@ export function orphansIn(
   ]
 }
 
-const strayGroups = (app: Application, world: ClusterView) =>
-  [...world.servers.values()].flatMap(({ server, groups = [], instances }) =>
+const strayGroups = (app: Application, cluster: ClusterView) =>
+  [...cluster.servers.values()].flatMap(({ server, groups = [], instances }) =>
     groups
       .filter(({ id, app: of }) => of === app.app && !app.regions.some((region) => region.groups?.[id]))
       .map(({ id: group }) => ({
@@ -81,16 +81,16 @@ const servingIn = ({ plain, pools }: RouteSpec): readonly InstanceId[] =>
 export function sparing(
   app: Application,
   routes: readonly RouteSpec[],
-  world: ClusterView,
+  cluster: ClusterView,
   server: ServerName,
 ): readonly RouteSpec[] {
-  const shown = world.servers.get(server)?.router?.apps[app.app]?.routes ?? []
+  const shown = cluster.servers.get(server)?.router?.apps[app.app]?.routes ?? []
   if (app.removed || !shown.some((route) => servingIn(route).some((id) => !isKnown(app, id)))) return routes
   const seen = new Map(
-    [...world.servers.values()].flatMap(({ instances }) => instances.map((one) => [one.id, one.state])),
+    [...cluster.servers.values()].flatMap(({ instances }) => instances.map((one) => [one.id, one.state])),
   )
   // An unreachable server may still run the instance, and the router may reach it.
-  const someSilent = Object.keys(world.problems).length > 0
+  const someSilent = Object.keys(cluster.problems).length > 0
   const isWell = (id: InstanceId): boolean => (seen.get(id) ?? (someSilent ? "ready" : "ended")) === "ready"
   const kept = shown.filter((now) => {
     const strays = servingIn(now).filter((id) => !isKnown(app, id) && isWell(id)).length

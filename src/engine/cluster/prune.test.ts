@@ -11,28 +11,28 @@ const signal = AbortSignal.timeout(600_000)
 
 describe("artifact pruning", () => {
   let now: number
-  let told: (readonly string[] | "nothing")[]
-  let said: string[]
-  let answer: () => Promise<Pruned>
+  let requests: (readonly string[] | "nothing")[]
+  let logged: string[]
+  let respond: () => Promise<Pruned>
   let pruning: Pruning
   const done = (left = 0): Pruned => ({ kind: "done", removed: 1, bytes: 5, left })
   const agent = {
     server: "local",
     keepArtifacts: (_: unknown, keep: readonly string[] | "nothing") => {
-      told.push(keep)
-      return answer()
+      requests.push(keep)
+      return respond()
     },
   } as unknown as Agent
   const world = served()
 
   beforeEach(() => {
     now = 0
-    told = []
-    said = []
-    answer = async () => done()
+    requests = []
+    logged = []
+    respond = async () => done()
     const log = {
-      info: (_: unknown, message: string) => void said.push(message),
-      warn: (_: unknown, message: string) => void said.push(message),
+      info: (_: unknown, message: string) => void logged.push(message),
+      warn: (_: unknown, message: string) => void logged.push(message),
       error: () => undefined,
     }
     pruning = new Pruning({ clock: { now: () => now, mono: () => now } as unknown as Clock, log })
@@ -43,19 +43,19 @@ describe("artifact pruning", () => {
   const turn = async (state = world.state): Promise<number> => {
     pruning.begin(state, agent, () => fence, signal)
     for (let i = 0; i < 20; i++) await Promise.resolve()
-    return told.length
+    return requests.length
   }
 
   it("happens once, and again when the list has changed, a minute later at the earliest", async () => {
     expect(await turn()).toBe(1)
-    expect(said).toEqual(["artifacts of old releases were removed"])
+    expect(logged).toEqual(["artifacts of old releases were removed"])
     now += hour
     expect(await turn()).toBe(1)
     const more = served()
     more.push("b2", papiPolicy())
     more.allTheWay()
     expect(await turn(more.state)).toBe(2)
-    expect(told[1]).not.toEqual(told[0])
+    expect(requests[1]).not.toEqual(requests[0])
     now += minute - 1
     expect(await turn()).toBe(2)
     now += 1
@@ -84,24 +84,24 @@ describe("artifact pruning", () => {
   })
 
   it("is repeated after ten minutes while something was left", async () => {
-    answer = async () => done(1)
+    respond = async () => done(1)
     expect(await turn()).toBe(1)
     now += 10 * minute
     expect(await turn()).toBe(2)
   })
 
   it("retries in the background with backoff after a rejection or lost response", async () => {
-    answer = async () => ({ kind: "refused", because: "a job of papi runs here" })
+    respond = async () => ({ kind: "refused", because: "a job of papi runs here" })
     expect(await turn()).toBe(1)
-    expect(said).toEqual(["old artifacts were not removed: a job of papi runs here"])
+    expect(logged).toEqual(["old artifacts were not removed: a job of papi runs here"])
     expect(await turn()).toBe(1)
     now += minute
-    answer = () => Promise.reject(new Error("no agent answers"))
+    respond = () => Promise.reject(new Error("no agent answers"))
     expect(await turn()).toBe(2)
     now += minute / 2
     expect(await turn()).toBe(2)
     now += 2 * minute
-    answer = () => new Promise(() => undefined)
+    respond = () => new Promise(() => undefined)
     expect(await turn()).toBe(3)
     // An open call neither delays anything nor is repeated.
     now += hour
@@ -110,24 +110,24 @@ describe("artifact pruning", () => {
 
   it("keeps nothing of a removed application once its instances have stopped", async () => {
     const gone = served()
-    gone.give({ type: "remove-app", reason: "nobody uses it" })
+    gone.dispatch({ type: "remove-app", reason: "nobody uses it" })
     expect(gone.state.removed?.clearedAt).toBeUndefined()
     await turn(gone.state)
     now += hour
     gone.settle()
     await turn(gone.state)
-    expect(told).toEqual([expect.arrayContaining([expect.stringMatching(/^sha256:/)]), "nothing"])
+    expect(requests).toEqual([expect.arrayContaining([expect.stringMatching(/^sha256:/)]), "nothing"])
     await turn(gone.state)
     now += hour
     // A job that was in progress may have left an artifact since.
     await turn(gone.state)
-    expect(told.slice(2)).toEqual(["nothing"])
+    expect(requests.slice(2)).toEqual(["nothing"])
   })
 
   it("is skipped if nothing is pinned or the agent does not support it", async () => {
     const { regions: _, ...nothing } = world.state
     await turn({ ...nothing, regions: [], rollouts: {}, releases: {} })
     pruning.begin(world.state, { server: "old" } as unknown as Agent, () => fence, signal)
-    expect(told).toEqual([])
+    expect(requests).toEqual([])
   })
 })

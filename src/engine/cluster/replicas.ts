@@ -16,25 +16,25 @@ export function routesOfReplica(routes: readonly RouteSpec[], server: ServerName
 }
 
 /** An application's routes on one server; none if its router is unreachable. */
-export const routesOn = (world: ClusterView, app: AppName, server: ServerName): readonly RouteSpec[] =>
-  world.servers.get(server)?.router?.apps[app]?.routes ?? []
+export const routesOn = (cluster: ClusterView, app: AppName, server: ServerName): readonly RouteSpec[] =>
+  cluster.servers.get(server)?.router?.apps[app]?.routes ?? []
 
 /** The servers that an application's applied routes list in `routers`, reachable or not. */
-export const listedRouters = (world: ClusterView, app: AppName): readonly ServerName[] => [
+export const listedRouters = (cluster: ClusterView, app: AppName): readonly ServerName[] => [
   ...new Set(
-    [...world.servers.keys()]
-      .flatMap((server) => routesOn(world, app, server))
+    [...cluster.servers.keys()]
+      .flatMap((server) => routesOn(cluster, app, server))
       .flatMap(({ routers = [] }) => routers),
   ),
 ]
 
 /** Whether the replicas have released these instances. An unreachable one is waited for until its server is lost. */
 export async function drainReplicas(
-  { state, world, joined, at, send }: Sender,
+  { state, cluster, joined, at, send }: Sender,
   instances: readonly InstanceId[],
   grace: Duration,
 ): Promise<boolean> {
-  const listed = listedRouters(world, state.app)
+  const listed = listedRouters(cluster, state.app)
   const isDrained = async (server: ServerName, instance: InstanceId): Promise<boolean> => {
     const { agent, seen } = at(server)
     if (!seen) return !listed.includes(server) || isLost(state, server)

@@ -7,7 +7,7 @@ import type { ClusterView } from "./cluster-view.ts"
 /** Sends the commands of one turn under the reconciler's lease. */
 export type Sender = {
   readonly state: Application
-  readonly world: ClusterView
+  readonly cluster: ClusterView
   /** The servers that have joined. */
   readonly joined: readonly ServerName[]
   /** `agent` is absent until the server is fenced, and `seen` while it is unreachable. */

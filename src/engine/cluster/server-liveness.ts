@@ -16,7 +16,7 @@ export class ServerLiveness {
   }
 
   /** Servers that are silent, unknown or drained. */
-  standings(app: Application, world: ClusterView): readonly ServerStatus[] {
+  standings(app: Application, cluster: ClusterView): readonly ServerStatus[] {
     const { agents, clock, drained } = this.#parts
     const now = clock.mono()
     const named = app.regions.flatMap((region) => [
@@ -25,7 +25,7 @@ export class ServerLiveness {
     ])
     const standings: ServerStatus[] = []
     for (const server of new Set([...agents.keys(), ...named])) {
-      if (world.servers.has(server)) this.#since?.delete(server)
+      if (cluster.servers.has(server)) this.#since?.delete(server)
       else if (!this.#since?.has(server)) {
         this.#since ??= new Map()
         this.#since.set(server, now)
@@ -37,7 +37,7 @@ export class ServerLiveness {
           : agents.has(server)
             ? {
                 forMs: now - since,
-                because: `${server} is unreachable: ${world.problems[server] ?? "no response"}`,
+                because: `${server} is unreachable: ${cluster.problems[server] ?? "no response"}`,
               }
             : { forMs: Number.POSITIVE_INFINITY, because: `no server called ${server} has joined` }
       const why = drained?.(server)

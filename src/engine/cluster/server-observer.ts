@@ -8,7 +8,7 @@ import { withTimeout } from "../with-timeout.ts"
 import type { ClusterView } from "./cluster-view.ts"
 
 /** Concurrent requests per server, so that a hung one does not block the others. */
-const mostOpen = 4
+const maxOpen = 4
 /** Applications per request, to keep responses small. */
 const maxBatchSize = 200
 
@@ -21,7 +21,7 @@ export class ServerObserver {
   /** Keyed by agent, because a server that joins again has a new one. */
   readonly #seen = new WeakMap<Agent, BatchedRequest<Observed>>()
   /** Unreachable servers, probed in the background so that no application waits for them. */
-  readonly #silent = new Map<ServerName, { readonly agent: Agent; isAsked: boolean }>()
+  readonly #silent = new Map<ServerName, { readonly agent: Agent; isRequested: boolean }>()
   readonly #counted = new WeakMap<Agent, BatchedRequest<RouterCounters>>()
 
   constructor(parts: Pick<Dependencies, "agents" | "pace" | "clock">) {
@@ -50,14 +50,14 @@ export class ServerObserver {
               (apps) => this.#within(undefined, (limit) => agent.observe(apps, limit)),
               about,
             )
-          const seen = await known(this.#seen, agent, createBatch).ask(app, limit)
+          const seen = await known(this.#seen, agent, createBatch).request(app, limit)
           servers.set(server, seen)
           // A certificate problem affects only the applications on that host.
           const problem = seen.router ? seen.router.degraded : seen.routerProblem
           if (problem) problems[server] = problem
         } catch (error) {
           problems[server] = errorText(error)
-          if (!signal.aborted) this.#silent.set(server, { agent, isAsked: false })
+          if (!signal.aborted) this.#silent.set(server, { agent, isRequested: false })
         }
       }),
     )
@@ -74,12 +74,12 @@ export class ServerObserver {
 
   #probe(server: ServerName): void {
     const known = this.#silent.get(server)
-    if (!known || known.isAsked) return
-    known.isAsked = true
+    if (!known || known.isRequested) return
+    known.isRequested = true
     this.#within(undefined, (limit) => known.agent.observe([], limit)).then(
       () => this.#silent.delete(server),
       () => {
-        known.isAsked = false
+        known.isRequested = false
       },
     )
   }
@@ -91,7 +91,7 @@ export class ServerObserver {
         (apps) => this.#within(undefined, (limit) => agent.counters(apps, limit)),
         countersAbout,
       )
-    return this.#within(signal, (limit) => known(this.#counted, agent, createBatch).ask(app, limit))
+    return this.#within(signal, (limit) => known(this.#counted, agent, createBatch).request(app, limit))
   }
 
   #within<T>(signal: AbortSignal | undefined, act: (limit: AbortSignal) => Promise<T>): Promise<T> {
@@ -110,8 +110,8 @@ function known<T>(
 }
 
 type PendingRequest<T> = {
-  readonly answer: Promise<T>
-  readonly give: (part: T) => void
+  readonly response: Promise<T>
+  readonly resolve: (part: T) => void
   readonly fail: (error: unknown) => void
 }
 
@@ -124,17 +124,17 @@ class BatchedRequest<T> {
   #gathering = false
 
   constructor(
-    ask: (apps: readonly AppName[]) => Promise<T>,
+    fetch: (apps: readonly AppName[]) => Promise<T>,
     part: (apps: ReadonlySet<AppName>, whole: T) => T,
   ) {
-    this.#request = ask
+    this.#request = fetch
     this.#part = part
   }
 
   /** The application's part of the next batch's response. Rejects if the signal aborts first. */
-  ask(app: AppName, signal: AbortSignal): Promise<T> {
-    const asker = this.#waiting.get(app) ?? pendingRequest<T>()
-    this.#waiting.set(app, asker)
+  request(app: AppName, signal: AbortSignal): Promise<T> {
+    const pending = this.#waiting.get(app) ?? pendingRequest<T>()
+    this.#waiting.set(app, pending)
     if (!this.#gathering) {
       this.#gathering = true
       // Includes requests from the same microtask.
@@ -143,28 +143,28 @@ class BatchedRequest<T> {
         this.#send()
       })
     }
-    return unlessAborted(asker.answer, signal)
+    return unlessAborted(pending.response, signal)
   }
 
   #send(): void {
-    while (this.#waiting.size > 0 && this.#open < mostOpen) {
+    while (this.#waiting.size > 0 && this.#open < maxOpen) {
       const together = [...this.#waiting].slice(0, maxBatchSize)
       for (const [app] of together) this.#waiting.delete(app)
       this.#open++
-      void this.#answer(together).finally(() => {
+      void this.#respond(together).finally(() => {
         this.#open--
         this.#send()
       })
     }
   }
 
-  async #answer(together: readonly (readonly [AppName, PendingRequest<T>])[]): Promise<void> {
+  async #respond(together: readonly (readonly [AppName, PendingRequest<T>])[]): Promise<void> {
     try {
       const whole = await this.#request(together.map(([app]) => app))
-      for (const [app, asker] of together)
-        asker.give(together.length === 1 ? whole : this.#part(new Set([app]), whole))
+      for (const [app, pending] of together)
+        pending.resolve(together.length === 1 ? whole : this.#part(new Set([app]), whole))
     } catch (error) {
-      for (const [, asker] of together) asker.fail(error)
+      for (const [, pending] of together) pending.fail(error)
     }
   }
 }
@@ -173,7 +173,7 @@ function pendingRequest<T>(): PendingRequest<T> {
   const { promise, resolve, reject } = Promise.withResolvers<T>()
   // Without a listener, a late failure would be an unhandled rejection.
   promise.catch(() => undefined)
-  return { answer: promise, give: resolve, fail: reject }
+  return { response: promise, resolve, fail: reject }
 }
 
 function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {

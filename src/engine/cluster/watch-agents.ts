@@ -5,7 +5,7 @@ import type { Agent } from "../../ports/agent.ts"
 import type { Dependencies } from "../dependencies.ts"
 import { withTimeout } from "../with-timeout.ts"
 
-export type NewsPace = {
+export type WatchPace = {
   /** The long-poll timeout. */
   readonly within: () => Duration
   /** Waits until the next poll, given the last one's duration and whether it reported a change. */
@@ -15,22 +15,22 @@ export type NewsPace = {
 /** Follows the changes that all servers report, including servers that join or leave meanwhile. */
 export async function watchAgents(
   parts: Pick<Dependencies, "agents" | "clock" | "log" | "pace">,
-  pace: NewsPace,
+  pace: WatchPace,
   onChange: (changed: readonly AppName[] | "all") => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const heard = new Map<string, { readonly agent: Agent; readonly stop: AbortController }>()
+  const watched = new Map<string, { readonly agent: Agent; readonly stop: AbortController }>()
   for (let first = true; !signal.aborted; first = false) {
-    for (const [server, { agent, stop }] of heard) {
+    for (const [server, { agent, stop }] of watched) {
       if (parts.agents.get(server) === agent) continue
       stop.abort()
-      heard.delete(server)
+      watched.delete(server)
       onChange("all")
     }
     for (const [server, agent] of parts.agents) {
-      if (heard.has(server)) continue
+      if (watched.has(server)) continue
       const stop = new AbortController()
-      heard.set(server, { agent, stop })
+      watched.set(server, { agent, stop })
       void watchAgent(parts, agent, pace, onChange, AbortSignal.any([signal, stop.signal]))
       if (!first) onChange("all")
     }
@@ -45,32 +45,32 @@ export async function watchAgents(
 async function watchAgent(
   parts: Pick<Dependencies, "clock" | "log" | "pace">,
   agent: Agent,
-  { within: longest, pause }: NewsPace,
+  { within: longest, pause }: WatchPace,
   onChange: (changed: readonly AppName[] | "all") => void,
   signal: AbortSignal,
 ): Promise<void> {
   let mark: string | undefined
-  let answers = true
+  let isResponding = true
   while (!signal.aborted) {
     const polledAt = parts.clock.mono()
     let anything = false
     try {
       const limit = longest()
-      const news = await withTimeout(parts.clock, parts.pace.call + limit, signal, (until) =>
+      const changes = await withTimeout(parts.clock, parts.pace.call + limit, signal, (until) =>
         agent.news(mark, until, limit),
       )
-      anything = news.changed.length > 0
-      if (!answers) onChange("all")
-      else if (news.changed.length > 0) onChange(news.changed)
-      mark = news.mark
-      answers = true
+      anything = changes.changed.length > 0
+      if (!isResponding) onChange("all")
+      else if (changes.changed.length > 0) onChange(changes.changed)
+      mark = changes.mark
+      isResponding = true
     } catch (error) {
       if (signal.aborted) return
-      if (answers) {
+      if (isResponding) {
         parts.log.warn({ server: agent.server }, errorText(error))
         onChange("all")
       }
-      answers = false
+      isResponding = false
     }
     await pause(parts.clock.mono() - polledAt, anything)
   }

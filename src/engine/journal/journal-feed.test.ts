@@ -18,7 +18,7 @@ const upTo = (last: number): StoredEvent[] => Array.from({ length: last }, (_, i
 
 /** A feed over a journal that the test writes, with the events handed over and the reason for its end. */
 function following(journal: { events: readonly StoredEvent[] }) {
-  const heard: number[] = []
+  const received: number[] = []
   const ends: JournalRewound[] = []
   const parts = {
     journal: {
@@ -30,40 +30,44 @@ function following(journal: { events: readonly StoredEvent[] }) {
     log: { info: () => {}, warn: () => {}, error: () => {} },
     wentBack: (error: JournalRewound) => ends.push(error),
   } as unknown as Dependencies
-  return { follower: new JournalFeed(parts, ({ sequence }) => heard.push(sequence)), heard, ends }
+  return {
+    follower: new JournalFeed(parts, ({ sequence }) => received.push(sequence)),
+    onEvents: received,
+    ends,
+  }
 }
 
 describe("a follower of the journal", () => {
   it("delivers each event once and in order, across pages and gaps", async () => {
     const journal = { events: upTo(1_203).filter(({ sequence }) => sequence % 7 !== 3) }
-    const { follower, heard, ends } = following(journal)
+    const { follower, onEvents, ends } = following(journal)
     await follower.catchUp()
     await follower.catchUp()
     journal.events = [...journal.events, event(1_300), event(1_301)]
     await follower.catchUp()
-    expect(heard).toEqual(journal.events.map(({ sequence }) => sequence))
+    expect(onEvents).toEqual(journal.events.map(({ sequence }) => sequence))
     expect(ends).toEqual([])
   })
 
   it("starts mid-journal without delivering earlier events", async () => {
     const journal = { events: upTo(10) }
-    const { follower, heard } = following(journal)
+    const { follower, onEvents } = following(journal)
     follower.startAfter(10)
     await follower.catchUp()
     journal.events = upTo(12)
     await follower.catchUp()
-    expect(heard).toEqual([11, 12])
+    expect(onEvents).toEqual([11, 12])
   })
 
   it("stops if its last event is gone, even if newer events follow", async () => {
     for (const later of [[], [event(43, "second 43")]]) {
       const journal = { events: upTo(10) }
-      const { follower, heard, ends } = following(journal)
+      const { follower, onEvents, ends } = following(journal)
       await follower.catchUp()
       journal.events = [...upTo(8), ...later]
       await expect(follower.catchUp()).rejects.toThrow(JournalRewound)
       expect(ends[0]?.message).toMatch(/event 10 of papi .* was read earlier but no longer exists/)
-      expect(heard).toHaveLength(10)
+      expect(onEvents).toHaveLength(10)
     }
   })
 

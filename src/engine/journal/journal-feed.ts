@@ -1,7 +1,7 @@
 import { errorText } from "../../lib/error-text.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
 import type { Dependencies } from "../dependencies.ts"
-import { type Heard, wentBack } from "./journal-rewound.ts"
+import { type FeedPosition, wentBack } from "./journal-rewound.ts"
 
 const page = 500
 
@@ -14,7 +14,7 @@ type Following = Pick<Dependencies, "journal" | "clock" | "pace" | "log" | "went
 export class JournalFeed {
   readonly #parts: Following
   readonly #take: (event: StoredEvent) => void
-  #heard: Heard = { sequence: 0, event: undefined }
+  #position: FeedPosition = { sequence: 0, event: undefined }
   #reading: Promise<void> | undefined
 
   constructor(parts: Following, take: (event: StoredEvent) => void) {
@@ -24,7 +24,7 @@ export class JournalFeed {
 
   /** Marks everything up to this sequence as known. */
   startAfter(sequence: number): void {
-    this.#heard = { sequence, event: undefined }
+    this.#position = { sequence, event: undefined }
   }
 
   /** Hands over all events stored by now. A call during a read waits for it, then reads again. */
@@ -38,17 +38,17 @@ export class JournalFeed {
 
   async #read(): Promise<void> {
     for (;;) {
-      const heard = this.#heard
-      const known = heard.sequence > 0 ? 1 : 0
-      const events = await this.#parts.journal.feed(heard.sequence - known, page + known)
-      const lost = known > 0 ? wentBack(heard, events[0]) : undefined
+      const position = this.#position
+      const known = position.sequence > 0 ? 1 : 0
+      const events = await this.#parts.journal.feed(position.sequence - known, page + known)
+      const lost = known > 0 ? wentBack(position, events[0]) : undefined
       if (lost) {
         this.#parts.wentBack?.(lost)
         throw lost
       }
       for (const event of events.slice(known)) this.#take(event)
       const last = events.at(-1)
-      if (last) this.#heard = { sequence: last.sequence, event: last }
+      if (last) this.#position = { sequence: last.sequence, event: last }
       if (events.length < page + known) return
     }
   }

@@ -21,11 +21,11 @@ const named = ({ stream, version, sequence }: Pick<StoredEvent, "stream" | "vers
   `event ${version} of ${stream} (sequence ${sequence})`
 
 /** The last event that was read; `event` is undefined where only its sequence is known. */
-export type Heard = { readonly sequence: number; readonly event: StoredEvent | undefined }
+export type FeedPosition = { readonly sequence: number; readonly event: StoredEvent | undefined }
 
 /** An error when `found`, stored where the last known event was, is not that event. */
 export function wentBack(
-  { sequence, event }: Heard,
+  { sequence, event }: FeedPosition,
   found: StoredEvent | undefined,
 ): JournalRewound | undefined {
   const known = event ? named(event) : `the event with sequence ${sequence}`

@@ -39,7 +39,7 @@ export class SnapshotKeeper {
   }
 
   /** Decides after new events whether a snapshot is due. */
-  heard(ledger: Kept, events: readonly StoredEvent[]): void {
+  onEvents(ledger: Kept, events: readonly StoredEvent[]): void {
     const since = ledger.version - (this.#keptAt.get(ledger.app) ?? 0)
     if (since >= every || events.some(({ event }) => ends.has(event.type))) this.#due.set(ledger.app, ledger)
   }

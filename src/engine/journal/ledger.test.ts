@@ -15,17 +15,17 @@ const ledgerAfter = (commandId: string): Ledger => {
     read: async () => [{ ...added, stream: "papi", version: 1, sequence: 1, hash: "" }],
     commandResult: async (id: string) => (id === commandId ? { version: 0 } : undefined),
   } as unknown as Dependencies["journal"]
-  const parts = { journal, room: () => undefined, killed: () => false }
+  const parts = { journal, diskProblem: () => undefined, killed: () => false }
   const budget = {
     spent: () => undefined,
     slower: () => undefined,
-    heard: () => undefined,
+    onEvents: () => undefined,
   } as unknown as RollbackBudget
   return new Ledger(
     "papi",
     parts,
     budget,
-    { heard: () => undefined, fenced: () => undefined },
+    { onEvents: () => undefined, fenced: () => undefined },
     new StateCache(1),
   )
 }
@@ -47,25 +47,34 @@ const stored = (version: number, hash: string): StoredEvent => ({
 })
 
 /** A ledger that knows two events, over a journal that was replaced. */
-const ledgerOver = async (now: readonly StoredEvent[], answers: readonly string[] = ["conflict"]) => {
-  let asked = 0
+const ledgerOver = async (now: readonly StoredEvent[], responses: readonly string[] = ["conflict"]) => {
+  let requestCount = 0
   let events: readonly StoredEvent[] = [stored(1, "a"), stored(2, "b")]
   const ends: JournalRewound[] = []
   const journal = {
     read: async (_: string, after: number) => events.slice(after),
-    append: async () => ({ kind: answers[Math.min(asked++, answers.length - 1)], result: { version: 2 } }),
+    append: async () => ({
+      kind: responses[Math.min(requestCount++, responses.length - 1)],
+      result: { version: 2 },
+    }),
     commandResult: async () => undefined,
   } as unknown as Dependencies["journal"]
   const wentBack = (error: JournalRewound) => void ends.push(error)
-  const parts = { journal, room: () => undefined, killed: () => false, wentBack }
+  const parts = { journal, diskProblem: () => undefined, killed: () => false, wentBack }
   const budget = {
     spent: () => undefined,
     slower: () => undefined,
-    heard: () => undefined,
+    onEvents: () => undefined,
     takes: () => false,
     during: (_app: string, _events: unknown, store: () => unknown) => store(),
   } as unknown as RollbackBudget
-  const ledger = new Ledger("papi", parts, budget, { heard: () => {}, fenced: () => {} }, new StateCache(1))
+  const ledger = new Ledger(
+    "papi",
+    parts,
+    budget,
+    { onEvents: () => {}, fenced: () => {} },
+    new StateCache(1),
+  )
   await ledger.catchUp()
   events = now
   return { ledger, ends }

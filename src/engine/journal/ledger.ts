@@ -33,16 +33,16 @@ const unreadableEvent = ({ stream, version, event }: StoredEvent, error: unknown
   "Start the version that wrote the event, or save a copy (immunity backup) and restore the last good backup into an empty store"
 
 type LedgerCallbacks = {
-  readonly heard: (events: readonly StoredEvent[]) => void
+  readonly onEvents: (events: readonly StoredEvent[]) => void
   /** The store reports that another control plane may hold the lease. */
   readonly fenced: () => void
   /** The servers' last reports of their free capacity. */
-  readonly room?: () => ObservedCapacity
+  readonly capacity?: () => ObservedCapacity
   /** For the status that notifications include. */
   readonly conditions?: () => readonly Condition[]
 }
 
-type LedgerParts = Pick<Dependencies, "journal" | "room" | "killed" | "wentBack" | "falseAlarms">
+type LedgerParts = Pick<Dependencies, "journal" | "diskProblem" | "killed" | "wentBack" | "falseAlarms">
 
 /** One application's state and the only way to change it: decide, store, then apply. */
 export class Ledger {
@@ -98,8 +98,8 @@ export class Ledger {
     else this.#state.set(state)
     this.version = version
     this.hash = hash
-    this.#budget.heard(state)
-    this.#parts.falseAlarms?.heard(state)
+    this.#budget.observe(state)
+    this.#parts.falseAlarms?.observe(state)
   }
 
   /** Folds the events stored since the last call. The last known event is read again to verify its hash. */
@@ -111,8 +111,8 @@ export class Ledger {
   take(stored: readonly StoredEvent[]): void {
     const other = stored.find(({ version, hash }) => version === this.version && hash !== this.hash)
     if (other) throw this.#wentBack(`event ${other.version} of ${this.app} has changed since it was read`)
-    const news = stored.filter(({ version }) => version > this.version)
-    for (const event of news) {
+    const newEvents = stored.filter(({ version }) => version > this.version)
+    for (const event of newEvents) {
       if (event.version !== this.version + 1)
         throw new Error(
           this.setAside ?? `${this.app}: event ${this.version + 1} is missing before ${event.version}`,
@@ -127,10 +127,10 @@ export class Ledger {
       this.hash = event.hash
       this.setAside = undefined
     }
-    if (news.length === 0) return
-    this.#budget.heard(this.state)
-    this.#parts.falseAlarms?.heard(this.state)
-    this.#callbacks.heard(news)
+    if (newEvents.length === 0) return
+    this.#budget.observe(this.state)
+    this.#parts.falseAlarms?.observe(this.state)
+    this.#callbacks.onEvents(newEvents)
   }
 
   /** Decides on an input and stores the resulting events, one input at a time. */
@@ -140,19 +140,19 @@ export class Ledger {
 
   async #apply(input: Input, commandId: string | undefined): Promise<Result> {
     const { at: _at, by: _by, ...command } = input
-    let inVain = 0
+    let failedAttempts = 0
     let wasKilled = false
-    for (let heard = false; ; ) {
+    for (let hasCaughtUp = false; ; ) {
       if (this.setAside !== undefined) return { kind: "refused", refusal: refuse("set-aside", this.setAside) }
       const isKilled = wasKilled || this.#parts.killed()
       const decided = decide(this.state, input, {
-        nothingNew: this.#parts.room(),
+        nothingNew: this.#parts.diskProblem(),
         killed: isKilled ? killSwitchSet : undefined,
         noAutomaticRollback: this.#budget.spent(input.at),
         slower: this.#budget.slower(input.at),
         alpha: this.#parts.falseAlarms?.alpha(input.at),
         local: localTime,
-        room: this.#callbacks.room?.(),
+        capacity: this.#callbacks.capacity?.(),
       })
       if ("refused" in decided) {
         // A retry after a lost response may be rejected because the first attempt took effect.
@@ -165,9 +165,9 @@ export class Ledger {
         return { kind: "refused", refusal: decided.refused }
       }
       if (decided.events.length === 0) return { kind: "done", events: [], version: this.version }
-      if (!heard && this.#budget.takes(decided.events)) {
-        await this.#budget.hear()
-        heard = true
+      if (!hasCaughtUp && this.#budget.takes(decided.events)) {
+        await this.#budget.refresh()
+        hasCaughtUp = true
         continue
       }
       const expected = this.version
@@ -190,7 +190,7 @@ export class Ledger {
           await this.catchUp()
           // The same command id, stored for another application in the same moment, also conflicts; the
           // second try finds the duplicate.
-          if (this.version > expected || inVain++ === 0) continue
+          if (this.version > expected || failedAttempts++ === 0) continue
           throw this.#wentBack(
             `event ${expected} of ${this.app} was read earlier but is no longer the last event`,
           )

@@ -65,14 +65,14 @@ async function begin(parts: ReturnType<typeof world>["parts"]) {
   const ledgers = new Map<string, Ledger>()
   const open = (app: string) => {
     const known = ledgers.get(app)
-    const limits = { ...parts, room: () => undefined, killed: () => false }
+    const limits = { ...parts, diskProblem: () => undefined, killed: () => false }
     const ledger: Ledger =
       known ??
       new Ledger(
         app,
         limits,
         new RollbackBudget(),
-        { heard: (news) => keeper.heard(ledger, news), fenced: () => {} },
+        { onEvents: (newEvents) => keeper.onEvents(ledger, newEvents), fenced: () => {} },
         stateCache,
       )
     ledgers.set(app, ledger)

@@ -6,22 +6,22 @@ import type { Packed } from "../../ports/snapshots.ts"
  */
 export class StateCache {
   readonly #open = new Set<CacheSlot<unknown>>()
-  readonly #most: number
+  readonly #maxSize: number
 
-  /** `most`: how many values stay unpacked; at least 1. */
-  constructor(most: number) {
-    this.#most = most
+  /** `maxSize`: how many values stay unpacked; at least 1. */
+  constructor(maxSize: number) {
+    this.#maxSize = maxSize
   }
 
   /** Values must be immutable: they are only ever replaced. */
   slot<T>(value: T): CacheSlot<T> {
-    return new CacheSlot(this.#makeRoom, value)
+    return new CacheSlot(this.#evict, value)
   }
 
-  readonly #makeRoom = (place: CacheSlot<unknown>): void => {
+  readonly #evict = (place: CacheSlot<unknown>): void => {
     this.#open.add(place)
     for (const oldest of this.#open) {
-      if (this.#open.size <= this.#most) return
+      if (this.#open.size <= this.#maxSize) return
       this.#open.delete(oldest)
       // A value used since it was queued gets a second chance; the newest always stays.
       if (oldest === place || oldest.wasUsed()) this.#open.add(oldest)
@@ -49,12 +49,12 @@ export class CacheSlot<T> {
 
   get(): T {
     this.#used = true
-    const now = this.peek()
+    const current = this.peek()
     if (!this.#value) {
-      this.#value = { now }
+      this.#value = { now: current }
       this.#opened(this)
     }
-    return now
+    return current
   }
 
   /** Reads the value once and leaves it packed or unpacked, as it was. */

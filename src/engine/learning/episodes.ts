@@ -7,8 +7,8 @@ import type { Recorded } from "../../core/state/events.ts"
 import type { MetricsSource, SeriesByName } from "../../ports/metrics.ts"
 
 /** The limit of past rollouts to query, newest first; bad ones are rare and all of them count. */
-const mostGood = 30
-const mostBad = 20
+const maxGood = 30
+const maxBad = 20
 const shortest = 2 * 60_000
 const longest = 30 * 60_000
 
@@ -34,9 +34,9 @@ export function pastComparisons(events: readonly Recorded[]): readonly Past[] {
     const began = open.get(rollout)
     open.delete(rollout)
     if (began?.against === undefined || at - began.from < shortest) return
-    const control = instances.get(began.against) ?? []
+    const baseline = instances.get(began.against) ?? []
     const to = Math.min(at, began.from + longest)
-    past.push({ rollout, canary: instances.get(rollout) ?? [], control, from: began.from, to })
+    past.push({ rollout, canary: instances.get(rollout) ?? [], control: baseline, from: began.from, to })
   }
   for (const { event, at } of events) {
     if (event.type === "rollout-queued") regions.set(event.rollout, event.region)
@@ -64,12 +64,12 @@ export async function episodesOf(
   const truths = new Map(trials.map(({ rollout, truth }) => [rollout, truth?.bad]))
   const newest = pastComparisons(events).toReversed()
   const withTruth = (bad: boolean) => newest.filter(({ rollout }) => truths.get(rollout) === bad)
-  const selected = [...withTruth(true).slice(0, mostBad), ...withTruth(false).slice(0, mostGood)]
+  const selected = [...withTruth(true).slice(0, maxBad), ...withTruth(false).slice(0, maxGood)]
   const episodes: Episode[] = []
-  for (const { rollout, canary, control, from, to } of selected) {
+  for (const { rollout, canary, control: baseline, from, to } of selected) {
     const seriesOf = async (instances: readonly InstanceId[]): Promise<SeriesByName> =>
       (await source.series?.({ metric, instances, from, to }, signal)) ?? {}
-    const [ours, theirs] = await Promise.all([seriesOf(canary), seriesOf(control)])
+    const [ours, theirs] = await Promise.all([seriesOf(canary), seriesOf(baseline)])
     const series = Object.entries(ours).flatMap(([name, values]): [string, Pair][] => {
       const other = theirs[name]
       return other ? [[name, { canary: values, control: other }]] : []

@@ -6,10 +6,10 @@ import type { Journal } from "../../ports/journal.ts"
 import type { Engine } from "../engine.ts"
 
 /** Histories are small, but thousands of applications have one each. */
-const mostKept = 200
+const maxKept = 200
 
 /** Applications whose cases one may borrow. */
-const mostSimilar = 20
+const maxSimilar = 20
 
 /** The histories of applications; only new events of their journals are read again. */
 export class Histories {
@@ -32,7 +32,7 @@ export class Histories {
     this.#known.delete(app)
     this.#known.set(app, next)
     const [oldest] = this.#known.keys()
-    if (this.#known.size > mostKept && oldest !== undefined) this.#known.delete(oldest)
+    if (this.#known.size > maxKept && oldest !== undefined) this.#known.delete(oldest)
     return next.history
   }
 
@@ -43,7 +43,7 @@ export class Histories {
     const similar = this.#engine
       .apps()
       .filter((name) => name !== app.app && metricsOf(this.#engine.state(name)) === metrics)
-    return Promise.all(similar.slice(0, mostSimilar).map((name) => this.of(name)))
+    return Promise.all(similar.slice(0, maxSimilar).map((name) => this.of(name)))
   }
 }
 

@@ -74,8 +74,8 @@ function endingOf(lines: readonly ComparisonLine[], basis: Basis, decisions: Pol
   for (const { interval, verdicts, sourceBroken } of evaluationsOf(lines, basis)) {
     began ??= interval.from
     harmed += harmIn(interval.measurements)
-    const now = situation(verdicts, { sourceBroken, probesFailing: false, reversible: true })
-    const { action, because } = decideAction(decisions, now)
+    const current = situation(verdicts, { sourceBroken, probesFailing: false, reversible: true })
+    const { action, because } = decideAction(decisions, current)
     const worst = verdicts.find(({ kind }) => kind === "worse")
     const reason = worst ? `${worst.metric}: ${worst.because}` : because
     last = { action, because: reason, after: interval.to - began, harmed: Math.round(harmed) }
@@ -98,6 +98,6 @@ const shareOf = (seen: Observation | undefined): { readonly total: number; reado
 function harmIn(measurements: readonly Measurement[]): number {
   const counted = measurements.find(({ canary }) => canary?.kind === "proportion")
   const canary = shareOf(counted?.canary)
-  const control = shareOf(counted?.control)
-  return Math.max(0, canary.bad - (control.total === 0 ? 0 : (canary.total * control.bad) / control.total))
+  const baseline = shareOf(counted?.control)
+  return Math.max(0, canary.bad - (baseline.total === 0 ? 0 : (canary.total * baseline.bad) / baseline.total))
 }

@@ -37,7 +37,7 @@ export function verify({ stages, looks }: Proof): Verified {
     const differs = found.includes(undefined) ? undefined : (found[0] ?? ": its measurements are missing")
     return differs === undefined ? [] : [`check ${i + 1}${differs}`]
   })
-  const changedLooks = looks.flatMap(({ hash, evidence }, i) =>
+  const changedEvaluations = looks.flatMap(({ hash, evidence }, i) =>
     digestOf(evidence) === hash ? [] : [`check ${i + 1}: its recorded verdicts were changed`],
   )
   const changedLines = stages.flatMap(({ lines, digests }) =>
@@ -47,7 +47,7 @@ export function verify({ stages, looks }: Proof): Verified {
         : [`${headerOf(lines)?.case}: line ${i + 1}, of type ${line.type}, was changed`],
     ),
   )
-  return { looks: looks.length, differences: [...numbers, ...changedLooks, ...changedLines] }
+  return { looks: looks.length, differences: [...numbers, ...changedEvaluations, ...changedLines] }
 }
 
 /**

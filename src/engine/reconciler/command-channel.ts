@@ -57,9 +57,9 @@ export class CommandChannel {
   }
 
   /** A server's agent, if it may receive commands, and its last report. */
-  at(server: ServerName, world: ClusterView): { agent: Agent | undefined; seen: Observed | undefined } {
+  at(server: ServerName, cluster: ClusterView): { agent: Agent | undefined; seen: Observed | undefined } {
     const agent = this.#fenced.has(server) ? this.parts.agents.get(server) : undefined
-    return { agent, seen: world.servers.get(server) }
+    return { agent, seen: cluster.servers.get(server) }
   }
 
   /** Servers with a primary router. */
@@ -87,12 +87,12 @@ export class CommandChannel {
     return this.#timed(signal, (limit) => command(this.nextFence(), limit), calls)
   }
 
-  sender(state: Application, world: ClusterView, signal: AbortSignal): Sender {
+  sender(state: Application, cluster: ClusterView, signal: AbortSignal): Sender {
     return {
       state,
-      world,
+      cluster,
       joined: this.joined().map(({ server }) => server),
-      at: (server) => this.at(server, world),
+      at: (server) => this.at(server, cluster),
       send: (command, calls) => this.send(signal, command, calls),
     }
   }

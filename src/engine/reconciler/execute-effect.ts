@@ -20,7 +20,7 @@ type Sent = Promise<AgentResult | undefined>
 export type Execution = {
   readonly channel: CommandChannel
   readonly state: Application
-  readonly world: ClusterView
+  readonly cluster: ClusterView
   readonly signal: AbortSignal
   /** Copies an artifact to a server that lacks it. */
   readonly transfer: (digest: Digest, to: Agent) => Promise<void>
@@ -30,10 +30,10 @@ export type Execution = {
 
 /** Sends the command for one effect. Every command is safe to repeat. */
 export function executeEffect(execution: Execution, effect: AgentEffect): Sent {
-  const { channel, state, world, signal } = execution
+  const { channel, state, cluster, signal } = execution
   switch (effect.kind) {
     case "run-job":
-      return runJob(execution, whereItRuns(effect.job, world))
+      return runJob(execution, whereItRuns(effect.job, cluster))
     case "stop-task":
       return stopTask(execution, effect)
     case "start-instance":
@@ -41,7 +41,7 @@ export function executeEffect(execution: Execution, effect: AgentEffect): Sent {
     case "apply-group":
       return startGroup(execution, effect.group)
     case "remove-group":
-      return removeGroup(channel.sender(state, world, signal), effect)
+      return removeGroup(channel.sender(state, cluster, signal), effect)
     case "release-instance":
       return releaseInstance(execution, effect)
     case "stop-instance":
@@ -52,8 +52,8 @@ export function executeEffect(execution: Execution, effect: AgentEffect): Sent {
 }
 
 async function startInstance(execution: Execution, spec: InstanceSpec): Sent {
-  const { channel, world, signal } = execution
-  const { agent, seen } = channel.at(spec.server, world)
+  const { channel, cluster, signal } = execution
+  const { agent, seen } = channel.at(spec.server, cluster)
   if (!agent || !seen) return undefined
   await execution.transfer(spec.digest, agent)
   if (!execution.isStillWanted()) return undefined
@@ -62,8 +62,8 @@ async function startInstance(execution: Execution, spec: InstanceSpec): Sent {
 }
 
 function startGroup(execution: Execution, group: GroupSpec): Sent {
-  const { channel, state, world, signal } = execution
-  return applyGroup(channel.sender(state, world, signal), group, async (agent, isNew) => {
+  const { channel, state, cluster, signal } = execution
+  return applyGroup(channel.sender(state, cluster, signal), group, async (agent, isNew) => {
     if (isNew) await execution.transfer(group.digest, agent)
     return execution.isStillWanted() ? unsealed(channel.parts.sealer, channel.app, group) : undefined
   })
@@ -71,12 +71,12 @@ function startGroup(execution: Execution, group: GroupSpec): Sent {
 
 /** Calls every primary router: an instance is released only when none sends it requests. */
 async function releaseInstance(
-  { channel, world, signal }: Execution,
+  { channel, cluster, signal }: Execution,
   { instance, drain }: EffectOf<"release-instance">,
 ): Sent {
   const results = await Promise.all(
     channel.primaries().map(async ({ server }): Sent => {
-      const { agent, seen } = channel.at(server, world)
+      const { agent, seen } = channel.at(server, cluster)
       if (!agent || !seen?.router || seen.router.released.includes(instance)) return undefined
       const result = await channel.send(signal, (fence, limit) =>
         agent.releaseInstance(fence, instance, drain, limit),
@@ -90,13 +90,13 @@ async function releaseInstance(
 }
 
 async function stopInstance(
-  { channel, state, world, signal }: Execution,
+  { channel, state, cluster, signal }: Execution,
   { server, instance, grace }: EffectOf<"stop-instance">,
 ): Sent {
-  const { agent, seen } = channel.at(server, world)
+  const { agent, seen } = channel.at(server, cluster)
   if (!agent || !seen?.instances.some(({ id }) => id === instance)) return undefined
   if (agent.instancesOnly) {
-    if (!(await drainReplicas(channel.sender(state, world, signal), [instance], grace))) return undefined
+    if (!(await drainReplicas(channel.sender(state, cluster, signal), [instance], grace))) return undefined
     // An agent stops only instances that were released through it.
     const result = await channel.send(signal, (fence, limit) =>
       agent.releaseInstance(fence, instance, grace, limit),
@@ -109,28 +109,28 @@ async function stopInstance(
 }
 
 async function stopTask(
-  { channel, world, signal }: Execution,
+  { channel, cluster, signal }: Execution,
   { server, job, reason }: EffectOf<"stop-task">,
 ): Sent {
-  const { agent, seen } = channel.at(server, world)
+  const { agent, seen } = channel.at(server, cluster)
   if (!agent || !seen?.jobs.some(({ id, state }) => id === job && state === "running")) return undefined
   return channel.send(signal, (fence, limit) => agent.stopTask(fence, job, reason, limit))
 }
 
 /** A test becomes a task on a server that can run it beside the instances. */
-function whereItRuns(job: JobSpec, world: ClusterView): JobSpec {
+function whereItRuns(job: JobSpec, cluster: ClusterView): JobSpec {
   if (job.kind !== "test" || !job.instance) return job
   const { instance, ...test } = job
   const { id, server, timeout } = job
-  return world.servers.get(server)?.runsTests ? { kind: "task", id, server, timeout, instance } : test
+  return cluster.servers.get(server)?.runsTests ? { kind: "task", id, server, timeout, instance } : test
 }
 
 async function runJob(execution: Execution, job: JobSpec): Sent {
-  const { channel, world } = execution
+  const { channel, cluster } = execution
   // A test reaches the new instances through a router's address, which is on that router's own loopback.
   const named = channel.parts.agents.get(job.server)
   const tester = job.kind === "test" && (!named || named.instancesOnly) ? channel.primaries()[0] : undefined
-  const { agent, seen } = channel.at(tester?.server ?? job.server, world)
+  const { agent, seen } = channel.at(tester?.server ?? job.server, cluster)
   if (!agent || !seen || seen.jobs.some((known) => known.id === job.id)) return undefined
   if (job.kind === "build") return startWithSource(execution, agent, job, job.commit)
   if (job.kind === "task") {

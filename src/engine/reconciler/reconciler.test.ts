@@ -12,15 +12,15 @@ const signal = AbortSignal.timeout(60_000)
 /** A build that is fetched, sent and started; `pausedAt` stops there until it is continued. */
 function building(pausedAt: "archive" | "putSource" | undefined) {
   const world = new CoreWorld()
-  world.give({ type: "add-app", source: { url: "/srv/git/papi.git", branch: "main" } })
+  world.dispatch({ type: "add-app", source: { url: "/srv/git/papi.git", branch: "main" } })
   world.push("a1", papiPolicy())
   const calls: string[] = []
   const paused = Promise.withResolvers<void>()
   const tar = Readable.from(["a tar"])
-  const call = async <T>(name: string, answer: T): Promise<T> => {
+  const call = async <T>(name: string, response: T): Promise<T> => {
     calls.push(name)
     if (name === pausedAt) await paused.promise
-    return answer
+    return response
   }
   const agent = {
     server: "local",
@@ -59,7 +59,7 @@ it("a build cancelled during its source upload does not start", async () => {
     const { world, calls, paused, tar, begin, turn } = building(pausedAt)
     await begin()
     await expect.poll(() => calls.at(-1), { timeout: 30_000 }).toBe(pausedAt)
-    world.give({ type: "remove-app", reason: "nobody uses it" })
+    world.dispatch({ type: "remove-app", reason: "nobody uses it" })
     await turn()
     paused.resolve()
     await new Promise((resolve) => setImmediate(resolve))

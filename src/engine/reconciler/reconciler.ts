@@ -46,7 +46,7 @@ export class Reconciler {
   async perform(
     state: Application,
     effects: readonly Effect[],
-    world: ClusterView,
+    cluster: ClusterView,
     signal: AbortSignal,
   ): Promise<boolean> {
     if (effects !== this.#effects) {
@@ -58,14 +58,14 @@ export class Reconciler {
     // Routes go first and to all servers at once, so that no halt comes between a decision and its command.
     for (const effect of effects)
       if (effect.kind === "set-routes")
-        sent = (await this.#routes.push(state, effect.routes, world, signal)) || sent
-    const orphans = orphansIn(state, world, released(world, this.#channel.parts.agents))
+        sent = (await this.#routes.push(state, effect.routes, cluster, signal)) || sent
+    const orphans = orphansIn(state, cluster, released(cluster, this.#channel.parts.agents))
     const due = [...effects, ...orphans]
       .filter(isForAgent)
-      .filter((effect) => !this.#isSatisfied(effect, world))
+      .filter((effect) => !this.#isSatisfied(effect, cluster))
     const quick = due.filter((effect) => !this.#isSlow(effect))
-    for (const effect of due) if (this.#isSlow(effect)) this.#inBackground(state, effect, world, signal)
-    const done = await Promise.all(quick.map((effect) => this.#execute(state, effect, world, signal)))
+    for (const effect of due) if (this.#isSlow(effect)) this.#inBackground(state, effect, cluster, signal)
+    const done = await Promise.all(quick.map((effect) => this.#execute(state, effect, cluster, signal)))
     return sent || done.some(Boolean)
   }
 
@@ -78,19 +78,19 @@ export class Reconciler {
   }
 
   /** Deletes unused artifacts from reachable servers in the background. A failure is not a condition. */
-  prune(state: Application, world: ClusterView, signal: AbortSignal): void {
+  prune(state: Application, cluster: ClusterView, signal: AbortSignal): void {
     if (state.ahead) return
     for (const server of this.#channel.parts.agents.keys()) {
-      const { agent, seen } = this.#channel.at(server, world)
+      const { agent, seen } = this.#channel.at(server, cluster)
       if (agent && seen) this.#pruning.begin(state, agent, () => this.#channel.nextFence(), signal)
     }
   }
 
   /** Skips instances that already exist, the usual case, without starting a call. */
-  #isSatisfied(effect: AgentEffect, world: ClusterView): boolean {
+  #isSatisfied(effect: AgentEffect, cluster: ClusterView): boolean {
     if (effect.kind !== "start-instance" && effect.kind !== "apply-group") return false
     const { id, server } = effect.kind === "apply-group" ? effect.group : effect.instance
-    const { agent, seen } = this.#channel.at(server, world)
+    const { agent, seen } = this.#channel.at(server, cluster)
     if (!agent || !seen) return false
     const exists = (instance: InstanceId): boolean => seen.instances.some((one) => one.id === instance)
     const isSatisfied =
@@ -120,18 +120,18 @@ export class Reconciler {
   }
 
   /** Runs a slow command without delaying traffic changes. */
-  #inBackground(state: Application, effect: AgentEffect, world: ClusterView, signal: AbortSignal): void {
+  #inBackground(state: Application, effect: AgentEffect, cluster: ClusterView, signal: AbortSignal): void {
     const label = labelOf(subjectOf(state, effect))
     if (this.#running.has(label)) return
     this.#running.add(label)
-    void this.#execute(state, effect, world, signal).finally(() => this.#running.delete(label))
+    void this.#execute(state, effect, cluster, signal).finally(() => this.#running.delete(label))
   }
 
   /** Returns whether a command was sent, or may have been. */
   async #execute(
     state: Application,
     effect: AgentEffect,
-    world: ClusterView,
+    cluster: ClusterView,
     signal: AbortSignal,
   ): Promise<boolean> {
     const channel = this.#channel
@@ -142,7 +142,7 @@ export class Reconciler {
     }
     const isStillWanted = (): boolean => this.#wanted.has(labelOf(subject))
     try {
-      const result = await executeEffect({ channel, state, world, signal, transfer, isStillWanted }, effect)
+      const result = await executeEffect({ channel, state, cluster, signal, transfer, isStillWanted }, effect)
       if (result && subject.kind === "start-failed") this.#recordCapacity(subject.instance, result)
       channel.recordResult(subject, result)
       return result !== undefined

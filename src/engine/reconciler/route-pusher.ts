@@ -32,7 +32,7 @@ export class RoutePusher {
   async push(
     state: Application,
     routes: readonly RouteSpec[],
-    world: ClusterView,
+    cluster: ClusterView,
     signal: AbortSignal,
   ): Promise<boolean> {
     if (this.#table?.routes !== routes) this.#table = tableOf(routes)
@@ -40,10 +40,10 @@ export class RoutePusher {
     const primaries = this.#channel.primaries().filter(({ server }) => this.#channel.isFenced(server))
     const changed = await Promise.all([
       ...primaries.map((agent) => {
-        const spared = sparing(state, routes, world, agent.server)
-        return this.#pushTo(agent, spared === routes ? usual : tableOf(spared), world, signal)
+        const spared = sparing(state, routes, cluster, agent.server)
+        return this.#pushTo(agent, spared === routes ? usual : tableOf(spared), cluster, signal)
       }),
-      ...this.#channel.joined().map((agent) => this.#pushToReplica(agent, state, routes, world, signal)),
+      ...this.#channel.joined().map((agent) => this.#pushToReplica(agent, state, routes, cluster, signal)),
     ])
     return changed.some(Boolean)
   }
@@ -53,16 +53,16 @@ export class RoutePusher {
     agent: Agent,
     state: Application,
     all: readonly RouteSpec[],
-    world: ClusterView,
+    cluster: ClusterView,
     signal: AbortSignal,
   ): Promise<boolean> {
     const { server } = agent
     // A returning replica's own table is out of date, so the primary decides which orphans keep their traffic.
     const primary = this.#channel.primaries()[0]?.server ?? server
-    const routes = routesOfReplica(sparing(state, all, world, primary), server)
-    const isReplica = routes.length > 0 || routesOn(world, state.app, server).length > 0
-    if (isReplica && this.#channel.isFenced(server) && world.servers.get(server)?.router)
-      return this.#pushTo(agent, tableOf(routes), world, signal)
+    const routes = routesOfReplica(sparing(state, all, cluster, primary), server)
+    const isReplica = routes.length > 0 || routesOn(cluster, state.app, server).length > 0
+    if (isReplica && this.#channel.isFenced(server) && cluster.servers.get(server)?.router)
+      return this.#pushTo(agent, tableOf(routes), cluster, signal)
     this.#pushed.delete(server)
     this.#channel.failures.clear({ kind: "routes-unknown", server })
     return false
@@ -72,13 +72,13 @@ export class RoutePusher {
   async #pushTo(
     agent: Agent,
     { routes, text: table }: Table,
-    world: ClusterView,
+    cluster: ClusterView,
     signal: AbortSignal,
   ): Promise<boolean> {
     const channel = this.#channel
     const { clock, pace } = channel.parts
     const { server } = agent
-    const router = world.servers.get(server)?.router
+    const router = cluster.servers.get(server)?.router
     const known = router?.apps[channel.app]
     const last = this.#pushed.get(server)
     const due = !last || last.table !== table || clock.mono() - last.at >= pace.push

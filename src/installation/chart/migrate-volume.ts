@@ -56,7 +56,7 @@ export async function importVolume(migration: Migration, db: string): Promise<vo
     })
     const body = { metadata: { annotations: { "helm.sh/resource-policy": "keep" } } }
     for (const path of [oldRouter, oldClaim])
-      await api.ask({ method: "PATCH", path, body, signal: timeout() })
+      await api.call({ method: "PATCH", path, body, signal: timeout() })
   } catch (error) {
     rmSync(killSwitchIn(volume))
     throw error
@@ -91,9 +91,9 @@ export async function replaceOldRouter({ volume, api, clock }: Migration): Promi
     ready.signal,
   )
   const body = { spec: { selector: chart.routerLabels } }
-  await api.ask({ method: "PATCH", path: `services/${chart.routerService}`, body, signal: timeout() })
+  await api.call({ method: "PATCH", path: `services/${chart.routerService}`, body, signal: timeout() })
   // The old agent is gone by now, and must be able to work again after a downgrade.
   rmSync(killSwitchIn(volume), { force: true })
   await clock.sleep(settleTime)
-  await api.ask({ method: "DELETE", path: oldRouter, signal: timeout() })
+  await api.call({ method: "DELETE", path: oldRouter, signal: timeout() })
 }

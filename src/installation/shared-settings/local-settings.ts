@@ -28,9 +28,9 @@ export function writeSettings(folders: Folders, registry: Registry, before: Sett
   if (namesIn("access/").length > 0) writeFile(folders.access, accessText(after))
 }
 
-const secretFolders = ({ webhooks, forges, metricKeys }: Folders): Readonly<Record<string, string>> => ({
+const secretFolders = ({ webhooks, gitHosts, metricKeys }: Folders): Readonly<Record<string, string>> => ({
   webhooks,
-  forges,
+  forges: gitHosts,
   "metric-keys": metricKeys,
 })
 

@@ -65,7 +65,7 @@ export function wireEngine(
     leases: store.leases,
     evidence: store.evidence,
     policies: store.policies,
-    orders: store.orders,
+    commandQueue: store.commandQueue,
     snapshots: store.snapshots,
     source,
     metrics: metrics(),
@@ -83,7 +83,7 @@ export function wireEngine(
     // Stable over restarts, so that a control plane takes back its own leases at once.
     owner: `${hostname()}:${folders.root}`,
     killed: () => killSwitch.because().length > 0,
-    room: housekeeping.room,
+    diskProblem: housekeeping.diskProblem,
     wentBack: basics.exitWith,
     onCounters: (routers) => traffic.observe(routers),
     falseAlarms,

@@ -18,18 +18,18 @@ const Secret = Type.Object({ data: Type.Optional(Type.Record(Type.String(), Type
 export function clusterSecrets(api: ClusterApi): ClusterSecrets {
   return {
     async read(name, signal) {
-      const found = await api.ask({ method: "GET", path: `secrets/${name}`, signal }).catch(unless(404))
+      const found = await api.call({ method: "GET", path: `secrets/${name}`, signal }).catch(unless(404))
       if (found === undefined) return undefined
       const entries = Object.entries(Value.Parse(Secret, found).data ?? {})
       return Object.fromEntries(entries.map(([key, value]) => [key, Buffer.from(value, "base64")]))
     },
     async write(name, data, signal) {
-      await api.ask({ method: "APPLY", path: `secrets/${name}`, body: secretOf(name, data), signal })
+      await api.call({ method: "APPLY", path: `secrets/${name}`, body: secretOf(name, data), signal })
     },
     async create(name, data, signal) {
       const body = secretOf(name, data)
       return (
-        (await api.ask({ method: "POST", path: "secrets", body, signal }).catch(unless(409))) !== undefined
+        (await api.call({ method: "POST", path: "secrets", body, signal }).catch(unless(409))) !== undefined
       )
     },
   }

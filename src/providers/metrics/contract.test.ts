@@ -7,13 +7,13 @@ import type { PushedValue } from "../../ports/inbox.ts"
 import type { MetricsSource } from "../../ports/metrics.ts"
 import {
   type Counted,
+  faults,
   latencyBounds,
   latencyMs,
   type MetricsSourceUnderTest,
   metricsSourceContract,
   type Shown,
-  type Trouble,
-  troubles,
+  type SourceFault,
 } from "../../testing/metrics-contract.ts"
 import { cloudwatchMetrics } from "./cloudwatch.ts"
 import { datadogMetrics } from "./datadog.ts"
@@ -38,7 +38,7 @@ function promisedTo(column: string): MetricsSourceUnderTest["promised"] {
     .map((line) => line.split("|").map((cell) => cell.trim()))
   const place = rows[0]?.findIndex((cell) => cell.split(", ").includes(column)) ?? -1
   return Object.fromEntries(
-    troubles.map((fault) => {
+    faults.map((fault) => {
       const cell = rows.find((row) => row[1] === fault)?.[place] ?? ""
       const found = /^(error|no data)/.exec(cell)?.[1]
       if (!found) throw new Error(`the guide does not say what ${column} does with ${fault}: "${cell}"`)
@@ -50,7 +50,7 @@ function promisedTo(column: string): MetricsSourceUnderTest["promised"] {
 type World = {
   at: number
   instances: Readonly<Record<string, Shown>>
-  fault: Trouble | undefined
+  fault: SourceFault | undefined
 }
 
 /** An external system whose responses the suite controls. */
@@ -427,7 +427,7 @@ type CloudWatchQuery = {
 /** Measurements are pushed, so no response can be wrong: the API rejects invalid ones. */
 async function pushUnderTest(): Promise<MetricsSourceUnderTest> {
   const { source, inbox } = pushMetrics()
-  const arrives = new Set<Trouble | undefined>([undefined, "stale", "future", "wrong labels"])
+  const arrives = new Set<SourceFault | undefined>([undefined, "stale", "future", "wrong labels"])
   return {
     source,
     promised: promisedTo("push"),

@@ -1,5 +1,5 @@
 import { type ClientRequest, type RequestOptions, request } from "node:http"
-import type { HttpResponse } from "../../core/answers/flatten.ts"
+import type { HttpResponse } from "../../core/responses/flatten.ts"
 import type { RequestToRepeat } from "./responses-wire.ts"
 
 /** The longest body that is compared, in bytes. */

@@ -55,8 +55,8 @@ function latest(spec: AnalysisSpec, side: Side, range: string): string {
 function increase(spec: AnalysisSpec, side: Side, range: string): string {
   const { status, method, route } = presets[spec.preset]
   const before = (of: Side): string => `last_over_time(${seriesOf(spec, of)}[10m] offset ${range})`
-  const now = latest(spec, side, range)
-  return `sum by (${["le", status, method, route].filter(Boolean)}) ((${now} - ${before(side)}) >= 0 or (${now} and on() count(${before("baseline")})))`
+  const current = latest(spec, side, range)
+  return `sum by (${["le", status, method, route].filter(Boolean)}) ((${current} - ${before(side)}) >= 0 or (${current} and on() count(${before("baseline")})))`
 }
 
 async function requireSeries(query: Query, spec: AnalysisSpec, side: Side, range: string): Promise<void> {

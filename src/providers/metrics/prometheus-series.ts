@@ -65,10 +65,10 @@ function together(
     sums.set(
       name,
       all.map((sum, i) => {
-        const now = levels.get(i + 1)
+        const current = levels.get(i + 1)
         const before = levels.get(i)
         // A counter that fell began again, so its growth is unknown.
-        const value = isCounter ? growth(before, now) : now
+        const value = isCounter ? growth(before, current) : current
         if (value === undefined || !Number.isFinite(value)) return sum
         return { total: sum.total + value, count: sum.count + 1 }
       }),

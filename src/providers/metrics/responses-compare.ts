@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises"
-import { type Discordance, discordances } from "../../core/answers/difference.ts"
-import { endpointOf, type Flat, flatten } from "../../core/answers/flatten.ts"
-import { redact } from "../../core/answers/redact.ts"
 import type { Observation, PathCount } from "../../core/model/measurement.ts"
+import { type Discordance, discordances } from "../../core/responses/difference.ts"
+import { endpointOf, type Flat, flatten } from "../../core/responses/flatten.ts"
+import { redact } from "../../core/responses/redact.ts"
 import { fetchResponse } from "./fetch-response.ts"
 import type { RequestToRepeat, ToCompare } from "./responses-wire.ts"
 

@@ -1,5 +1,5 @@
-import type { MirroredRequest } from "../../core/answers/copied.ts"
 import type { Observation } from "../../core/model/measurement.ts"
+import type { MirroredRequest } from "../../core/responses/copied.ts"
 
 /** Messages between the control plane and the process that compares responses. */
 export type ToComparer = { readonly id: number; readonly compare: ToCompare }

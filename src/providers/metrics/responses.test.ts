@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http"
 import { afterEach, describe, expect, it } from "vitest"
-import type { MirroredRequest } from "../../core/answers/copied.ts"
+import type { MirroredRequest } from "../../core/responses/copied.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { serveForTest } from "../../testing/http-server.ts"
 import { metricOf } from "../../testing/metric.ts"

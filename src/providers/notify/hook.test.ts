@@ -38,7 +38,7 @@ const hooks = webhookHooks({
 })
 const send = (status: number, text = "") => {
   reply = [status, text]
-  return hooks.ask("board", question, AbortSignal.timeout(slowMinute))
+  return hooks.call("board", question, AbortSignal.timeout(slowMinute))
 }
 
 describe("a webhook hook", () => {

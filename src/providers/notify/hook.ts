@@ -19,7 +19,7 @@ export const webhookHooks = ({
   addressOf,
   publicUrl = () => "",
 }: WebhookOptions): Hooks => ({
-  async ask(to, call, signal) {
+  async call(to, call, signal) {
     const receiver = receiverOf(to, addressOf)
     const { id, app, rollout } = call
     const page = rollout === undefined ? undefined : `/a/${app}/r/${rollout}`

@@ -1,4 +1,4 @@
-import { most } from "../../core/model/most.ts"
+import { maxima } from "../../core/model/maxima.ts"
 /** Limits for git; durations in milliseconds. */
 export type GitLimits = {
   /** For a request to the repository or to the mirror. */
@@ -20,7 +20,7 @@ export const defaultLimits: GitLimits = {
   queryMs: 20_000,
   fetchMs: 300_000,
   paths: 5_000,
-  configBytes: most.fileBytes,
+  configBytes: maxima.fileBytes,
   archiveBytes: 2 * 1024 * 1024 * 1024,
 }
 

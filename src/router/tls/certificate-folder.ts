@@ -59,12 +59,12 @@ export class CertificateFolder {
     const before = this.#known
     const isFirst = this.#isFirst
     this.#isFirst = false
-    const now = new Map<string, Known>()
-    for (const file of files) now.set(file, await this.#read(file, before.get(file)))
-    if (now.size === before.size && [...now].every(([file, one]) => one === before.get(file))) return
-    this.#known = now
+    const current = new Map<string, Known>()
+    for (const file of files) current.set(file, await this.#read(file, before.get(file)))
+    if (current.size === before.size && [...current].every(([file, one]) => one === before.get(file))) return
+    this.#known = current
     const byName = new Map<string, Certificate>()
-    for (const { certificate } of now.values())
+    for (const { certificate } of current.values())
       for (const name of certificate?.names ?? [])
         if (certificate && certificate.until > (byName.get(name)?.until ?? 0)) byName.set(name, certificate)
     this.#byName = byName

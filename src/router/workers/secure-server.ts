@@ -21,11 +21,11 @@ export function createSecureServer(files: TlsFiles): Server {
     noDelay: true,
   })
   const timer = setInterval(() => {
-    const now = versionOf(files)
-    if (now === seen || now === undefined) return
+    const current = versionOf(files)
+    if (current === seen || current === undefined) return
     try {
       server.setSecureContext({ ...read(files), minVersion: "TLSv1.2" })
-      seen = now
+      seen = current
     } catch {
       // During a renewal, one of the two files is replaced first.
     }

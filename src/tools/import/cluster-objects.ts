@@ -37,7 +37,7 @@ export async function readWorkload(
     open.push(...referencesIn(more))
   }
   const path = "apis/autoscaling/v2 horizontalpodautoscalers"
-  const list = await api.ask({ method: "GET", path, signal }).catch(() => ({ items: [] }))
+  const list = await api.call({ method: "GET", path, signal }).catch(() => ({ items: [] }))
   // The items of a list have no kind of their own.
   const items = (list as { readonly items: readonly object[] }).items.map((item) => ({
     apiVersion: "autoscaling/v2",
@@ -52,6 +52,6 @@ async function get(
   { kind, name }: Reference,
   signal: AbortSignal,
 ): Promise<readonly KubernetesObject[]> {
-  const response = await api.ask({ method: "GET", path: `${paths[kind]}/${name}`, signal })
+  const response = await api.call({ method: "GET", path: `${paths[kind]}/${name}`, signal })
   return readObjects(JSON.stringify(response))
 }

@@ -50,7 +50,7 @@ const kindOf = (group: string, version: string, kind: string, plural: string) =>
 describe.skipIf(!cluster)("a workload of a real cluster", () => {
   if (!cluster) return
   const { api, kubeconfig } = cluster
-  const create = (path: string, body: object) => api.ask({ method: "POST", path, body, signal })
+  const create = (path: string, body: object) => api.call({ method: "POST", path, body, signal })
   const imported = async (name: string) => {
     const argv = ["src/main.ts", "import", "kubernetes", name, "--kubeconfig", kubeconfig, "--json"]
     const { stdout } = await promisify(execFile)(process.execPath, argv)
@@ -69,7 +69,7 @@ describe.skipIf(!cluster)("a workload of a real cluster", () => {
     await create("apis/apps/v1 deployments", body)
     const get = { method: "GET", path: "apis/apps/v1 deployments/web", signal } as const
     const generation = async () =>
-      ((await api.ask(get)) as { metadata: { generation: number } }).metadata.generation
+      ((await api.call(get)) as { metadata: { generation: number } }).metadata.generation
     const before = await generation()
     const { yaml, dropped } = await imported("deployment/web")
     expect(yaml).toMatchObject({ start: "./web", run: { memory: "64Mi", env: { WORD: "hello" } } })

@@ -27,14 +27,16 @@ export class Increments {
       ...fields.map((name) => [obs[name] ?? 0, before[name] ?? 0] as const),
       ...(obs.counts ?? []).map((count, i) => [count, before.counts?.[i] ?? 0] as const),
     ]
-    return pairs.some(([now, then]) => now < then) ? obs : less(obs, before)
+    return pairs.some(([current, then]) => current < then) ? obs : less(obs, before)
   }
 }
 
-function less(now: Obs, before: Obs): Obs {
+function less(current: Obs, before: Obs): Obs {
   const rest = Object.fromEntries(
-    fields.flatMap((name) => (now[name] === undefined ? [] : [[name, now[name] - (before[name] ?? 0)]])),
+    fields.flatMap((name) =>
+      current[name] === undefined ? [] : [[name, current[name] - (before[name] ?? 0)]],
+    ),
   )
-  const counts = now.counts?.map((count, i) => count - (before.counts?.[i] ?? 0))
-  return { ...now, ...rest, ...(counts ? { counts } : {}) }
+  const counts = current.counts?.map((count, i) => count - (before.counts?.[i] ?? 0))
+  return { ...current, ...rest, ...(counts ? { counts } : {}) }
 }

@@ -1,5 +1,5 @@
 import { didYouMean } from "../../config/problem.ts"
-import { most } from "../../core/model/most.ts"
+import { maxima } from "../../core/model/maxima.ts"
 import { type CsvLine, csvLines } from "./csv-lines.ts"
 import { type Decimal, decimalOf, numberOf } from "./numbers.ts"
 
@@ -38,9 +38,9 @@ export function readCsv(text: string, file: string): Table {
   while (names.at(-1) === "") names.pop()
   const wrong = headerProblem(names)
   if (wrong !== undefined) throw new Error(`${file}:${header.number}: ${wrong}`)
-  if (lines.length > most.tableRows)
+  if (lines.length > maxima.tableRows)
     throw new Error(
-      `${file}: more than ${most.tableRows.toLocaleString("en")} rows; aggregate them into longer intervals first`,
+      `${file}: more than ${maxima.tableRows.toLocaleString("en")} rows; aggregate them into longer intervals first`,
     )
   const problems: string[] = []
   const rows: Row[] = []

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { amountOf } from "../../config/units.ts"
 import { decodeText } from "../../core/model/decode-text.ts"
-import { most } from "../../core/model/most.ts"
+import { maxima } from "../../core/model/maxima.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { type Chart, chartOf, span } from "./chart.ts"
@@ -52,7 +52,7 @@ export function simulate(options: SimulateOptions): void {
 
 function tableIn(file: string): Table {
   if (!existsSync(file)) throw new Stop(exit.usage, `${file} does not exist`)
-  if (statSync(file).size > most.tableBytes)
+  if (statSync(file).size > maxima.tableBytes)
     throw new Stop(exit.usage, `${file} is larger than 50 MB; aggregate its rows per second first`)
   try {
     return readCsv(decodeText(readFileSync(file)), file)

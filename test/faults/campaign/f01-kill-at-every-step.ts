@@ -2,7 +2,7 @@ import { RecoveryWatch } from "./stage/recovery-watch.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { type Trial, withTrial } from "./stage/trial.ts"
 
-const orders = [
+const commands = [
   "fence",
   "setRoutes",
   "putSource",
@@ -21,9 +21,9 @@ const patience = 30 * 60_000
 const aroundAppends = (start: number): string => (start % 2 === 0 ? "after-append" : "before-append")
 
 /** Kills before and after each kind of order to an agent. */
-const aroundOrders = (start: number): string | undefined => {
-  const order = orders[Math.floor(start / 2) % orders.length]
-  return start < 2 * orders.length ? `${start % 2 === 0 ? "before" : "after"}-${order}` : undefined
+const aroundCommands = (start: number): string | undefined => {
+  const command = commands[Math.floor(start / 2) % commands.length]
+  return start < 2 * commands.length ? `${start % 2 === 0 ? "before" : "after"}-${command}` : undefined
 }
 
 /**
@@ -33,24 +33,24 @@ const aroundOrders = (start: number): string | undefined => {
 export async function killAtEveryStep(
   findings: Findings,
   scale: Scale,
-  passes: { readonly appends: number; readonly orders: number },
+  passes: { readonly appends: number; readonly commands: number },
 ): Promise<void> {
   const kills: number[] = []
   const steps: number[] = []
   for (let pass = 0; pass < passes.appends; pass++) {
-    scale.say(`F1 pass ${pass + 1} of ${passes.appends}: around every append`)
+    scale.log(`F1 pass ${pass + 1} of ${passes.appends}: around every append`)
     await onePass(findings, scale, aroundAppends, kills, steps)
-    scale.say(`F1 so far: ${soFar(findings, kills)}`)
+    scale.log(`F1 so far: ${soFar(findings, kills)}`)
   }
   const before = kills.length
-  for (let pass = 0; pass < passes.orders; pass++) {
-    scale.say(`F1 pass ${pass + 1} of ${passes.orders}: around every order to the agent`)
-    await onePass(findings, scale, aroundOrders, kills, [])
-    scale.say(`F1 so far: ${soFar(findings, kills)}`)
+  for (let pass = 0; pass < passes.commands; pass++) {
+    scale.log(`F1 pass ${pass + 1} of ${passes.commands}: around every order to the agent`)
+    await onePass(findings, scale, aroundCommands, kills, [])
+    scale.log(`F1 so far: ${soFar(findings, kills)}`)
   }
-  const killsAtOrders = kills.slice(before).reduce((sum, one) => sum + one, 0)
+  const killsAtCommands = kills.slice(before).reduce((sum, one) => sum + one, 0)
   findings.figures.killsAroundAppends = kills.slice(0, before).reduce((sum, one) => sum + one, 0)
-  findings.figures.killsAroundOrders = killsAtOrders
+  findings.figures.killsAroundOrders = killsAtCommands
   findings.figures.persistedSteps = steps.length > 0 ? Math.min(...steps) : 0
   findings.figures.killsAtEachStep = 2 * passes.appends
   findings.figures.rate = scale.rate
@@ -67,7 +67,7 @@ async function onePass(
     const { cluster } = trial
     // Each order of this client also ends a process at its append; more of them would leave no progress to the
     // rollout.
-    await trial.begin({ ordersEveryMs: 15_000 })
+    await trial.begin({ commandsEveryMs: 15_000 })
     const before = await cluster.app()
     const first = cluster.plane.starts
     cluster.serve((start) => failpoint(start - first))
@@ -86,7 +86,7 @@ async function onePass(
     steps.push(after.version - before.version)
     findings.expect(after.locks.length === 1, `${after.locks.length} locks after one rollback`)
     expectWholeTimeline(trial, findings)
-    await trial.looksForStrays()
+    await trial.checkForStrays()
   })
 }
 
@@ -116,6 +116,6 @@ export const f01: Fault = {
   run: (findings, scale) =>
     killAtEveryStep(findings, scale, {
       appends: scale.runs ?? (scale.quick ? 1 : 10),
-      orders: scale.quick ? 1 : 2,
+      commands: scale.quick ? 1 : 2,
     }),
 }

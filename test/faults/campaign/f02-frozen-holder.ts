@@ -19,7 +19,7 @@ export async function freezeTheHolder(
 ): Promise<void> {
   findings.figures.lateWritesRefused = 0
   for (let run = 0; run < runs; run++) {
-    scale.say(`F2 run ${run + 1} of ${runs}`)
+    scale.log(`F2 run ${run + 1} of ${runs}`)
     const store = await SharedStore.open()
     await withTrial(findings, scale, { ports: 2, store }, (trial) => oneFreeze(trial, store, frozenMs))
   }
@@ -35,7 +35,7 @@ async function oneFreeze(trial: Trial, store: SharedStore, frozenMs: number): Pr
   const [one, two] = planes as [ControlPlane, ControlPlane]
   await trial.settle(two)
   trial.users()
-  await trial.orders(planes, 500)
+  await trial.commands(planes, 500)
 
   const good = cluster.commit("good", "none")
   await cluster.climb(good, "shifting", one)
@@ -71,10 +71,10 @@ async function oneFreeze(trial: Trial, store: SharedStore, frozenMs: number): Pr
     120_000,
   )
   findings.expect(app.locks.length === 1, `${app.locks.length} locks after one rollback`)
-  const said = /waiting to renew the lease|went to another control plane|epoch/
+  const output = /waiting to renew the lease|went to another control plane|epoch/
   findings.figures.zombieNoticed =
-    Number(findings.figures.zombieNoticed ?? 0) + (said.test(zombie.plane.log) ? 1 : 0)
-  await trial.looksForStrays(one)
+    Number(findings.figures.zombieNoticed ?? 0) + (output.test(zombie.plane.log) ? 1 : 0)
+  await trial.checkForStrays(one)
 }
 
 /** Sends the late writes of the frozen control plane: each order and an append under its old epoch. */
@@ -90,7 +90,7 @@ async function sendLate(trial: Trial, store: SharedStore, epoch: number): Promis
     agent.releaseInstance(fence, someone?.id ?? "none", 0, signal),
     agent.stopInstance(fence, someone?.id ?? "none", 0, signal),
   ]
-  const answers = (await Promise.all(late)).map(({ kind }) => kind)
+  const responses = (await Promise.all(late)).map(({ kind }) => kind)
   const journal = await openSharedStore({ url: store.url, clock: systemClock })
   const version = (await journal.journal.read("papi", 0)).length
   const event = { type: "app-paused", reason: "late" } as const
@@ -103,8 +103,8 @@ async function sendLate(trial: Trial, store: SharedStore, epoch: number): Promis
     outbox: [],
   })
   await journal.close()
-  const refused = [...answers.map((kind) => kind === "refused"), appended.kind === "fenced"]
-  trial.findings.expect(!refused.includes(false), `late writes were taken: ${answers} ${appended.kind}`)
+  const refused = [...responses.map((kind) => kind === "refused"), appended.kind === "fenced"]
+  trial.findings.expect(!refused.includes(false), `late writes were taken: ${responses} ${appended.kind}`)
   const before = Number(trial.findings.figures.lateWritesRefused)
   trial.findings.figures.lateWritesRefused = before + refused.filter(Boolean).length
 }

@@ -52,14 +52,14 @@ async function killAgain(trial: Trial, times: number, carriers: () => readonly n
     const excused = trial.excuse()
     const killed = performance.now()
     for (const pid of found) process.kill(pid, "SIGKILL")
-    await until("the router to serve again", () => answers(trial))
+    await until("the router to serve again", () => responds(trial))
     trial.findings.recoveries.push(performance.now() - killed)
     excused()
     await sleep(1_000)
   }
 }
 
-const answers = async (trial: Trial): Promise<true | undefined> => {
+const responds = async (trial: Trial): Promise<true | undefined> => {
   const url = `http://127.0.0.1:${trial.cluster.ports[1]}/items`
   return (await fetch(url, { signal: AbortSignal.timeout(2_000) })).status === 200 || undefined
 }

@@ -35,9 +35,9 @@ async function tear(findings: Findings, scale: Scale): Promise<void> {
   const kills = Math.ceil(runs / 10)
   const dir = temporaryFolder("immunity-torn")
   try {
-    scale.say(`F4: ${kills} writers are killed while they write`)
+    scale.log(`F4: ${kills} writers are killed while they write`)
     for (let kill = 0; kill < kills; kill++) await killWriter(dir, kill, findings)
-    scale.say(`F4: ${runs - kills} files are cut or changed`)
+    scale.log(`F4: ${runs - kills} files are cut or changed`)
     for (let damage = kills; damage < runs; damage++) await damageFile(dir, damage, findings)
     for (let boot = 0; boot < (scale.quick ? 2 : 10); boot++) await bootTorn(findings, boot)
   } finally {
@@ -51,14 +51,14 @@ async function killWriter(dir: string, kill: number, findings: Findings): Promis
   const child = spawn(process.execPath, ["--input-type=module", "-e", writer, dir], {
     stdio: ["ignore", "pipe", "inherit"],
   })
-  let said = ""
+  let output = ""
   child.stdout.on("data", (chunk: Buffer) => {
     // Kill it at a random point of the next write.
-    if (said === "") setTimeout(() => child.kill("SIGKILL"), 5 + ((kill * 7) % 30))
-    said += chunk.toString()
+    if (output === "") setTimeout(() => child.kill("SIGKILL"), 5 + ((kill * 7) % 30))
+    output += chunk.toString()
   })
   await once(child, "close")
-  const acknowledged = Number(said.slice(0, said.lastIndexOf("\n")).split("\n").at(-1) ?? 0)
+  const acknowledged = Number(output.slice(0, output.lastIndexOf("\n")).split("\n").at(-1) ?? 0)
   const began = performance.now()
   const { routingState: book } = await new StateFile(dir).load()
   findings.recoveries.push(performance.now() - began)
@@ -87,14 +87,14 @@ async function damageFile(dir: string, number: number, findings: Findings): Prom
 /** Starts the real router from a torn file, without a control plane. */
 async function bootTorn(findings: Findings, boot: number): Promise<void> {
   const dir = temporaryFolder("immunity-torn-boot")
-  const upstream = createServer((_, answer) => answer.end("well")).listen(0, "127.0.0.1")
+  const upstream = createServer((_, response) => response.end("well")).listen(0, "127.0.0.1")
   await once(upstream, "listening")
   const [port = 0] = await freePorts(1)
   const to = `127.0.0.1:${(upstream.address() as AddressInfo).port}`
   let router: ChildProcess | undefined
   try {
     router = spawn("bin/immunity", ["router", "--dir", dir], { stdio: "ignore" })
-    await until("the router to be told", () => tell(dir, port, to))
+    await until("the router to be told", () => send(dir, port, to))
     await until("the router", () => isWell(port))
     await end(router)
     const state = join(dir, "state.json")
@@ -117,7 +117,7 @@ async function bootTorn(findings: Findings, boot: number): Promise<void> {
   }
 }
 
-async function tell(dir: string, port: number, address: string): Promise<true | undefined> {
+async function send(dir: string, port: number, address: string): Promise<true | undefined> {
   const pools = [{ pool: "r1", weight: 100, instances: [{ id: "papi-1", address }] }]
   const rest = { salt: "", sticky: { by: "none" }, stable: undefined, mirror: undefined } as const
   const route = { route: "papi/prod", listen: `127.0.0.1:${port}`, pools, ...rest }

@@ -38,18 +38,18 @@ async function turnOff(findings: Findings, scale: Scale): Promise<void> {
       await sleep(1_000)
       findings.expect((await share()) === 0, "users came back to a canary that nobody watches")
     }
-    const fired = said(join(cluster.dir, "server", "agent", "logs", "router.log"))
+    const fired = output(join(cluster.dir, "server", "agent", "logs", "router.log"))
     findings.figures.deadManFired = fired
     findings.expect(fired === 1, `the dead-man switch fired ${fired} times`)
     const on = performance.now()
     cluster.serve()
     findings.expect(await trial.recovery(on, epoch), "nobody reconciles again")
     await cluster.climb(canary, "succeeded")
-    await trial.looksForStrays()
+    await trial.checkForStrays()
   })
 }
 
-const said = (log: string): number =>
+const output = (log: string): number =>
   existsSync(log) ? readFileSync(log, "utf8").split("all traffic to the stable pools").length - 1 : 0
 
 export const f05: Fault = {

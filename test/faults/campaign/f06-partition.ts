@@ -52,7 +52,7 @@ async function betweenRouterAndInstances(findings: Findings, scale: Scale): Prom
     const users = new Users(`127.0.0.1:${listen}`, scale.rate)
     await sleep(2_000)
     for (const how of directions) {
-      scale.say(`F6: router and instances, ${how}`)
+      scale.log(`F6: router and instances, ${how}`)
       findings.runs += 1
       const already = (await users.served()).failed.length
       const cut = Date.now()
@@ -96,9 +96,9 @@ async function betweenHolderAndDatabase(findings: Findings, scale: Scale): Promi
     const farPlane = cluster.beside("far", 7_300, { env: { IMMUNITY_DB: url }, before: far.before })
     farPlane.stay()
     trial.users()
-    await trial.orders([near], 300)
+    await trial.commands([near], 300)
     for (const how of directions) {
-      scale.say(`F6: control plane and database, ${how}`)
+      scale.log(`F6: control plane and database, ${how}`)
       findings.runs += 1
       // The near control plane stops until its lease expires, so that the far one takes it.
       await near.end()
@@ -121,7 +121,7 @@ async function betweenHolderAndDatabase(findings: Findings, scale: Scale): Promi
       async () => (await store.holder([near, farPlane])).plane.lives || undefined,
       60_000,
     )
-    await trial.looksForStrays(near)
+    await trial.checkForStrays(near)
   })
   far.close()
 }

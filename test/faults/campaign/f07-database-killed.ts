@@ -15,18 +15,18 @@ async function killDatabase(findings: Findings, scale: Scale): Promise<void> {
     const { cluster } = trial
     const plane = await trial.settleOn(store.url)
     trial.users()
-    const orders = await trial.orders([plane], 50)
+    const commands = await trial.commands([plane], 50)
     const restarts: number[] = []
     for (let kill = 0; kill < kills; kill++) {
       if (kill % 5 === 0) cluster.commit(`good ${kill}`, "none")
       await sleep(500 + ((kill * 331) % 1_500))
-      const before = orders.acknowledged.length
+      const before = commands.acknowledged.length
       const died = performance.now()
       await store.server.kill()
       await store.server.start()
       const back = performance.now()
       restarts.push(Math.round(back - died))
-      while (orders.acknowledged.length === before && performance.now() - died < 60_000) await sleep(10)
+      while (commands.acknowledged.length === before && performance.now() - died < 60_000) await sleep(10)
       // The time from the first answer of the database until an order is accepted.
       findings.recoveries.push(performance.now() - back)
       findings.runs += 1
@@ -39,9 +39,9 @@ async function killDatabase(findings: Findings, scale: Scale): Promise<void> {
     findings.figures.connectionsTaken = await exhaust(store, 5_000)
     const last = cluster.commit("last", "none")
     await cluster.climb(last, "succeeded", plane)
-    await trial.looksForStrays(plane)
-    findings.figures.repeatedOrders = orders.repeated
-    findings.figures.slowestOrderMs = Math.round(orders.slowest)
+    await trial.checkForStrays(plane)
+    findings.figures.repeatedOrders = commands.repeated
+    findings.figures.slowestOrderMs = Math.round(commands.slowest)
   })
   await toSynchronous(findings, scale, scale.quick ? 1 : Math.ceil(kills / 4))
   await toAsynchronous(findings, scale)

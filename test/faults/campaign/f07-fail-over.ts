@@ -1,6 +1,6 @@
 import { sleep, until } from "../../../src/testing/wait.ts"
 import type { ControlPlane } from "../../support/control-plane.ts"
-import { AcknowledgedOrders } from "./stage/acknowledged-orders.ts"
+import { AcknowledgedCommands } from "./stage/acknowledged-commands.ts"
 import { PostgresPair } from "./stage/postgres-pair.ts"
 import type { Findings, Scale } from "./stage/result.ts"
 import { type Trial, withTrial } from "./stage/trial.ts"
@@ -19,7 +19,7 @@ async function onPair(
   how: "synchronous" | "asynchronous",
   part: (staged: Staged) => Promise<void>,
 ): Promise<void> {
-  scale.say(`F7: fail-over to ${how === "synchronous" ? "a synchronous" : "an asynchronous"} standby`)
+  scale.log(`F7: fail-over to ${how === "synchronous" ? "a synchronous" : "an asynchronous"} standby`)
   const pair = await PostgresPair.open()
   const store = { booked: () => pair.store.booked(), close: () => pair.close() }
   await withTrial(findings, scale, { store }, async (trial) => {
@@ -34,16 +34,16 @@ async function onPair(
 export const toSynchronous = (findings: Findings, scale: Scale, kills: number): Promise<void> =>
   onPair(findings, scale, "synchronous", async ({ trial, pair, plane }) => {
     const { cluster } = trial
-    const orders = await trial.orders([plane], 50)
+    const commands = await trial.commands([plane], 50)
     for (let kill = 0; kill < kills; kill++) {
       const good = cluster.commit(`over ${kill}`, "none")
       await cluster.climb(good, kill % 2 === 0 ? ["shifting", "baking"] : ["provisioning", "shifting"], plane)
       const epoch = await trial.epoch()
-      const before = orders.acknowledged.length
+      const before = commands.acknowledged.length
       // Every other fail-over takes longer than a lease is valid, so that all leases are taken again.
       await pair.failOver(kill % 2 === 0 ? 6_000 : 0)
       const back = performance.now()
-      await until("an order to be taken", async () => orders.acknowledged.length > before)
+      await until("an order to be taken", async () => commands.acknowledged.length > before)
       findings.recoveries.push(performance.now() - back)
       findings.runs += 1
       if (kill % 2 === 0) await isAbove(trial, pair, epoch)
@@ -52,7 +52,7 @@ export const toSynchronous = (findings: Findings, scale: Scale, kills: number): 
     }
     findings.figures.failOvers = kills
     findings.expect(plane.starts === 1, `the control plane did not survive a fail-over: ${plane.lastWords}`)
-    await trial.looksForStrays(plane)
+    await trial.checkForStrays(plane)
   })
 
 /** Checks that the router obeys an epoch of the new timeline and refuses the previous one. */
@@ -75,15 +75,15 @@ export const toAsynchronous = (findings: Findings, scale: Scale): Promise<void> 
   onPair(findings, scale, "asynchronous", async (staged) => {
     const { trial, pair, plane } = staged
     const { cluster } = trial
-    const orders = new AcknowledgedOrders([plane], 100)
+    const commands = new AcknowledgedCommands([plane], 100)
     const good = cluster.commit("good", "none")
     await cluster.climb(good, "shifting", plane)
     await pair.cutOff()
-    await orders.start()
-    await until("orders that will be lost", async () => orders.acknowledged.length > 10)
-    await orders.stop()
+    await commands.start()
+    await until("orders that will be lost", async () => commands.acknowledged.length > 10)
+    await commands.stop()
     await goesBack(staged)
-    const lost = orders.missingIn(await pair.store.booked()).length
+    const lost = commands.missingIn(await pair.store.booked()).length
     findings.figures.lostByAsynchronous = lost
     findings.expect(lost > 0, "nothing was lost: the standby was not behind")
     await cluster.climb(good, "succeeded", plane)
@@ -99,9 +99,9 @@ export const toAsynchronous = (findings: Findings, scale: Scale): Promise<void> 
     await goesBack(staged)
     await until("its servers to be ahead", async () => (await plane.app()).sentence.includes("ahead"))
     await sleep(3_000)
-    await plane.ask("POST", "/v1/apps/papi/resume", { reason: "what was lost is lost" })
+    await plane.call("POST", "/v1/apps/papi/resume", { reason: "what was lost is lost" })
     await cluster.climb(later, "succeeded", plane)
-    await trial.looksForStrays(plane)
+    await trial.checkForStrays(plane)
   })
 
 /**

@@ -15,11 +15,11 @@ async function fillDisk(findings: Findings, scale: Scale): Promise<void> {
   const runs = scale.runs ?? (scale.quick ? 1 : 3)
   const pipeline = (ports: readonly number[]) => oneRegion(ports).replace("minSamples: 50", "minSamples: 400")
   for (let run = 0; run < runs; run++) {
-    scale.say(`F8 run ${run + 1} of ${runs}`)
+    scale.log(`F8 run ${run + 1} of ${runs}`)
     await withTrial(findings, scale, { pipeline, prepare: mount, dispose: unmount }, async (trial) => {
       const { cluster } = trial
       const server = join(cluster.dir, "server")
-      await trial.begin({ ordersEveryMs: 500 })
+      await trial.begin({ commandsEveryMs: 500 })
       const bad = cluster.commit("bad", "errors")
       await cluster.climb(bad, "shifting")
       fill(server)
@@ -34,11 +34,11 @@ async function fillDisk(findings: Findings, scale: Scale): Promise<void> {
       const started = app.rollouts.some(({ commit }) => next.startsWith(commit))
       findings.expect(!started, "something new was started on a full disk")
       rmSync(join(server, "filler"), { recursive: true })
-      const room = performance.now()
+      const freedAt = performance.now()
       await trial.unlock()
-      findings.recoveries.push(performance.now() - room)
+      findings.recoveries.push(performance.now() - freedAt)
       await cluster.climb(next, "succeeded")
-      await trial.looksForStrays()
+      await trial.checkForStrays()
     })
   }
 }

@@ -5,24 +5,24 @@ import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { withTrial } from "./stage/trial.ts"
 
 /** Enough for a hundred users per second, with the reserve that the router keeps for their requests. */
-const most = 400
+const max = 400
 
 /**
  * F9: processes may open few files, and strangers hold all connections of the router that they can get. The
  * rollout continues, and the same router serves users again as soon as they are gone.
  */
 async function useUpDescriptors(findings: Findings, scale: Scale): Promise<void> {
-  const before = ["prlimit", `--nofile=${most}:${most}`]
+  const before = ["prlimit", `--nofile=${max}:${max}`]
   const gentle = { ...scale, rate: Math.min(scale.rate, 100) }
   await withTrial(findings, gentle, { before }, async (trial) => {
     const { cluster } = trial
-    await trial.begin({ ordersEveryMs: 500 })
+    await trial.begin({ commandsEveryMs: 500 })
     const router = () => processesOf(cluster.dir).find(({ name }) => name.includes("main.js router"))?.pid
     const pid = router()
     const port = cluster.ports[1] ?? 0
     for (let round = 0; round < (scale.runs ?? (scale.quick ? 1 : 3)); round++) {
       const excused = trial.excuse()
-      const strangers = await occupy(port, 2 * most)
+      const strangers = await occupy(port, 2 * max)
       const good = cluster.commit(`good ${round}`, "none")
       const phase = await cluster.until(
         "the rollout to go its way without users being served",
@@ -38,8 +38,8 @@ async function useUpDescriptors(findings: Findings, scale: Scale): Promise<void>
       for (const stranger of strangers) stranger.destroy()
       const gone = performance.now()
       await until("an answer", async () => {
-        const answer = await fetch(`http://127.0.0.1:${port}/items`, { signal: AbortSignal.timeout(2_000) })
-        return answer.status === 200
+        const response = await fetch(`http://127.0.0.1:${port}/items`, { signal: AbortSignal.timeout(2_000) })
+        return response.status === 200
       })
       findings.recoveries.push(performance.now() - gone)
       await sleep(1_000)
@@ -48,8 +48,8 @@ async function useUpDescriptors(findings: Findings, scale: Scale): Promise<void>
     }
     findings.expect(router() === pid, "the router did not survive")
     findings.expect(cluster.starts === 1, "the control plane did not survive")
-    findings.figures.descriptors = most
-    await trial.looksForStrays()
+    findings.figures.descriptors = max
+    await trial.checkForStrays()
   })
 }
 

@@ -21,8 +21,8 @@ async function spoilDisk(findings: Findings, scale: Scale): Promise<void> {
   const before: string[] = []
   await withTrial(findings, scale, { before, prepare }, async (trial) => {
     const { cluster } = trial
-    const disk = (order: string) => writeFileSync(join(cluster.dir, "disk"), order)
-    await trial.begin({ ordersEveryMs: 300 })
+    const disk = (command: string) => writeFileSync(join(cluster.dir, "disk"), command)
+    await trial.begin({ commandsEveryMs: 300 })
     const slow = cluster.commit("while slow", "none")
     await cluster.climb(slow, ["verifying", "shifting"])
     disk("slow 2000 immunity.db")
@@ -47,7 +47,7 @@ async function spoilDisk(findings: Findings, scale: Scale): Promise<void> {
     }
     const last = cluster.commit("last", "none")
     await cluster.climb(last, "succeeded")
-    await trial.looksForStrays()
+    await trial.checkForStrays()
   })
 }
 

@@ -15,7 +15,7 @@ async function flood(findings: Findings, scale: Scale): Promise<void> {
     oneRegion(ports).replace("  keep: 0", "  keep: 0\n  memory: 300MB")
   await withTrial(findings, scale, { pipeline }, async (trial) => {
     const { cluster } = trial
-    await trial.begin({ ordersEveryMs: 500 })
+    await trial.begin({ commandsEveryMs: 500 })
     await cluster.climb(cluster.commit("a line of 100 MB", "flood-log"), "succeeded")
     await cluster.climb(cluster.commit("a test of 1 GB", "flood-test"), "succeeded")
     const excused = trial.excuse(/^502 reset/)
@@ -35,7 +35,7 @@ async function flood(findings: Findings, scale: Scale): Promise<void> {
     }
     findings.expect(cluster.starts === 1, "the control plane did not survive")
     await trial.unlock()
-    await trial.looksForStrays()
+    await trial.checkForStrays()
   })
   findings.figures.memoryLimit = "watched by the agent (run.memory); no cgroup"
 }

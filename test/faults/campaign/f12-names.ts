@@ -5,13 +5,13 @@ import { sleep } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { phaseOf } from "../../support/control-plane.ts"
 import { LyingMetrics } from "./stage/lying-metrics.ts"
-import { type Answering, NameServer } from "./stage/name-server.ts"
+import { NameServer, type NameServerBehaviour } from "./stage/name-server.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { noPostgres, SharedStore } from "./stage/shared.ts"
 import { oneRegion, withTrial } from "./stage/trial.ts"
 
 const nameServer = "127.53.53.53"
-const troubles: readonly Answering[] = ["failure", "silence", "lies"]
+const faults: readonly NameServerBehaviour[] = ["failure", "silence", "lies"]
 
 const pipeline = (listen: number, metricsPort: number): string =>
   oneRegion([listen])
@@ -30,7 +30,7 @@ const pipeline = (listen: number, metricsPort: number): string =>
  * F12: the name server of database, monitoring and repository fails, is silent or lies. Rollouts are held:
  * none is rolled back, locked or promoted because of it.
  */
-async function troubleNames(findings: Findings, scale: Scale): Promise<void> {
+async function failNameResolution(findings: Findings, scale: Scale): Promise<void> {
   const [databasePort = 0] = await freePorts(1)
   const store = await SharedStore.open({ host: "127.0.0.1", port: databasePort })
   const names = await NameServer.start(nameServer)
@@ -48,18 +48,18 @@ async function troubleNames(findings: Findings, scale: Scale): Promise<void> {
     const plane = await trial.settleOn(url, { before })
     await cluster.add(plane, "remote", "https://git.faults.test/remote.git")
     trial.users()
-    await trial.orders([plane], 500)
-    for (const trouble of scale.quick ? troubles.slice(0, 1) : troubles) {
-      scale.say(`F12: the name server gives ${trouble}`)
+    await trial.commands([plane], 500)
+    for (const fault of scale.quick ? faults.slice(0, 1) : faults) {
+      scale.log(`F12: the name server gives ${fault}`)
       findings.runs += 1
-      const good = cluster.commit(`while ${trouble}`, "none")
+      const good = cluster.commit(`while ${fault}`, "none")
       await cluster.climb(good, "shifting", plane)
-      names.answering = trouble
+      names.answering = fault
       await sleep(scale.quick ? 8_000 : 20_000)
       const phase = await phaseOf(plane, good).catch(() => "not told")
       findings.expect(
         ["shifting", "holding", "full", "baking", "succeeded", "not told"].includes(phase),
-        `while the name server gives ${trouble} it is ${phase}`,
+        `while the name server gives ${fault} it is ${phase}`,
       )
       names.answering = "truth"
       const well = performance.now()
@@ -69,7 +69,7 @@ async function troubleNames(findings: Findings, scale: Scale): Promise<void> {
     }
     findings.expect((await plane.app()).locks.length === 0, "a name server locked something")
     findings.figures.namesAsked = names.asked
-    await trial.looksForStrays(plane)
+    await trial.checkForStrays(plane)
   })
   names.stop()
   metrics.stop()
@@ -82,4 +82,4 @@ const cannot = (): string | undefined => {
     : "no right to a mount namespace, which gives a process its own resolv.conf (root)"
 }
 
-export const f12: Fault = { id: "F12", title: "trouble with names", missing: cannot, run: troubleNames }
+export const f12: Fault = { id: "F12", title: "trouble with names", missing: cannot, run: failNameResolution }

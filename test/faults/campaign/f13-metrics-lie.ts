@@ -32,17 +32,17 @@ async function beLiedTo(findings: Findings, scale: Scale): Promise<void> {
   const outcomes: Record<string, string> = {}
   for (let from = 0; from < kinds.length; from += atOnce) {
     const batch = kinds.slice(from, from + atOnce)
-    scale.say(`F13: ${batch.join(", ")}`)
+    scale.log(`F13: ${batch.join(", ")}`)
     await withTrial(findings, scale, {}, async (trial) => {
       const metrics = await LyingMetrics.start()
       try {
         await trial.begin()
-        const told = await Promise.all(batch.map((kind) => lieTo(trial, metrics, kind)))
+        const result = await Promise.all(batch.map((kind) => lieTo(trial, metrics, kind)))
         metrics.lying = true
-        const commits = told.map(({ repository }) => trial.cluster.commit("good", "none", {}, repository))
-        await Promise.all(told.map(({ app }, at) => reaches(trial, app, commits[at] ?? "")))
+        const commits = result.map(({ repository }) => trial.cluster.commit("good", "none", {}, repository))
+        await Promise.all(result.map(({ app }, at) => reaches(trial, app, commits[at] ?? "")))
         await sleep(watchMs)
-        for (const [at, { app, kind }] of told.entries()) {
+        for (const [at, { app, kind }] of result.entries()) {
           const phase = await phaseOf(trial.cluster.plane, commits[at] ?? "", "production", app)
           const held = (await trial.cluster.plane.app(app)).locks.length
           outcomes[kind] = phase

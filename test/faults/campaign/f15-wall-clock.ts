@@ -18,10 +18,10 @@ async function jump(findings: Findings, scale: Scale): Promise<void> {
   await withTrial(findings, scale, { env, pipeline, prepare }, async (trial) => {
     const { cluster } = trial
     Object.assign(env, await clockEnv(join(cluster.dir, "clock")))
-    await trial.begin({ ordersEveryMs: 500 })
+    await trial.begin({ commandsEveryMs: 500 })
     const baked: number[] = []
     for (const by of wanted) {
-      scale.say(`F15: ${by} in the middle of a bake`)
+      scale.log(`F15: ${by} in the middle of a bake`)
       const good = cluster.commit(`before ${by}`, "none")
       await cluster.climb(good, "baking")
       const began = performance.now()
@@ -36,7 +36,7 @@ async function jump(findings: Findings, scale: Scale): Promise<void> {
     findings.figures.bakedSeconds = baked
     findings.figures.bakeSeconds = bakeSeconds
     findings.expect((await cluster.app()).locks.length === 0, "a jump of the clock locked something")
-    await trial.looksForStrays()
+    await trial.checkForStrays()
   })
 }
 

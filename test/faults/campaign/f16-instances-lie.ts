@@ -14,7 +14,7 @@ async function lie(findings: Findings, scale: Scale): Promise<void> {
       .replace(/metrics:[\s\S]*/, "metrics: http\n")
   await withTrial(findings, scale, { pipeline }, async (trial) => {
     const { cluster } = trial
-    await trial.begin({ ordersEveryMs: 500 })
+    await trial.begin({ commandsEveryMs: 500 })
     await cluster.climb(cluster.commit("healthy, and answers 500", "errors"), "rolled-back")
     await trial.unlock()
     const excused = trial.excuse()

@@ -17,10 +17,10 @@ async function upgrade(findings: Findings, scale: Scale): Promise<void> {
   try {
     const old = buildCommit("HEAD~1", dir)
     const rounds = scale.runs ?? (scale.quick ? 1 : 3)
-    scale.say("F17: N−1 and N after each other on one SQLite file")
+    scale.log("F17: N−1 and N after each other on one SQLite file")
     await withTrial(findings, scale, { program: old }, (trial) => afterEachOther(trial, old, rounds))
     if (noPostgres() === undefined) {
-      scale.say("F17: N−1 and N together on one PostgreSQL")
+      scale.log("F17: N−1 and N together on one PostgreSQL")
       const store = await SharedStore.open()
       await withTrial(findings, scale, { store }, (trial) => together(trial, store, old, rounds))
     } else findings.figures.together = `SKIPPED: ${noPostgres()}`
@@ -35,7 +35,7 @@ async function upgrade(findings: Findings, scale: Scale): Promise<void> {
 async function afterEachOther(trial: Trial, old: string, rounds: number): Promise<void> {
   const { cluster, findings } = trial
   const { plane } = cluster
-  await trial.begin({ ordersEveryMs: 300 })
+  await trial.begin({ commandsEveryMs: 300 })
   for (let round = 0; round < 2 * rounds; round++) {
     const next = round % 2 === 0 ? "bin/immunity" : old
     const good = cluster.commit(`good ${round}`, "none")
@@ -49,7 +49,7 @@ async function afterEachOther(trial: Trial, old: string, rounds: number): Promis
     await cluster.climb(good, "succeeded")
     findings.runs += 1
   }
-  await trial.looksForStrays()
+  await trial.checkForStrays()
 }
 
 async function together(trial: Trial, store: SharedStore, old: string, rounds: number): Promise<void> {
@@ -66,7 +66,7 @@ async function together(trial: Trial, store: SharedStore, old: string, rounds: n
   planes[1].stay()
   await cluster.add(planes[1])
   trial.users()
-  await trial.orders(planes, 500)
+  await trial.commands(planes, 500)
   for (let round = 0; round < rounds; round++) {
     const good = cluster.commit(`good ${round}`, "none")
     const { plane: holder, epoch } = await store.holder(planes)
@@ -80,7 +80,7 @@ async function together(trial: Trial, store: SharedStore, old: string, rounds: n
     await cluster.add(holder)
     findings.runs += 1
   }
-  await trial.looksForStrays(planes[1])
+  await trial.checkForStrays(planes[1])
 }
 
 const other = (planes: readonly [ControlPlane, ControlPlane], one: ControlPlane): ControlPlane =>

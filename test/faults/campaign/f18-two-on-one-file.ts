@@ -11,7 +11,7 @@ async function startSecond(findings: Findings, scale: Scale): Promise<void> {
   const times = scale.runs ?? (scale.quick ? 2 : 10)
   await withTrial(findings, scale, {}, async (trial) => {
     const { cluster } = trial
-    await trial.begin({ ordersEveryMs: 200 })
+    await trial.begin({ commandsEveryMs: 200 })
     const good = cluster.commit("good", "none")
     const dir = join(cluster.dir, "server")
     for (let time = 0; time < times; time++) {
@@ -22,7 +22,7 @@ async function startSecond(findings: Findings, scale: Scale): Promise<void> {
     findings.figures.refused = times
     await cluster.climb(good, "succeeded")
     findings.expect(cluster.starts === 1, "the first one was disturbed")
-    await trial.looksForStrays()
+    await trial.checkForStrays()
   })
 }
 

@@ -16,7 +16,7 @@ const sampleEveryMs = 2_000
 async function soak(findings: Findings, scale: Scale): Promise<void> {
   const chance = chanceFrom(scale.runs ?? 4_711)
   await withTrial(findings, scale, {}, async (trial) => {
-    await trial.begin({ ordersEveryMs: 700 })
+    await trial.begin({ commandsEveryMs: 700 })
     const over = performance.now() + scale.soakMinutes * 60_000
     const samples = sampling(trial, over)
     const releases = releaseWithoutEnd(trial, over, chance)
@@ -37,7 +37,7 @@ async function soak(findings: Findings, scale: Scale): Promise<void> {
     await trial.unlock()
     const last = trial.cluster.commit("after all of it", "none")
     await trial.cluster.climb(last, "succeeded")
-    await trial.looksForStrays()
+    await trial.checkForStrays()
   })
   findings.figures.soakMinutes = scale.soakMinutes
   findings.figures.scaledDown = "24 h in the specification; npm run faults -- --only F19 --soak 24"
@@ -118,7 +118,7 @@ async function approve(trial: Trial, commit: string): Promise<void> {
   const app = await plane.app().catch(() => undefined)
   const mine = app?.rollouts.find((rollout) => commit.startsWith(rollout.commit) && rollout.asks)
   const path = `/v1/apps/papi/rollouts/${mine?.number}/approve`
-  if (mine) await plane.ask("POST", path, { reason: "as it proposes" }).catch(() => undefined)
+  if (mine) await plane.call("POST", path, { reason: "as it proposes" }).catch(() => undefined)
 }
 
 type Sample = { readonly seconds: number; readonly rssMb: number; readonly descriptors: number }

@@ -24,13 +24,13 @@ const scale: Scale = {
   quick: values.quick,
   rate: Number(values.rate),
   soakMinutes: values.soak === undefined ? (values.quick ? 1 : 5) : Number(values.soak) * 60,
-  say: (line) => console.error(`${new Date().toISOString().slice(11, 19)}  ${line}`),
+  log: (line) => console.error(`${new Date().toISOString().slice(11, 19)}  ${line}`),
 }
 
 const results: Record<string, Result | Skipped> = {}
 for (const fault of faults.filter(({ id }) => only === undefined || only.includes(id))) {
   const missing = await fault.missing?.()
-  scale.say(`${fault.id}: ${fault.title}`)
+  scale.log(`${fault.id}: ${fault.title}`)
   if (missing !== undefined) {
     results[fault.id] = { skipped: missing }
     reportSkipped(`${fault.id}: ${missing}`)
@@ -42,12 +42,12 @@ for (const fault of faults.filter(({ id }) => only === undefined || only.include
   })
   const result = findings.result()
   results[fault.id] = result
-  scale.say(
+  scale.log(
     `${fault.id} ${result.passed ? "passed" : `NOT PASSED: ${result.broken.join(" | ")}`} (${result.seconds} s)`,
   )
 }
 const ran = Object.values(results).filter((one): one is Result => "runs" in one)
 const failed = ran.filter(({ passed }) => !passed).length
-scale.say(`${ran.length - failed} passed, ${failed} not, ${Object.keys(results).length - ran.length} skipped`)
+scale.log(`${ran.length - failed} passed, ${failed} not, ${Object.keys(results).length - ran.length} skipped`)
 console.log(JSON.stringify(results, undefined, values.json ? undefined : 2))
 process.exit(failed === 0 ? 0 : 1)

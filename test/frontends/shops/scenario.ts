@@ -132,7 +132,7 @@ class Visitors {
     // The pages that a cache has stored expire meanwhile.
     await sleep(3_500)
     this.#returning.push(await this.#browser.newContext())
-    let most = 0
+    let max = 0
     for (const context of this.#returning) {
       let loads = 1
       for (; (await this.#load(context)) !== version; loads++) {
@@ -140,9 +140,9 @@ class Visitors {
         await sleep(2_500)
       }
       equal(await this.#visit(context), version)
-      most = Math.max(most, loads)
+      max = Math.max(max, loads)
     }
-    return `${this.#returning.length} visitors on ${version} by load ${most}`
+    return `${this.#returning.length} visitors on ${version} by load ${max}`
   }
 
   /** The status of a path, with the cookies of each returning visitor. */

@@ -100,8 +100,8 @@ export function Checks({
 }
 
 export function Details({ rollout, log }: PageProps<"rollout">): VNode {
-  const { summary, look, foresight, bound, cost, configuration } = rollout
-  const decision = look?.decision
+  const { summary, look: evaluation, foresight, bound, cost, configuration } = rollout
+  const decision = evaluation?.decision
   const facts: Readonly<Record<string, readonly string[]>> = {
     "Last decision": decision
       ? [`${decision.action} (rule ${decision.rule}, ${decision.autonomy}): ${decision.because}`]

@@ -20,11 +20,11 @@ export function impactOf({ rollout, signals }: Data): readonly (readonly [string
   return Object.entries(facts).flatMap(([label, value]) => (value ? [[label, value] as const] : []))
 }
 
-function affectedRequests({ harm, answers, look, timeline }: Data["rollout"]): string {
+function affectedRequests({ harm, answers, look: evaluation, timeline }: Data["rollout"]): string {
   if (!timeline.some(({ type }) => type === "step-started")) return "None"
   if (harm.requests === 0) return "Not measured"
   // A 404, an empty body or a slow response affects a user too, but is not part of the error rate.
-  const findings = look?.stage === "mirroring" ? [] : (answers?.paths ?? [])
+  const findings = evaluation?.stage === "mirroring" ? [] : (answers?.paths ?? [])
   const byEndpoint = Map.groupBy(
     findings.filter(({ endpoint, state }) => endpoint && state === "proven"),
     ({ endpoint }) => endpoint,

@@ -8,7 +8,7 @@ import { formatCount, plural } from "../../words.ts"
 
 /** Rows are disclosure elements instead of table rows, so that they open without JavaScript. */
 export function Signals({ signals: { rows, omittedEndpoints }, rollout }: PageProps<"rollout">): VNode {
-  const { look, summary } = rollout
+  const { look: evaluation, summary } = rollout
   if (rows.length === 0)
     return (
       <Card title="Signals and endpoints">
@@ -22,7 +22,7 @@ export function Signals({ signals: { rows, omittedEndpoints }, rollout }: PagePr
   return (
     <Card
       title="Signals and endpoints"
-      aside={look && <a href={`/e/${look.evidence}`}>Evidence of check {look.number}</a>}
+      aside={evaluation && <a href={`/e/${evaluation.evidence}`}>Evidence of check {evaluation.number}</a>}
     >
       <div class="signals">
         <div class="cells" aria-hidden="true">
@@ -43,7 +43,7 @@ export function Signals({ signals: { rows, omittedEndpoints }, rollout }: PagePr
 }
 
 function Row({ row, open }: { readonly row: SignalRow; readonly open: boolean }): VNode {
-  const { name, canary, control, unit } = row
+  const { name, canary, control: baseline, unit } = row
   const { difference, advisory } = row.verdict ?? {}
   const format = (value: number | undefined): string => (value === undefined ? "–" : formatValue(value, unit))
   return (
@@ -58,7 +58,7 @@ function Row({ row, open }: { readonly row: SignalRow; readonly open: boolean })
         </span>
         <span>
           <span class="hidden">Baseline </span>
-          {format(control?.value)}
+          {format(baseline?.value)}
         </span>
         <span class="muted">
           <span class="hidden">Samples </span>

@@ -1,7 +1,7 @@
 import { Type } from "typebox"
 import { branchName } from "../../../core/model/branch-name.ts"
 import type { Finding } from "../../../core/model/finding.ts"
-import { most } from "../../../core/model/most.ts"
+import { maxima } from "../../../core/model/maxima.ts"
 import { define } from "../definition.ts"
 import { Added, Done, Name, Previewed, Reason, reason, region, strict, Yaml } from "../fields.ts"
 
@@ -79,7 +79,7 @@ export const applicationCommands = {
     summary: "Remove an application: stop its instances and close its routes, but keep its history",
     body: Reason,
     answer: Done,
-    order: (_, { reason }) => ({ type: "remove-app", reason }),
+    toCommand: (_, { reason }) => ({ type: "remove-app", reason }),
     cli: {
       usage: "app remove <app>",
       options: {
@@ -97,7 +97,7 @@ export const applicationCommands = {
     summary: "Stop and remove a region that was deleted from immunity.yaml",
     body: Reason,
     answer: Done,
-    order: ({ region }, { reason }) => ({ type: "remove-region", region, reason }),
+    toCommand: ({ region }, { reason }) => ({ type: "remove-region", region, reason }),
     consequences: () => [
       "the region's route closes, so requests to it will fail",
       "its instances finish in-flight requests and then stop",
@@ -118,7 +118,7 @@ export const applicationCommands = {
     summary: "Pause all deployments of an application",
     body: Reason,
     answer: Done,
-    order: (_, { reason }) => ({ type: "pause", reason }),
+    toCommand: (_, { reason }) => ({ type: "pause", reason }),
     cli: { usage: "pause <app>", waits: true },
     label: "Pause",
     consequences: () => ["no rollout starts or advances", "rollbacks remain possible"],
@@ -130,7 +130,7 @@ export const applicationCommands = {
     summary: "Resume a paused application, or a paused rollout such as shop#7",
     body: Reason,
     answer: Done,
-    order: (_, { reason }) => ({ type: "resume", rollout: undefined, reason }),
+    toCommand: (_, { reason }) => ({ type: "resume", rollout: undefined, reason }),
     cli: { usage: "resume <target>", waits: true },
     label: "Resume",
   }),
@@ -157,7 +157,7 @@ export const applicationCommands = {
       strict,
     ),
     answer: Done,
-    order: (_, { commit, reason = "", hotfix = false }) => ({ type: "deploy", commit, reason, hotfix }),
+    toCommand: (_, { commit, reason = "", hotfix = false }) => ({ type: "deploy", commit, reason, hotfix }),
     cli: { usage: "deploy <app> [commit]", defaults: { reason: "selected by an operator" }, waits: true },
     label: "Deploy",
   }),
@@ -184,7 +184,7 @@ export const applicationCommands = {
       strict,
     ),
     answer: Done,
-    order: (_, { commit, image, reason = "built by CI" }) => ({
+    toCommand: (_, { commit, image, reason = "built by CI" }) => ({
       type: "release-image",
       commit,
       image,
@@ -211,7 +211,7 @@ export const applicationCommands = {
       strict,
     ),
     answer: Done,
-    order: (_, { region, minutes, reason }) => ({
+    toCommand: (_, { region, minutes, reason }) => ({
       type: "override",
       region,
       duration: minutes * 60_000,
@@ -231,7 +231,7 @@ export const applicationCommands = {
     summary: "Block new rollouts of an application or in one region",
     body: Type.Object({ reason, region }, strict),
     answer: Done,
-    order: (_, { region, reason }) => ({ type: "lock", region, reason }),
+    toCommand: (_, { region, reason }) => ({ type: "lock", region, reason }),
     cli: { usage: "lock add <app>" },
     consequences: ({ app, region }) => [
       `no new rollout starts in ${region ? `${region} of ${app}` : app}; rollbacks remain possible`,
@@ -265,7 +265,7 @@ export const applicationCommands = {
       strict,
     ),
     answer: Done,
-    order: ({ id }, { reason, preventive, finding }) => ({
+    toCommand: ({ id }, { reason, preventive, finding }) => ({
       type: "unlock",
       lock: Number(id),
       reason,
@@ -289,20 +289,20 @@ export const applicationCommands = {
             {
               key: Type.String({ minLength: 1, maxLength: 100 }),
               region: Type.Optional(Type.String({ maxLength: 100 })),
-              value: Type.Optional(Type.String({ maxLength: most.variable })),
+              value: Type.Optional(Type.String({ maxLength: maxima.variable })),
               /** Encrypted before it is stored, and never returned. */
               secret: Type.Optional(Type.Boolean()),
             },
             strict,
           ),
-          { minItems: 1, maxItems: most.changes },
+          { minItems: 1, maxItems: maxima.changes },
         ),
         reason,
       },
       strict,
     ),
     answer: Done,
-    order: ({ app }, { changes, reason }, seal) => ({
+    toCommand: ({ app }, { changes, reason }, seal) => ({
       type: "configure",
       reason,
       changes: changes.map(({ key, region, value, secret }) => ({
@@ -321,7 +321,7 @@ export const applicationCommands = {
     summary: "Restore an earlier runtime configuration as a new version",
     body: Type.Object({ version: Type.Integer({ minimum: 0 }), reason }, strict),
     answer: Done,
-    order: (_, { version, reason }) => ({ type: "restore-configuration", version, reason }),
+    toCommand: (_, { version, reason }) => ({ type: "restore-configuration", version, reason }),
     cli: { usage: "config restore <app> <version>" },
   }),
   drill: define({
@@ -342,7 +342,7 @@ export const applicationCommands = {
       strict,
     ),
     answer: Done,
-    order: (_, { region, reason }) => ({ type: "drill", region, reason }),
+    toCommand: (_, { region, reason }) => ({ type: "drill", region, reason }),
     cli: { usage: "drill <app>", defaults: { reason: "requested by an operator" }, waits: true },
     label: "Drill",
     consequences: () => [
@@ -358,7 +358,7 @@ export const applicationCommands = {
     summary: "Stop a region's standby pools, so that a contract migration can start",
     body: Reason,
     answer: Done,
-    order: ({ region }, { reason }) => ({ type: "release-pools", region, reason }),
+    toCommand: ({ region }, { reason }) => ({ type: "release-pools", region, reason }),
     cli: {
       usage: "pools release <app>",
       options: { region: ["--region <region>", "the region, or several: prod3,prod4"] },
@@ -377,7 +377,7 @@ export const applicationCommands = {
     summary: "Stop open tabs from reaching previous releases, which keep running for instant rollback",
     body: Reason,
     answer: Done,
-    order: (_, { reason }) => ({ type: "close-pools", reason }),
+    toCommand: (_, { reason }) => ({ type: "close-pools", reason }),
     cli: { usage: "pools close <app>" },
     label: "Close previous releases",
     consequences: () => [
@@ -393,7 +393,7 @@ export const applicationCommands = {
     summary: "Replace an instance with a new one",
     body: Reason,
     answer: Done,
-    order: ({ id }, { reason }) => ({ type: "replace-instance", instance: id, reason }),
+    toCommand: ({ id }, { reason }) => ({ type: "replace-instance", instance: id, reason }),
     cli: { usage: "replace <app> <id>" },
     consequences: ({ id }) => [`a new instance starts and takes over the traffic of ${id}, which then stops`],
   }),

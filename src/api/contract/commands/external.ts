@@ -62,7 +62,7 @@ export const externalCommands = {
       strict,
     ),
     answer: Done,
-    order: (_, { mode = "dry-run", notify = [], ...rest }) => ({
+    toCommand: (_, { mode = "dry-run", notify = [], ...rest }) => ({
       type: "protect",
       protection: {
         ...rest,
@@ -81,7 +81,7 @@ export const externalCommands = {
     summary: "Start the analysis of a release that another system has deployed",
     body: Type.Object({ release: Release, canary: Selector, baseline: Selector }, strict),
     answer: Done,
-    order: (_, body) => ({ type: "start-analysis", ...body }),
+    toCommand: (_, body) => ({ type: "start-analysis", ...body }),
   }),
   "rollback-analysis": define({
     method: "post",
@@ -90,7 +90,7 @@ export const externalCommands = {
     summary: "Roll back an external deployment whose analysis has failed",
     body: Reason,
     answer: Done,
-    order: (_, { reason }) => ({ type: "rollback-analysis", reason }),
+    toCommand: (_, { reason }) => ({ type: "rollback-analysis", reason }),
     cli: { usage: "analysis rollback <app>" },
     label: "Roll back",
     consequences: () => ["your rollback hook or Flagger is told to roll back; the lock stays"],

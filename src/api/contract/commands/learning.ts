@@ -28,7 +28,7 @@ export const learningCommands = {
       strict,
     ),
     answer: Done,
-    order: ({ n }, { reason, at }) => ({
+    toCommand: ({ n }, { reason, at }) => ({
       type: "report-incident",
       rollout: Number(n),
       reason,
@@ -50,7 +50,7 @@ export const learningCommands = {
     summary: "Let an action run automatically, without approval",
     body: Automation,
     answer: Done,
-    order: (_, { action, reason }) => ({ type: "grant-automation", action, reason }),
+    toCommand: (_, { action, reason }) => ({ type: "grant-automation", action, reason }),
     cli: { usage: "automation grant <app> <action>" },
     label: "Automate",
     consequences: ({ action }) => [`${action} runs without approval, even where autonomy is manual`],
@@ -62,7 +62,7 @@ export const learningCommands = {
     summary: "Require approval for an action again",
     body: Automation,
     answer: Done,
-    order: (_, { action, reason }) => ({ type: "withdraw-automation", action, reason }),
+    toCommand: (_, { action, reason }) => ({ type: "withdraw-automation", action, reason }),
     cli: { usage: "automation withdraw <app> <action>" },
     label: "Require approval for",
     consequences: ({ action }) => [`${action} requires approval again where autonomy is manual`],

@@ -32,7 +32,7 @@ export const operationCommands = {
       strict,
     ),
     answer: Done,
-    order: (_, body) => ({ type: "rollback-app", ...body }),
+    toCommand: (_, body) => ({ type: "rollback-app", ...body }),
     cli: {
       usage: "rollback <target>",
       options: { keepConfig: ["--keep-config"] },
@@ -58,7 +58,7 @@ export const operationCommands = {
       strict,
     ),
     answer: Done,
-    order: (_, body) => ({ type: "scale", ...body }),
+    toCommand: (_, body) => ({ type: "scale", ...body }),
     cli: { usage: "scale <app> <sizes...>", defaults: { reason: "requested by an operator" }, waits: true },
     consequences: () => [
       "instances of the current release start or drain immediately",
@@ -86,7 +86,7 @@ export const operationCommands = {
       strict,
     ),
     answer: Done,
-    order: (_, body) => ({ type: "start-maintenance", ...body }),
+    toCommand: (_, body) => ({ type: "start-maintenance", ...body }),
     cli: { usage: "maintenance on <app>", defaults: { reason: "requested by an operator" } },
     consequences: ({ region }) => [
       `every request to ${region ?? "production"} gets a 503 page; instances and workers keep running`,
@@ -108,7 +108,7 @@ export const operationCommands = {
       strict,
     ),
     answer: Done,
-    order: (_, body) => ({ type: "end-maintenance", ...body }),
+    toCommand: (_, body) => ({ type: "end-maintenance", ...body }),
     cli: { usage: "maintenance off <app>", defaults: { reason: "requested by an operator" } },
     consequences: () => ["requests reach the application again"],
     label: "End maintenance",

@@ -1,17 +1,17 @@
 import { type Static, Type } from "typebox"
 import type { Digest } from "../../../core/model/ids.ts"
-import { most } from "../../../core/model/most.ts"
+import { maxima } from "../../../core/model/maxima.ts"
 import type { Command } from "../../../core/state/input.ts"
 import { define, type PathParameters } from "../definition.ts"
 import { Done, Reason, reason, strict } from "../fields.ts"
 
 /** Response paths: `body.price`, `GET /items/:id body.price`. */
-const AnswerPaths = Type.Object(
+const ResponsePaths = Type.Object(
   {
     reason,
     paths: Type.Array(Type.String({ minLength: 1, maxLength: 500 }), {
       minItems: 1,
-      maxItems: most.answerPaths,
+      maxItems: maxima.responsePaths,
     }),
   },
   strict,
@@ -28,7 +28,7 @@ const onRollout = (
   summary,
   body: Reason,
   answer: Done,
-  order: ({ n }: PathParameters, { reason }: Static<typeof Reason>): Command => ({
+  toCommand: ({ n }: PathParameters, { reason }: Static<typeof Reason>): Command => ({
     type,
     rollout: Number(n),
     reason,
@@ -56,7 +56,7 @@ export const rolloutCommands = {
       strict,
     ),
     answer: Done,
-    order: ({ n }, { reason, digest, evidence }) => ({
+    toCommand: ({ n }, { reason, digest, evidence }) => ({
       type: "approve",
       rollout: Number(n),
       reason,
@@ -97,9 +97,9 @@ export const rolloutCommands = {
     role: "approve",
     path: "/v1/apps/{app}/rollouts/{n}/accept-answers",
     summary: "Accept intended changes of a release, and resume a rollout that they halted",
-    body: AnswerPaths,
+    body: ResponsePaths,
     answer: Done,
-    order: ({ n }, { paths, reason }) => ({ type: "accept-answers", rollout: Number(n), paths, reason }),
+    toCommand: ({ n }, { paths, reason }) => ({ type: "accept-answers", rollout: Number(n), paths, reason }),
     cli: { usage: "responses accept <rollout> <paths...>" },
     label: "Accept this change",
     consequences: ({ paths, commit }) => [
@@ -113,9 +113,14 @@ export const rolloutCommands = {
     role: "approve",
     path: "/v1/apps/{app}/rollouts/{n}/withdraw-answers",
     summary: "Withdraw the acceptance of a release's response changes",
-    body: AnswerPaths,
+    body: ResponsePaths,
     answer: Done,
-    order: ({ n }, { paths, reason }) => ({ type: "withdraw-answers", rollout: Number(n), paths, reason }),
+    toCommand: ({ n }, { paths, reason }) => ({
+      type: "withdraw-answers",
+      rollout: Number(n),
+      paths,
+      reason,
+    }),
     cli: { usage: "responses withdraw <rollout> <paths...>" },
     label: "Withdraw",
     consequences: ({ paths, commit }) => [

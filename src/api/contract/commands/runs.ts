@@ -24,7 +24,7 @@ export const runCommands = {
       strict,
     ),
     answer: Done,
-    order: (_, { timeoutSeconds = 3_600, stdin = false, terminal, ...body }) => ({
+    toCommand: (_, { timeoutSeconds = 3_600, stdin = false, terminal, ...body }) => ({
       type: "run",
       ...body,
       timeout: timeoutSeconds * 1_000,

@@ -1,5 +1,5 @@
 import { Type } from "typebox"
-import { most } from "../../../core/model/most.ts"
+import { maxima } from "../../../core/model/maxima.ts"
 import { type Definition, define } from "../definition.ts"
 import { Name, Reason, strict, Yaml } from "../fields.ts"
 import { MinedView } from "../record-view.ts"
@@ -39,13 +39,13 @@ export const systemCommands = {
               latencies: Type.Optional(
                 Type.Array(Type.Number({ minimum: 0, maximum: 1e9 }), {
                   minItems: 1,
-                  maxItems: most.latencies,
+                  maxItems: maxima.latencies,
                 }),
               ),
             },
             strict,
           ),
-          { minItems: 1, maxItems: most.measurements },
+          { minItems: 1, maxItems: maxima.measurements },
         ),
       },
       strict,

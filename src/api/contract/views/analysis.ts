@@ -23,7 +23,7 @@ export const VerdictView = Type.Object({
 })
 export type VerdictView = Static<typeof VerdictView>
 
-export const AnswersView = Type.Object({
+export const ResponsesView = Type.Object({
   /** Requests that were compared. */
   compared: Type.Number(),
   /** Response paths that differ on the canary, most suspicious first. Values are redacted. */
@@ -45,7 +45,7 @@ export const AnswersView = Type.Object({
   /** Accepted by operators, and can be withdrawn. */
   withdrawable: Type.Array(Type.String()),
 })
-export type AnswersView = Static<typeof AnswersView>
+export type ResponsesView = Static<typeof ResponsesView>
 
 const DecisionView = Type.Object({
   action: Type.String(),
@@ -54,7 +54,7 @@ const DecisionView = Type.Object({
   autonomy: Type.String(),
 })
 
-export const LookView = Type.Object({
+export const EvaluationView = Type.Object({
   number: Type.Number(),
   at: Type.Number(),
   stage: Type.String(),

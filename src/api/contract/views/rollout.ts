@@ -1,5 +1,5 @@
 import { type Static, Type } from "typebox"
-import { AnswersView, LookView, Series } from "./analysis.ts"
+import { EvaluationView, ResponsesView, Series } from "./analysis.ts"
 import { maybe, StatusView, Tone } from "./common.ts"
 
 const WaitView = Type.Object({
@@ -127,7 +127,7 @@ export const RolloutView = Type.Object({
   ),
   /** Each hook's latest result, as text. */
   hooks: Type.Array(Type.String()),
-  look: maybe(LookView),
+  look: maybe(EvaluationView),
   /** The bound on failures that the ramp promises, in one sentence. */
   bound: maybe(Type.String()),
   /**
@@ -139,7 +139,7 @@ export const RolloutView = Type.Object({
   /** Results of the region's rehearsals, one sentence each. */
   rehearsals: Type.Array(Type.String()),
   /** Absent if responses are not compared. */
-  answers: maybe(AnswersView),
+  answers: maybe(ResponsesView),
   series: Type.Array(Series),
   actions: Type.Array(Type.String()),
   /** The actions to offer. Of a rollout that needs a decision, those that would be accepted now. */

@@ -7,7 +7,7 @@ export function brentRoot(
   low: number,
   high: number,
   tolerance: number,
-  mostSteps = 1_000,
+  maxSteps = 1_000,
 ): number {
   // `best` is the newest guess, `previous` the one before it, `opposite` lies across the root from `best`.
   let previous: Point = { x: low, y: f(low) }
@@ -18,7 +18,7 @@ export function brentRoot(
   if (previous.y > 0 === best.y > 0) {
     throw new RangeError(`no root is bracketed: f(${low}) and f(${high}) have the same sign`)
   }
-  for (let step = 0; step < mostSteps; step++) {
+  for (let step = 0; step < maxSteps; step++) {
     const lastStep = best.x - previous.x
     if (Math.abs(opposite.y) < Math.abs(best.y)) {
       previous = best

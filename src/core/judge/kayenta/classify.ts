@@ -38,7 +38,7 @@ export type Classified = {
 }
 
 /** Kayenta's default thresholds for a measure: any change in that direction. */
-export const noEffectAsked = (measure: EffectMeasure): Effect => {
+export const noEffectRequired = (measure: EffectMeasure): Effect => {
   const neutral = measure === "cles" ? 0.5 : 1
   return {
     measure,
@@ -50,14 +50,18 @@ export const noEffectAsked = (measure: EffectMeasure): Effect => {
 }
 
 /** Compares two series that have been cleaned: no NaN, no outliers. */
-export function classify(canary: readonly number[], control: readonly number[], how: Classifier): Classified {
-  if (canary.length === 0 || control.length === 0) return withoutData(how)
-  if (sameValues(canary, control)) return { label: "Pass", deviation: 1, critical: false }
-  const deviation = effectSize(how.effect.measure, canary, control)
-  const constant = isConstant(canary) && isConstant(control)
+export function classify(
+  canary: readonly number[],
+  baseline: readonly number[],
+  how: Classifier,
+): Classified {
+  if (canary.length === 0 || baseline.length === 0) return withoutData(how)
+  if (sameValues(canary, baseline)) return { label: "Pass", deviation: 1, critical: false }
+  const deviation = effectSize(how.effect.measure, canary, baseline)
+  const constant = isConstant(canary) && isConstant(baseline)
   const shift = mannWhitneyShift(
     constant ? scattered(canary) : canary,
-    constant ? scattered(control) : control,
+    constant ? scattered(baseline) : baseline,
     how.confidence,
   )
   const bound = how.tolerance * Math.abs(shift.estimate)

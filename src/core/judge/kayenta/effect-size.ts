@@ -10,21 +10,22 @@ export type EffectMeasure = "meanRatio" | "cles"
 export function effectSize(
   measure: EffectMeasure,
   canary: readonly number[],
-  control: readonly number[],
+  baseline: readonly number[],
 ): number {
-  return measure === "cles" ? commonLanguage(canary, control) : meanRatio(canary, control)
+  return measure === "cles" ? commonLanguage(canary, baseline) : meanRatio(canary, baseline)
 }
 
-function meanRatio(canary: readonly number[], control: readonly number[]): number {
-  const [above, below] = [meanOf(canary), meanOf(control)]
+function meanRatio(canary: readonly number[], baseline: readonly number[]): number {
+  const [above, below] = [meanOf(canary), meanOf(baseline)]
   return above === 0 || below === 0 ? Number.NaN : above / below
 }
 
 /** Ties count half. */
-function commonLanguage(canary: readonly number[], control: readonly number[]): number {
+function commonLanguage(canary: readonly number[], baseline: readonly number[]): number {
   const above = canary.reduce(
-    (sum, mine) => sum + control.reduce((of, other) => of + (mine > other ? 1 : mine === other ? 0.5 : 0), 0),
+    (sum, mine) =>
+      sum + baseline.reduce((of, other) => of + (mine > other ? 1 : mine === other ? 0.5 : 0), 0),
     0,
   )
-  return above / (canary.length * control.length)
+  return above / (canary.length * baseline.length)
 }

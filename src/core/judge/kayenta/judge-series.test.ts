@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import { noEffectAsked } from "./classify.ts"
+import { noEffectRequired } from "./classify.ts"
 import { judgeSeries, type KayentaMetric } from "./judge-series.ts"
 
 const metric = (name: string, changed: Partial<KayentaMetric> = {}): KayentaMetric => ({
@@ -9,7 +9,7 @@ const metric = (name: string, changed: Partial<KayentaMetric> = {}): KayentaMetr
   nanStrategy: "remove",
   critical: false,
   mustHaveData: false,
-  effect: noEffectAsked("meanRatio"),
+  effect: noEffectRequired("meanRatio"),
   ...changed,
 })
 const calm = Array.from({ length: 30 }, (_, i) => 10 + Math.sin(i))
@@ -42,11 +42,11 @@ describe("Kayenta's judgement over a window", () => {
   })
 
   it("pads missing points, and treats them as zeros only when configured", () => {
-    const control = new Array<number>(30).fill(0)
+    const baseline = new Array<number>(30).fill(0)
     const canary = { a: new Array<number>(28).fill(5) }
     const found = judgeSeries([metric("a", { nanStrategy: "replace" })], () => ({
       canary: canary.a,
-      control,
+      control: baseline,
     }))
     expect(found.metrics[0]).toMatchObject({ label: "High", canary: { count: 30, min: 0, max: 5 } })
   })

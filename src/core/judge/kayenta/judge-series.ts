@@ -35,12 +35,12 @@ export function judgeSeries(
 ): Judged {
   const judged = metrics.map((metric): JudgedMetric => {
     const given = series(metric.name)
-    const [canary, control] = paddedAlike(given).map((values) => cleaned(values, metric))
+    const [canary, baseline] = paddedAlike(given).map((values) => cleaned(values, metric))
     return {
       name: metric.name,
       canary: summarise(canary ?? []),
-      control: summarise(control ?? []),
-      ...classify(canary ?? [], control ?? [], { ...metric, ...fixed }),
+      control: summarise(baseline ?? []),
+      ...classify(canary ?? [], baseline ?? [], { ...metric, ...fixed }),
     }
   })
   const scored = metrics.flatMap((metric, i) => {
@@ -51,9 +51,9 @@ export function judgeSeries(
 }
 
 /** Fills the shorter side with NaN, which `replace` turns into zeros. Empty sides stay empty. */
-function paddedAlike({ canary, control }: SeriesPair): readonly (readonly number[])[] {
-  const length = Math.max(canary.length, control.length)
-  return [canary, control].map((values) => [
+function paddedAlike({ canary, control: baseline }: SeriesPair): readonly (readonly number[])[] {
+  const length = Math.max(canary.length, baseline.length)
+  return [canary, baseline].map((values) => [
     ...values,
     ...new Array<number>(length - values.length).fill(Number.NaN),
   ])

@@ -34,7 +34,7 @@ function seconds(
   to: number,
   bad: number,
   level: number,
-  hear = observeKayenta,
+  observeInterval = observeKayenta,
 ): KayentaState {
   let now = state
   for (let i = from; i < to; i++) {
@@ -50,7 +50,7 @@ function seconds(
       { metric: "error_rate", ...interval, canary: requests(bad), control: requests(0) },
       { metric: "queue", ...interval, canary: level1(level), control: level1(1) },
     ]
-    for (const one of measured) now = hear(now, one)
+    for (const one of measured) now = observeInterval(now, one)
   }
   return now
 }

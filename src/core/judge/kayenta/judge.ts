@@ -3,7 +3,7 @@ import type { KayentaPolicy, MetricPolicy } from "../../model/policy.ts"
 import type { Verdict } from "../../model/verdict.ts"
 import { formatNumber } from "../format-numbers.ts"
 import { type JudgeState, observe, observeWarmUp, tryAgain, verdicts } from "../judge.ts"
-import { noEffectAsked } from "./classify.ts"
+import { noEffectRequired } from "./classify.ts"
 import { type JudgedMetric, judgeSeries, type KayentaMetric } from "./judge-series.ts"
 import { addObservation, pointOf } from "./points.ts"
 import { gradeOf, type Score } from "./score.ts"
@@ -42,7 +42,7 @@ type Judgement = {
 /** The length of one point in milliseconds; longer where a source is queried less often. */
 const pointMs = 5_000
 /** Spinnaker asks for at least 50 points per metric; the growing window is judged after each 50. */
-const pointsPerLook = 50
+const pointsPerEvaluation = 50
 
 export const startKayenta = (own: JudgeState, policy: KayentaPolicy): KayentaState => ({
   policy,
@@ -58,7 +58,8 @@ export function observeKayenta(state: KayentaState, measurement: Measurement): K
     one.metric.name === measurement.metric ? withMeasurement(one, measurement) : one,
   )
   const points = Math.min(...series.map(({ canary }) => canary.length))
-  const due = Math.floor(points / pointsPerLook) > Math.floor((state.last?.points ?? 0) / pointsPerLook)
+  const due =
+    Math.floor(points / pointsPerEvaluation) > Math.floor((state.last?.points ?? 0) / pointsPerEvaluation)
   return { ...state, own, series, last: due ? judged(state.policy, series, points) : state.last }
 }
 
@@ -72,12 +73,12 @@ export const calibrateKayenta = (state: KayentaState, measurement: Measurement):
 export const tryKayentaAgain = ({ policy, own }: KayentaState): KayentaState =>
   startKayenta(tryAgain(own), policy)
 
-function withMeasurement(series: Series, { from, to, canary, control }: Measurement): Series {
+function withMeasurement(series: Series, { from, to, canary, control: baseline }: Measurement): Series {
   const open = series.open ?? { since: from, canary: undefined, control: undefined }
   const point = {
     since: open.since,
     canary: addObservation(open.canary, canary),
-    control: addObservation(open.control, control),
+    control: addObservation(open.control, baseline),
   }
   if (to - point.since < pointMs) return { ...series, open: point }
   return {
@@ -106,7 +107,7 @@ function judged(policy: KayentaPolicy, series: readonly Series[], points: number
 function kayentaMetric(metric: MetricPolicy, { metrics }: KayentaPolicy): KayentaMetric {
   const settings = metrics[metric.name] ?? {}
   const measure = settings.effect ?? "meanRatio"
-  const neutral = noEffectAsked(measure)
+  const neutral = noEffectRequired(measure)
   // Without thresholds for Kayenta the policy's tolerance applies: 20% is 1.2 times, or 1/1.2.
   const tolerated = measure === "meanRatio" ? 1 + metric.tolerateRatio : undefined
   const allowedIncrease = settings.allowedIncrease ?? tolerated ?? neutral.allowedIncrease
@@ -145,10 +146,15 @@ export function kayentaVerdicts({ own, last, policy, series }: KayentaState): re
       return {
         ...base,
         kind: "unsure",
-        because: `collected ${points} of the ${pointsPerLook} data points that the Kayenta judge needs`,
+        because: `collected ${points} of the ${pointsPerEvaluation} data points that the Kayenta judge needs`,
       }
     const kind = kindOf(found, last.score, policy, policy.metrics[seen.metric]?.muted === true)
-    return { ...base, kind, critical: seen.critical || kind === "worse", because: told(found, last, policy) }
+    return {
+      ...base,
+      kind,
+      critical: seen.critical || kind === "worse",
+      because: describeMetric(found, last, policy),
+    }
   })
 }
 
@@ -164,11 +170,15 @@ function kindOf(
   return grade === "Marginal" ? "unsure" : "worse"
 }
 
-function told({ label, canary, control }: JudgedMetric, last: Judgement, policy: KayentaPolicy): string {
+function describeMetric(
+  { label, canary, control: baseline }: JudgedMetric,
+  last: Judgement,
+  policy: KayentaPolicy,
+): string {
   const { total, zeroBecause } = last.score
   const score = `score ${formatNumber(total)}${zeroBecause ? ` for ${zeroBecause}` : ""}`
   const needed = `${gradeOf(total, policy).toLowerCase()}: ${formatNumber(policy.pass)} passes, below ${formatNumber(policy.marginal)} fails`
-  if (canary.count === 0 || control.count === 0)
+  if (canary.count === 0 || baseline.count === 0)
     return `Kayenta found no data in ${last.points} points; ${score}, ${needed}`
-  return `Kayenta result ${label}: ${formatNumber(canary.mean)} on average over ${canary.count} points, baseline ${formatNumber(control.mean)}; ${score}, ${needed}`
+  return `Kayenta result ${label}: ${formatNumber(canary.mean)} on average over ${canary.count} points, baseline ${formatNumber(baseline.mean)}; ${score}, ${needed}`
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import { type Classifier, classify, type Direction, noEffectAsked } from "./classify.ts"
+import { type Classifier, classify, type Direction, noEffectRequired } from "./classify.ts"
 import { type EffectMeasure, effectSize } from "./effect-size.ts"
 import { mannWhitneyShift, standardised } from "./mann-whitney.ts"
 import { normalQuantile } from "./normal-quantile.ts"
@@ -32,7 +32,7 @@ describe("the public vectors of Kayenta", () => {
   for (const vector of of("classify")) {
     it(`classify: ${vector.name}`, () => {
       const nanStrategy = vector.nanStrategy as NanStrategy
-      const [canary, control] = [vector.experiment, vector.control].map((side) =>
+      const [canary, baseline] = [vector.experiment, vector.control].map((side) =>
         withoutNaN(numbers(side), nanStrategy),
       ) as [readonly number[], readonly number[]]
       const how: Classifier = {
@@ -43,7 +43,7 @@ describe("the public vectors of Kayenta", () => {
         tolerance: Number(vector.tolerance),
         confidence: Number(vector.confLevel),
         effect: {
-          ...noEffectAsked("meanRatio"),
+          ...noEffectRequired("meanRatio"),
           measure: vector.effectSizeMeasure as EffectMeasure,
           allowedDecrease: Number(vector.allowedDecrease),
           allowedIncrease: Number(vector.allowedIncrease),
@@ -51,7 +51,7 @@ describe("the public vectors of Kayenta", () => {
           criticalIncrease: Number(vector.criticalIncrease),
         },
       }
-      const found = classify(canary, control, how)
+      const found = classify(canary, baseline, how)
       const wanted = vector.expected as { classification: string; critical?: boolean; deviation?: unknown }
       expect(found.label).toBe(wanted.classification)
       if (wanted.critical !== undefined) expect(found.critical).toBe(wanted.critical)
@@ -110,9 +110,9 @@ describe("the public vectors of Kayenta", () => {
     for (const { data, expected } of of("summary")) expect(summarise(numbers(data))).toEqual(expected)
     for (const { data, p, expected } of of("percentileR7"))
       close(percentile(numbers(data), Number(p)), expected.value, expected.tol)
-    for (const { measure, control, experiment, expected } of of("effectSize"))
+    for (const { measure, control: baseline, experiment, expected } of of("effectSize"))
       close(
-        effectSize(measure as EffectMeasure, numbers(experiment), numbers(control)),
+        effectSize(measure as EffectMeasure, numbers(experiment), numbers(baseline)),
         expected.value,
         expected.tol,
       )

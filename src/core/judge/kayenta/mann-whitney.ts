@@ -18,16 +18,16 @@ const tolerance = 1e-4
  */
 export function mannWhitneyShift(
   canary: readonly number[],
-  control: readonly number[],
+  baseline: readonly number[],
   confidence: number,
 ): Shift {
-  const lowest = least(canary) - greatest(control)
-  const highest = greatest(canary) - least(control)
+  const lowest = least(canary) - greatest(baseline)
+  const highest = greatest(canary) - least(baseline)
   const z = normalQuantile((1 - confidence) / 2)
   const root = (quantile: number): number => {
-    if (standardised(canary, control, lowest, quantile) <= 0) return lowest
-    if (standardised(canary, control, highest, quantile) >= 0) return highest
-    return brentRoot((mu) => standardised(canary, control, mu, quantile), lowest, highest, tolerance)
+    if (standardised(canary, baseline, lowest, quantile) <= 0) return lowest
+    if (standardised(canary, baseline, highest, quantile) >= 0) return highest
+    return brentRoot((mu) => standardised(canary, baseline, mu, quantile), lowest, highest, tolerance)
   }
   return { lower: root(-z), upper: root(z), estimate: root(0) }
 }
@@ -35,15 +35,15 @@ export function mannWhitneyShift(
 /** How far the rank sum of `canary - mu` is from its mean, in standard deviations, less `quantile`. */
 export function standardised(
   canary: readonly number[],
-  control: readonly number[],
+  baseline: readonly number[],
   mu: number,
   quantile: number,
 ): number {
   const n = canary.length
-  const m = control.length
+  const m = baseline.length
   const { sumOfFirst, ties } = rank(
     canary.map((value) => value - mu),
-    control,
+    baseline,
   )
   const distance = sumOfFirst - (n * (n + 1)) / 2 - (n * m) / 2
   const spread = Math.sqrt(((n * m) / 12) * (n + m + 1 - ties / ((n + m) * (n + m - 1))))

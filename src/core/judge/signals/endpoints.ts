@@ -1,7 +1,7 @@
-import { isAccepted } from "../../answers/accepted.ts"
 import type { Counts, Sides, SignalData } from "../../model/signals.ts"
 import type { Instant } from "../../model/time.ts"
 import type { Summary } from "../../model/verdict.ts"
+import { isAccepted } from "../../responses/accepted.ts"
 import { formatCount } from "../format-numbers.ts"
 import {
   type ColdAllowance,

@@ -1,6 +1,6 @@
-import { isAccepted } from "../../answers/accepted.ts"
 import type { Sides, SignalName } from "../../model/signals.ts"
 import type { DifferingPath, Summary, Verdict } from "../../model/verdict.ts"
+import { isAccepted } from "../../responses/accepted.ts"
 
 /** Something that is worse on the canary than on the baseline. */
 export type Regression = {

@@ -111,7 +111,7 @@ describe.skipIf(!engine)("the configuration of a container", () => {
     const name = `immunity-${key}-papi-prod-1`
     const placement = [
       await send("papi-prod-1", "/environment"),
-      JSON.stringify(await engine.ask("GET", `/containers/${name}/json`)),
+      JSON.stringify(await engine.call("GET", `/containers/${name}/json`)),
       engine.command("inspect", name),
       engine.command("image", "inspect", image.slice(7)),
       engine.command("image", "history", "--no-trunc", image.slice(7)),

@@ -96,7 +96,7 @@ describe.skipIf(!engine)("on a real engine", () => {
     )
     const port = (await only("papi-prod-1")).address?.split(":")[1]
     if (outside) await expect(fetch(`http://${outside.address}:${port}/`)).rejects.toThrow()
-    const { Config: config } = (await engine.ask("GET", `/containers/${name}/json`)) as {
+    const { Config: config } = (await engine.call("GET", `/containers/${name}/json`)) as {
       readonly Config: { readonly Labels: Readonly<Record<string, string>> }
     }
     expect(config.Labels).toMatchObject({
@@ -175,7 +175,7 @@ describe.skipIf(!engine)("on a real engine", () => {
     const about = { app: "papi", region: "prod", release: "c".repeat(40), instance: "papi-prod-1", epoch: 1 }
     const name = `immunity-${key}-papi-prod-1`
     const id = await containers.create({ ...spec, name, memory: 64 * 1024 ** 2, cpus: 1, about }, signal)
-    const { HostConfig: host } = (await engine.ask("GET", `/containers/${id}/json`)) as {
+    const { HostConfig: host } = (await engine.call("GET", `/containers/${id}/json`)) as {
       readonly HostConfig: {
         readonly PortBindings: Readonly<Record<string, readonly { HostPort: string }[]>>
       }
@@ -330,7 +330,7 @@ const withList = (containers: Containers, list: Containers["list"]): Containers 
   })
 
 const inspect = async (real: RealEngine, id: string) =>
-  (await real.ask("GET", `/containers/immunity-${real.key}-${id}/json`)) as {
+  (await real.call("GET", `/containers/immunity-${real.key}-${id}/json`)) as {
     readonly State: { readonly Pid: number }
     readonly GraphDriver: { readonly Data: { readonly MergedDir: string } }
   }

@@ -49,16 +49,16 @@ it("sends requests while following the logs of hundreds of pods", async () => {
   })
   const logs = Array.from({ length: 300 }, (_, pod) => api.open({ ...pods, path: `pods/${pod}/log` }))
   for (const log of await Promise.all(logs)) log.on("error", () => undefined)
-  expect(await api.ask(pods)).toEqual({})
+  expect(await api.call(pods)).toEqual({})
 })
 
 it("reports expired credentials, and uses the kubeconfig once it is updated", async () => {
   const { api, write } = await apiOver(accepting("new"), { token: "old" })
-  await expect(api.ask(pods)).rejects.toThrow("may have expired")
+  await expect(api.call(pods)).rejects.toThrow("may have expired")
   await expect(api.watch(pods, () => undefined)).rejects.toThrow("may have expired")
   write({ token: "new" })
   await api.watch(pods, () => undefined)
-  expect(await api.ask(pods)).toEqual({})
+  expect(await api.call(pods)).toEqual({})
 })
 
 it("reads a token file again after it was rejected", async () => {
@@ -66,7 +66,7 @@ it("reads a token file again after it was rejected", async () => {
   writeFileSync(join(folder, "token"), "old\n")
   const { api } = await apiOver(accepting("new"), { tokenFile: "token" }, folder)
   writeFileSync(join(folder, "token"), "new\n")
-  expect(await api.ask(pods)).toEqual({})
+  expect(await api.call(pods)).toEqual({})
 })
 
 it("runs a credential plugin again when its token is rejected before it expires", async () => {
@@ -80,7 +80,7 @@ it("runs a credential plugin again when its token is rejected before it expires"
   chmodSync(plugin, 0o700)
   const exec = { apiVersion: "client.authentication.k8s.io/v1", command: "./plugin" }
   const { api } = await apiOver(accepting("new"), { exec }, folder)
-  expect(await api.ask(pods)).toEqual({})
+  expect(await api.call(pods)).toEqual({})
 })
 
 it.each([

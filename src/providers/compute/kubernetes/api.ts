@@ -126,7 +126,7 @@ export function clusterApi(access: ClusterAccess): ClusterApi {
       response.socket.setKeepAlive(true, quietStreamMs)
       return response
     },
-    ask: async (request) => JSON.parse(await textOf(await withFreshCredentials(() => send(request, short)))),
+    call: async (request) => JSON.parse(await textOf(await withFreshCredentials(() => send(request, short)))),
     watch: (request, onEvent) => withFreshCredentials(() => watch(request, onEvent)),
   }
 }

@@ -60,12 +60,12 @@ export class NamespaceClaim {
     if (found?.spec.holderIdentity !== this.#holder) return
     const { resourceVersion } = found.metadata
     const body = { preconditions: { resourceVersion } }
-    await this.#api.ask({ method: "DELETE", path: `${leases}/${name}`, body, signal })
+    await this.#api.call({ method: "DELETE", path: `${leases}/${name}`, body, signal })
   }
 
   async #read(signal: AbortSignal) {
     try {
-      const response = await this.#api.ask({ method: "GET", path: `${leases}/${name}`, signal })
+      const response = await this.#api.call({ method: "GET", path: `${leases}/${name}`, signal })
       return readAs(Lease, response, `the lease ${name}`)
     } catch (error) {
       if (error instanceof ClusterRefused && error.status === 404) return undefined
@@ -85,7 +85,7 @@ export class NamespaceClaim {
       metadata,
       spec: { holderIdentity: this.#holder },
     }
-    if (resourceVersion === undefined) await this.#api.ask({ method: "POST", path: leases, body, signal })
-    else await this.#api.ask({ method: "PATCH", path: `${leases}/${name}`, body, signal })
+    if (resourceVersion === undefined) await this.#api.call({ method: "POST", path: leases, body, signal })
+    else await this.#api.call({ method: "PATCH", path: `${leases}/${name}`, body, signal })
   }
 }

@@ -142,13 +142,13 @@ describe.skipIf(!engine)("with a real cluster", () => {
       open: () => groupsOf(computeFor(engine.folder(), api, signal)),
       request: groupOf("", { autoscale: { max: 5 } }),
       autoscale: async (id, replicas) =>
-        void (await admin.ask({
+        void (await admin.call({
           method: "PATCH",
           path: `apis/apps/v1 replicasets/${id}/scale`,
           body: { spec: { replicas } },
           signal,
         })),
-      evict: async (id) => void (await admin.ask({ method: "DELETE", path: `pods/${id}`, signal })),
+      evict: async (id) => void (await admin.call({ method: "DELETE", path: `pods/${id}`, signal })),
       leftovers: () => leftIn(admin),
       close: async () => ending.abort(),
     }
@@ -200,7 +200,7 @@ describe.skipIf(!engine)("with a real cluster", () => {
         .poll(async () => (await first())?.members, { timeout: 60_000 })
         .toMatchObject([{ id: member.id, health: "ready", crashes: { count: 1, exit: { code: 7 } } }])
       await expect.poll(() => readFileSync(`${dir}/logs/${member.id}.log`, "utf8")).toBe("up\nup\n")
-      const events = await admin.ask({ method: "GET", path: "events", signal })
+      const events = await admin.call({ method: "GET", path: "events", signal })
       expect(JSON.stringify(events)).toContain("Scaled from 0 to 1: a test")
       await groups.apply(
         groupOf("papi-prod-r2-2", { run: spec("", { memory: 900 * 1024 ** 3 }).run }),
@@ -231,7 +231,7 @@ describe.skipIf(!engine)("with a real cluster", () => {
       const exit = await until("the task to exit", async () => (await only(id))?.exit)
       await compute.stop(id, 0, signal)
       expect([exit.code, readFileSync(`${dir}/logs/${id}.log`, "utf8")]).toEqual([0, `seed\n${secret}\n`])
-      const pods = JSON.stringify(await admin.ask({ method: "GET", path: "pods", signal }))
+      const pods = JSON.stringify(await admin.call({ method: "GET", path: "pods", signal }))
       expect(pods).toContain('"kind":"Job"')
       expect(pods).not.toContain("hunter2")
       await compute.forget(id)
@@ -260,7 +260,7 @@ describe.skipIf(!engine)("with a real cluster", () => {
       await compute.start(spec("papi-prod-1"), by, signal)
       const address = await serving("papi-prod-1")
       const body = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name: "papi-prod-1" } }
-      await admin.ask({ method: "POST", path: "pods/papi-prod-1/eviction", body, signal })
+      await admin.call({ method: "POST", path: "pods/papi-prod-1/eviction", body, signal })
       const eviction = await until("the eviction", async () => (await only("papi-prod-1"))?.exit, 2_000)
       expect(eviction).toMatchObject({ lost: true, because: expect.stringContaining("evicted from") })
       expect((await fetch(`http://${address}/`)).status).toBe(200)
@@ -276,7 +276,7 @@ describe.skipIf(!engine)("with a real cluster", () => {
       expect(await compute.list(signal)).toEqual([])
       await compute.forget("papi-prod-1")
       const quota = { metadata: { name: "none" }, spec: { hard: { pods: "0" } } }
-      await admin.ask({ method: "POST", path: "resourcequotas", body: quota, signal })
+      await admin.call({ method: "POST", path: "resourcequotas", body: quota, signal })
       const refused = await until("the quota to hold", () =>
         compute.start(spec("papi-prod-2"), by, signal).then(
           () => compute.forget("papi-prod-2").then(() => undefined),
@@ -285,7 +285,7 @@ describe.skipIf(!engine)("with a real cluster", () => {
       )
       expect(refused).toBeInstanceOf(InsufficientCapacity)
       expect(String(refused)).toContain("exceeded quota")
-      await admin.ask({ method: "DELETE", path: "resourcequotas/none", signal })
+      await admin.call({ method: "DELETE", path: "resourcequotas/none", signal })
       await until("room", () => compute.start(spec("papi-prod-2"), by, signal).then(() => true))
     })
 
@@ -304,15 +304,15 @@ describe.skipIf(!engine)("with a real cluster", () => {
       expect(JSON.parse(log)).toMatchObject({ version: 2, values: { greeting: "hello" } })
       await compute.stop("papi-prod-1", 0, signal)
       await compute.forget("papi-prod-1")
-      const secrets = await admin.ask({ method: "GET", path: "secrets", signal })
+      const secrets = await admin.call({ method: "GET", path: "secrets", signal })
       expect(JSON.stringify(secrets)).not.toContain("papi-prod-1")
     })
 
     it("has a Secret, a file and a sidecar by run.pod, once the operator allows it", async () => {
       const texts = { metadata: { name: "texts" }, data: { greeting: "hello" } }
       const login = { metadata: { name: "login" }, stringData: { password: "open" } }
-      await admin.ask({ method: "POST", path: "configmaps", body: texts, signal })
-      await admin.ask({ method: "POST", path: "secrets", body: login, signal })
+      await admin.call({ method: "POST", path: "configmaps", body: texts, signal })
+      await admin.call({ method: "POST", path: "secrets", body: login, signal })
       const built = await engine.build({ "server.js": sidecarScript })
       if (built.kind === "failed") throw new Error(built.because)
       const secretKeyRef = { name: "login", key: "password" }

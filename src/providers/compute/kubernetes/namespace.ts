@@ -99,7 +99,7 @@ export class Namespace {
   /** Undefined if the object exists already. Throws `InsufficientCapacity` if a quota prevents it. */
   async create(path: string, body: object, signal: AbortSignal): Promise<unknown> {
     try {
-      return await this.parts.api.ask({ method: "POST", path, body, signal })
+      return await this.parts.api.call({ method: "POST", path, body, signal })
     } catch (error) {
       if (!(error instanceof ClusterRefused)) throw error
       // 403 is the response to a quota that is used up, and to missing permissions.
@@ -118,7 +118,7 @@ export class Namespace {
 
   async unlessGone(request: ClusterRequest): Promise<void> {
     try {
-      await this.parts.api.ask(request)
+      await this.parts.api.call(request)
     } catch (error) {
       if (!(error instanceof ClusterRefused) || error.status !== 404) throw error
     }

@@ -66,7 +66,7 @@ export class ObjectCache<T extends Named> {
 
   /** Lists the objects again. */
   async refresh(signal: AbortSignal): Promise<void> {
-    const response = await this.#parts.api.ask({
+    const response = await this.#parts.api.call({
       method: "GET",
       path: this.#path,
       query: this.#query,

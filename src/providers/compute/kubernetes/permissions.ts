@@ -73,7 +73,7 @@ export class Permissions {
       spec: { resourceAttributes: { namespace: this.#namespace, verb, resource, group } },
     }
     const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
-    const review = await this.#api.ask({ method: "POST", path, body, signal })
+    const review = await this.#api.call({ method: "POST", path, body, signal })
     return (review as { readonly status: { readonly allowed: boolean } }).status.allowed
   }
 }

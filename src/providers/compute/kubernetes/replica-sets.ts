@@ -153,7 +153,7 @@ export class ReplicaSets implements Groups {
     const { api, clock } = this.#namespace.parts
     const { name } = set.metadata
     const send = (method: ClusterRequest["method"], path: string, body: object) =>
-      api.ask({ method, path, body, signal })
+      api.call({ method, path, body, signal })
     const isGuarded =
       group.serves !== undefined && group.size === 1 && (await this.#nodePermissions.areGranted(signal))
     const wasGuarded = set.metadata.annotations[annotations.guarded]
@@ -209,7 +209,7 @@ export class ReplicaSets implements Groups {
   async #record(set: ReplicaSet, reason: string, message: string, signal: AbortSignal): Promise<void> {
     const { api, clock } = this.#namespace.parts
     const body = eventOf(set, reason, message, clock.now())
-    await api.ask({ method: "POST", path: "events", body, signal }).catch(() => undefined)
+    await api.call({ method: "POST", path: "events", body, signal }).catch(() => undefined)
   }
 }
 

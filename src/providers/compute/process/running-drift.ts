@@ -99,12 +99,15 @@ export class RunningDrift {
 /**
  * A program may overwrite its environment with a title, and HOME disappears first; then nothing is reported.
  */
-function environmentSince(then: Settled["environment"], now: Settled["environment"]): readonly Difference[] {
-  if (then.HOME === undefined || now.HOME === undefined) return []
-  const names = [...new Set([...Object.keys(then), ...Object.keys(now)])].sort()
+function environmentSince(
+  then: Settled["environment"],
+  current: Settled["environment"],
+): readonly Difference[] {
+  if (then.HOME === undefined || current.HOME === undefined) return []
+  const names = [...new Set([...Object.keys(then), ...Object.keys(current)])].sort()
   return names.flatMap((name): readonly Difference[] => {
-    if (then[name] === now[name]) return []
-    const what = then[name] === undefined ? "added" : now[name] === undefined ? "removed" : "changed"
+    if (then[name] === current[name]) return []
+    const what = then[name] === undefined ? "added" : current[name] === undefined ? "removed" : "changed"
     return [{ path: `environment ${name}`, what }]
   })
 }

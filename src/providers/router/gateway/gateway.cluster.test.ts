@@ -48,10 +48,10 @@ describe.skipIf(!gateway)("with a real gateway", () => {
     pods.add(name)
     const containers = [{ name: "app", image: "none" }]
     const body = { metadata: { name, labels: { [agentLabel]: key } }, spec: { nodeName: "none", containers } }
-    await api.ask({ method: "POST", path: "pods", body, signal: signal() })
+    await api.call({ method: "POST", path: "pods", body, signal: signal() })
     const podIP = address.split(":")[0]
     const status = { phase: "Running", podIP, podIPs: [{ ip: podIP }], conditions: isReady }
-    await api.ask({ method: "PATCH", path: `pods/${name}/status`, body: { status }, signal: signal() })
+    await api.call({ method: "PATCH", path: `pods/${name}/status`, body: { status }, signal: signal() })
   }
 
   /** Repeats a command that the cluster has not followed yet, as a control plane does. */
@@ -96,7 +96,7 @@ describe.skipIf(!gateway)("with a real gateway", () => {
         await router.remove(signal())
         const body = { gracePeriodSeconds: 0 }
         for (const pod of pods)
-          await api.ask({ method: "DELETE", path: `pods/${pod}`, body, signal: signal() })
+          await api.call({ method: "DELETE", path: `pods/${pod}`, body, signal: signal() })
         pods.clear()
       },
       users: new Users(16, `127.0.0.1:${gateway.port}`),
@@ -125,7 +125,7 @@ describe.skipIf(!gateway)("with a real gateway", () => {
     outgoing.destroy()
     await until("the user who left", async () => (await counted())[0] === 1)
     const status = { conditions: [{ type: "Ready", status: "False" }] }
-    await api.ask({ method: "PATCH", path: "pods/a/status", body: { status }, signal: signal() })
+    await api.call({ method: "PATCH", path: "pods/a/status", body: { status }, signal: signal() })
     await until("a pool without pods", async () => {
       a.letGo()
       return (await users.get(host)).status === 503

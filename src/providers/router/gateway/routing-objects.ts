@@ -66,7 +66,7 @@ export class RoutingObjects {
     if (covers(this.#found.get(path), { metadata, spec })) return
     this.#found.set(
       path,
-      await this.#api.ask({
+      await this.#api.call({
         method: "APPLY",
         path,
         query: { fieldValidation: "Strict" },
@@ -109,7 +109,7 @@ export class RoutingObjects {
         return performance.now() - accepted.at < settlesIn
           ? "the gateway is still applying the new weights"
           : undefined
-      const route = (await this.#api.ask({ method: "GET", path, signal })) as HttpRoute
+      const route = (await this.#api.call({ method: "GET", path, signal })) as HttpRoute
       const obstacle = obstacleOf(route, this.#gateway)
       if (obstacle === undefined)
         this.#accepted.set(path, { generation: route.metadata.generation, at: performance.now() })
@@ -139,14 +139,14 @@ export class RoutingObjects {
   }
 
   async list(path: string, labelSelector: string, signal: AbortSignal): Promise<readonly Item[]> {
-    const response = await this.#api.ask({ method: "GET", path, query: { labelSelector }, signal })
+    const response = await this.#api.call({ method: "GET", path, query: { labelSelector }, signal })
     return (response as { readonly items: readonly Item[] }).items
   }
 
   /** False if there is no such object. */
   async unlessGone(request: ClusterRequest): Promise<boolean> {
     try {
-      await this.#api.ask(request)
+      await this.#api.call(request)
       return true
     } catch (error) {
       if (error instanceof ClusterRefused && error.status === 404) return false

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto"
 import { Agent, type ClientRequest, request } from "node:http"
-import { isDenied, type MirroredRequest } from "../../../core/answers/copied.ts"
+import { isDenied, type MirroredRequest } from "../../../core/responses/copied.ts"
 import type { MirrorCounters } from "../../../ports/counters.ts"
 import type { Copyable, Outcome } from "./log-line.ts"
 import { Tally } from "./tally.ts"

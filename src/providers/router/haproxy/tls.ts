@@ -38,12 +38,12 @@ export class Tls {
   /** A new certificate since the last call, once it is valid and written to disk; undefined otherwise. */
   renewed(): string | undefined {
     const files = this.#files
-    const now = files && versionOf(files)
-    if (!files || now === undefined || now === this.#seen) return undefined
+    const current = files && versionOf(files)
+    if (!files || current === undefined || current === this.#seen) return undefined
     try {
       const pair = readPair(files)
       replaceFileSync(tlsFile(this.#dir), pair)
-      this.#seen = now
+      this.#seen = current
       return pair
     } catch {
       // During a renewal, one of the two files is replaced first.

@@ -1,5 +1,5 @@
 import { type Static, Type } from "typebox"
-import { most } from "../../../core/model/most.ts"
+import { maxima } from "../../../core/model/maxima.ts"
 import { ownVariables } from "../../../ports/pod-fields.ts"
 import type { Manifest } from "./manifest.ts"
 import { checked, type KubernetesObject, objectNamed } from "./objects.ts"
@@ -191,7 +191,7 @@ function refusalOf(name: string, value: string): string | undefined {
   if (ownVariables.test(name)) return ownValue
   if (!/^(?!LD_)[A-Za-z_]\w{0,200}$/.test(name))
     return "left out: names in run.env have letters, digits and _, and do not begin with LD_"
-  if (value.length > most.variable || value.includes("\0"))
-    return `left out: a value in run.env has at most ${most.variable} characters`
+  if (value.length > maxima.variable || value.includes("\0"))
+    return `left out: a value in run.env has at most ${maxima.variable} characters`
   return undefined
 }

@@ -133,7 +133,7 @@ function metrics(
     } else if (metric.name === "request-success-rate") {
       const least = min ?? 0
       const max = `${Number((100 - least).toFixed(3))}pp`
-      metrics.change("error_rate", { max: max })
+      metrics.change("error_rate", { max })
       report.mapped(
         `${what} at least ${least}%`,
         `metrics.list.error_rate: at most ${max} of the requests fail`,

@@ -15,7 +15,7 @@ const now = (): number => Date.now() / 1_000
 const json = (response: ServerResponse, text: string, status = 200): void => {
   response.writeHead(status, { "content-type": "application/json" }).end(text)
 }
-const said =
+const sample =
   (value: string, seconds = now) =>
   (response: ServerResponse): void =>
     json(response, vector([[seconds(), value]]))
@@ -27,11 +27,11 @@ export const lies: Readonly<Record<string, (response: ServerResponse) => void>> 
   html: (response) =>
     void response.writeHead(200, { "content-type": "text/html" }).end("<html>log in</html>"),
   "not-json": (response) => json(response, "{not json"),
-  nan: said("NaN"),
-  "plus-inf": said("+Inf"),
-  "minus-inf": said("-Inf"),
-  huge: said("1e308"),
-  negative: said("-7"),
+  nan: sample("NaN"),
+  "plus-inf": sample("+Inf"),
+  "minus-inf": sample("-Inf"),
+  huge: sample("1e308"),
+  negative: sample("-7"),
   empty: (response) => json(response, vector([])),
   "null-data": (response) => json(response, '{"status":"success","data":null}'),
   forty_mb: (response) => json(response, `{"status":"success","data":"${"x".repeat(40 * 1024 * 1024)}"}`),
@@ -40,8 +40,8 @@ export const lies: Readonly<Record<string, (response: ServerResponse) => void>> 
     const timer = setInterval(() => response.write(" "), 1_000)
     response.on("close", () => clearInterval(timer))
   },
-  stale: said("0", () => now() - 3_600),
-  future: said("0", () => now() + 3_600),
+  stale: sample("0", () => now() - 3_600),
+  future: sample("0", () => now() + 3_600),
   "two-series": (response) =>
     json(
       response,
@@ -53,7 +53,7 @@ export const lies: Readonly<Record<string, (response: ServerResponse) => void>> 
         { instance: "somebody else" },
       ),
     ),
-  "all-zero": said("0"),
+  "all-zero": sample("0"),
   "cut-off": (response) => {
     response.writeHead(200, { "content-type": "application/json", "content-length": "1000" })
     response.write('{"status":')
@@ -82,7 +82,7 @@ export class LyingMetrics {
       const lie = lies[kind]
       if (lying.lying && lie) lie(response)
       // 100 requests in a window, and no failures.
-      else said(question.includes("bad") ? "0" : "100")(response)
+      else sample(question.includes("bad") ? "0" : "100")(response)
     })
     server.listen(0, "127.0.0.1")
     await once(server, "listening")

@@ -60,7 +60,7 @@ export class PostgresPair {
     if (how === "synchronous") await this.#primary.set("synchronous_standby_names", "standby")
     const state = how === "synchronous" ? "sync" : "async"
     await until("the standby to follow", async () => {
-      const found = await this.#primary.ask(
+      const found = await this.#primary.query(
         "select sync_state from pg_stat_replication where state = 'streaming'",
       )
       return found === state
@@ -71,7 +71,7 @@ export class PostgresPair {
   async cutOff(): Promise<void> {
     await this.#standby?.set("primary_conninfo", "")
     await until("the standby to be cut off", async () => {
-      return (await this.#primary.ask("select count(*) from pg_stat_replication")) === "0"
+      return (await this.#primary.query("select count(*) from pg_stat_replication")) === "0"
     })
   }
 

@@ -35,7 +35,7 @@ export type Scale = {
   /** The minutes of the soak test. */
   readonly soakMinutes: number
   /** Reports progress to people. */
-  readonly say: (line: string) => void
+  readonly log: (line: string) => void
 }
 
 export type Fault = {
@@ -47,7 +47,7 @@ export type Fault = {
 }
 
 /** The short, silent run of the test suite. */
-export const forTests: Scale = { runs: 1, quick: true, rate: 100, soakMinutes: 1, say: () => undefined }
+export const forTests: Scale = { runs: 1, quick: true, rate: 100, soakMinutes: 1, log: () => undefined }
 
 /** Collects the results of a fault. */
 export class Findings {
@@ -88,9 +88,9 @@ export class Findings {
 }
 
 function quantiles(times: readonly number[]): Result["recoveryMs"] {
-  const order = [...times].sort((a, b) => a - b)
+  const sorted = [...times].sort((a, b) => a - b)
   const at = (share: number): number | null => {
-    const found = order[Math.min(order.length - 1, Math.ceil(share * order.length) - 1)]
+    const found = sorted[Math.min(sorted.length - 1, Math.ceil(share * sorted.length) - 1)]
     return found === undefined ? null : Math.round(found)
   }
   return { p50: at(0.5), p99: at(0.99), max: at(1) }

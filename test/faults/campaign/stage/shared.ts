@@ -2,7 +2,7 @@ import { hostname } from "node:os"
 import { until } from "../../../../src/testing/wait.ts"
 import type { ControlPlane } from "../../../support/control-plane.ts"
 import { PostgresServer, postgresBin } from "../../../support/postgres.ts"
-import type { JournalEntry } from "./acknowledged-orders.ts"
+import type { JournalEntry } from "./acknowledged-commands.ts"
 
 /** A PostgreSQL that the control planes of a trial share, with queries on its tables. */
 export class SharedStore {

@@ -4,8 +4,8 @@ import { sleep, until } from "../../../../src/testing/wait.ts"
 import { freePorts } from "../../../../src/tools/demo/free-ports.ts"
 import { Cluster, type ClusterOptions } from "../../../support/cluster.ts"
 import type { ControlPlane, ControlPlaneOptions } from "../../../support/control-plane.ts"
-import type { JournalEntry } from "./acknowledged-orders.ts"
-import { AcknowledgedOrders } from "./acknowledged-orders.ts"
+import type { JournalEntry } from "./acknowledged-commands.ts"
+import { AcknowledgedCommands } from "./acknowledged-commands.ts"
 import type { Findings, Scale } from "./result.ts"
 import type { SharedStore } from "./shared.ts"
 import { type Failure, Users } from "./users.ts"
@@ -34,7 +34,7 @@ export type TrialOptions = ClusterOptions & {
   /** A database that control planes share instead of a file; it is closed with the trial. */
   readonly store?: Pick<SharedStore, "booked" | "close"> | undefined
   /** The milliseconds between two orders of the orders; undefined: no orders. */
-  readonly ordersEveryMs?: number | undefined
+  readonly commandsEveryMs?: number | undefined
 }
 
 /** A cluster with users and a orders who gives orders; the observations of both are added to the findings. */
@@ -44,7 +44,7 @@ export class Trial {
   readonly #rate: number
   readonly #store: TrialOptions["store"]
   #users: Users | undefined
-  #orders: AcknowledgedOrders | undefined
+  #commands: AcknowledgedCommands | undefined
   /** Times (Unix, in milliseconds) of failures that the fault itself must cause; those do not count. */
   readonly #excused: { readonly from: number; readonly until: number; readonly why: RegExp }[] = []
 
@@ -64,10 +64,11 @@ export class Trial {
   }
 
   /** Starts the control plane, deploys a first release, then starts orders and users. */
-  async begin(options: Pick<TrialOptions, "ordersEveryMs"> = {}): Promise<void> {
+  async begin(options: Pick<TrialOptions, "commandsEveryMs"> = {}): Promise<void> {
     this.cluster.serve()
     await this.settle(this.cluster.plane)
-    if (options.ordersEveryMs !== undefined) await this.orders([this.cluster.plane], options.ordersEveryMs)
+    if (options.commandsEveryMs !== undefined)
+      await this.commands([this.cluster.plane], options.commandsEveryMs)
     this.users()
   }
 
@@ -93,7 +94,7 @@ export class Trial {
     const body = { reason: "mended", preventive: "a test" }
     await until("all locks to be released", async () => {
       const [lock] = (await this.cluster.app()).locks
-      if (lock) await this.cluster.ask("POST", `/v1/apps/papi/locks/${lock.id}/release`, body)
+      if (lock) await this.cluster.call("POST", `/v1/apps/papi/locks/${lock.id}/release`, body)
       return lock === undefined
     })
   }
@@ -103,10 +104,10 @@ export class Trial {
     return this.#users
   }
 
-  async orders(planes: readonly ControlPlane[], everyMs: number): Promise<AcknowledgedOrders> {
-    this.#orders = new AcknowledgedOrders(planes, everyMs)
-    await this.#orders.start()
-    return this.#orders
+  async commands(planes: readonly ControlPlane[], everyMs: number): Promise<AcknowledgedCommands> {
+    this.#commands = new AcknowledgedCommands(planes, everyMs)
+    await this.#commands.start()
+    return this.#commands
   }
 
   /**
@@ -156,7 +157,7 @@ export class Trial {
   }
 
   /** Checks that exactly the wanted instances run. */
-  async looksForStrays(plane = this.cluster.plane): Promise<void> {
+  async checkForStrays(plane = this.cluster.plane): Promise<void> {
     const app = await this.cluster.quiet(plane)
     const wanted = app.regions.reduce((sum, region) => sum + region.size, 0)
     const running = async () => {
@@ -182,10 +183,10 @@ export class Trial {
         findings.requests += served.requests
         this.#count(served.failed)
       }
-      if (this.#orders) {
-        await this.#orders.stop()
-        const missing = this.#orders.missingIn((await this.#store?.booked()) ?? this.journalEntries())
-        findings.acknowledged += this.#orders.acknowledged.length
+      if (this.#commands) {
+        await this.#commands.stop()
+        const missing = this.#commands.missingIn((await this.#store?.booked()) ?? this.journalEntries())
+        findings.acknowledged += this.#commands.acknowledged.length
         findings.lostEvents += missing.length
         findings.expect(missing.length === 0, `acknowledged and not there once: ${missing.slice(0, 3)}`)
       }

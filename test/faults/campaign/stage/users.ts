@@ -42,17 +42,17 @@ export class Users {
   }
 
   served(): Promise<Served> {
-    return this.#tell("report")
+    return this.#send("report")
   }
 
   /** Stops sending, waits for the remaining answers and ends. */
   async stop(): Promise<Served> {
-    const served = await this.#tell("stop")
+    const served = await this.#send("stop")
     this.#child.kill("SIGKILL")
     return served
   }
 
-  #tell(what: "report" | "stop"): Promise<Served> {
+  #send(what: "report" | "stop"): Promise<Served> {
     return new Promise((resolve, reject) => {
       const gone = () => reject(new Error("the users are gone"))
       this.#child.once("message", (served) => {
@@ -102,7 +102,7 @@ function beUsers(address: string, perSecond: number): void {
       }
       if (failed.length < 10_000) failed.push({ at, until, method, kind, why })
     }
-    const asked = request(
+    const outgoing = request(
       {
         host,
         port,
@@ -112,15 +112,15 @@ function beUsers(address: string, perSecond: number): void {
         headers: body === "" ? {} : { "content-length": String(Buffer.byteLength(body)) },
         timeout: 15_000,
       },
-      (answer) => {
+      (response) => {
         const parts: Buffer[] = []
-        const { "x-release": release, "x-immunity-router": router } = answer.headers
-        answer.on("data", (part: Buffer) => parts.push(part))
-        answer.on("error", (error) => end(`broken off: ${error.message}`))
-        answer.on("end", () => {
+        const { "x-release": release, "x-immunity-router": router } = response.headers
+        response.on("data", (part: Buffer) => parts.push(part))
+        response.on("error", (error) => end(`broken off: ${error.message}`))
+        response.on("end", () => {
           const text = Buffer.concat(parts).toString("utf8")
-          if (typeof release !== "string") return end(`${answer.statusCode} ${String(router ?? text)}`)
-          if (answer.statusCode !== 200) {
+          if (typeof release !== "string") return end(`${response.statusCode} ${String(router ?? text)}`)
+          if (response.statusCode !== 200) {
             bad++
             return end(undefined, release)
           }
@@ -131,9 +131,9 @@ function beUsers(address: string, perSecond: number): void {
         })
       },
     )
-    asked.on("timeout", () => asked.destroy(new Error("no answer within 15 s")))
-    asked.on("error", (error) => end(error.message))
-    asked.end(body)
+    outgoing.on("timeout", () => outgoing.destroy(new Error("no answer within 15 s")))
+    outgoing.on("error", (error) => end(error.message))
+    outgoing.end(body)
   }
 
   const began = performance.now()

@@ -11,7 +11,7 @@ function atTheGate(policy = papiPolicy()): { readonly world: CoreWorld; readonly
   world.push("b2", policy)
   for (let i = 0; i < 3; i++) {
     world.settle()
-    world.look([ok])
+    world.evaluate([ok])
   }
   world.settle()
   return { world, number: newest(world, "prod3").number }
@@ -29,11 +29,11 @@ describe("operators", () => {
         },
       }),
     )
-    world.look([ok])
+    world.evaluate([ok])
     const { number } = rollout()
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { proposal: "advance" } })
-    world.give({ type: "rollback", rollout: number, reason: "no" }, "Ana")
-    const late = world.give({ type: "approve", rollout: number, reason: "yes", bound: {} }, "Mira")
+    world.dispatch({ type: "rollback", rollout: number, reason: "no" }, "Ana")
+    const late = world.dispatch({ type: "approve", rollout: number, reason: "yes", bound: {} }, "Mira")
     expect(late.refused).toMatchObject({ code: "wrong-phase" })
     expect(late.refused?.message).toContain("aborting")
   })
@@ -41,7 +41,7 @@ describe("operators", () => {
   it("an approval of older evidence is refused", () => {
     const { world, number } = atTheGate()
     const bound = { evidence: "older" }
-    expect(world.give({ type: "approve", rollout: number, reason: "fine", bound }).refused?.code).toBe(
+    expect(world.dispatch({ type: "approve", rollout: number, reason: "fine", bound }).refused?.code).toBe(
       "stale",
     )
   })
@@ -49,8 +49,8 @@ describe("operators", () => {
   it("an approval that arrives after the automatic rollback is refused", () => {
     const { world, rollout } = atProd3()
     const { number } = rollout()
-    world.look([worse])
-    const late = world.give({ type: "approve", rollout: number, reason: "looks fine", bound: {} })
+    world.evaluate([worse])
+    const late = world.dispatch({ type: "approve", rollout: number, reason: "looks fine", bound: {} })
     expect(late.refused?.code).toBe("wrong-phase")
     world.settle()
     expect(world.state.rollouts[number]?.phase.name).toBe("rolled-back")
@@ -67,9 +67,9 @@ describe("operators", () => {
         },
       }),
     )
-    world.look([ok])
+    world.evaluate([ok])
     expect(rollout().phase.name).toBe("holding")
-    world.look([worse])
+    world.evaluate([worse])
     expect(rollout().phase.name).toBe("aborting")
   })
 
@@ -92,19 +92,19 @@ describe("operators", () => {
     )
     const { world, number } = atTheGate({ ...plain, regions })
     const approve = { type: "approve", rollout: number, reason: "mine is fine", bound: {} } as const
-    expect(world.give(approve, "ana@example.com").refused?.code).toBe("not-allowed")
-    expect(world.give(approve, "Mira").refused).toBeUndefined()
+    expect(world.dispatch(approve, "ana@example.com").refused?.code).toBe("not-allowed")
+    expect(world.dispatch(approve, "Mira").refused).toBeUndefined()
   })
 
   it("a lock that requires a preventive action is not released by a reason alone", () => {
     const { world } = atProd3(
       papiPolicy({ lock: { on: ["halt", "rollback"], scope: "app", preventiveAction: true } }),
     )
-    world.look([worse])
+    world.evaluate([worse])
     world.settle()
     const unlock = { type: "unlock", lock: 1, reason: "understood" } as const
-    expect(world.give({ ...unlock, preventive: undefined }).refused?.code).toBe("reason-missing")
-    expect(world.give({ ...unlock, preventive: "a test for it" }).refused).toBeUndefined()
+    expect(world.dispatch({ ...unlock, preventive: undefined }).refused?.code).toBe("reason-missing")
+    expect(world.dispatch({ ...unlock, preventive: "a test for it" }).refused).toBeUndefined()
   })
 
   it("a freeze that begins mid-rollout blocks progress but not rollbacks", () => {
@@ -114,23 +114,23 @@ describe("operators", () => {
     const { number } = rollout()
     const frozen = { ...rollout(), policy: { ...rollout().policy, freeze } }
     world.state = { ...world.state, rollouts: { ...world.state.rollouts, [number]: frozen } }
-    world.look([ok])
+    world.evaluate([ok])
     expect(rollout().phase).toMatchObject({ name: "holding", hold: { why: "frozen" } })
-    world.look([worse])
+    world.evaluate([worse])
     expect(rollout().phase.name).toBe("aborting")
   })
 
   it("an override lets one region past locks and freezes for its time, with a name and a reason, and no longer", () => {
     const world = served()
-    world.give({ type: "lock", region: undefined, reason: "we look at it" })
+    world.dispatch({ type: "lock", region: undefined, reason: "we look at it" })
     world.push("b2", papiPolicy())
     world.settle()
     const queued = newest(world, "sandbox1")
     expect(queued.phase.name).toBe("queued")
     const override = { type: "override", region: "sandbox1", reason: "the login is down" } as const
-    expect(world.give({ ...override, duration: 5 * 3_600_000 }).refused?.code).toBe("not-allowed")
-    expect(world.give({ ...override, duration: 60_000, reason: "" }).refused?.code).toBe("reason-missing")
-    world.give({ ...override, duration: 60_000 }, "Ben")
+    expect(world.dispatch({ ...override, duration: 5 * 3_600_000 }).refused?.code).toBe("not-allowed")
+    expect(world.dispatch({ ...override, duration: 60_000, reason: "" }).refused?.code).toBe("reason-missing")
+    world.dispatch({ ...override, duration: 60_000 }, "Ben")
     world.settle()
     expect(world.state.rollouts[queued.number]?.phase.name).toBe("succeeded")
     expect(world.events.find(({ event }) => event.type === "override-granted")).toMatchObject({ by: "Ben" })

@@ -1,14 +1,14 @@
-import { isAccepted } from "../../core/answers/accepted.ts"
 import { signalsOf, withAccepted } from "../../core/releases/intended-changes.ts"
+import { isAccepted } from "../../core/responses/accepted.ts"
 import type { Application } from "../../core/state/application.ts"
 import { type Rollout, regionPolicy } from "../../core/state/rollout.ts"
-import type { AnswersView } from "../contract/views.ts"
+import type { ResponsesView } from "../contract/views.ts"
 
 /**
  * Changes that mirrored requests or default signals found at the newest check, with accepted ones marked. Undefined
  * where responses are not compared on a mirror and the signals have nothing to list.
  */
-export function answersOf(app: Application, rollout: Rollout): AnswersView | undefined {
+export function responsesOf(app: Application, rollout: Rollout): ResponsesView | undefined {
   const metric = withAccepted(app, rollout.release, rollout.policy.metrics).find(
     ({ source }) => source.type === "answers" && regionPolicy(rollout).mirror,
   )

@@ -11,7 +11,7 @@ const app = "ledger"
  * Gives orders continuously and records the acknowledged ones. An order without an answer is repeated under
  * its key until it has one, and must take effect exactly once.
  */
-export class AcknowledgedOrders {
+export class AcknowledgedCommands {
   readonly acknowledged: string[] = []
   /** The number of orders that were repeated because an answer was lost. */
   repeated = 0
@@ -48,17 +48,17 @@ export class AcknowledgedOrders {
     const found = new Map<string, number>()
     for (const { stream, because } of booked)
       if (stream === app) found.set(because, (found.get(because) ?? 0) + 1)
-    return this.acknowledged.filter((order) => found.get(order) !== 1)
+    return this.acknowledged.filter((command) => found.get(command) !== 1)
   }
 
   async #give(): Promise<void> {
     for (let number = 0; !this.#over; number++) {
       const reason = `order ${number}`
       const path = `/v1/apps/${app}/${number % 2 === 0 ? "pause" : "resume"}`
-      const asked = performance.now()
+      const sentAt = performance.now()
       await this.#insist(path, { reason }, reason)
       this.acknowledged.push(reason)
-      this.slowest = Math.max(this.slowest, performance.now() - asked)
+      this.slowest = Math.max(this.slowest, performance.now() - sentAt)
       await sleep(this.#everyMs)
     }
   }
@@ -69,12 +69,12 @@ export class AcknowledgedOrders {
     for (let tries = 0; ; tries++) {
       const plane = this.#planes[tries % this.#planes.length]
       try {
-        await plane?.ask("POST", path, body, key)
+        await plane?.call("POST", path, body, key)
         return
       } catch (error) {
-        const said = errorText(error)
+        const message = errorText(error)
         // A refusal is a mistake of the test, or shows that earlier orders were lost.
-        if (/: 4\d\d /.test(said)) throw error
+        if (/: 4\d\d /.test(message)) throw error
         if (tries === 0) this.repeated++
         // After `stop`, an order that nobody answers is given up.
         if (this.#over && performance.now() - began > 60_000) throw error

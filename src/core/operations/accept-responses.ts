@@ -1,14 +1,14 @@
-import { pathProblem } from "../answers/accepted.ts"
 import type { Draft, Refusal } from "../evolve/draft.ts"
 import { haltingChanges } from "../releases/intended-changes.ts"
+import { pathProblem } from "../responses/accepted.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { resume } from "./rollout-commands.ts"
 
 /** The limit of manually accepted paths per release; more belong in immunity.yaml. */
-const mostAccepted = 100
+const maxAccepted = 100
 
 /** Records a release's intended response changes, for every region. */
-export function acceptAnswers(
+export function acceptResponses(
   draft: Draft,
   rollout: Rollout,
   paths: readonly string[],
@@ -28,10 +28,10 @@ export function acceptAnswers(
   const fresh = [...new Set(paths)].filter((path) => !known.has(path))
   if (fresh.length === 0)
     return { code: "wrong-phase", message: `already accepted: ${paths.join(", ") || "no path was given"}` }
-  if (known.size + fresh.length > mostAccepted)
+  if (known.size + fresh.length > maxAccepted)
     return {
       code: "not-allowed",
-      message: `at most ${mostAccepted} paths can be accepted individually; set responses.accept in immunity.yaml instead`,
+      message: `at most ${maxAccepted} paths can be accepted individually; set responses.accept in immunity.yaml instead`,
     }
   draft.add(
     { type: "responses-accepted", rollout: rollout.number, release: release.id, paths: fresh, reason },
@@ -53,7 +53,7 @@ function resumeIfAccepted(draft: Draft, rollout: Rollout, reason: string): void 
 }
 
 /** Withdraws accepted paths of a release. Earlier measurements are judged again without them. */
-export function withdrawAnswers(
+export function withdrawResponses(
   draft: Draft,
   rollout: Rollout,
   paths: readonly string[],

@@ -18,24 +18,24 @@ export function redact({ path, kind, stable, other }: Difference): ResponseSampl
 function shown(leaf: Leaf | undefined, plain: boolean, secret: boolean): string {
   if (!leaf) return "absent"
   const [first = "", ...more] = leaf.value.split("\n")
-  const several = more.length > 0 ? ` and ${more.length} more` : ""
+  const others = more.length > 0 ? ` and ${more.length} more` : ""
   switch (leaf.type) {
     case "object":
       return "an object"
     case "list":
-      return `a list of ${first.slice(0, longest)}${several}`
+      return `a list of ${first.slice(0, longest)}${others}`
     case "null":
-      return `null${several}`
+      return `null${others}`
     case "boolean":
-      return `${first}${several}`
+      return `${first}${others}`
     case "empty":
       return "nothing"
     case "text":
       return `text of ${leaf.value.length} characters`
     default:
       if (!plain && (secret || looksSecret(first)))
-        return `${leaf.type} of ${first.length} characters${several}`
-      return plain ? leaf.value.slice(0, 60) : `${leaf.type} ${shape(first)}${several}`
+        return `${leaf.type} of ${first.length} characters${others}`
+      return plain ? leaf.value.slice(0, 60) : `${leaf.type} ${shape(first)}${others}`
   }
 }
 

@@ -3,9 +3,11 @@ import { active, newest, served } from "../../testing/core-scenarios.ts"
 import { type CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
 import { metricOf } from "../../testing/metric.ts"
 
-const answers = metricOf("answers", "answers", { source: { type: "answers", ask: [], accept: ["body.at"] } })
+const responses = metricOf("answers", "answers", {
+  source: { type: "answers", ask: [], accept: ["body.at"] },
+})
 const base = papiPolicy()
-const policy = papiPolicy({ metrics: [...base.metrics, answers] })
+const policy = papiPolicy({ metrics: [...base.metrics, responses] })
 const ok = verdict("ok", true)
 
 /** A second release is compared in the mirrored sandbox. */
@@ -14,19 +16,19 @@ function mirroring(commit = "b2", world: CoreWorld = served(policy)): CoreWorld 
   for (let turns = 0; turns < 50; turns++) {
     world.turn()
     if (active(world, "sandbox2")?.phase.name === "mirroring") return world
-    if (active(world, "sandbox1")) world.look([ok])
+    if (active(world, "sandbox1")) world.evaluate([ok])
   }
   throw new Error(`sandbox2 is ${newest(world, "sandbox2").phase.name}`)
 }
 
 const accept = (world: CoreWorld, paths: readonly string[], rollout = newest(world, "sandbox2").number) =>
-  world.give({ type: "accept-answers", rollout, paths, reason: "prices in cents" }, "Mira")
+  world.dispatch({ type: "accept-answers", rollout, paths, reason: "prices in cents" }, "Mira")
 
 function takenBack(world: CoreWorld): void {
-  world.give({ type: "rollback", rollout: newest(world, "sandbox2").number, reason: "later" })
+  world.dispatch({ type: "rollback", rollout: newest(world, "sandbox2").number, reason: "later" })
   world.settle()
   for (const { id } of world.state.locks)
-    world.give({ type: "unlock", lock: id, reason: "go on", preventive: "x" })
+    world.dispatch({ type: "unlock", lock: id, reason: "go on", preventive: "x" })
 }
 
 const judgedBy = (world: CoreWorld): readonly string[] | undefined => {
@@ -55,7 +57,7 @@ describe("an accepted response change", () => {
     accept(world, ["body.price"])
     const { number } = newest(world, "sandbox2")
     takenBack(world)
-    expect(world.give({ type: "retry", rollout: number, reason: "again" }).refused).toBeUndefined()
+    expect(world.dispatch({ type: "retry", rollout: number, reason: "again" }).refused).toBeUndefined()
     for (let n = 0; n < 50 && newest(world, "sandbox2").phase.name !== "mirroring"; n++) world.turn()
     expect(newest(world, "sandbox2").number).toBeGreaterThan(number)
     expect(judgedBy(world)).toEqual(["body.at", "body.price"])
@@ -68,7 +70,7 @@ describe("an accepted response change", () => {
     const world = mirroring()
     const { number: rollout } = newest(world, "sandbox2")
     const withdraw = (...paths: readonly string[]) =>
-      world.give({ type: "withdraw-answers", rollout, paths, reason: "it was a mistake" }, "Ada")
+      world.dispatch({ type: "withdraw-answers", rollout, paths, reason: "it was a mistake" }, "Ada")
     accept(world, ["body.price", "GET /items body.tax"])
     expect(withdraw("body.price").refused).toBeUndefined()
     expect(judgedBy(world)).toEqual(["body.at", "GET /items body.tax"])
@@ -87,8 +89,8 @@ describe("an accepted response change", () => {
   it("is rejected without a reason, for an invalid or duplicate path, or without comparison", () => {
     const world = mirroring()
     const { number: rollout } = newest(world, "sandbox2")
-    const order = { type: "accept-answers", rollout, paths: ["body.price"], reason: " " } as const
-    expect(world.give(order).refused?.code).toBe("reason-missing")
+    const command = { type: "accept-answers", rollout, paths: ["body.price"], reason: " " } as const
+    expect(world.dispatch(command).refused?.code).toBe("reason-missing")
     expect(accept(world, ["price"]).refused?.message).toContain("not a change that can be accepted")
     expect(accept(world, ["body.price"], 99).refused?.code).toBe("unknown")
     expect(accept(world, ["body.price"]).refused).toBeUndefined()

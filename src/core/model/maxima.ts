@@ -1,7 +1,7 @@
 const megabyte = 1024 * 1024
 
 /** The largest inputs that are accepted; docs/reference/limits.md has them with their refusals. */
-export const most = {
+export const maxima = {
   /** Bytes of an immunity.yaml, and of a policy that a server pins. */
   fileBytes: 256 * 1024,
   /** Bytes of `run.pod` as JSON. */
@@ -26,7 +26,7 @@ export const most = {
   measurements: 1_000,
   latencies: 10_000,
   /** Response paths per command. */
-  answerPaths: 100,
+  responsePaths: 100,
   /** A table for `immunity simulate`. */
   tableBytes: 50 * megabyte,
   tableRows: 500_000,

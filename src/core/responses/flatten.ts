@@ -18,24 +18,24 @@ export type Leaf = { readonly type: string; readonly value: string }
 export type Flat = ReadonlyMap<string, Leaf>
 
 /** The maximum number of paths compared per response. */
-export const mostPaths = 500
+export const maxPaths = 500
 const deepest = 24
 
 /** Headers whose difference a client would notice; dates, ids and cookies always differ. */
 const comparedHeaders = ["content-type", "location", "cache-control", "content-language", "www-authenticate"]
 
 /** Flattens a response. `own`: the instance's ID, release and address, which always differ and are masked. */
-export function flatten(answer: HttpResponse, own: readonly string[]): Flat {
+export function flatten(response: HttpResponse, own: readonly string[]): Flat {
   const flat = new Map<string, Leaf>()
-  flat.set("status", { type: `${Math.floor(answer.status / 100)}xx`, value: String(answer.status) })
+  flat.set("status", { type: `${Math.floor(response.status / 100)}xx`, value: String(response.status) })
   for (const name of comparedHeaders) {
-    const value = answer.headers[name]
+    const value = response.headers[name]
     if (value === undefined) continue
     const type = name === "content-type" ? mediaType(value) : "text"
     flat.set(`header ${name}`, { type, value: withoutNames(value, own) })
   }
-  if (answer.body === undefined) flat.set("body", { type: "large", value: "" })
-  else flattenBody(flat, withoutNames(answer.body, own), answer.headers["content-type"] ?? "")
+  if (response.body === undefined) flat.set("body", { type: "large", value: "" })
+  else flattenBody(flat, withoutNames(response.body, own), response.headers["content-type"] ?? "")
   return flat
 }
 
@@ -82,7 +82,7 @@ function walk(flat: Map<string, Leaf>, path: string, value: unknown, depth: numb
 function put(flat: Map<string, Leaf>, path: string, leaf: Leaf): void {
   const known = flat.get(path)
   if (!known) {
-    if (flat.size < mostPaths) flat.set(path, leaf)
+    if (flat.size < maxPaths) flat.set(path, leaf)
     return
   }
   const types = new Set(known.type.split("|")).add(leaf.type)

@@ -12,10 +12,10 @@ import { type Trial, withTrial } from "./stage/trial.ts"
  * F14: the repository comes and goes, its history is rewritten, an object is broken, and another one never
  * answers. No build is partial, and running instances are not disturbed.
  */
-async function troubleGit(findings: Findings, scale: Scale): Promise<void> {
+async function failGit(findings: Findings, scale: Scale): Promise<void> {
   await withTrial(findings, scale, {}, async (trial) => {
     const { cluster } = trial
-    await trial.begin({ ordersEveryMs: 500 })
+    await trial.begin({ commandsEveryMs: 500 })
     const silent = await startSilentServer(trial)
     try {
       await flap(trial, scale.runs ?? (scale.quick ? 2 : 5))
@@ -26,7 +26,7 @@ async function troubleGit(findings: Findings, scale: Scale): Promise<void> {
       silent.close()
     }
     findings.expect((await cluster.app()).locks.length === 0, "trouble of git locked something")
-    await trial.looksForStrays()
+    await trial.checkForStrays()
   })
   findings.figures.notTried = "a repository larger than the limits of 1 GiB"
 }
@@ -97,4 +97,4 @@ async function breakObject(trial: Trial): Promise<void> {
   await cluster.climb(commit, "succeeded")
 }
 
-export const f14: Fault = { id: "F14", title: "trouble with git", run: troubleGit }
+export const f14: Fault = { id: "F14", title: "trouble with git", run: failGit }

@@ -1,4 +1,4 @@
-import { type Flat, type Leaf, mostPaths } from "./flatten.ts"
+import { type Flat, type Leaf, maxPaths } from "./flatten.ts"
 
 /** A difference between two responses at one path. All kinds except `value` are structural. */
 export type Difference = {
@@ -12,7 +12,7 @@ export const isStructural = ({ kind }: Difference): boolean => kind !== "value"
 
 /** Compares two responses, without descending below a structural difference. */
 export function differences(stable: Flat, other: Flat): readonly Difference[] {
-  const whole = stable.size < mostPaths && other.size < mostPaths
+  const whole = stable.size < maxPaths && other.size < maxPaths
   const found: Difference[] = []
   const broken: string[] = []
   for (const path of new Set([...stable.keys(), ...other.keys()])) {

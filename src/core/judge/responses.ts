@@ -1,7 +1,7 @@
-import { isAccepted } from "../answers/accepted.ts"
 import type { Observation, PathCount } from "../model/measurement.ts"
 import type { MetricPolicy } from "../model/policy.ts"
 import type { DifferingPath } from "../model/verdict.ts"
+import { isAccepted } from "../responses/accepted.ts"
 import { logSum } from "./bets.ts"
 import { formatCount } from "./format-numbers.ts"
 import type { MetricSummary, Promotion } from "./metric-summary.ts"
@@ -12,17 +12,17 @@ import { pairedLogE, shareOfPath } from "./paired.ts"
 import { evidenceWithoutTrial } from "./warm-up-learning.ts"
 
 /** The number of compared responses, and the paths that ever differed on one side only. */
-export type AnswersState = {
+export type ResponsesState = {
   readonly kind: "answers"
   readonly compared: number
   /** In the order in which they were found. */
   readonly paths: readonly PathCount[]
 }
 
-export const openAnswers: AnswersState = { kind: "answers", compared: 0, paths: [] }
+export const openResponses: ResponsesState = { kind: "answers", compared: 0, paths: [] }
 
 /** Paths beyond these are not judged. */
-const mostJudged = 1_000
+const maxJudged = 1_000
 
 /** Confirmed requests after which a new difference in shape counts as proven, without statistics. */
 const structuralProof = 3
@@ -35,7 +35,7 @@ const suspicious = Math.log(20)
 
 const shown = 8
 
-export function readAnswers(
+export function readResponses(
   seen: Observation | undefined,
 ): Extract<Observation, { kind: "answers" }> | undefined {
   if (seen?.kind !== "answers" || !(Number.isFinite(seen.compared) && seen.compared >= 0)) return undefined
@@ -46,14 +46,14 @@ export function readAnswers(
 }
 
 /** The evidence after one more interval. Differences during the warm-up are ignored. */
-export function foldAnswers(past: AnswersState, { canary, phase }: ObservedInterval): AnswersState {
-  const seen = readAnswers(canary)
+export function foldResponses(past: ResponsesState, { canary, phase }: ObservedInterval): ResponsesState {
+  const seen = readResponses(canary)
   if (!seen || phase === "warming") return past
   const paths = new Map(past.paths.map((path) => [keyOf(path), path]))
   for (const path of seen.paths) {
     const known = paths.get(keyOf(path))
     if (known) paths.set(keyOf(path), add(known, path))
-    else if (paths.size < mostJudged) paths.set(keyOf(path), path)
+    else if (paths.size < maxJudged) paths.set(keyOf(path), path)
   }
   return { kind: "answers", compared: past.compared + seen.compared, paths: [...paths.values()] }
 }
@@ -69,7 +69,7 @@ const add = (a: PathCount, b: PathCount): PathCount => ({
 })
 
 /** The same evidence with no path above this log e-value, and no shape proven yet. */
-export function answersAtMost(past: AnswersState, ceiling: number): AnswersState {
+export function responsesAtMost(past: ResponsesState, ceiling: number): ResponsesState {
   return { ...past, compared: 0, paths: past.paths.map((path) => atMost(path, ceiling)) }
 }
 
@@ -94,8 +94,8 @@ type Weighed = {
  * A sound candidate differs alone no more often than a second stable instance does. The e-values of all paths
  * are averaged with shares that were fixed in advance.
  */
-export function summariseAnswers(
-  state: AnswersState,
+export function summariseResponses(
+  state: ResponsesState,
   policy: MetricPolicy,
   options: JudgeOptions,
 ): MetricSummary {
@@ -129,7 +129,7 @@ export function summariseAnswers(
     canary: state.compared > 0 ? { value: worst?.raw ?? 0, samples: state.compared } : undefined,
     control: state.compared > 0 ? { value: worst?.noise ?? 0, samples: state.compared } : undefined,
     comparison: options.solo ? undefined : evidenceWithoutTrial(comparison),
-    targets: { evidence: undefined, kept: false, canaryBreaks: false, controlBreaks: false, words: "" },
+    targets: { evidence: undefined, kept: false, canaryBreaks: false, baselineBreaks: false, words: "" },
     numbers: numbersOf(state, ranked, intended.length),
     tolerated: "the tolerance is the variation between baseline instances",
     promotion: promotionOf(state, ranked, options),
@@ -153,7 +153,7 @@ function discoveries(weighed: readonly Weighed[]): readonly Weighed[] {
   return sorted.slice(0, last + 1)
 }
 
-function numbersOf(state: AnswersState, ranked: readonly Weighed[], accepted: number): string {
+function numbersOf(state: ResponsesState, ranked: readonly Weighed[], accepted: number): string {
   const worst = ranked[0]?.path
   const compared = `${formatCount(state.compared)} requests compared`
   const but = accepted > 0 ? `, ${accepted} paths accepted` : ""
@@ -163,8 +163,8 @@ function numbersOf(state: AnswersState, ranked: readonly Weighed[], accepted: nu
 }
 
 /** Enough requests were compared, and no path is suspect. Equality of every path can never be shown. */
-function promotionOf(state: AnswersState, ranked: readonly Weighed[], options: JudgeOptions): Promotion {
-  const few = tooFewRequests(state.compared, Math.min(options.minSamples, mostNeeded))
+function promotionOf(state: ResponsesState, ranked: readonly Weighed[], options: JudgeOptions): Promotion {
+  const few = tooFewRequests(state.compared, Math.min(options.minSamples, maxNeeded))
   if (few) return few
   const suspect = ranked.find(
     ({ path, logE, share }) =>
@@ -176,4 +176,4 @@ function promotionOf(state: AnswersState, ranked: readonly Weighed[], options: J
 }
 
 /** Comparing responses is slow, so the required sample size is capped. */
-const mostNeeded = 200
+const maxNeeded = 200

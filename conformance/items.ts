@@ -10,8 +10,8 @@ import type { Item } from "./product.ts"
 const inOrder = (all: readonly Item[]): readonly Item[] =>
   all.toSorted((one, other) => one.id.localeCompare(other.id))
 
-/** Items 01 to 45, on messages and connections, tested with one backend behind one router without orders. */
+/** Items 01 to 45, on messages and connections, tested with one backend behind one router without commands. */
 export const ofMessages: readonly Item[] = inOrder([...refusals, ...messages, ...failures, ...streams])
 
-/** The checklist, in its order. */
+/** The checklist, in order. */
 export const items: readonly Item[] = inOrder([...ofMessages, ...control, ...health, ...limits])

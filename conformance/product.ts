@@ -30,14 +30,14 @@ export type Setup = {
     readonly fall: number
   }
   /**
-   * An instance is ejected after `after` bad answers in a row, for `time`, and the n-th time for n times as
+   * An instance is ejected after `after` bad responses in a row, for `time`, and the n-th time for n times as
    * long.
    */
   readonly ejection?: { readonly after: number; readonly time: number }
   /** Requests in progress on a drained instance are ended after this time. */
   readonly drainDeadline?: number
   readonly workers?: number
-  /** No orders will follow, so the configuration may be passed on the command line. */
+  /** No commands will follow, so the configuration may be passed on the command line. */
   readonly alone?: boolean
   /** The limit of open files of the process. */
   readonly maxFiles?: number
@@ -61,7 +61,7 @@ export interface Site {
   metrics(): Promise<string>
   /** The end of its output. */
   output(): string
-  /** A program and its arguments that order a change, for a control plane that will be killed. */
+  /** A program and its arguments that request a change, for a control plane that will be killed. */
   controlBy(pools: readonly PoolSetup[]): readonly string[]
 }
 

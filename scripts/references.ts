@@ -43,10 +43,10 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
   return new Map(pages.map((page) => [page, filled(readFileSync(page, "utf8"), tables)]))
 }
 
-const limitOf = ({ name, unit, most, bring }: Input): readonly Promise<Row>[] =>
-  most === undefined
+const limitOf = ({ name, unit, max, bring }: Input): readonly Promise<Row>[] =>
+  max === undefined
     ? []
-    : [bring(most + 1).then((refusal = "") => [name, `${most.toLocaleString("en")} ${unit}`.trim(), refusal])]
+    : [bring(max + 1).then((refusal = "") => [name, `${max.toLocaleString("en")} ${unit}`.trim(), refusal])]
 
 const addressOf = ({ method, path }: Operation): string => `\`${method.toUpperCase()} ${path}\``
 

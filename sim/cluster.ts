@@ -27,7 +27,7 @@ export class Cluster extends World {
     )
   }
 
-  /** One call over the network, with its faults. A caller that died never gets the answer. */
+  /** One call over the network, with its faults. A caller that died never gets the response. */
   call<T>(call: Call<T>): Promise<T> {
     const { plane, life } = call
     if (!plane.up || plane.life !== life) return new Promise(() => {})

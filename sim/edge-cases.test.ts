@@ -210,7 +210,7 @@ describe("control plane faults", () => {
 })
 
 describe("a restarted control plane", () => {
-  /** When the servers answered and the repository was asked, after it was started again at 91 s, before 190 s. */
+  /** When the servers responded and the repository was polled, after it was started again at 91 s, before 190 s. */
   const pollsDuring = async (silentFor: number) => {
     const reported: number[] = []
     const polled: number[] = []

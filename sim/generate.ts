@@ -65,7 +65,7 @@ const targets: readonly Target[] = ["store", "agent", "source", "notifier"]
 
 /** The time by which the first release serves everywhere. */
 const settled = 13_000
-const troubles = 30_000
+const faultPeriod = 30_000
 /** The longest time between two releases. */
 const apart = 12_000
 /** The delay of a late copy of a call: longer than a lease, which lasts 8 s. */
@@ -82,7 +82,7 @@ export function generate(seed: number): Scenario {
   )
   // While the first release is on its way nothing is compared yet: few worlds begin their faults there.
   const from = chance.chance("early", 0.25) ? 0 : settled - 2_000
-  // Some worlds have no random faults or orders, so that the control plane must do everything itself.
+  // Some worlds have no random faults or commands, so that the control plane must do everything itself.
   const quiet = chance.chance("quiet", 0.06)
   const calls: Partial<Record<CallFault, number>> = {}
   for (const kind of callFaults) {
@@ -91,7 +91,7 @@ export function generate(seed: number): Scenario {
     calls[kind] = crash * chance.pick(`intensity ${kind}`, [0.01, 0.03, 0.1, 0.3])
   }
   const bursts = Array.from({ length: quiet ? 0 : chance.between("bursts", 0, 3) }, (_, i) => {
-    const begins = chance.between(`burst ${i}`, i === 0 ? from : settled, settled + troubles)
+    const begins = chance.between(`burst ${i}`, i === 0 ? from : settled, settled + faultPeriod)
     return [begins, begins + chance.between(`burst length ${i}`, 2_000, 15_000)] as const
   })
   const enabled = quiet ? [] : kinds.filter((kind) => chance.chance(`swarm ${kind}`, 0.45))
@@ -103,7 +103,7 @@ export function generate(seed: number): Scenario {
   const removals = chance.chance("swarm removal", 0.05) && !quiet ? chance.between("count removal", 1, 3) : 0
   for (let i = 0; i < removals; i++)
     happenings.push({
-      at: chance.between(`removal ${i} at`, 2_000, settled + troubles),
+      at: chance.between(`removal ${i} at`, 2_000, settled + faultPeriod),
       kind: "operator",
       order: "remove",
       pick: chance.between(`removal ${i} pick`, 0, 1_000),
@@ -111,7 +111,7 @@ export function generate(seed: number): Scenario {
   const searches = chance.chance("swarm bisect", 0.5) && !quiet ? chance.between("count bisect", 2, 8) : 0
   for (let i = 0; i < searches; i++)
     happenings.push({
-      at: chance.between(`bisect ${i} at`, settled + troubles, settled + 4 * troubles),
+      at: chance.between(`bisect ${i} at`, settled + faultPeriod, settled + 4 * faultPeriod),
       kind: "operator",
       order: "bisect",
       pick: 0,
@@ -156,7 +156,7 @@ export function generate(seed: number): Scenario {
 /** Commands that state what should run, during the faults and after the releases have arrived. */
 const operationsOf = (chance: Chance): readonly ScenarioEvent[] =>
   Array.from({ length: chance.between("count operations", 1, 6) }, (_, i) => ({
-    at: chance.between(`operation ${i} at`, settled, settled + 4 * troubles),
+    at: chance.between(`operation ${i} at`, settled, settled + 4 * faultPeriod),
     kind: "operator",
     order: chance.pick(`operation ${i}`, [
       "deploy",
@@ -174,7 +174,7 @@ const operationsOf = (chance: Chance): readonly ScenarioEvent[] =>
 
 /** A new value, followed closely by commands that could carry it, or a rejected commit, past a gate. */
 function aroundGates(chance: Chance): readonly ScenarioEvent[] {
-  let at = chance.between("gates at", settled, settled + 3 * troubles)
+  let at = chance.between("gates at", settled, settled + 3 * faultPeriod)
   return Array.from({ length: chance.between("count gates", 2, 6) }, (_, i) => {
     at += chance.between(`gates ${i} after`, 200, 8_000)
     const order = chance.pick(`gates ${i}`, [
@@ -245,7 +245,7 @@ const inAStorm = (chance: Chance, plan: AppPlan): AppPlan => ({
 })
 
 function happeningOf(chance: Chance, kind: ScenarioEvent["kind"], site: string, from: number): ScenarioEvent {
-  const at = chance.between(`${site} at`, Math.max(2_000, from), settled + troubles)
+  const at = chance.between(`${site} at`, Math.max(2_000, from), settled + faultPeriod)
   const pick = chance.between(`${site} pick`, 0, 1_000)
   const replica = pick % 2
   const forMs = chance.between(`${site} for`, 1_000, 25_000)

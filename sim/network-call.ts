@@ -42,7 +42,7 @@ type Network = {
 /** The timeout of calls without a signal, as in the adapters of store and repository. */
 const patience = 6_000
 
-/** A call in transit: it arrives once or twice and is answered, unless a fault prevents that. */
+/** A call in transit: it arrives once or twice and gets a response, unless a fault prevents that. */
 export class NetworkCall<T> {
   readonly #network: Network
   readonly #call: Call<T>

@@ -7,7 +7,7 @@ import type { Cluster } from "./cluster.ts"
 import type { OperatorCommand } from "./scenario.ts"
 import { author } from "./source.ts"
 
-/** The time after which a person repeats an order with the same id at another control plane. */
+/** The time after which an operator repeats a command with the same id at another control plane. */
 const patience = 10_000
 const tries = 4
 /** These can make their sender an author of a release, who may then not approve it. */
@@ -21,7 +21,7 @@ const configuring: readonly OperatorCommand[] = [
   "restore-configuration",
 ]
 
-/** Gives an order to any control plane, or always to the same one, and repeats it until it is answered. */
+/** Sends a command to any control plane, or always to the same one, and repeats it until it gets a response. */
 export function submit(
   cluster: Cluster,
   app: string,
@@ -64,7 +64,7 @@ export function submit(
   cluster.timeline.in(patience, () => (isAcknowledged ? false : retry()))
 }
 
-/** Submits a person's order at an unfavourable moment. */
+/** Submits an operator's command at an unfavourable moment. */
 export function operate(cluster: Cluster, request: OperatorCommand, pick: number): void {
   const apps = cluster.scenario.apps
   const app = apps[pick % apps.length]?.name ?? ""
@@ -155,7 +155,7 @@ function commandFor(command: OperatorCommand, state: Application, pick: number):
   }
 }
 
-/** The people on duty approve waiting rollouts and, once all faults are over, end pauses, locks and holds. */
+/** The operators on duty approve waiting rollouts and, once all faults are over, end pauses, locks and holds. */
 export function scheduleOperators(cluster: Cluster): void {
   let round = 0
   const check = (): boolean => {
@@ -173,27 +173,27 @@ export function scheduleOperators(cluster: Cluster): void {
 
 const isCalm = ({ scenario, timeline }: Cluster): boolean => timeline.now > scenario.calmFrom + 5_000
 
-/** Adds an application whose first order was given up, because no control plane answered. */
+/** Adds an application whose first command was given up, because no control plane responded. */
 const addAgain = (cluster: Cluster, app: string, round: number): void =>
   submit(cluster, app, { type: "add-app", source: { url: app, branch: "main" } }, "Mira", `duty-${round}-add`)
 
 function attend(cluster: Cluster, state: Application, round: number): void {
-  const give = (command: Command, label: string): void =>
+  const send = (command: Command, label: string): void =>
     submit(cluster, state.app, command, "Mira", `duty-${round}-${label}`, cluster.planes.length - 1)
   const calm = isCalm(cluster)
   const reason = "looked at it"
   if (calm && isGone(state))
-    give({ type: "add-app", source: { url: state.app, branch: "main" } }, "add-again")
+    send({ type: "add-app", source: { url: state.app, branch: "main" } }, "add-again")
   if (calm && state.regions.some(({ maintenance }) => maintenance))
-    give({ type: "end-maintenance", reason }, "reopen")
-  if (calm && state.paused) give({ type: "resume", rollout: undefined, reason }, "resume-app")
+    send({ type: "end-maintenance", reason }, "reopen")
+  if (calm && state.paused) send({ type: "resume", rollout: undefined, reason }, "resume-app")
   for (const lock of calm ? state.locks : [])
-    give({ type: "unlock", lock: lock.id, reason, preventive: "a test" }, `unlock-${lock.id}`)
+    send({ type: "unlock", lock: lock.id, reason, preventive: "a test" }, `unlock-${lock.id}`)
   for (const rollout of Object.values(state.rollouts)) {
     const { phase, number } = rollout
     if (phase.name === "queued" && phase.gate && !rollout.approval) {
       const digest = state.releases[rollout.release]?.digest
-      give({ type: "approve", rollout: number, reason, bound: { digest } }, `approve-${number}`)
+      send({ type: "approve", rollout: number, reason, bound: { digest } }, `approve-${number}`)
     }
     if (!calm || phase.name !== "holding" || phase.hold.why === "maintenance") continue
     const { hold } = phase
@@ -201,10 +201,10 @@ function attend(cluster: Cluster, state: Application, round: number): void {
     const good = cluster.source.natureOf(rollout.release) === "good"
     const nowhere = rollout.from === undefined || round % 2 === 0
     if (hold.proposal && (good || nowhere))
-      give({ type: "approve", rollout: number, reason, bound: {} }, `apply-${number}`)
+      send({ type: "approve", rollout: number, reason, bound: {} }, `apply-${number}`)
     else if (good || isOldGone(state, rollout))
-      give({ type: "resume", rollout: number, reason }, `resume-${number}`)
-    else give({ type: "rollback", rollout: number, reason }, `rollback-${number}`)
+      send({ type: "resume", rollout: number, reason }, `resume-${number}`)
+    else send({ type: "rollback", rollout: number, reason }, `rollback-${number}`)
   }
 }
 

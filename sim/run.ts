@@ -37,9 +37,9 @@ const longRest = 8_100
 const pushedEvery = 9_000
 /** The time after which a lost call has timed out and the engine has taken its next turn. */
 const responseLost = 9_000
-/** The time after the last fault within which people end their pauses and locks. */
+/** The time after the last fault within which operators end their pauses and locks. */
 const cleanUp = 8_100
-/** The longest transit time of an order without a fault. */
+/** The longest transit time of a command without a fault. */
 const onItsWay = 100
 
 /** Runs one scenario from the first commit until the cluster is idle, or until a promise is broken. */
@@ -109,7 +109,7 @@ async function beAtRest(
 ): Promise<void> {
   const { check, scenario, timeline } = cluster
   const table = (): string => JSON.stringify(Object.values(cluster.server.tables).map(({ routes }) => routes))
-  // A control plane that waits for a lost answer knows all facts, but has not acted on them yet.
+  // A control plane that waits for a lost response knows all facts, but has not acted on them yet.
   const waits = (): boolean =>
     timeline.now < cluster.callFaultAt + responseLost ||
     timeline.now < check.mutatedAt + onItsWay ||

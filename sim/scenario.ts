@@ -1,6 +1,6 @@
 import type { Strategy } from "../src/core/model/policy.ts"
 
-/** The plan of a run: releases, faults and actions of people. Plain JSON. */
+/** The plan of a run: releases, faults and actions of operators. Plain JSON. */
 export type Scenario = {
   readonly seed: number
   /** Control planes that share one store. */
@@ -78,7 +78,7 @@ export type AppPlan = {
 /** The true quality of a commit, which the control plane has to find out. */
 export type Nature =
   | "good"
-  /** A third of its answers fail. */
+  /** A third of its responses fail. */
   | "errors"
   /** The same, as soon as it carries half of the traffic. */
   | "bad-under-load"
@@ -158,5 +158,5 @@ export type OperatorCommand =
   | "scale"
   | "maintenance"
   | "replace-instance"
-  /** Removes the application; the people on duty add it again after the last fault. */
+  /** Removes the application; the operators on duty add it again after the last fault. */
   | "remove"

@@ -61,7 +61,9 @@ export class Server {
     this.#natureOf = natureOf
     this.traffic = new Traffic((id) => {
       const known = this.instances.get(id)
-      return known && { nature: known.nature, answers: known.endedAt === undefined && now() >= known.readyAt }
+      return (
+        known && { nature: known.nature, responds: known.endedAt === undefined && now() >= known.readyAt }
+      )
     })
   }
 

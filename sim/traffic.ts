@@ -4,8 +4,8 @@ import type { Nature } from "./scenario.ts"
 
 type Count = { requests: number; bad: number }
 
-/** The nature of an instance, and whether it answers at all. */
-export type Behind = (instance: string) => { readonly nature: Nature; readonly answers: boolean } | undefined
+/** The nature of an instance, and whether it responds at all. */
+export type Behind = (instance: string) => { readonly nature: Nature; readonly responds: boolean } | undefined
 
 /** Requests as a continuous flow: each instance gets its share of it and fails according to its nature. */
 export class Traffic {
@@ -13,7 +13,7 @@ export class Traffic {
   rate = 0.3
   /** Whether a dependency of all instances is broken. */
   isUnhealthy = false
-  /** The requests that each instance really answered, regardless of its counters. */
+  /** The requests that each instance really served, regardless of its counters. */
   readonly truth = new Map<string, Count>()
   readonly #behind: Behind
   #counts = new Map<string, Count>()
@@ -56,7 +56,7 @@ export class Traffic {
     const sent = this.rate * passed
     for (const pool of route.pools) {
       if (pool.weight <= 0) continue
-      const alive = pool.instances.filter(({ id }) => this.#behind(id)?.answers)
+      const alive = pool.instances.filter(({ id }) => this.#behind(id)?.responds)
       const takers = alive.length > 0 ? alive : pool.instances
       for (const { id } of takers) {
         const share = (sent * pool.weight) / 100 / takers.length

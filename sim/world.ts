@@ -26,7 +26,7 @@ export class World {
   readonly notices = new Set<string>()
   /** The links that a partition has cut. */
   readonly cut = new Set<string>()
-  /** Orders of people that have no answer yet and may be repeated. */
+  /** Operators' commands that have no response yet and may be repeated. */
   readonly pendingCommands = new Set<string>()
   killSwitch = false
   diskProblem: string | undefined

@@ -100,7 +100,7 @@ const roles = [
   { role: "server's token", shown: token },
 ]
 
-/** `refused` where the guard of all changes answered, which must have left everything as it was. */
+/** `refused` where the guard of all changes responded, which must have left everything as it was. */
 function outcome(code: string | undefined): string {
   if (!["no-token", "wrong-token", "cross-origin"].includes(code ?? "")) return "allowed"
   expect(changed).toEqual([])
@@ -211,7 +211,7 @@ describe("the table of docs/reference/access.md", () => {
           () => 0,
           (error: Stop) => error.code,
         )
-        // A rule may forbid the order as well, but only after it was heard.
+        // A rule may forbid the command as well, but only after it passed the guard.
         const isRefused = code === exit.forbidden && changed.length === 0
         const wanted = documented(definition.method, definition.path)[at]
         expect([name, role, isRefused ? "refused" : "allowed"]).toEqual([name, role, wanted])

@@ -23,7 +23,7 @@ async function judgedAgain(lines: readonly unknown[]): Promise<ReadonlyMap<strin
   return found
 }
 
-/** The looks behind decisions, with the verdicts of the live judge; deleted evidence is not exported. */
+/** The evaluations behind decisions, with the verdicts of the live judge; deleted evidence is not exported. */
 function evaluationsIn({ store, check }: Cluster, app: string): readonly Evaluation[] {
   return (store.streams.get(app) ?? []).flatMap(({ event }) => {
     if (event.type !== "evaluated" || !check.log.state(app)?.rollouts[event.rollout]) return []

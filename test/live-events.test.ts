@@ -3,7 +3,7 @@ import { expect, it } from "vitest"
 
 const textOf = (path: string): string => readFileSync(new URL(`../${path}`, import.meta.url), "utf8")
 
-it("a page hears of every event that is stored", () => {
+it("a page receives every event that is stored", () => {
   const stored = [...textOf("src/core/state/events.ts").matchAll(/ type: "([a-z-]+)"/g)].map(
     ([, type]) => type,
   )

@@ -116,7 +116,7 @@ world.dispatch({ type: "lock", region: undefined, reason: "a reason" }, "Mira")
 world.evaluate([{ ...verdict("unsure", true), because: "a finding" }])
 const marks = ["change b2", "Ana", "ana@example.com", "Mira", "a reason", "a finding", "server.js"]
 
-/** The views of an application in which this text stands wherever people or repositories bring one. */
+/** The views of an application in which this text stands wherever users or repositories bring one. */
 function viewsWith(text: string) {
   const filled = <T>(value: T): T =>
     JSON.parse(JSON.stringify(value), (_, leaf) => (marks.includes(leaf) ? text : leaf))

@@ -9,7 +9,7 @@ import { temporaryFolder } from "../../src/tools/demo/leftovers.ts"
  * Starts copies of Papi without any part of Immunity, to measure the least possible cost of a replacement.
  */
 export type Direct = {
-  /** Starts `count` instances at once; returns the milliseconds until all of them answer. */
+  /** Starts `count` instances at once; returns the milliseconds until all of them respond. */
   readonly start: (count: number) => Promise<number>
   /** Stops all instances gracefully and waits for their end, as `docker compose` does. */
   readonly stop: () => Promise<void>

@@ -23,9 +23,9 @@ export type Trial = {
   readonly replaced: number
   /** The sum of start-up times of the program alone, in the same batches and under the same load. */
   readonly limit: number
-  /** From the order to the last answer of the release that was taken back. */
+  /** From the command to the last response of the release that was taken back. */
   readonly swapBack: number
-  /** From the order until all instances of the rebuilt region are healthy. */
+  /** From the command until all instances of the rebuilt region are healthy. */
   readonly drill: number
   readonly failed: number
   readonly answers: number

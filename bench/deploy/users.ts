@@ -1,6 +1,6 @@
 import { Agent, request } from "node:http"
 
-/** One answer as a user received it; the time is that of the wall clock. */
+/** One response as a user received it; the time is that of the wall clock. */
 type TimedResponse = {
   readonly at: number
   readonly release: string | undefined
@@ -42,7 +42,7 @@ export class Users {
           response.resume()
           response.on("error", failed)
           response.on("end", () =>
-            // Papi fails once in a thousand requests by itself; only answers without a release count as
+            // Papi fails once in a thousand requests by itself; only responses without a release count as
             // failures.
             resolve({
               at: Date.now(),

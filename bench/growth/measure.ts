@@ -11,8 +11,8 @@ const peak = (): number => process.resourceUsage().maxRSS / 1024
 const input = inputs.find(({ name }) => name === process.argv[2])
 if (!input)
   throw new Error(`there is no input ${process.argv[2]}; there are: ${inputs.map(({ name }) => name)}`)
-const { usual, most = Number.POSITIVE_INFINITY, bring } = input
-const sizes = [...new Set([1, 10, 100].map((times) => Math.min(most, usual * times)))]
+const { usual, max = Number.POSITIVE_INFINITY, bring } = input
+const sizes = [...new Set([1, 10, 100].map((times) => Math.min(max, usual * times)))]
 
 async function timed(size: number): Promise<number> {
   const start = performance.now()

@@ -81,7 +81,7 @@ async function outcomeOf({ plane }: Cluster, app: string, number: number): Promi
     const { phase = "", asks } = rollouts.find((rollout) => rollout.number === number) ?? {}
     if (finalPhases.includes(phase)) return phase
     if (phase !== "holding" || !asks) continue
-    // After three rollbacks in ten minutes, a control plane holds the rollout and asks an operator.
+    // After three rollbacks in ten minutes, a control plane holds the rollout and waits for an operator.
     if ((await plane.rollout(number, app)).look?.decision.action === "rollback") return "rollback proposed"
     return locks.length > 0 ? "halted" : "held"
   }

@@ -1,4 +1,4 @@
-/** A true regression: the control's rate, the canary's, and the canary's share of the traffic. */
+/** A true regression: the baseline's rate, the canary's, and the canary's share of the traffic. */
 export type Cell = { readonly p0: number; readonly p1: number; readonly weight: number }
 
 const shifts = [

@@ -9,7 +9,7 @@ import { untilFailure } from "./chance.ts"
 
 /**
  * The test alone, without margin, noise and cap, after every request. Only failures change its wealth, so a
- * look after each failure is enough.
+ * an evaluation after each failure is enough.
  */
 function firstProof(cell: Cell, alpha: number, seed: number, failures: number): number | undefined {
   const { effects, rules } = failureBets
@@ -41,7 +41,7 @@ export function ratioToBound(cell: Cell, alpha: number, rollouts: number): numbe
   return sum / rollouts / leastRequests(cell, alpha)
 }
 
-/** The share of good rollouts judged worse within `failures` failures, with a look after every request. */
+/** The share of good rollouts judged worse within `failures` failures, with an evaluation after every request. */
 export function falseAlarms(weight: number, alpha: number, rollouts: number, failures: number): number {
   let accused = 0
   for (let seed = 1; seed <= rollouts; seed++)

@@ -67,7 +67,7 @@ function intervals(metric: MetricPolicy, make: () => Observation, times: number)
   }, times)
 }
 
-/** The CPU milliseconds for one look at `metrics` metrics, half of them latencies. */
+/** The CPU milliseconds for one evaluation of `metrics` metrics, half of them latencies. */
 function timeEvaluation(metrics: number): { readonly ms: number } {
   const judges = Array.from({ length: metrics / 2 }, (): JudgeState => {
     const first = { from: 0, to: 1000, canary: failures(), control: failures() }

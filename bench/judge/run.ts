@@ -48,8 +48,8 @@ export function runPolicy(make: MakePolicy, { lines: linesFor }: CaseSet, label:
 }
 
 /**
- * Runs a program on a case. The next line is sent only after its answer to a tick, so that it cannot look
- * ahead; the answer counts at the time of the tick.
+ * Runs a program on a case. The next line is sent only after its response to a tick, so that it cannot look
+ * ahead; the response counts at the time of the tick.
  */
 export async function runProgram(
   command: string,

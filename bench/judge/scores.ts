@@ -2,7 +2,7 @@ import { interval, quantile } from "./interval.ts"
 import { oracleTime } from "./policies/oracle.ts"
 import type { Label } from "./set.ts"
 
-/** A judge's final decision on a case; `hold`: undecided, `failed`: a crash or a wrong answer. */
+/** A judge's final decision on a case; `hold`: undecided, `failed`: a crash or a wrong response. */
 export type Outcome = {
   readonly case: string
   readonly t: number

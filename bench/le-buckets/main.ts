@@ -60,7 +60,7 @@ function seenIn(edges: readonly number[], latencies: readonly number[]): Observa
   return histogramOf(counts, 1)
 }
 
-/** The number of the look that first calls the latency worse; undefined when none does. */
+/** The number of the evaluation that first calls the latency worse; undefined when none does. */
 function accusedAt(edges: readonly number[], baseline: Latencies, slower: number): number | undefined {
   let state = startJudge([policy], { minSamples: 100 })
   for (let evaluation = 1; evaluation <= evaluations; evaluation++) {

@@ -15,7 +15,7 @@ const trialOf = (action: EarnedAction, agreed: boolean): Trial => ({
 })
 
 /**
- * The share of years in which an action with this agreement is granted automation. The record is looked at after
+ * The share of years in which an action with this agreement is granted automation. The record is checked after
  * every case.
  */
 export function grantedShare(

@@ -16,12 +16,12 @@ const metrics = {
 type Metric = keyof typeof metrics
 const names = Object.keys(metrics) as Metric[]
 
-/** People answer most unlocks, mostly rightly; most bad releases that got through are reverted or reported. */
+/** Operators review most unlocks, mostly rightly; most bad releases that got through are reverted or reported. */
 const reviewers = { answer: 0.85, err: 0.03, notice: 0.8 }
 
 type Counted = { accused: number; right: number; bad: number }
 
-/** A year of rollouts with a known truth, told through the journal's events as a server would see them. */
+/** A year of rollouts with a known truth, expressed as the journal's events as a server would see them. */
 function simulateYear(random: () => number): {
   readonly history: History
   readonly truth: Readonly<Record<Metric, Counted>>

@@ -21,7 +21,7 @@ export function leastRequests({ errors, slower }: Behaviour): number | undefined
   return information > 0 ? Math.ceil(-Math.log(defaultAlpha) / information) : undefined
 }
 
-/** Information in a request of the canary, with the control's requests that belong to it. */
+/** Information in a request of the canary, with the baseline's requests that belong to it. */
 function ofErrors(errors: number): number {
   const worse = Math.min(0.9999, failures + errors)
   const { q1, q0 } = project(worse, failures, share, 1 - share, tolerated.errors)

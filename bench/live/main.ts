@@ -27,7 +27,7 @@ const maxRate = Number(values["most-rate"])
 const log = (line: string) => process.stderr.write(`${line}\n`)
 
 /**
- * At most three bad releases per control plane, which asks people after three automatic rollbacks in ten
+ * At most three bad releases per control plane, which needs an operator after three automatic rollbacks in ten
  * minutes.
  */
 const badTogether = 3

@@ -2,7 +2,7 @@ import { Agent, get } from "node:http"
 
 /** Users of one service whose requests arrive at random, with a given mean rate. */
 export class Users {
-  /** Requests that the new commit made worse, or that got no answer. */
+  /** Requests that the new commit made worse, or that got no response. */
   hurt = 0
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 200 })
   readonly #port: number

@@ -1,4 +1,4 @@
-/** A sandbox that accepts every connection and request, and never answers. */
+/** A sandbox that accepts every connection and request, and never responds. */
 import { createServer } from "node:net"
 
 createServer((socket) => {

@@ -169,7 +169,7 @@ export class Stage {
   }
 }
 
-/** Waits until an address answers 200. Throws after 30 s. */
+/** Waits until an address responds with 200. Throws after 30 s. */
 async function untilResponding(url: string): Promise<void> {
   const request = url.startsWith("https:") ? requestSecure : requestPlain
   const deadline = Date.now() + 30_000

@@ -37,7 +37,7 @@ const releases = Number(values.releases)
 
 const log = (text: string) => process.stderr.write(`${text}\n`)
 /**
- * Milliseconds for the work that a start causes: overdue looks, time limits that expire unused, and V8's
+ * Milliseconds for the work that a start causes: overdue polls, time limits that expire unused, and V8's
  * garbage collection, which begins some fifteen seconds after most allocations end.
  */
 const settlesWithin = 60_000
@@ -89,9 +89,9 @@ async function measure(kind: Database["kind"], apps: number, server: PostgresSer
   const headers = () => ({ authorization: `Bearer ${plane.token}` })
   const page = () => fetch(plane.url, { headers: headers() }).then((response) => response.text())
   try {
-    /** The milliseconds until the first answer, and until each application has received its first order. */
+    /** The milliseconds until the first response, and until each application has received its first command. */
     const start = async () => {
-      // Reset before the start, since the first orders may arrive before the first answer.
+      // Reset before the start, since the first commands may arrive before the first response.
       agent.forget()
       const began = performance.now()
       plane.start()

@@ -37,7 +37,7 @@ function ofChildren(pid: number | undefined, of: (pid: number) => number): numbe
 export class Server {
   readonly arrivals: Arrival[] = []
   /**
-   * The applications with an order, kept separately because it is polled often while ten thousand are
+   * The applications with a command, kept separately because it is polled often while ten thousand are
    * awaited.
    */
   readonly apps = new Set<string>()

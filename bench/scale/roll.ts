@@ -24,7 +24,7 @@ type Stored = { readonly stream: string; readonly at: number; readonly event: Ev
 
 /**
  * Commits to each application and approves on request. Measures the time from a stored event to the arrival
- * of its order at the server, and from an approval to the start of the first instance.
+ * of its command at the server, and from an approval to the start of the first instance.
  */
 export async function roll(
   plane: ControlPlane,

@@ -1,6 +1,6 @@
 /**
  * A simulated agent with the real protocol, whose instances, jobs and routes are entries in memory. Reports
- * the arrival of orders to its parent. Usage: node bench/scale/simulated-agent.ts CONFIG.json
+ * the arrival of commands to its parent. Usage: node bench/scale/simulated-agent.ts CONFIG.json
  */
 import { mkdirSync, readFileSync } from "node:fs"
 import { serveAgent } from "../../src/agent/server.ts"
@@ -15,7 +15,7 @@ export type Config = {
   readonly template: Pick<Template, "instances" | "routes">
 }
 
-/** An order that arrived, as reported to the parent process. */
+/** A command that arrived, as reported to the parent process. */
 export type Arrival = {
   readonly verb: "start" | "routes"
   readonly app: string

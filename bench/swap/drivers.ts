@@ -14,7 +14,7 @@ export type Driven = {
   readonly router: Router
   /** The address for users. */
   readonly listen: string
-  /** Resolves when a user gets an answer. */
+  /** Resolves when a user gets a response. */
   readonly ready: (signal: AbortSignal) => Promise<void>
   /** The folder with the sockets of the embedded router; undefined for others. */
   readonly dir: string | undefined
@@ -41,10 +41,10 @@ export function ended(child: ChildProcess): Promise<void> {
 
 export const freeAddress = async (): Promise<string> => `127.0.0.1:${await freePort()}`
 
-/** Sends one request on a new connection; returns undefined without an answer. */
+/** Sends one request on a new connection; returns undefined without a response. */
 export function status(address: string): Promise<number | undefined> {
   return new Promise((resolve) => {
-    // A router that is killed may never finish its answer; `close` or the timeout ends the wait.
+    // A router that is killed may never finish its response; `close` or the timeout ends the wait.
     const outgoing = request(`http://${address}/`, { agent: false, timeout: 2_000 }, (response) => {
       response.resume()
       response.on("end", () => resolve(response.statusCode))

@@ -4,18 +4,18 @@ import { fileURLToPath } from "node:url"
 
 export type Responder = "one" | "two"
 
-/** One request: the time of sending, the time of the complete answer, and the answer. */
+/** One request: the time of sending, the time of the complete response, and the response. */
 type TimedRequest = readonly [sent: number, done: number, answer: Responder | "failed"]
 
 /**
- * The time during which an acknowledged table was valid, and its only possible answer, if there is only one.
+ * The time during which an acknowledged table was valid, and its only possible response, if there is only one.
  */
 export type Settled = { readonly from: number; until: number; readonly responder: Responder | undefined }
 
 /** Milliseconds of a clock that all processes of this machine share. */
 export const now = (): number => Number(process.hrtime.bigint() / 1_000n) / 1_000
 
-/** Users in a process of their own, so that the orders do not delay their measurements. */
+/** Users in a process of their own, so that the commands do not delay their measurements. */
 export function startLoad(address: string, connections: number, pauseMs: number) {
   const child = fork(fileURLToPath(import.meta.url), [address, String(connections), String(pauseMs)])
   const completed: TimedRequest[] = []
@@ -40,8 +40,8 @@ export function startLoad(address: string, connections: number, pauseMs: number)
 }
 
 /**
- * Counts failed and stale answers. An answer is stale when its pool had lost all weight before the request
- * was sent; during a change, either answer is right.
+ * Counts failed and stale responses. A response is stale when its pool had lost all weight before the request
+ * was sent; during a change, either response is right.
  */
 export function tally(all: readonly TimedRequest[], settled: readonly Settled[]) {
   const sorted = [...all].sort(([a], [b]) => a - b)

@@ -38,7 +38,7 @@ async function measure(driven: Driven, one: TestInstance, two: TestInstance) {
   const { router } = driven
   const signal = AbortSignal.timeout(600_000)
   let generation = 0
-  const give = async (share: number) => {
+  const setShare = async (share: number) => {
     generation += 1
     const applied = await router.setRoutes(
       { app: "bench", epoch: 1, generation },
@@ -60,9 +60,9 @@ async function measure(driven: Driven, one: TestInstance, two: TestInstance) {
     )
     if (applied.kind !== "applied") throw new Error(`${driven.name}: ${applied.because}`)
   }
-  await give(0)
+  await setShare(0)
   await driven.ready(signal)
-  /** Times from an order to its acknowledgement. */
+  /** Times from a command to its acknowledgement. */
   const times = { weight: [] as number[], swap: [] as number[], swapBack: [] as number[] }
   const settled: Settled[] = []
   const load = startLoad(driven.listen, connections ?? 16, pause ?? 5)
@@ -72,7 +72,7 @@ async function measure(driven: Driven, one: TestInstance, two: TestInstance) {
       const last = settled.at(-1)
       const commandedAt = now()
       if (last) last.until = commandedAt
-      await give(share)
+      await setShare(share)
       const acknowledged = now()
       times[kind].push(acknowledged - commandedAt)
       settled.push({ from: acknowledged, until: Number.POSITIVE_INFINITY, responder: responseAt(share) })

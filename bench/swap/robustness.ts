@@ -35,7 +35,7 @@ export async function replaceWorkers(dir: string, times: number): Promise<readon
 
 /**
  * Kills and restarts the router without a control plane; returns the milliseconds from each start to the
- * first answer.
+ * first response.
  */
 export async function restarts(parent: string, backend: string, times: number) {
   const dir = join(parent, "restart")
@@ -70,7 +70,7 @@ export async function restarts(parent: string, backend: string, times: number) {
     for (let time = 0; time < times; time++) {
       child.kill("SIGKILL")
       await ended(child)
-      // Its workers end by themselves, but would answer until then.
+      // Its workers end by themselves, but would respond until then.
       while ((await status(listen)) !== undefined) await pause(5)
       const began = now()
       child = startEmbedded(dir)

@@ -27,7 +27,7 @@ it("notices a reader that takes a bare LF for a line end", () => {
   expect(compare(bytes, 1, lax).outcome).toBe("accepted-only-by-us")
 })
 
-it("notices a reader that believes the length where chunks are said too", () => {
+it("notices a reader that believes the length where chunked encoding is declared too", () => {
   const text = "POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n"
   const lax = (all: Buffer) =>
     readWithOurs(

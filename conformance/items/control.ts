@@ -28,7 +28,7 @@ async function twoPools(stage: Stage): Promise<{
 
 const drainDeadline = 1_500
 
-/** Items on orders of the control plane. */
+/** Items on commands of the control plane. */
 export const control: readonly Item[] = [
   {
     id: "46",

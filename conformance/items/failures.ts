@@ -5,7 +5,7 @@ import { Client } from "../stage/client.ts"
 import { becomes, must, soon } from "../stage/waiting.ts"
 import { exchange, ok, request } from "./plain.ts"
 
-/** Items on backends that die, send wrong answers or stop. */
+/** Items on backends that die, send wrong responses or stop. */
 export const failures: readonly Item[] = [
   {
     id: "26",
@@ -37,7 +37,7 @@ export const failures: readonly Item[] = [
         const before = backend.requests.length
         client.send(request("POST", "/dies", ["Content-Length: 5"], "hello"), "POST")
         const got = (await client.settled(count + 1))[count]
-        // A connection that closes without an answer is acceptable as well.
+        // A connection that closes without a response is acceptable as well.
         must(got === undefined ? client.state !== "open" : got.status >= 502, `answered ${got?.status}`)
         await sleep(50)
         must(
@@ -104,7 +104,7 @@ export const failures: readonly Item[] = [
         client.send(request("GET", "/", [], "", version), "GET")
         await soon("the end of the connection", () => client.state !== "open")
         must(!client.text.includes("0\r\n\r\n"), "a last chunk was made up")
-        // An answer to HTTP/1.0 ends with its connection, so only a reset shows that it is incomplete.
+        // A response to HTTP/1.0 ends with its connection, so only a reset shows that it is incomplete.
         const [first] = client.finals
         const isReset = first?.framing === "close" && client.state === "reset"
         const looksWhole = first?.status === 200 && first.isWhole && !isReset

@@ -10,7 +10,7 @@ const checks = { path: "/health", interval: 200, timeout: 200, rise: 2, fall: 3 
 
 type Checked = {
   readonly backend: Backend
-  /** Its answer to health checks. */
+  /** Its response to health checks. */
   health: "well" | "ill" | "nothing"
   /** The times of its health checks. */
   readonly checks: number[]
@@ -18,7 +18,7 @@ type Checked = {
   readonly users: () => number
 }
 
-/** A backend that always answers users, and health checks as `health` demands. */
+/** A backend that always responds to users, and health checks as `health` demands. */
 async function checked(stage: Stage, name: string, health: Checked["health"]): Promise<Checked> {
   const backend = await Backend.open(stage.cleanup, name)
   const usual = backend.onRequest

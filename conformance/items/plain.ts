@@ -19,7 +19,7 @@ export function request(
   return `${lines.join("\r\n")}\r\n\r\n${body}`
 }
 
-/** Sends bytes on a connection of their own and waits for the first answer, or the end. */
+/** Sends bytes on a connection of their own and waits for the first response, or the end. */
 export async function exchange(
   stage: Stage,
   site: Site,
@@ -31,7 +31,7 @@ export async function exchange(
   return { client, responses: await client.settled(Math.max(1, methods.length)) }
 }
 
-/** Sends a request that must be answered with 200, and returns the body. */
+/** Sends a request that must get a 200, and returns the body. */
 export async function ok(stage: Stage, site: Site, bytes: string): Promise<string> {
   const { client, responses } = await exchange(stage, site, bytes)
   const [first] = responses

@@ -78,7 +78,7 @@ function gather(
         text += chunk
       })
       result.on("end", done)
-      // Deliberately wrong: an incomplete answer is forwarded as if it were whole.
+      // Deliberately wrong: an incomplete response is forwarded as if it were whole.
       result.on("error", done)
     })
     outgoing.on("error", () => {

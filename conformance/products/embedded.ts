@@ -100,7 +100,7 @@ export class Embedded extends OwnProcess implements Site {
     return [process.execPath, commandProgram, socket, Buffer.from(bytes).toString("base64")]
   }
 
-  /** Sends an order with the given generation, for items with wrong ones. */
+  /** Sends a command with the given generation, for items with wrong ones. */
   setTableWith(generation: number, pools: readonly PoolSetup[]): Promise<ControlResponse> {
     const before = this.pools
     this.pools = pools

@@ -28,13 +28,13 @@ export type Behaviour = (request: Seen) => void
 
 const maxBody = 64 * 1024
 
-/** Sends an answer with a length. */
+/** Sends a response with a length. */
 export function respond(request: Seen, body: string, more = "", status = "200 OK"): void {
   const content = request.method === "HEAD" ? "" : body
   request.socket.write(`HTTP/1.1 ${status}\r\nContent-Length: ${body.length}\r\n${more}\r\n${content}`)
 }
 
-/** A server on raw sockets that records all received bytes and answers as an item demands. */
+/** A server on raw sockets that records all received bytes and responds as an item demands. */
 export class Backend {
   readonly address: string
   readonly port: number

@@ -47,7 +47,7 @@ export class Client {
   }
 
   /**
-   * Sends one byte for each character. `methods`: those of the requests in it, needed to parse their answers.
+   * Sends one byte for each character. `methods`: those of the requests in it, needed to parse their responses.
    */
   send(text: string, ...methods: readonly string[]): void {
     this.#methods = [...this.#methods, ...methods]
@@ -60,17 +60,17 @@ export class Client {
     return all.toString("latin1")
   }
 
-  /** The answers so far. Throws where the bytes are no HTTP answer. */
+  /** The responses so far. Throws where the bytes are no HTTP response. */
   get responses(): readonly Reply[] {
     return readResponses(this.text, this.#methods, this.state !== "open")
   }
 
-  /** The answers without 1xx. */
+  /** The responses without 1xx. */
   get finals(): readonly Reply[] {
     return this.responses.filter((response) => response.status >= 200 || response.status === 101)
   }
 
-  /** Waits for `count` complete answers, the end of the connection or the timeout. */
+  /** Waits for `count` complete responses, the end of the connection or the timeout. */
   async settled(count = 1, ms = 10_000): Promise<readonly Reply[]> {
     const deadline = performance.now() + ms
     for (;;) {
@@ -82,7 +82,7 @@ export class Client {
     }
   }
 
-  /** Discards the answers so far. */
+  /** Discards the responses so far. */
   forget(): void {
     this.#parts = []
     this.#methods = []

@@ -6,7 +6,7 @@ import type { Cleanup } from "./waiting.ts"
 export type TimedRequest = {
   /** Milliseconds of a monotonic clock. */
   readonly startedAt: number
-  /** The status; 0 without a complete answer. */
+  /** The status; 0 without a complete response. */
   readonly status: number
   readonly body: string
   readonly response: Reply | undefined
@@ -56,7 +56,7 @@ export class Visitor {
   }
 }
 
-/** Sends many requests over a few connections; the answers are in the order of the requests. */
+/** Sends many requests over a few connections; the responses are in the order of the requests. */
 export async function sendAll(
   site: Site,
   cleanup: Cleanup,

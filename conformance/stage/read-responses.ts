@@ -4,7 +4,7 @@ export type Reply = {
   /** Name in lower case and value. */
   readonly fields: readonly (readonly [name: string, value: string])[]
   readonly body: string
-  /** Whether the answer is complete by its own framing. */
+  /** Whether the response is complete by its own framing. */
   readonly isWhole: boolean
   readonly framing: "none" | "length" | "chunked" | "close"
   readonly trailers: string
@@ -17,8 +17,8 @@ export function fieldOf(message: Pick<Reply, "fields">, name: string): string | 
 }
 
 /**
- * Parses answers strictly, including 1xx. `methods`: those of the requests, in order; `isOver`: no more bytes
- * will come. Throws on invalid answers.
+ * Parses responses strictly, including 1xx. `methods`: those of the requests, in order; `isOver`: no more bytes
+ * will come. Throws on invalid responses.
  */
 export function readResponses(text: string, methods: readonly string[], isOver: boolean): readonly Reply[] {
   const responses: Reply[] = []

@@ -11,7 +11,7 @@ import type { Findings } from "./findings.ts"
 
 const budget = 3
 const budgetWindow = 10 * 60_000
-/** The time within which an append with a late answer is stored. */
+/** The time within which an append with a late response is stored. */
 const storing = 5_000
 
 /** The rules for every batch of events, checked at the moment of its commit. */
@@ -90,7 +90,7 @@ export class AppendRules {
   #before(
     stored: StoredEvent,
     batch: readonly StoredEvent[],
-    /** Whether a person gave the order. */
+    /** Whether an operator sent the command. */
     isCommanded: boolean,
     report: (rule: string, what: string) => void,
   ): void {
@@ -144,7 +144,7 @@ export class AppendRules {
             past.number >= (log.selected.get(`${stream}/${event.release}`) ?? 0) &&
             !past.removed,
         )
-        // Only an order of a person may repeat a release; rejecting it at a gate is no such order.
+        // Only a command of an operator may repeat a release; rejecting it at a gate is no such command.
         if (
           tried &&
           // An operator asked for the bisection, which may try any release that is not quarantined.
@@ -383,7 +383,7 @@ export class AppendRules {
       report("I27", `rollout ${rollout.number} succeeded before its bake was over`)
   }
 
-  /** No good release with a control is judged worse, whatever the monitoring reports. */
+  /** No good release with a baseline is judged worse, whatever the monitoring reports. */
   #checkFalseAlarm(rollout: Rollout, report: (rule: string, what: string) => void): void {
     const { lastEvaluation, release, from } = rollout
     const harmful = ["instance-crash", "instance-flap", "instance-vanish", "instance-modified"]
@@ -405,7 +405,7 @@ export class AppendRules {
     return this.#world.scenario.happenings.some(({ kind }) => kind.startsWith(prefix))
   }
 
-  /** A rollout leaves a judged step only with fresh verdicts that are ok, or by order of a person. */
+  /** A rollout leaves a judged step only with fresh verdicts that are ok, or by an operator's command. */
   #passed(
     rollout: Rollout,
     step: number,

@@ -24,9 +24,9 @@ export class Checks extends Findings {
   /** Events that were acknowledged to a control plane or a person; all must exist at the end. */
   readonly acked: StoredEvent[] = []
   readonly doneCommands = new Map<string, string>()
-  /** The number of orders since the last reset of this counter. */
+  /** The number of commands since the last reset of this counter. */
   mutations = 0
-  /** The time of the last order. */
+  /** The time of the last command. */
   mutatedAt = Number.NEGATIVE_INFINITY
   readonly intents: IntentRules
   readonly #world: World

@@ -14,10 +14,10 @@ import { sameData } from "./same-data.ts"
 const ttl = 8_000
 /** The shortest time between two pushes of an unchanged table, for a clock that is a tenth fast. */
 const repeated = 8_500
-/** The longest time between the decision on an order and its sending. */
+/** The longest time between the decision on a command and its sending. */
 const tolerance = 1_000
 
-/** The rules for every order, checked when it is sent and when it takes effect. */
+/** The rules for every command, checked when it is sent and when it takes effect. */
 export class CommandRules {
   readonly #world: World
   readonly #findings: Findings
@@ -124,7 +124,7 @@ export class CommandRules {
     this.#intended(verb, fence, what, report)
   }
 
-  /** Every order follows from recorded events. */
+  /** Every command follows from recorded events. */
   #intended(verb: string, fence: Fence, what: unknown, report: (rule: string, text: string) => void): void {
     const { log } = this.#findings
     const state = log.state(fence.app)
@@ -402,7 +402,7 @@ export class CommandRules {
   }
 
   /**
-   * The state of an instance, once it was told for long enough to be stored; undefined while storing may
+   * The state of an instance, once it was reported for long enough to be stored; undefined while storing may
    * fail.
    */
   #knows(plane: string, id: string): string | undefined {

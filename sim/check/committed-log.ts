@@ -22,7 +22,7 @@ export type RolloutHistory = {
   /** Stays true after a rollback. */
   everSucceeded: boolean
   readonly tests: Map<string, boolean>
-  /** The evidence of its last comparison with a control. */
+  /** The evidence of its last comparison with a baseline. */
   compared: string | undefined
   /** The weight in percent that its events allow, the one before, and the time of the change. */
   allowed: number

@@ -268,7 +268,7 @@ function checkAutomaticRollback({ check, source, scenario, store }: Cluster, pas
   const calm = scenario.happenings.every(({ kind }) => kind === "clock-rate") && scenario.bursts.length === 0
   if (!calm || source.natureOf(past.release) !== "errors" || rollout?.from === undefined) return
   if (past.queued.schedule.every(({ analysis }) => !analysis) || !rollout.hadTraffic) return
-  // Next to a bad control the release is not worse, and a person decides.
+  // Next to a bad baseline the release is not worse, and an operator decides.
   const baseline = check.log.state(past.app)?.rollouts[rollout.from]?.release
   if (baseline === undefined || source.natureOf(baseline) !== "good") return
   const events = store.streams.get(past.app)?.map(({ event }) => event) ?? []

@@ -28,7 +28,7 @@ export class GateRules {
     }
   }
 
-  /** Checks what an agent is told to run, so that it does not matter which command led to it. */
+  /** Checks what an agent is commanded to run, so that it does not matter which command led to it. */
   sent(verb: string, app: string, what: unknown): void {
     const spec = specOf(verb, what)
     if (!spec || !this.#world.policies.get(app)?.regions.find(({ name }) => name === spec.region)?.gate)

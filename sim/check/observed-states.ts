@@ -2,7 +2,7 @@ import type { Observed } from "../../src/ports/agent.ts"
 
 type State = Observed["instances"][number]["state"]
 
-/** The instance states that a control plane was told, each with the time since which it is unchanged. */
+/** The instance states reported to a control plane, each with the time since which it is unchanged. */
 export class ObservedStates {
   readonly #reported = new Map<
     string,

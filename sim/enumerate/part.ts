@@ -8,7 +8,7 @@ const stop = (): void => {
 process.once("SIGTERM", stop)
 process.once("SIGINT", stop)
 
-/** Simulated worlds need no turn of the event loop, and signals are heard in none other. */
+/** Simulated worlds need no turn of the event loop, and signals are delivered only during one. */
 const turn = setImmediate
 const stopped = (): Promise<boolean> => new Promise((resolve) => turn(() => resolve(isStopping)))
 

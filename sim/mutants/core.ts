@@ -144,7 +144,7 @@ export const coreMutants: readonly Mutant[] = [
     ],
   }),
   ...mutantsOf("src/core/rollout/advance.ts", {
-    "a skipped mirroring is said again and again while locked": [
+    "a skipped mirroring is recorded again and again while locked": [
       '    if (blockerOf(draft, "advance", rollout)) return\n    draft.conclude(\n      { type: "mirroring-skipped"',
       '    draft.conclude(\n      { type: "mirroring-skipped"',
       {
@@ -193,7 +193,7 @@ export const coreMutants: readonly Mutant[] = [
       "if ((region.weights[rollout.number] ?? 0) === 0) {",
       "if (draft.at >= 0) {",
     ],
-    "a blind canary serves for ever": [
+    "a canary without data serves for ever": [
       'weight: rollout.from === undefined ? "frozen" : "zero",',
       'weight: "frozen",',
       { needs: ['"lie":"blind"'], scenario: "the router cannot be read for long" },
@@ -238,10 +238,10 @@ export const coreMutants: readonly Mutant[] = [
     ],
   }),
   ...mutantsOf("src/core/judge/target-evidence.ts", {
-    "a sick world is the release's fault": [
+    "an unhealthy baseline is the release's fault": [
       '  const baselineMeetsTarget =\n    baseline === "none" ||',
       '  const baselineMeetsTarget =\n    true || baseline === "none" ||',
-      { needs: ['"sick-world"'], scenario: "the world is sick while nobody old can be compared with" },
+      { needs: ['"sick-world"'], scenario: "all instances fail while there is no baseline" },
     ],
   }),
   ...mutantsOf("src/core/decision/decide-action.ts", {
@@ -269,7 +269,7 @@ export const coreMutants: readonly Mutant[] = [
     "what failed is tried for ever": [
       "return triedAfter(app, region, release, 0) ? undefined : release",
       "return release",
-      { scenario: "a person says no at the gate" },
+      { scenario: "an operator rejects a rollout at the gate" },
     ],
     "what failed is tried for ever, quarantine or not": [
       "return triedAfter(app, region, release, 0) ? undefined : release",
@@ -282,7 +282,7 @@ export const coreMutants: readonly Mutant[] = [
     ],
   }),
   ...mutantsOf("src/core/wanted.ts", {
-    "a build is asked for and forgotten": [
+    "a build is requested and forgotten": [
       'if (commit.state.name !== "building") return []',
       'if (commit.state.name !== "waiting") return []',
     ],

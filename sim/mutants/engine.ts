@@ -2,7 +2,7 @@ import { type Mutant, mutantsOf } from "./mutant.ts"
 
 export const engineMutants: readonly Mutant[] = [
   ...mutantsOf("src/engine/cluster/lease-manager.ts", {
-    "what was taken with a lost answer is nobody's": [
+    "a lease acquired with a lost response has no holder": [
       "      for (const app of apps) this.#fresh.add(app)\n",
       "",
       {
@@ -11,13 +11,13 @@ export const engineMutants: readonly Mutant[] = [
           ["++this.#polls % ownEvery === 0", "++this.#polls < 0"],
         ],
         needs: ['"replicas":2', '"lost-ack":0', '"kind":"pause"'],
-        scenario: "leases are taken with a lost answer",
+        scenario: "leases are acquired with a lost response",
       },
     ],
-    "the lease counts from the answer": [
+    "the lease counts from the response": [
       "      this.#requestedAt = requestedAt\n",
       "      this.#requestedAt = clock.mono()\n",
-      { needs: ['"slow-ack":0.3'], scenario: "the answer about a presence is late" },
+      { needs: ['"slow-ack":0.3'], scenario: "the response about a presence is late" },
     ],
     "a lost lease is not noticed": [
       "    if (this.#presence && (await leases.renew(this.#presence, owner, presenceFor))) {",
@@ -27,7 +27,7 @@ export const engineMutants: readonly Mutant[] = [
     "a new holder does not read what it missed": [
       "    await this.#refresh()\n",
       "",
-      { needs: ['"replicas":2', '"drop":0.3', '"kind":"crash"'], scenario: "who takes over was deaf" },
+      { needs: ['"replicas":2', '"drop":0.3', '"kind":"crash"'], scenario: "the new holder missed events" },
     ],
     "a follower acts as well": [
       "if (lease) this.#taken.set(app, lease)",
@@ -40,19 +40,19 @@ export const engineMutants: readonly Mutant[] = [
     ],
   }),
   ...mutantsOf("src/engine/loop.ts", {
-    "orders of a term that has ended are still given": [
+    "commands of a term that has ended are still sent": [
       'if (until.aborted) throw new Error("this control plane no longer holds the lease")',
       "",
       {
         also: [
-          // Without this edit, the signal would still abort orders in progress.
+          // Without this edit, the signal would still abort commands in progress.
           ["effects, cluster, until)", "effects, cluster, new AbortController().signal)"],
         ],
         needs: ['"replicas":2', '"pause"'],
-        scenario: "a term ends while its orders are given",
+        scenario: "a term ends while its commands are sent",
       },
     ],
-    "the age of the lease is not looked at": ["if (age > actWithin) throw", "if (age > 1e12) throw"],
+    "the age of the lease is not checked": ["if (age > actWithin) throw", "if (age > 1e12) throw"],
     "the kill switch is read once a turn": [
       "    if (this.#parts.killed()) throw new Suspended(killSwitchSet)\n    const age",
       "    const age",
@@ -66,7 +66,7 @@ export const engineMutants: readonly Mutant[] = [
       "    const age",
       { also: [["    if (killed()) return false\n", ""]] },
     ],
-    "the watch forgets what it was asked to measure": [
+    "the analysis forgets what it must measure": [
       "if (this.#measures.length > 0 || runningAnalysis(state)) void this.#measure(until)",
       "",
     ],
@@ -76,7 +76,7 @@ export const engineMutants: readonly Mutant[] = [
     ],
   }),
   ...mutantsOf("src/engine/reconciler/command-channel.ts", {
-    "no barrier before the first order": [
+    "no barrier before the first command": [
       "const response = await this.#timed(signal, (limit) => agent.fence(this.app, this.epoch, limit))",
       'const response = { kind: "done" as const, because: "" }',
     ],
@@ -102,7 +102,7 @@ export const engineMutants: readonly Mutant[] = [
     ],
   }),
   ...mutantsOf("src/engine/journal/ledger.ts", {
-    "a look is stored and not believed": [
+    "an evaluation is stored and not applied": [
       "        this.#state.set(evolve(this.state, event))\n",
       '        if (event.event.type !== "evaluated") this.#state.set(evolve(this.state, event))\n',
     ],
@@ -113,9 +113,12 @@ export const engineMutants: readonly Mutant[] = [
     "a conflict loses the order": [
       "          await this.catchUp()\n          // The same command",
       '          await this.catchUp()\n          return { kind: "done", events: [], version: this.version }\n          // The same command',
-      { needs: ['"lost-ack":0.3', '"order":"lock"'], scenario: "a person locks after an answer was lost" },
+      {
+        needs: ['"lost-ack":0.3', '"order":"lock"'],
+        scenario: "an operator locks after a response was lost",
+      },
     ],
-    "orders have no id in the store": [
+    "commands have no id in the store": [
       "commandId === undefined ? undefined :",
       'commandId !== "" ? undefined :',
     ],
@@ -153,7 +156,7 @@ export const engineMutants: readonly Mutant[] = [
     ],
   }),
   ...mutantsOf("src/engine/command-forwarding.ts", {
-    "an order that was passed on is never obeyed": [
+    "a forwarded command is never executed": [
       "const result = await execute(command)",
       'const result = command.id === "" ? await execute(command) : undefined',
     ],
@@ -171,14 +174,14 @@ export const engineMutants: readonly Mutant[] = [
     ],
   }),
   ...mutantsOf("src/engine/analysis/analysis-run.ts", {
-    "a measurement is heard without being stored": [
+    "a measurement is judged without being stored": [
       '      if ((await this.#parts.evidence.addInterval(this.#by, spec.rollout, next)) === "fenced") return "fenced"\n',
       "",
     ],
-    "a lost answer parts judge and store": [
+    "a lost response makes judge and store diverge": [
       "    this.#unstored = [...this.#unstored, interval]",
       "    this.#unstored = [interval]",
-      { needs: ['"lost-ack":0.3'], scenario: "the answer about a measurement is lost" },
+      { needs: ['"lost-ack":0.3'], scenario: "the response about a measurement is lost" },
     ],
     "the old pool is measured as the new one": [
       'const baseline = side(spec.control, "control")',

@@ -11,9 +11,9 @@ const root = fileURLToPath(new URL("../../", import.meta.url))
 export function loadMutant(mutant: Mutant): void {
   const url = pathToFileURL(root + mutant.file).href
   registerHooks({
-    load(asked, context, next) {
-      const loaded = next(asked, context)
-      if (asked !== url || loaded.source === undefined || loaded.source === null) return loaded
+    load(loadedUrl, context, next) {
+      const loaded = next(loadedUrl, context)
+      if (loadedUrl !== url || loaded.source === undefined || loaded.source === null) return loaded
       const text = typeof loaded.source === "string" ? loaded.source : new TextDecoder().decode(loaded.source)
       return { ...loaded, source: applyMutant(mutant, text) }
     },

@@ -19,7 +19,7 @@ export const modelMutants: readonly Mutant[] = [
         scenario: "evidence arrives when its writer has lost the application",
       },
     ],
-    "the store forgets the ids of orders": [
+    "the store forgets the ids of commands": [
       "if (command) this.commands.set(command.id, command.result)",
       "",
       { needs: ['"lost-ack"', '"operator"'] },
@@ -57,7 +57,7 @@ export const modelMutants: readonly Mutant[] = [
       "return epoch < 0 ?",
       { needs: ['"replicas":2', '"pause"'] },
     ],
-    "the router does not look at generations": [
+    "the router does not check generations": [
       "(epoch === known.epoch && generation < known.generation)",
       "(epoch === known.epoch && generation < 0)",
       { needs: ['"delay"', '"duplicate"'], scenario: "a table comes again when a newer one is in force" },

@@ -210,7 +210,7 @@ describe("the agent", () => {
     await until("it to be ready", async () => (await see("prod-1"))?.state === "ready")
     const { mark } = await agent.news(undefined, signal)
     await start("prod-2")
-    // Without changes, the request for news stays open; the test waits less than a minute.
+    // Without changes, the long poll for changes stays open; the test waits less than a minute.
     let changes = await agent.news(mark, signal, 50_000)
     while (!changes.changed.includes("papi") || (await see("prod-2"))?.state !== "ready")
       changes = await agent.news(changes.mark, signal, 50_000)

@@ -27,7 +27,7 @@ export const perMinuteOf = (text: string): number => Number.parseFloat(text)
 
 export type Amount = { readonly value: number; readonly relative: boolean }
 
-/** `10%` is relative to the control; `0.2pp`, `20ms`, `300MB` are absolute, in fractions, ms, MB. */
+/** `10%` is relative to the baseline; `0.2pp`, `20ms`, `300MB` are absolute, in fractions, ms, MB. */
 export function amountOf(text: string): Amount {
   const found = /^([0-9.]+) ?(.*)$/.exec(text)
   const [value, unit = ""] = [Number(found?.[1] ?? 0), found?.[2]]

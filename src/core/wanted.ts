@@ -40,7 +40,7 @@ import { restartAt } from "./state/restarts.ts"
 import { type Rollout, regionPolicy, terminal, underway } from "./state/rollout.ts"
 
 /**
- * The effects that follow from the state alone, so that a lost order is wanted again. `known`: the effects of
+ * The effects that follow from the state alone, so that a lost command is wanted again. `known`: the effects of
  * the same state, to be reused; only the wake-up time is computed.
  */
 export function wanted(app: Application, now: Instant, known?: readonly Effect[]): Wanted {

@@ -96,7 +96,7 @@ export class CommitReader {
           const seen = await newCommits(parts, ledger.peek(), this.#known, reading.signal)
           again = seen.again
           for (const input of seen.inputs) await ledger.apply(input)
-          // A stale journal takes nothing in: the same is said again until it does.
+          // A stale journal takes nothing in: the same fact is reported again until it does.
           if (this.#head && again === undefined && seen.inputs.length === 0) this.#head.isRead = true
         })
         conditions.clear({ kind: "source-unreadable" })

@@ -206,7 +206,7 @@ export function createEngine(given: Dependencies): Engine {
 
 /** How many states, and how many cluster views, stay unpacked. */
 const maxUnpackedStates = 1_000
-/** Idle applications that are looked at in the same moment, for instance after a start. */
+/** Idle applications that are observed in the same moment, for instance after a start. */
 const maxIdleTurns = 16
 /** The limit of concurrent repository polls. */
 const maxRepositoryPolls = 4

@@ -39,7 +39,7 @@ export type Shared = {
   readonly snapshots: SnapshotKeeper
   /** Caches states and cluster views. */
   readonly stateCache: StateCache
-  /** Limits how many idle applications are looked at together; active ones do not wait. */
+  /** Limits how many idle applications are observed together; active ones do not wait. */
   readonly idleTurns: Semaphore
   /** The shared timer of idle applications. */
   readonly rounds: CoalescedTimer

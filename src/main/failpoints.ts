@@ -2,7 +2,7 @@ import type { Agent } from "../ports/agent.ts"
 import type { OnPersisted } from "../store/append-queue.ts"
 
 /**
- * Points at which a test can kill the process: around each append to the journal and each order to an agent.
+ * Points at which a test can kill the process: around each append to the journal and each command to an agent.
  */
 export type Failpoints = {
   readonly onPersisted: OnPersisted

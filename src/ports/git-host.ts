@@ -1,7 +1,7 @@
 /** A signed webhook event about an application's repository. */
 export type GitHostEvent =
   | { readonly kind: "merge-request"; readonly number: number; readonly into: string; readonly head: string }
-  /** A push, or anything else after which the repository may have news. */
+  /** A push, or anything else after which the repository may have changed. */
   | { readonly kind: "news" }
 
 /** The host of an application's repository. Methods throw if it rejects a request. */

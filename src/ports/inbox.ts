@@ -7,7 +7,7 @@ export type Pushed = {
   readonly metric: string
   /** When it was measured; undefined: the time of arrival counts. */
   readonly at: Instant | undefined
-  readonly told: PushedValue
+  readonly pushed: PushedValue
 }
 
 export type PushedValue =

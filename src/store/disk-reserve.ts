@@ -13,7 +13,7 @@ export type Priority = "decision" | "measurement"
 /** A 16 MiB file that is shortened on a full disk, so that rollbacks can still be recorded. */
 export type DiskReserve = {
   readonly state: () => "kept" | "spent"
-  /** Repeats a write that finds the disk full, after making room. `compact` lets the database reuse its log. */
+  /** Repeats a write that finds the disk full, after freeing space. `compact` lets the database reuse its log. */
   readonly write: <T>(
     priority: Priority,
     write: () => Promise<T>,

@@ -16,7 +16,7 @@ export type TraceExport = {
   readonly follows: (app: string) => boolean
   readonly clock: Clock
   readonly log: Log
-  /** Holds the sequence of the last event that was looked at. */
+  /** Holds the sequence of the last event that was examined. */
   readonly file: string
 }
 

@@ -14,7 +14,7 @@ export async function stoppableServer(): Promise<{ readonly child: ChildProcess;
   return { child, port: Number(port) }
 }
 
-/** A server whose connection attempts go unanswered after `lose`: it is stopped, with a full backlog. */
+/** A server whose connection attempts get no response after `lose`: it is stopped, with a full backlog. */
 export async function losableServer(): Promise<{ readonly address: string; readonly lose: () => void }> {
   const { child, port } = await stoppableServer()
   const lose = (): void => {

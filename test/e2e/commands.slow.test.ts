@@ -321,7 +321,7 @@ describe("CLI commands", () => {
     const page = await fetch(`${cluster.url}/a/papi`)
     expect([page.status, await page.text()]).toEqual([200, expect.stringContaining("Removed by Mira on ")])
     expect((await run("pause", "papi", "--reason", "lunch", "--yes")).code).toBe(2)
-    // A repeated order, as after a timeout, reports the same result.
+    // A repeated command, as after a timeout, reports the same result.
     const again = await run("app", "remove", "papi", "--reason", "nobody uses it")
     expect([again.code, again.stdout]).toEqual([
       0,

@@ -24,8 +24,8 @@ it.skipIf(!gitea)(
   "a connected Git host reports pushes, shows statuses, and gets a comment when a pull request weakens a safeguard",
   async () => {
     if (!gitea) return
-    const { ask } = gitea
-    await ask("POST", "user/repos", { name: "papi" })
+    const { call } = gitea
+    await call("POST", "user/repos", { name: "papi" })
     const push = (...refs: readonly string[]) =>
       git(papi.repository, "push", "--quiet", "--force", gitea.remote("papi"), ...refs)
     const commit = papi.commit("first version", "none")
@@ -42,14 +42,14 @@ it.skipIf(!gitea)(
     )
     expect(await connect(api.replace("//", `//${gitea.token}@`))).toMatchObject({ code: 0 })
     expect(await connect("")).toMatchObject({ code: 0 })
-    expect(await ask("GET", "repos/ana/papi/hooks")).toHaveLength(1)
+    expect(await call("GET", "repos/ana/papi/hooks")).toHaveLength(1)
     const forged = await fetch(`${papi.url}/webhooks/papi`, { method: "POST", body: "{}" })
     expect([forged.status, await forged.text()]).toEqual([401, expect.stringContaining("webhook signature")])
 
     await until(
       "the status of the first region",
       async () => {
-        const statuses = await ask<readonly Status[]>("GET", `repos/ana/papi/commits/${commit}/statuses`)
+        const statuses = await call<readonly Status[]>("GET", `repos/ana/papi/commits/${commit}/statuses`)
         return statuses.find(
           ({ context, status }) => context === "immunity/papi/sandbox" && status === "success",
         )
@@ -65,7 +65,7 @@ it.skipIf(!gitea)(
     }
     const text = pipeline(papi.ports.slice(1))
     change("no gate", text.replace("gate: button, ", ""))
-    const { number } = await ask<{ readonly number: number }>("POST", "repos/ana/papi/pulls", {
+    const { number } = await call<{ readonly number: number }>("POST", "repos/ana/papi/pulls", {
       head: "faster",
       base: "main",
       title: "Faster",
@@ -74,7 +74,7 @@ it.skipIf(!gitea)(
       until(
         `the comment: ${words}`,
         async () => {
-          const comments = await ask<readonly Comment[]>("GET", `repos/ana/papi/issues/${number}/comments`)
+          const comments = await call<readonly Comment[]>("GET", `repos/ana/papi/issues/${number}/comments`)
           expect(comments.length).toBeLessThan(2)
           return comments.find(({ body }) => body.includes(words))
         },

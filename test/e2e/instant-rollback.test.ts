@@ -7,7 +7,7 @@ import { clusterForTests, commandLineOf } from "../support/for-tests.ts"
 
 vi.setConfig({ testTimeout: 6 * slowMinute })
 
-/** A pipeline whose monitoring system does not answer. */
+/** A pipeline whose monitoring system does not respond. */
 const pipeline = ([production]: readonly number[]): string => `version: 1
 app: papi
 build: { command: node --check server.js }

@@ -18,7 +18,7 @@ metrics:
     orders: { source: push, kind: events, worse: down }
 `)
 
-/** Answers every request well; what it loses stands on its metrics page and nowhere else. */
+/** Serves every request successfully; what it loses stands on its metrics page and nowhere else. */
 const server = `import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
 const { flaw } = JSON.parse(readFileSync(new URL("./papi.json", import.meta.url), "utf8"))

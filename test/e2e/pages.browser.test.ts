@@ -46,7 +46,7 @@ describe.skipIf(noBrowser !== undefined)("the pages in a real browser", () => {
 
   const token = () => readFileSync(`${cluster.dir}/server/token`, "utf8").trim()
 
-  it("say the answer first, fit 1280 and 390 px, and pass axe, light and dark", async () => {
+  it("state the conclusion first, fit 1280 and 390 px, and pass axe, light and dark", async () => {
     mkdirSync("test-results", { recursive: true })
     const number = (await cluster.app()).rollouts.find((rollout) => rollout.asks)?.number
     for (const [width, height] of [

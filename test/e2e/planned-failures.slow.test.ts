@@ -17,7 +17,7 @@ regions:
 metrics: none
 `
 
-/** A program that answers after a delay, so that requests are always in progress, and stops gracefully. */
+/** A program that responds after a delay, so that requests are always in progress, and stops gracefully. */
 const program = `import { createServer } from "node:http"
 const server = createServer((request, response) => {
   setTimeout(() => response.end("here you are"), request.url === "/healthz" ? 0 : 100)

@@ -16,7 +16,7 @@ answers: { every: 500ms }
 lock: { on: [] }
 `)
 
-/** A program that always answers quickly; a flaw changes only its answers. */
+/** A program that always responds quickly; a flaw changes only its responses. */
 const server = `import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
 const { flaw } = JSON.parse(readFileSync(new URL("./papi.json", import.meta.url), "utf8"))

@@ -32,7 +32,7 @@ describe("instances of a driver that is a script", () => {
       while (!over) {
         const response = await fetch(`http://127.0.0.1:${cluster.ports[1]}/`).catch((error) => String(error))
         requestCount++
-        // The application itself sometimes answers 500; errors of the router are 502 and above.
+        // The application itself sometimes responds with 500; errors of the router are 502 and above.
         if (typeof response === "string" || response.status > 500) failed.push(String(response))
         await new Promise((resolve) => setTimeout(resolve, 20))
       }
@@ -50,7 +50,7 @@ describe("instances of a driver that is a script", () => {
 
   it("without capacity for a second pool pauses the rollout, which resumes when there is capacity", async () => {
     const folder = join(cluster.dir, "server", "agent", "driver")
-    // Two instances serve and two kept ones can make room, which still leaves one place too few.
+    // Two instances serve and two kept ones can be replaced, which still leaves one place too few.
     writeFileSync(join(folder, "most-instances"), "3")
     await cluster.until(
       "the room to be known",

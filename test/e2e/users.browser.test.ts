@@ -22,7 +22,7 @@ const pipeline = ([production]: readonly number[]) =>
 metrics: http
 `)
 
-/** A real provider whose people are called by their e-mail address. */
+/** A real provider whose users are called by their e-mail address. */
 async function openProvider(back: string): Promise<{ readonly issuer: string; readonly server: Server }> {
   const server = createServer((request, response) => reply(request, response))
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))

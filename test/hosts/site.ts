@@ -15,7 +15,7 @@ import type { Hosts } from "./network.ts"
 
 const names = ["a", "b", "c", "d", "e"] as const
 
-/** The deployed program: answers after a delay with the name of its instance, and stops gracefully. */
+/** The deployed program: responds after a delay with the name of its instance, and stops gracefully. */
 const program = `import { createServer } from "node:http"
 const { speed, subject } = JSON.parse((await import("node:fs")).readFileSync(new URL("./shop.json", import.meta.url), "utf8"))
 const server = createServer((request, response) => {

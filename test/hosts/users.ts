@@ -4,7 +4,7 @@ const patience = 10_000
 
 export type Seen = { readonly at: number; readonly ms: number; readonly failure: string | undefined }
 
-/** Users who send requests at a steady rate, however slow the answers are. */
+/** Users who send requests at a steady rate, however slow the responses are. */
 export class Users {
   readonly seen: Seen[] = []
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 512 })
@@ -31,7 +31,7 @@ export class Users {
     }, 5)
   }
 
-  /** Stops sending; resolves when every request has been answered or has timed out. */
+  /** Stops sending; resolves when every request has a response or has timed out. */
   async stop(): Promise<void> {
     clearInterval(this.#timer)
     const deadline = performance.now() + patience + 5_000

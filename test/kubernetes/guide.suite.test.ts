@@ -79,7 +79,7 @@ const deployment = {
   },
 }
 
-/** No node has room for it, and its finalizer waits for an agent. */
+/** No node has capacity for it, and its finalizer waits for an agent. */
 const leftPod = {
   apiVersion: "v1",
   kind: "Pod",

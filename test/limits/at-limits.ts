@@ -1,8 +1,8 @@
-// Brings each input at its limit and one above it, and prints the answers, for a test that caps memory and time.
+// Brings each input at its limit and one above it, and prints the responses, for a test that caps memory and time.
 import { inputs } from "./inputs.ts"
 
 const tried = []
-for (const { name, most, bring } of inputs)
-  if (most !== undefined)
-    tried.push({ name, at: (await bring(most)) ?? "accepted", over: await bring(most + 1) })
+for (const { name, max, bring } of inputs)
+  if (max !== undefined)
+    tried.push({ name, at: (await bring(max)) ?? "accepted", over: await bring(max + 1) })
 process.stdout.write(JSON.stringify(tried), () => process.exit())

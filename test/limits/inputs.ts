@@ -19,14 +19,14 @@ import { runStream } from "../../src/tools/judge-stream/run-stream.ts"
 import { readCsv } from "../../src/tools/simulate/read-csv.ts"
 import { apiAlone, token } from "../support/api-alone.ts"
 
-/** A kind of input whose size people and programs choose. */
+/** A kind of input whose size users and programs choose. */
 export type Input = {
   readonly name: string
   readonly unit: string
   /** A size that is common today. */
   readonly usual: number
   /** The largest size that is accepted; absent where a limit above decides, or where longer ones are cut. */
-  readonly most?: number
+  readonly max?: number
   /** Brings an input of this size to the code that reads it; returns the sentence of a refusal. */
   readonly bring: (size: number) => Promise<string | undefined>
 }
@@ -94,28 +94,28 @@ const commands: readonly Input[] = [
     name: "the body of a request",
     unit: "bytes",
     usual: 1_000,
-    most: maxima.requestBytes,
+    max: maxima.requestBytes,
     bring: (size) => refusalOf("/v1/apps/papi/pause", {}, '{"reason":"a test"}'.padEnd(size)),
   },
   {
     name: "a reason",
     unit: "characters",
     usual: 60,
-    most: maxima.reason,
+    max: maxima.reason,
     bring: (size) => refusalOf("/v1/apps/papi/pause", { reason: "a".repeat(size) }),
   },
   {
     name: "the name of an application",
     unit: "characters",
     usual: 10,
-    most: 40,
+    max: 40,
     bring: (size) => refusalOf("/v1/apps", { url: "https://git.example.com/papi", app: "a".repeat(size) }),
   },
   {
     name: "applications of a control plane",
     unit: "",
     usual: 100,
-    most: maxima.applications,
+    max: maxima.applications,
     async bring(size) {
       const { api } = await apiAlone(world, { apps: list(size - 1, (i) => `app-${i}`) })
       return responseOf(api, "/v1/apps", '{"url":"https://git.example.com/papi"}')
@@ -125,7 +125,7 @@ const commands: readonly Input[] = [
     name: "locks of an application",
     unit: "",
     usual: 5,
-    most: maxima.locks,
+    max: maxima.locks,
     async bring(size) {
       const locked = new CoreWorld()
       for (let i = 1; i < size; i++) locked.dispatch({ type: "lock", region: undefined, reason: "a test" })
@@ -136,7 +136,7 @@ const commands: readonly Input[] = [
     name: "keys of a configuration in one order",
     unit: "",
     usual: 5,
-    most: maxima.changes,
+    max: maxima.changes,
     bring: (size) =>
       refusalOf("/v1/apps/papi/configuration", {
         reason: "a test",
@@ -147,7 +147,7 @@ const commands: readonly Input[] = [
     name: "a value of a configuration",
     unit: "characters",
     usual: 100,
-    most: maxima.variable,
+    max: maxima.variable,
     bring: (size) =>
       refusalOf("/v1/apps/papi/configuration", {
         reason: "a test",
@@ -158,7 +158,7 @@ const commands: readonly Input[] = [
     name: "keys of a configuration",
     unit: "",
     usual: 20,
-    most: maxima.keys,
+    max: maxima.keys,
     async bring(size) {
       const changes = list(size, (i) => ({ key: `KEY_${i}`, region: undefined, value: { plain: "1" } }))
       return new CoreWorld().dispatch({ type: "configure", changes, reason: "a test" }).refused?.message
@@ -168,7 +168,7 @@ const commands: readonly Input[] = [
     name: "all values of a configuration",
     unit: "characters",
     usual: 10_000,
-    most: maxima.configuration,
+    max: maxima.configuration,
     async bring(size) {
       const each = 20_000
       const changes = list(Math.ceil(size / each), (i) => ({
@@ -183,7 +183,7 @@ const commands: readonly Input[] = [
     name: "accepted paths in one command",
     unit: "",
     usual: 3,
-    most: maxima.responsePaths,
+    max: maxima.responsePaths,
     bring: (size) =>
       refusalOf(`/v1/apps/papi/rollouts/${rollout().number}/accept-answers`, {
         reason: "a test",
@@ -194,7 +194,7 @@ const commands: readonly Input[] = [
     name: "measurements in one request",
     unit: "",
     usual: 10,
-    most: maxima.measurements,
+    max: maxima.measurements,
     bring: (size) =>
       refusalOf("/v1/apps/papi/measurements", {
         measurements: list(size, () => ({
@@ -209,7 +209,7 @@ const commands: readonly Input[] = [
     name: "latencies in one measurement",
     unit: "",
     usual: 100,
-    most: maxima.latencies,
+    max: maxima.latencies,
     bring: (size) =>
       refusalOf("/v1/apps/papi/measurements", {
         measurements: [
@@ -226,7 +226,7 @@ const commands: readonly Input[] = [
     name: "the body of a forge's webhook",
     unit: "bytes",
     usual: 10_000,
-    most: maxima.webhookBytes,
+    max: maxima.webhookBytes,
     bring: (size) => refusalOf("/webhooks/papi", {}, " ".repeat(size)),
   },
 ]
@@ -236,7 +236,7 @@ const files: readonly Input[] = [
     name: "immunity.yaml",
     unit: "bytes",
     usual: 2_000,
-    most: maxima.fileBytes,
+    max: maxima.fileBytes,
     async bring(size) {
       const head = `${stringify({ ...base, regions: [region] })}metrics:\n  list:\n`
       const metric = (i: number) => `    m${i}: { source: push, kind: gauge }\n`
@@ -248,7 +248,7 @@ const files: readonly Input[] = [
     name: "regions of an application",
     unit: "",
     usual: 2,
-    most: maxima.regions,
+    max: maxima.regions,
     bring: async (size) =>
       mistakeIn(
         JSON.stringify({ ...base, regions: list(size, (i) => ({ name: `r${i}`, listen: 8101 + i })) }),
@@ -258,21 +258,21 @@ const files: readonly Input[] = [
     name: "instances of a region",
     unit: "",
     usual: 3,
-    most: maxima.instances,
+    max: maxima.instances,
     bring: async (size) => mistakeIn(JSON.stringify({ ...base, regions: [{ ...region, size }] })),
   },
   {
     name: "a pinned policy",
     unit: "bytes",
     usual: 500,
-    most: maxima.fileBytes,
+    max: maxima.fileBytes,
     bring: (size) => refusalOf("/v1/apps/papi/policy", { yaml: "#".repeat(size) }),
   },
   {
     name: "a variable in immunity.yaml",
     unit: "characters",
     usual: 50,
-    most: maxima.variable,
+    max: maxima.variable,
     bring: async (size) =>
       mistakeIn(JSON.stringify({ ...base, run: { env: { KEY: "1".repeat(size) } }, regions: [region] })),
   },
@@ -280,7 +280,7 @@ const files: readonly Input[] = [
     name: "run.pod",
     unit: "bytes",
     usual: 1_000,
-    most: maxima.podBytes,
+    max: maxima.podBytes,
     bring: async (size) => {
       const empty = JSON.stringify({ hostname: "" }).length
       const pod = { hostname: "a".repeat(Math.max(0, size - empty)) }
@@ -291,7 +291,7 @@ const files: readonly Input[] = [
     name: "rows of a table for simulate",
     unit: "",
     usual: 1_000,
-    most: maxima.tableRows,
+    max: maxima.tableRows,
     async bring(size) {
       try {
         readCsv(`time,requests,errors\n${list(size, (i) => `${i},100,1`).join("\n")}`, "canary.csv")
@@ -305,7 +305,7 @@ const files: readonly Input[] = [
     name: "metrics of a Kayenta config",
     unit: "",
     usual: 5,
-    most: 200,
+    max: 200,
     async bring(size) {
       const query = { type: "prometheus", metricName: "cpu" }
       try {

@@ -197,7 +197,7 @@ describe.skipIf(!installed)("a real Prometheus that scrapes the product", () => 
     await ended
   })
 
-  const ask = async (query: string): Promise<number> => {
+  const countSeries = async (query: string): Promise<number> => {
     const response = await fetch(`${url}/api/v1/query?${new URLSearchParams({ query })}`)
     const { status, data, error } = (await response.json()) as {
       readonly status: string
@@ -210,11 +210,12 @@ describe.skipIf(!installed)("a real Prometheus that scrapes the product", () => 
 
   it("returns data for each query of the dashboard", async () => {
     await until("two readings", async () =>
-      (await ask("count_over_time(immunity_build_info[10s]) > 2")) > 0 ? true : undefined,
+      (await countSeries("count_over_time(immunity_build_info[10s]) > 2")) > 0 ? true : undefined,
     )
     await sleep(500)
     const silent: string[] = []
-    for (const { title, query } of queries) if ((await ask(query)) === 0) silent.push(`${title}: ${query}`)
+    for (const { title, query } of queries)
+      if ((await countSeries(query)) === 0) silent.push(`${title}: ${query}`)
     expect(queries.length).toBeGreaterThan(15)
     expect(silent).toEqual([])
   })

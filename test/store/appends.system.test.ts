@@ -54,9 +54,9 @@ describe.skipIf(!postgresBin)("appends that share a transaction on PostgreSQL", 
 
   it("are one transaction of up to two hundred", async () => {
     const { wire, store, append, close } = await opened(300)
-    const before = wire.asked("commit")
+    const before = wire.requestsWith("commit")
     expect(outcomesOf(await append())).toEqual({ appended: 300 })
-    expect(wire.asked("commit") - before).toBe(2)
+    expect(wire.requestsWith("commit") - before).toBe(2)
     expect(await store.journal.feed(0, 1_000)).toHaveLength(300)
     await close()
   })
@@ -115,7 +115,7 @@ describe.skipIf(!postgresBin)("appends that share a transaction on PostgreSQL", 
     await close()
   })
 
-  it("hear that the store cannot be reached on a connection that died before they came to it", async () => {
+  it("report that the store cannot be reached on a connection that died before they came to it", async () => {
     const { database, store, close } = await opened(1)
     await fill(store)
     const backup = store.backup()[Symbol.asyncIterator]()

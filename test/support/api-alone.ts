@@ -8,7 +8,7 @@ import type { CoreWorld } from "../../src/testing/core-world.ts"
 export const token = "a-token-of-this-test"
 
 /**
- * The API's real server above one application, which decides on each order and never changes. `changed`
+ * The API's real server above one application, which decides on each command and never changes. `changed`
  * names everything that a request would have changed.
  */
 export async function apiAlone(

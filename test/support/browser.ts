@@ -4,7 +4,7 @@ import { type Browser, chromium, type Page } from "playwright-core"
 
 const executablePath = "/usr/bin/chromium"
 
-/** Why pages cannot be looked at here; undefined where they can. */
+/** Why pages cannot be inspected here; undefined where they can. */
 export const noBrowser = existsSync(executablePath)
   ? undefined
   : `${executablePath} is not installed; the pages were not looked at. Install Debian's package chromium.`
@@ -25,7 +25,7 @@ export const openBrowser = (): Promise<Browser> =>
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8")
 
-/** Everything wrong with how a page looks: it scrolls sideways, or axe finds that some people cannot use it. */
+/** Everything wrong with how a page looks: it scrolls sideways, or axe finds that some users cannot use it. */
 export async function flawsOf(page: Page): Promise<readonly string[]> {
   const fits = await page.evaluate("document.documentElement.scrollWidth <= innerWidth")
   await page.evaluate(axe)

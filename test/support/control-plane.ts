@@ -140,7 +140,7 @@ export class ControlPlane {
 
 /**
  * Waits until a commit has reached one of these phases in a region; opens its gate on the way. A control plane that
- * is dead at the moment is asked again.
+ * is dead at the moment is called again.
  */
 export async function phaseOf(
   plane: ControlPlane,

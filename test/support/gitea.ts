@@ -72,7 +72,7 @@ MODE = file
   return {
     url,
     token,
-    ask: send,
+    call: send,
     /** The address of a repository for `git push`. */
     remote: (name: string) => `http://ana:${token}@127.0.0.1:${port}/ana/${name}.git`,
     stop: () =>

@@ -230,7 +230,7 @@ export async function realCluster({
     /** The port of the API server on this machine, and the address that pods have for this machine. */
     apiPort: api,
     gateway,
-    /** The requests that the API server has answered, one JSON object a line. */
+    /** The requests that the API server has served, one JSON object a line. */
     auditLog: join(dir, "audit.log"),
     /** Creates an object outside of namespaces, at a path such as `/api/v1/persistentvolumes`. */
     create: (path: string, object: object) => createAt(`https://127.0.0.1:${api}${path}`, object),
@@ -249,7 +249,7 @@ export async function realCluster({
       await until("containerd to respond", async () => node?.ctr("version").includes("Server"))
       revive(`kubelet-${name}`)
     },
-    /** Ends a node as a power failure does: nobody answers at the addresses of its pods in the namespace. */
+    /** Ends a node as a power failure does: nothing responds at the addresses of its pods in the namespace. */
     loseNode: async (name: string, namespace: ClusterApi): Promise<void> => {
       const { items } = (await namespace.call({ method: "GET", path: "pods", signal: patience() })) as Pods
       const lost = items.flatMap(({ spec, status }) => (spec.nodeName === name ? (status.podIP ?? []) : []))
@@ -290,7 +290,7 @@ export async function realCluster({
   }
 }
 
-/** Each request of a service account, once it is answered, without bodies. */
+/** Each request of a service account, once it is served, without bodies. */
 const auditPolicy = {
   apiVersion: "audit.k8s.io/v1",
   kind: "Policy",

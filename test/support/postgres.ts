@@ -65,7 +65,7 @@ export class PostgresServer {
   }
 
   /**
-   * Starts the server and waits for an answer. The start is repeated, since it fails while processes of a
+   * Starts the server and waits for a response. The start is repeated, since it fails while processes of a
    * killed server remain.
    */
   async start(): Promise<void> {

@@ -11,7 +11,7 @@ const server = createServer(answer).listen(Number(process.env.PORT), process.env
 process.on("SIGTERM", () => server.close(() => process.exit(0)))
 `
 
-/** A repository with a server that answers every request with the status of its commit. */
+/** A repository with a server that responds to every request with the status of its commit. */
 export class Shop {
   readonly path: string
 

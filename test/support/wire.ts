@@ -1,6 +1,6 @@
 import { connect, createServer, type Server, type Socket } from "node:net"
 
-/** A network proxy for the socket of a PostgreSQL that can lose requests and answers. */
+/** A network proxy for the socket of a PostgreSQL that can lose requests and responses. */
 export class Wire {
   readonly #socket: string
   readonly #open = new Set<Socket>()
@@ -25,7 +25,7 @@ export class Wire {
     return `postgres://immunity@127.0.0.1:${port}/${database}`
   }
 
-  asked(text: string): number {
+  requestsWith(text: string): number {
     return this.#requests.filter((request) => hasWord(request, text)).length
   }
 
@@ -34,7 +34,7 @@ export class Wire {
     this.#lost = { text, what: "question" }
   }
 
-  /** The next connection with this text in a request is closed instead of an answer. */
+  /** The next connection with this text in a request is closed instead of a response. */
   dropResponseTo(text: string): void {
     this.#lost = { text, what: "answer" }
   }

@@ -79,7 +79,7 @@ export class Installation {
     this.#users = new Users(this.#listen, rate)
   }
 
-  /** Ends a part and waits until the installed program runs in its place and all parts answer. */
+  /** Ends a part and waits until the installed program runs in its place and all parts respond. */
   async restart(part: Part): Promise<void> {
     const before = part.pid
     const installed = dirname(dirname(realpathSync(join(this.#dir, "immunity"))))
@@ -138,7 +138,7 @@ export class Installation {
     for (const part of this.#parts) part.stop()
   }
 
-  /** Waits until control plane, both agents and the router answer. */
+  /** Waits until control plane, both agents and the router respond. */
   async #responds(): Promise<void> {
     const agent = connectAgent({ server: "local", socketPath: join(this.#dir, "data/agent/agent.sock") })
     await until("all parts", async () => {

@@ -19,7 +19,7 @@ export type Flavour =
   | "slowness"
   /** Both sides pause for some seconds, as when they share a database. */
   | "stalls"
-  /** The conditions reach the canary some seconds before or after the control. */
+  /** The conditions reach the canary some seconds before or after the baseline. */
   | "apart"
   /** Load rises within the warm-up or right after it. */
   | "early-spike"

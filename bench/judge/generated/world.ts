@@ -18,7 +18,7 @@ export type World = {
   readonly errors: Path
   /** The remaining effect of a cold start, from 1 to 0. */
   readonly cold: Path
-  /** The effect of the bad instance in the control, as a share of the control. */
+  /** The effect of the bad instance in the baseline, as a share of the baseline. */
   readonly noisy: Path
   readonly clusters: number
   /** The independent drift of each side in errors and latency, as standard deviations of logarithms. */

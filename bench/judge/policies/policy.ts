@@ -2,7 +2,7 @@ import type { Decision, Header, Obs } from "../../../src/tools/judge-stream/cont
 import type { Label } from "../set.ts"
 
 /**
- * A judge in this process: it gets the new lines of each tick and answers. Only the oracle may read the
+ * A judge in this process: it gets the new lines of each tick and responds. Only the oracle may read the
  * label.
  */
 export interface Policy {

@@ -1,4 +1,6 @@
-import takenWithALostAnswer from "../../corpus/taken-with-a-lost-answer.json" with { type: "json" }
+import acquiredWithALostResponse from "../../corpus/lease-acquired-with-a-lost-response.json" with {
+  type: "json",
+}
 import { at, secondAt, world } from "../../edge-cases.ts"
 import { FaultsDuring, type Fired, ListedFaults } from "../../faults.ts"
 import type { Reproduction } from "../../shrink.ts"
@@ -27,14 +29,14 @@ const story = ({ scenario, faults }: Reproduction): DirectedScenario => ({
 
 /** Worlds in which a call is lost, late or duplicated at a critical moment. */
 export const callScenarios = {
-  // The copy arrives after the death of the old holder and before the next look for free leases.
+  // The copy arrives after the death of the old holder and before the next poll for free leases.
   "leases are taken by a late copy of a question": {
     scenario: world("good", [{ at: 20_000, kind: "crash", replica: 0, forMs: 20_000 }], 2),
     variations: between(228, 237).map((tenths) => tenths * 100),
     faults: (forMs) => new ListedFaults([fault("plane2>store.take-leases", 1, "duplicate", forMs)]),
   },
-  // The holder learns of the lost lease from its next write, when it has only begun to give its orders.
-  "a term ends while its orders are given": {
+  // The holder learns of the lost lease from its next write, when it has only begun to send its commands.
+  "a term ends while its commands are sent": {
     scenario: world("good", [unusual]),
     variations: between(0, 5).map((fifths) => fifths * 200),
     faults: () => new FaultsDuring("plane1>agent.routes", "slow-ack", secondAt, secondAt + 15_000, 2_500),
@@ -52,7 +54,7 @@ export const callScenarios = {
         later,
       ),
   },
-  "leases are taken with a lost answer": story(takenWithALostAnswer as unknown as Reproduction),
+  "leases are acquired with a lost response": story(acquiredWithALostResponse as unknown as Reproduction),
 
   "it is not known what became of a table": {
     scenario: world("good"),
@@ -108,7 +110,7 @@ export const callScenarios = {
       ),
   },
 
-  "the answer about a presence is late": {
+  "the response about a presence is late": {
     scenario: world("good"),
     variations: between(8, 20),
     faults: (nth) =>
@@ -121,7 +123,7 @@ export const callScenarios = {
     scenario: world("good", [{ at: 29_000, kind: "pause", replica: 0, forMs: 14_000 }], 2),
   },
 
-  "who takes over was deaf": {
+  "the new holder missed events": {
     scenario: world("good", [unusual], 2),
     variations: [1_000, 1_500, 2_000, 2_500, 2_900],
     // The second control plane has read everything but the halt.
@@ -151,7 +153,7 @@ export const callScenarios = {
     },
   },
 
-  "the answer about a measurement is lost": {
+  "the response about a measurement is lost": {
     scenario: world("good"),
     variations: between(2, 12),
     faults: (nth) => new ListedFaults([fault("plane1>store.add-interval", nth, "lost-ack")]),
@@ -177,7 +179,7 @@ export const callScenarios = {
     faults: () => new ListedFaults([fault("plane1>source.archive", 2, "slow-ack", 3_500)]),
   },
 
-  "a person locks after an answer was lost": {
+  "an operator locks after a response was lost": {
     scenario: world("good"),
     variations: between(12, 18),
     // The feed, which would report the stored event, is lost as well.

@@ -117,7 +117,7 @@ export const instanceScenarios = {
   "the router cannot be read when a step begins": {
     scenario: world("good", [{ at: 28_500, kind: "metrics", lie: "blind", forMs: 3_000 }]),
   },
-  "the world is sick while nobody old can be compared with": {
+  "all instances fail while there is no baseline": {
     scenario: world("good", [unusual]),
     also: (cluster) => {
       const { server, timeline } = cluster

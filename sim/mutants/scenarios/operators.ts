@@ -34,7 +34,7 @@ const atTheGate = (
 
 const reason = "I have looked at it"
 
-/** Worlds in which a person gives an order or pushes a commit at a critical moment. */
+/** Worlds in which an operator sends a command or pushes a commit at a critical moment. */
 export const operatorScenarios = {
   "a person halts a step": {
     scenario: world("good"),
@@ -72,7 +72,11 @@ export const operatorScenarios = {
     reason,
     bound: { evidence: "old" },
   })),
-  "a person says no at the gate": atTheGate((number) => ({ type: "reject", rollout: number, reason })),
+  "an operator rejects a rollout at the gate": atTheGate((number) => ({
+    type: "reject",
+    rollout: number,
+    reason,
+  })),
 
   "a rollback keeps the configuration while a value is pending": {
     scenario: planned(

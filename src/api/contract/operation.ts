@@ -15,7 +15,7 @@ export type Operation = {
   /** The role required of signed-in users; mandatory for mutating methods. */
   readonly role?: Role
   readonly body?: TObject
-  readonly answer?: TSchema
+  readonly response?: TSchema
   /** The content type of a non-JSON response. */
   readonly type?: string
   /** Query parameters, all optional, with their descriptions. */

@@ -21,37 +21,37 @@ export const reads = {
     path: "/v1/apps",
     summary:
       "List applications, starting with those that need attention; the Link header points to the next page",
-    answer: Type.Array(AppSummary),
+    response: Type.Array(AppSummary),
     query: {
       limit: "the page size",
       after: "the cursor from the previous page",
       q: "filter by a substring of the name",
     },
   },
-  app: { method: "get", path: "/v1/apps/{app}", summary: "Get an application", answer: AppView },
+  app: { method: "get", path: "/v1/apps/{app}", summary: "Get an application", response: AppView },
   instances: {
     method: "get",
     path: "/v1/apps/{app}/servers",
     summary: "List an application's instances",
-    answer: Type.Array(InstanceView),
+    response: Type.Array(InstanceView),
   },
   routes: {
     method: "get",
     path: "/v1/apps/{app}/routes",
     summary: "Get an application's current traffic weights",
-    answer: Type.Array(RouteView),
+    response: Type.Array(RouteView),
   },
   configuration: {
     method: "get",
     path: "/v1/apps/{app}/configuration",
     summary: "Get an application's runtime configuration, without secret values",
-    answer: ConfigurationView,
+    response: ConfigurationView,
   },
   "rollback-plan": {
     method: "get",
     path: "/v1/apps/{app}/rollback",
     summary: "The commits and configuration keys that a rollback would change",
-    answer: RollbackPlan,
+    response: RollbackPlan,
     query: {
       to: "the release; by default, the previous one",
       keepConfig: "true keeps the current configuration",
@@ -61,13 +61,13 @@ export const reads = {
     method: "get",
     path: "/v1/apps/{app}/record",
     summary: "Get the accuracy of an application's metrics and automatic decisions",
-    answer: RecordView,
+    response: RecordView,
   },
   timeline: {
     method: "get",
     path: "/v1/apps/{app}/timeline",
     summary: "List an application's events, newest first",
-    answer: Type.Array(TimelineEntry),
+    response: Type.Array(TimelineEntry),
     query: { limit: "the maximum number of events; by default, 100" },
   },
   journal: {
@@ -80,7 +80,7 @@ export const reads = {
     method: "get",
     path: "/v1/apps/{app}/rollouts/{n}",
     summary: "Get a rollout and its timeline",
-    answer: RolloutView,
+    response: RolloutView,
   },
   comparison: {
     method: "get",
@@ -92,7 +92,7 @@ export const reads = {
     method: "get",
     path: "/v1/apps/{app}/rollouts/{n}/errors",
     summary: "List the errors that a rollout's instances logged, new errors first",
-    answer: Type.Array(LoggedErrorView),
+    response: Type.Array(LoggedErrorView),
   },
   proof: {
     method: "get",
@@ -103,7 +103,7 @@ export const reads = {
     method: "get",
     path: "/v1/apps/{app}/rollouts/{n}/replay",
     summary: "List past rollouts whose outcome would differ under this rollout's immunity.yaml",
-    answer: ReplayView,
+    response: ReplayView,
   },
   comparisons: {
     method: "get",
@@ -128,12 +128,12 @@ export const reads = {
     summary: "Read part of an application's access log, from all of its routers",
     query: { from: "the value of next in the previous response; by default, the oldest line" },
   },
-  servers: { method: "get", path: "/v1/servers", summary: "List servers", answer: Type.Array(ServerView) },
+  servers: { method: "get", path: "/v1/servers", summary: "List servers", response: Type.Array(ServerView) },
   "kill-switch": {
     method: "get",
     path: "/v1/kill-switch",
     summary: "Get the state of the kill switch",
-    answer: KillSwitchView,
+    response: KillSwitchView,
   },
   hint: {
     method: "post",
@@ -156,7 +156,7 @@ export const reads = {
     path: "/v1/events",
     summary:
       "Stream events, resuming from Last-Event-ID or `after`. A reset event means that events were missed: reload your state",
-    answer: TimelineEntry,
+    response: TimelineEntry,
     type: "text/event-stream",
     query: { app: "only events of this application", after: "the ID of the last event received" },
   },

@@ -58,19 +58,19 @@ describe("measurements that an instance pushes", () => {
         mine({ metric: "took", latencies: [12.5, 80] }),
       ),
     ).toEqual([
-      { instance: canary.id, metric: "queue", at: now - 1_000, told: { kind: "gauge", value: 7 } },
-      { instance: canary.id, metric: "signups", at: now - 2_000, told: { kind: "events", events: 3 } },
+      { instance: canary.id, metric: "queue", at: now - 1_000, pushed: { kind: "gauge", value: 7 } },
+      { instance: canary.id, metric: "signups", at: now - 2_000, pushed: { kind: "events", events: 3 } },
       {
         instance: canary.id,
         metric: "checkouts",
         at: undefined,
-        told: { kind: "proportion", total: 10, bad: 1 },
+        pushed: { kind: "proportion", total: 10, bad: 1 },
       },
       {
         instance: canary.id,
         metric: "took",
         at: undefined,
-        told: { kind: "latencies", latencies: [12.5, 80] },
+        pushed: { kind: "latencies", latencies: [12.5, 80] },
       },
     ])
   })

@@ -87,7 +87,7 @@ export function readMeasured(
         "wrong-time",
         `time ${JSON.stringify(measured.time)} is not within the last 5 minutes (server time: ${new Date(now).toISOString()}); correct the clock or omit time`,
       )
-    return { instance: instance.id, metric: metric.name, at, told: pushedValue }
+    return { instance: instance.id, metric: metric.name, at, pushed: pushedValue }
   })
 }
 

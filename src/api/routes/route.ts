@@ -20,7 +20,7 @@ type QueryOf<Of extends Operation> = TObject<Record<keyof Of["query"] & string, 
  * document.
  */
 export function routeOf<Of extends Operation>(operation: Of) {
-  const { method, path, summary, answer = {}, query, type = "application/json", status = 200 } = operation
+  const { method, path, summary, response = {}, query, type = "application/json", status = 200 } = operation
   const body = (operation.body && { body: operation.body, security: [{ token: [] }] }) as BodyOf<Of>
   const fields = Object.entries(query ?? {}).map(([name, description]) => [
     name,
@@ -38,7 +38,7 @@ export function routeOf<Of extends Operation>(operation: Of) {
       ...body,
       querystring: Type.Object(Object.fromEntries(fields)) as QueryOf<Of>,
       response: {
-        [status]: { description: "done", content: { [type]: { schema: answer } } },
+        [status]: { description: "done", content: { [type]: { schema: response } } },
         default: {
           description: "The request was rejected; the body gives the reason",
           content: { "application/problem+json": { schema: Problem } },

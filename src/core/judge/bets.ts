@@ -1,6 +1,6 @@
 /**
  * Bets on several guesses. Their wealth against a null hypothesis is an e-value: while the null holds, it
- * reaches 1/alpha with probability at most alpha, however often one looks.
+ * reaches 1/alpha with probability at most alpha, however often it is evaluated.
  */
 export type Bets = {
   /** Natural logarithm of all wealth: of the e-value. */

@@ -5,7 +5,7 @@ const guesses = [0.6, 0.75, 0.9, 0.98]
 
 /**
  * The paired sign test as a log e-value: of `raw + noise` requests on which exactly one side differed, `raw`
- * were the candidate's. Reaches 1/α with probability at most α, however often one looks.
+ * were the candidate's. Reaches 1/α with probability at most α, however often it is evaluated.
  */
 export function pairedLogE(raw: number, noise: number): number {
   return (

@@ -6,7 +6,7 @@ const nearlyAll = [1 / 250, 1 / 10]
 const grid = Array.from({ length: 40 }, (_, i) => (i + 0.5) / 40)
 
 /**
- * Logarithm of an e-value for more agreement than `rate`: it may be looked at after every case. `borrowed` cases
+ * Logarithm of an e-value for more agreement than `rate`: it may be checked after every case. `borrowed` cases
  * direct the test and never count as evidence.
  */
 export function evidenceAbove(rate: number, { agreed, disagreed }: Cases, borrowed: Cases = none): number {

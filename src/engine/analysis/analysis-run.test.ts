@@ -192,9 +192,11 @@ describe("a comparison in the router's counters", () => {
     expect(first?.told).toBeUndefined()
     world.weigh({ 1: 90, 2: 10 })
     for (let i = 0; i < 12; i++) await world.evaluate(watch, spec(2), 0)
-    const told = (await world.evidence.intervals("papi", 2)).map(({ measurements }) => measurements[0]?.told)
-    expect(told[3]).toBeUndefined()
-    expect(told[4]).toEqual({ share: 0.1, sticky: false })
+    const weights = (await world.evidence.intervals("papi", 2)).map(
+      ({ measurements }) => measurements[0]?.told,
+    )
+    expect(weights[3]).toBeUndefined()
+    expect(weights[4]).toEqual({ share: 0.1, sticky: false })
     expect(watch.verdicts()[0]).toMatchObject({
       kind: "nodata",
       advisory: expect.stringMatching(/received 50% of requests, but its weight is 10%/),

@@ -56,10 +56,10 @@ async function after(
     } as unknown as Dependencies["log"],
   })
   await errors.watch(() => ["papi"], until.signal)
-  return { told: errors.of("papi"), traffic: errors.traffic("papi"), errors }
+  return { reported: errors.of("papi"), traffic: errors.traffic("papi"), errors }
 }
 
-const reportedAfter = async (...given: Parameters<typeof after>) => (await after(...given)).told
+const reportedAfter = async (...given: Parameters<typeof after>) => (await after(...given)).reported
 
 it("reports failing requests even without a comparison or an instance", async () => {
   const counts = [

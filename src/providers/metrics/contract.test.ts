@@ -445,7 +445,7 @@ async function pushUnderTest(): Promise<MetricsSourceUnderTest> {
           instance: fault === "wrong labels" ? "papi-r3-1" : id,
           metric,
           at: timeOf({ at, instances, fault }),
-          told: pushed,
+          pushed,
         })
         const latencies = new Array<number>(since.responded).fill(latencyMs)
         const pushed = [

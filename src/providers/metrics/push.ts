@@ -7,14 +7,14 @@ import { type MetricQuery, type MetricsSource, NoData } from "../../ports/metric
 
 export type PushLimits = {
   /** Maximum measurements of one application that wait for the judge. */
-  readonly most: number
+  readonly maxMeasurements: number
   /** The maximum age of a measurement, in milliseconds. */
   readonly keepMs: number
   /** How far an instance's clock may be ahead, in milliseconds. */
   readonly aheadMs: number
 }
 
-const defaults: PushLimits = { most: 100_000, keepMs: 10 * 60_000, aheadMs: 30_000 }
+const defaults: PushLimits = { maxMeasurements: 100_000, keepMs: 10 * 60_000, aheadMs: 30_000 }
 
 /**
  * Stores pushed measurements until the judge reads them; each cohort gets each one exactly once. Events are
@@ -56,7 +56,7 @@ type Entry = {
   readonly at: Instant
   readonly instance: string
   readonly metric: string
-  readonly told: PushedValue
+  readonly pushed: PushedValue
   /** Seconds since the previous push; undefined for the first one. */
   readonly seconds: number | undefined
   readonly size: number
@@ -77,8 +77,8 @@ class AppMeasurements {
 
   accept(pushed: readonly Pushed[], now: Instant): { readonly kept: number } | "full" {
     this.#forget(now)
-    const size = pushed.reduce((sum, { told }) => sum + sizeOf(told), 0)
-    if (this.#size + size > this.#limits.most) return "full"
+    const size = pushed.reduce((sum, { pushed }) => sum + sizeOf(pushed), 0)
+    if (this.#size + size > this.#limits.maxMeasurements) return "full"
     let kept = 0
     for (const one of pushed) {
       const key = JSON.stringify([one.metric, one.instance])
@@ -90,16 +90,16 @@ class AppMeasurements {
       this.#lastAt.delete(key)
       this.#lastAt.set(key, Math.max(at, before ?? at))
       const seconds = before === undefined ? undefined : Math.max(0, at - before) / 1_000
-      const { instance, metric, told } = one
+      const { instance, metric, pushed } = one
       const entry = {
         number: ++this.#number,
         arrived: now,
         at,
         instance,
         metric,
-        told,
+        pushed,
         seconds,
-        size: sizeOf(told),
+        size: sizeOf(pushed),
       }
       this.#entries.push(entry)
       this.#size += entry.size
@@ -151,8 +151,8 @@ function observationOf(entries: readonly Entry[]): Observation | undefined {
 function sumOf(entries: readonly Entry[]): Observation | undefined {
   const [first] = entries
   if (!first) return undefined
-  const reported = entries.map((entry) => entry.told)
-  switch (first.told.kind) {
+  const reported = entries.map((entry) => entry.pushed)
+  switch (first.pushed.kind) {
     case "gauge":
       return { kind: "gauge", values: reported.flatMap((one) => (one.kind === "gauge" ? [one.value] : [])) }
     case "proportion":
@@ -176,7 +176,7 @@ function eventsOf(entries: readonly Entry[]): Observation | undefined {
   if (timed.length === 0) return undefined
   return {
     kind: "events",
-    events: timed.reduce((sum, { told }) => sum + (told.kind === "events" ? told.events : 0), 0),
+    events: timed.reduce((sum, { pushed }) => sum + (pushed.kind === "events" ? pushed.events : 0), 0),
     exposure: timed.reduce((sum, { seconds }) => sum + (seconds ?? 0), 0),
   }
 }

@@ -280,7 +280,7 @@ describe("a client that disconnects", () => {
     expect(await router.counted("r1", "r1-0")).toMatchObject({ requests: 0, aborted: 1 })
   })
 
-  it("after it waited in vain for long counts as one that the instance failed", async () => {
+  it("after it waited long without a response counts as one that the instance failed", async () => {
     const one = await instance(() => undefined)
     const { router, address } = await inFrontOf([one], { patience: 100 })
     const client = rawClient(address, get())

@@ -46,7 +46,7 @@ describe("hosts over TLS", () => {
       })
       expect(led.headers.location).toBe(`https://first.test:${https.split(":")[1]}/a?b`)
       // Behind a mapping of ports, the usual one is outside.
-      // Each worker hears of the certificate in its own time.
+      // Each worker loads the certificate in its own time.
       const outside = await until("each worker", async () => (await plainly("First.test")).headers.location)
       expect(outside).toBe("https://first.test/a?b")
       // A host without a certificate stays where it was.

@@ -76,7 +76,7 @@ describe("a stream of measurements", () => {
   })
 
   it("may name instances, whose counters reset separately; the baseline's provide the spread", async () => {
-    // Failures of each control instance in a hundred requests; the canary's rate equals that of one of them.
+    // Failures of each baseline instance in a hundred requests; the canary's rate equals that of one of them.
     const run = (baseline: readonly number[]) => {
       const lines: unknown[] = [header]
       const counters = new Map<string, { errors: number; total: number }>()

@@ -20,7 +20,7 @@ const patience = 30 * 60_000
  */
 const aroundAppends = (start: number): string => (start % 2 === 0 ? "after-append" : "before-append")
 
-/** Kills before and after each kind of order to an agent. */
+/** Kills before and after each kind of command to an agent. */
 const aroundCommands = (start: number): string | undefined => {
   const command = commands[Math.floor(start / 2) % commands.length]
   return start < 2 * commands.length ? `${start % 2 === 0 ? "before" : "after"}-${command}` : undefined
@@ -28,7 +28,7 @@ const aroundCommands = (start: number): string | undefined => {
 
 /**
  * F1: kill -9 of the control plane at every persisted step of a good and a bad rollout, and around every
- * order to the agent. One pass kills twice at each step.
+ * command to the agent. One pass kills twice at each step.
  */
 export async function killAtEveryStep(
   findings: Findings,
@@ -65,7 +65,7 @@ async function onePass(
 ): Promise<void> {
   await withTrial(findings, scale, {}, async (trial) => {
     const { cluster } = trial
-    // Each order of this client also ends a process at its append; more of them would leave no progress to the
+    // Each command of this client also ends a process at its append; more of them would leave no progress to the
     // rollout.
     await trial.begin({ commandsEveryMs: 15_000 })
     const before = await cluster.app()

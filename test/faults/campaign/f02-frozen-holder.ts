@@ -77,7 +77,7 @@ async function oneFreeze(trial: Trial, store: SharedStore, frozenMs: number): Pr
   await trial.checkForStrays(one)
 }
 
-/** Sends the late writes of the frozen control plane: each order and an append under its old epoch. */
+/** Sends the late writes of the frozen control plane: each command and an append under its old epoch. */
 async function sendLate(trial: Trial, store: SharedStore, epoch: number): Promise<void> {
   const { agent } = trial.cluster
   const signal = AbortSignal.timeout(30_000)

@@ -44,7 +44,7 @@ const twoWorkers = (dir: string): void => {
 const find = (trial: Trial, words: string): readonly number[] =>
   processesOf(trial.cluster.dir).flatMap(({ pid, name }) => (name.includes(words) ? [pid] : []))
 
-/** Kills the processes with traffic and measures the time until the next answer. */
+/** Kills the processes with traffic and measures the time until the next response. */
 async function killAgain(trial: Trial, times: number, carriers: () => readonly number[]): Promise<void> {
   for (let kill = 0; kill < times; kill++) {
     const found = carriers()

@@ -27,7 +27,7 @@ async function killDatabase(findings: Findings, scale: Scale): Promise<void> {
       const back = performance.now()
       restarts.push(Math.round(back - died))
       while (commands.acknowledged.length === before && performance.now() - died < 60_000) await sleep(10)
-      // The time from the first answer of the database until an order is accepted.
+      // The time from the first response of the database until a command is accepted.
       findings.recoveries.push(performance.now() - back)
       findings.runs += 1
     }

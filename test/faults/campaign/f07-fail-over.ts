@@ -30,7 +30,7 @@ async function onPair(
   })
 }
 
-/** Kills the primary during orders and rollouts; nothing may be lost, and rollouts continue. */
+/** Kills the primary during commands and rollouts; nothing may be lost, and rollouts continue. */
 export const toSynchronous = (findings: Findings, scale: Scale, kills: number): Promise<void> =>
   onPair(findings, scale, "synchronous", async ({ trial, pair, plane }) => {
     const { cluster } = trial

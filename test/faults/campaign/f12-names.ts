@@ -54,14 +54,14 @@ async function failNameResolution(findings: Findings, scale: Scale): Promise<voi
       findings.runs += 1
       const good = cluster.commit(`while ${fault}`, "none")
       await cluster.climb(good, "shifting", plane)
-      names.answering = fault
+      names.behaviour = fault
       await sleep(scale.quick ? 8_000 : 20_000)
       const phase = await phaseOf(plane, good).catch(() => "not told")
       findings.expect(
         ["shifting", "holding", "full", "baking", "succeeded", "not told"].includes(phase),
         `while the name server gives ${fault} it is ${phase}`,
       )
-      names.answering = "truth"
+      names.behaviour = "truth"
       const well = performance.now()
       await cluster.climb(good, ["full", "baking", "succeeded"], plane)
       findings.recoveries.push(performance.now() - well)

@@ -22,7 +22,7 @@ const pipeline = (app: string, listen: number, url: string): string =>
 `
 
 /**
- * F13: the monitoring system gives wrong answers, one kind to each application. No release is promoted
+ * F13: the monitoring system gives wrong responses, one kind to each application. No release is promoted
  * because of them, and no application is locked.
  */
 async function beLiedTo(findings: Findings, scale: Scale): Promise<void> {
@@ -60,7 +60,7 @@ async function beLiedTo(findings: Findings, scale: Scale): Promise<void> {
   Object.assign(findings.figures, { promotions, failureLocks: locks, kinds: kinds.length, outcomes })
 }
 
-/** Adds an application whose metrics get one kind of wrong answer; its first release runs. */
+/** Adds an application whose metrics get one kind of wrong response; its first release runs. */
 async function lieTo(trial: Trial, metrics: LyingMetrics, kind: string) {
   const { cluster } = trial
   const app = `told-${kind.replace("_", "-")}`

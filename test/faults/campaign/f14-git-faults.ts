@@ -10,7 +10,7 @@ import { type Trial, withTrial } from "./stage/trial.ts"
 
 /**
  * F14: the repository comes and goes, its history is rewritten, an object is broken, and another one never
- * answers. No build is partial, and running instances are not disturbed.
+ * responses. No build is partial, and running instances are not disturbed.
  */
 async function failGit(findings: Findings, scale: Scale): Promise<void> {
   await withTrial(findings, scale, {}, async (trial) => {

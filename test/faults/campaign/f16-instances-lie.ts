@@ -3,11 +3,11 @@ import type { Fault, Findings, Scale } from "./stage/result.ts"
 import { oneRegion, withTrial } from "./stage/trial.ts"
 
 /**
- * F16: instances pass their probes and fail users. Errors and missing answers are judged and rolled back; a
+ * F16: instances pass their probes and fail users. Errors and missing responses are judged and rolled back; a
  * good release that closes kept connections is not, since the router retries harmless requests.
  */
 async function lie(findings: Findings, scale: Scale): Promise<void> {
-  // A request without an answer counts once its user has given up, here after 15 s.
+  // A request without a response counts once its user has given up, here after 15 s.
   const pipeline = (ports: readonly number[]) =>
     oneRegion(ports)
       .replace("for: 3s", "for: 20s")
@@ -23,7 +23,7 @@ async function lie(findings: Findings, scale: Scale): Promise<void> {
     await cluster.climb(hangs, "rolled-back")
     findings.figures.hangTakenBackMs = Math.round(performance.now() - began)
     await trial.unlock()
-    // Wait until users have given up the requests without an answer.
+    // Wait until users have given up the requests without a response.
     await sleep(16_000)
     excused()
     findings.runs += 2

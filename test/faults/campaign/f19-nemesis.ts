@@ -112,7 +112,7 @@ async function releaseWithoutEnd(
   return outcomes
 }
 
-/** After three rollbacks in ten minutes, the control plane asks a person, who approves its proposal. */
+/** After three rollbacks in ten minutes, the control plane waits for an operator, who approves its proposal. */
 async function approve(trial: Trial, commit: string): Promise<void> {
   const { plane } = trial.cluster
   const app = await plane.app().catch(() => undefined)

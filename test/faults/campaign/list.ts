@@ -19,7 +19,7 @@ import { f18 } from "./f18-two-on-one-file.ts"
 import { f19 } from "./f19-nemesis.ts"
 import type { Fault } from "./stage/result.ts"
 
-/** All faults of the campaign, in their order. */
+/** All faults of the campaign, in order. */
 export const faults: readonly Fault[] = [
   f01,
   f02,

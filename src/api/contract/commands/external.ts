@@ -61,7 +61,7 @@ export const externalCommands = {
       },
       strict,
     ),
-    answer: Done,
+    response: Done,
     toCommand: (_, { mode = "dry-run", notify = [], ...rest }) => ({
       type: "protect",
       protection: {
@@ -80,7 +80,7 @@ export const externalCommands = {
     path: "/v1/apps/{app}/analyses",
     summary: "Start the analysis of a release that another system has deployed",
     body: Type.Object({ release: Release, canary: Selector, baseline: Selector }, strict),
-    answer: Done,
+    response: Done,
     toCommand: (_, body) => ({ type: "start-analysis", ...body }),
   }),
   "rollback-analysis": define({
@@ -89,7 +89,7 @@ export const externalCommands = {
     path: "/v1/apps/{app}/analyses/rollback",
     summary: "Roll back an external deployment whose analysis has failed",
     body: Reason,
-    answer: Done,
+    response: Done,
     toCommand: (_, { reason }) => ({ type: "rollback-analysis", reason }),
     cli: { usage: "analysis rollback <app>" },
     label: "Roll back",
@@ -106,6 +106,6 @@ export const externalCommands = {
         Type.Object({ canary: Type.Optional(Selector), baseline: Type.Optional(Selector) }),
       ),
     }),
-    answer: Done,
+    response: Done,
   }),
 }

@@ -31,7 +31,7 @@ export const operationCommands = {
       },
       strict,
     ),
-    answer: Done,
+    response: Done,
     toCommand: (_, body) => ({ type: "rollback-app", ...body }),
     cli: {
       usage: "rollback <target>",
@@ -57,7 +57,7 @@ export const operationCommands = {
       },
       strict,
     ),
-    answer: Done,
+    response: Done,
     toCommand: (_, body) => ({ type: "scale", ...body }),
     cli: { usage: "scale <app> <sizes...>", defaults: { reason: "requested by an operator" }, waits: true },
     consequences: () => [
@@ -85,7 +85,7 @@ export const operationCommands = {
       },
       strict,
     ),
-    answer: Done,
+    response: Done,
     toCommand: (_, body) => ({ type: "start-maintenance", ...body }),
     cli: { usage: "maintenance on <app>", defaults: { reason: "requested by an operator" } },
     consequences: ({ region }) => [
@@ -107,7 +107,7 @@ export const operationCommands = {
       },
       strict,
     ),
-    answer: Done,
+    response: Done,
     toCommand: (_, body) => ({ type: "end-maintenance", ...body }),
     cli: { usage: "maintenance off <app>", defaults: { reason: "requested by an operator" } },
     consequences: () => ["requests reach the application again"],

@@ -27,7 +27,7 @@ const onRollout = (
   path: `/v1/apps/{app}/rollouts/{n}/${type}` as const,
   summary,
   body: Reason,
-  answer: Done,
+  response: Done,
   toCommand: ({ n }: PathParameters, { reason }: Static<typeof Reason>): Command => ({
     type,
     rollout: Number(n),
@@ -55,7 +55,7 @@ export const rolloutCommands = {
       },
       strict,
     ),
-    answer: Done,
+    response: Done,
     toCommand: ({ n }, { reason, digest, evidence }) => ({
       type: "approve",
       rollout: Number(n),
@@ -98,7 +98,7 @@ export const rolloutCommands = {
     path: "/v1/apps/{app}/rollouts/{n}/accept-answers",
     summary: "Accept intended changes of a release, and resume a rollout that they halted",
     body: ResponsePaths,
-    answer: Done,
+    response: Done,
     toCommand: ({ n }, { paths, reason }) => ({ type: "accept-answers", rollout: Number(n), paths, reason }),
     cli: { usage: "responses accept <rollout> <paths...>" },
     label: "Accept this change",
@@ -114,7 +114,7 @@ export const rolloutCommands = {
     path: "/v1/apps/{app}/rollouts/{n}/withdraw-answers",
     summary: "Withdraw the acceptance of a release's response changes",
     body: ResponsePaths,
-    answer: Done,
+    response: Done,
     toCommand: ({ n }, { paths, reason }) => ({
       type: "withdraw-answers",
       rollout: Number(n),

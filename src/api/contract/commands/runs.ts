@@ -23,7 +23,7 @@ export const runCommands = {
       },
       strict,
     ),
-    answer: Done,
+    response: Done,
     toCommand: (_, { timeoutSeconds = 3_600, stdin = false, terminal, ...body }) => ({
       type: "run",
       ...body,
@@ -37,7 +37,7 @@ export const runCommands = {
     path: "/v1/apps/{app}/runs/{id}/session",
     summary: "Send input to a one-off command, read its output, or cancel it",
     body: SessionRequestBody,
-    answer: Type.Object({
+    response: Type.Object({
       output: Type.Array(Type.Object({ stream: Type.Enum(["stdout", "stderr"]), data: Type.String() })),
       accepted: Type.Integer(),
       waiting: Type.Optional(Type.String()),

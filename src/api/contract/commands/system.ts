@@ -59,7 +59,7 @@ export const systemCommands = {
     summary: "Query each metric once, and show its value or the error",
     /** `yaml`: an immunity.yaml that is not committed yet; by default that of the newest commit. */
     body: Type.Object({ yaml: Type.Optional(Yaml) }, strict),
-    answer: MetricsCheckView,
+    response: MetricsCheckView,
   }),
   "mine-metrics": define({
     method: "post",
@@ -67,7 +67,7 @@ export const systemCommands = {
     path: "/v1/apps/{app}/metrics/mine",
     summary: "Find series that distinguished bad releases from good ones in the past",
     body: Type.Object({}, strict),
-    answer: MinedView,
+    response: MinedView,
   }),
   invite: define({
     method: "post",
@@ -78,7 +78,7 @@ export const systemCommands = {
       { server: Name, minutes: Type.Optional(Type.Integer({ minimum: 1, maximum: 10_080 })) },
       strict,
     ),
-    answer: InvitationView,
+    response: InvitationView,
   }),
   "drain-server": onServer("drain", "Move all instances off a server and stop scheduling on it", (given) => [
     `instances on ${given.server} stop after their replacements have started on other servers`,
@@ -97,7 +97,7 @@ export const systemCommands = {
     path: "/v1/kill-switch/set",
     summary: "Stop all changes to all applications, on all control planes",
     body: Reason,
-    answer: KillSwitchView,
+    response: KillSwitchView,
     cli: { usage: "kill-switch set" },
     consequences: () => [
       "nothing is started, stopped, rerouted or rolled back until you run: immunity kill-switch lift",
@@ -110,7 +110,7 @@ export const systemCommands = {
     path: "/v1/kill-switch/lift",
     summary: "Lift the kill switch and allow changes again",
     body: Reason,
-    answer: KillSwitchView,
+    response: KillSwitchView,
     cli: { usage: "kill-switch lift" },
     consequences: () => ["pending changes resume immediately, starting with rollbacks"],
   }),

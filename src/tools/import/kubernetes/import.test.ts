@@ -7,7 +7,7 @@ import { readObjects } from "./objects.ts"
 
 type Change = (deployment: ReturnType<typeof web>) => unknown
 
-/** A Deployment with one field of each sort, as people write them. */
+/** A Deployment with one field of each sort, as users write them. */
 const web = () => ({
   apiVersion: "apps/v1",
   kind: "Deployment",

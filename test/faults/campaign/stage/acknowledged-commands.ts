@@ -8,14 +8,14 @@ export type JournalEntry = { readonly stream: string; readonly version: number; 
 const app = "ledger"
 
 /**
- * Gives orders continuously and records the acknowledged ones. An order without an answer is repeated under
+ * Sends commands continuously and records the acknowledged ones. A command without a response is repeated under
  * its key until it has one, and must take effect exactly once.
  */
 export class AcknowledgedCommands {
   readonly acknowledged: string[] = []
-  /** The number of orders that were repeated because an answer was lost. */
+  /** The number of commands that were repeated because a response was lost. */
   repeated = 0
-  /** The longest time from the first sending of an order to its answer, in milliseconds. */
+  /** The longest time from the first sending of a command to its response, in milliseconds. */
   slowest = 0
   readonly #planes: readonly ControlPlane[]
   readonly #everyMs: number
@@ -28,11 +28,11 @@ export class AcknowledgedCommands {
     this.#everyMs = everyMs
   }
 
-  /** The repository of this application does not exist, so that no release disturbs its orders. */
+  /** The repository of this application does not exist, so that no release disturbs its commands. */
   async start(): Promise<void> {
     const url = "/nowhere/ledger"
     await this.#insist("/v1/apps", { url, app }, "open")
-    this.#work = this.#give().catch((error: unknown) => {
+    this.#work = this.#submit().catch((error: unknown) => {
       this.#stoppedBy = error
     })
   }
@@ -43,7 +43,7 @@ export class AcknowledgedCommands {
     if (this.#stoppedBy) throw this.#stoppedBy
   }
 
-  /** The acknowledged orders that are not in the journal exactly once. */
+  /** The acknowledged commands that are not in the journal exactly once. */
   missingIn(booked: readonly JournalEntry[]): readonly string[] {
     const found = new Map<string, number>()
     for (const { stream, because } of booked)
@@ -51,7 +51,7 @@ export class AcknowledgedCommands {
     return this.acknowledged.filter((command) => found.get(command) !== 1)
   }
 
-  async #give(): Promise<void> {
+  async #submit(): Promise<void> {
     for (let number = 0; !this.#over; number++) {
       const reason = `order ${number}`
       const path = `/v1/apps/${app}/${number % 2 === 0 ? "pause" : "resume"}`
@@ -63,7 +63,7 @@ export class AcknowledgedCommands {
     }
   }
 
-  /** Repeats a request until a control plane answers. */
+  /** Repeats a request until a control plane responds. */
   async #insist(path: string, body: object, key: string): Promise<void> {
     const began = performance.now()
     for (let tries = 0; ; tries++) {
@@ -73,10 +73,10 @@ export class AcknowledgedCommands {
         return
       } catch (error) {
         const message = errorText(error)
-        // A refusal is a mistake of the test, or shows that earlier orders were lost.
+        // A refusal is a mistake of the test, or shows that earlier commands were lost.
         if (/: 4\d\d /.test(message)) throw error
         if (tries === 0) this.repeated++
-        // After `stop`, an order that nobody answers is given up.
+        // After `stop`, a command without a response is given up.
         if (this.#over && performance.now() - began > 60_000) throw error
         await sleep(50)
       }

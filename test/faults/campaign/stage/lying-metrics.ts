@@ -20,7 +20,7 @@ const sample =
   (response: ServerResponse): void =>
     json(response, vector([[seconds(), value]]))
 
-/** Wrong answers of a monitoring system. */
+/** Wrong responses of a monitoring system. */
 export const lies: Readonly<Record<string, (response: ServerResponse) => void>> = {
   timeout: () => undefined,
   "error-500": (response) => json(response, '{"status":"error","error":"overloaded"}', 500),
@@ -62,7 +62,7 @@ export const lies: Readonly<Record<string, (response: ServerResponse) => void>> 
 }
 
 /**
- * A monitoring system with one kind of wrong answer under each path; it answers correctly until told
+ * A monitoring system with one kind of wrong response under each path; it responds correctly until told
  * otherwise.
  */
 export class LyingMetrics {

@@ -8,7 +8,7 @@ const nowhere = [127, 9, 9, 9]
 
 /** A name server with one address for every name, which can fail, stay silent or give a wrong address. */
 export class NameServer {
-  answering: NameServerBehaviour = "truth"
+  behaviour: NameServerBehaviour = "truth"
   asked = 0
   readonly #socket: Socket
 
@@ -22,8 +22,8 @@ export class NameServer {
     const server = new NameServer(socket)
     socket.on("message", (query, from) => {
       server.asked += 1
-      if (server.answering !== "silence")
-        socket.send(responseTo(query, server.answering), from.port, from.address)
+      if (server.behaviour !== "silence")
+        socket.send(responseTo(query, server.behaviour), from.port, from.address)
     })
     socket.bind(53, address)
     await once(socket, "listening")

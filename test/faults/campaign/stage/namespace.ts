@@ -29,7 +29,7 @@ export class Namespace {
     return ["nsenter", `--net=/run/netns/${this.name}`]
   }
 
-  /** `both`: no packet passes; `answers`: packets arrive there, but all answers are lost. */
+  /** `both`: no packet passes; `answers`: packets arrive there, but all responses are lost. */
   cut(how: "both" | "answers"): void {
     this.#rules("-I", how)
   }

@@ -5,7 +5,7 @@ export type Result = {
   readonly runs: number
   /** Failed requests, without errors of the application itself and those that the fault must cause. */
   readonly failedRequests: number
-  /** Acknowledged orders that are not in the journal exactly once, and changed events. */
+  /** Acknowledged commands that are not in the journal exactly once, and changed events. */
   readonly lostEvents: number
   /** Processes, ports and instances that are left behind or missing. */
   readonly leaks: number
@@ -34,7 +34,7 @@ export type Scale = {
   readonly rate: number
   /** The minutes of the soak test. */
   readonly soakMinutes: number
-  /** Reports progress to people. */
+  /** Reports progress to the user. */
   readonly log: (line: string) => void
 }
 

@@ -33,11 +33,11 @@ export type TrialOptions = ClusterOptions & {
   readonly ports?: number
   /** A database that control planes share instead of a file; it is closed with the trial. */
   readonly store?: Pick<SharedStore, "booked" | "close"> | undefined
-  /** The milliseconds between two orders of the orders; undefined: no orders. */
+  /** The milliseconds between two commands of the operator; undefined: no commands. */
   readonly commandsEveryMs?: number | undefined
 }
 
-/** A cluster with users and a orders who gives orders; the observations of both are added to the findings. */
+/** A cluster with users and an operator who sends commands; the observations of both are added to the findings. */
 export class Trial {
   readonly cluster: Cluster
   readonly findings: Findings
@@ -63,7 +63,7 @@ export class Trial {
     return new Trial(cluster, findings, scale.rate, store)
   }
 
-  /** Starts the control plane, deploys a first release, then starts orders and users. */
+  /** Starts the control plane, deploys a first release, then starts the operator and the users. */
   async begin(options: Pick<TrialOptions, "commandsEveryMs"> = {}): Promise<void> {
     this.cluster.serve()
     await this.settle(this.cluster.plane)
@@ -89,7 +89,7 @@ export class Trial {
     return plane
   }
 
-  /** Releases all locks, and retries while a process is down or refuses orders. */
+  /** Releases all locks, and retries while a process is down or refuses commands. */
   async unlock(): Promise<void> {
     const body = { reason: "mended", preventive: "a test" }
     await until("all locks to be released", async () => {
@@ -174,7 +174,7 @@ export class Trial {
     )
   }
 
-  /** Stops users and orders, compares their records with the journal, and ends the cluster. */
+  /** Stops users and commands, compares their records with the journal, and ends the cluster. */
   async close(): Promise<void> {
     const { findings } = this
     try {

@@ -1,10 +1,12 @@
-// Takes screenshots of every page and state of a real installation, and checks each with axe:
+// Takes screenshots of every page and state of a real installation, checks each with axe, and checks
+// that the CLI and the pages agree on each state:
 // npm run screenshots [-- FOLDER]
 import { join } from "node:path"
 import { exit } from "../src/lib/exit.ts"
 import { slowMinute } from "../src/testing/wait.ts"
 import { Scenario } from "../test/dashboard/scenario.ts"
 import { flawsOf, noBrowser, openBrowser } from "../test/support/browser.ts"
+import { immunity } from "../test/support/run.ts"
 
 const folder = process.argv[2] ?? "test-results/screenshots"
 const variants = [
@@ -21,10 +23,11 @@ const scenario = await Scenario.open(20)
 const { cluster } = scenario
 /** HTML by name. It is captured once, so that all variants show the same moment. */
 const captured = new Map<string, string>()
+const disagreements: string[] = []
 try {
   await captureStates()
   scenario.stopLoad()
-  const flaws = await takeScreenshots()
+  const flaws = [...disagreements, ...(await takeScreenshots())]
   for (const flaw of flaws) console.error(flaw)
   console.log(`${captured.size * variants.length} screenshots in ${folder}, ${flaws.length} flaws`)
   process.exitCode = flaws.length > 0 ? exit.broken : 0
@@ -32,13 +35,38 @@ try {
   await scenario.close()
 }
 
+function fetchPage(path: string): Promise<Response> {
+  return fetch(cluster.url + path, {
+    headers: { accept: "text/html", cookie: `immunity=${cluster.plane.token}` },
+  })
+}
+
+/** The CLI, the overview and the page of a rollout must give the same name and action. */
+async function compareStatus(app: string, rollout: number): Promise<void> {
+  const { word, todo } = await cluster.plane.app(app)
+  const env = { IMMUNITY_SERVER: cluster.url, IMMUNITY_TOKEN: cluster.plane.token }
+  const textOf = async (path: string): Promise<string> =>
+    (await (await fetchPage(path)).text()).replaceAll(/<[^>]*>/g, "").replaceAll("&quot;", '"')
+  const surfaces = {
+    overview: await textOf("/"),
+    "rollout page": await textOf(`/a/${app}/r/${rollout}`),
+    "immunity status": (await immunity(["status", app], env)).stdout,
+    "immunity why": (await immunity(["why", app], env)).stdout,
+  }
+  for (const [surface, text] of Object.entries(surfaces))
+    if (!text.includes(word) || !text.includes(todo))
+      disagreements.push(`${surface} lacks "${word}" or "${todo}"`)
+  console.log(`compared ${app}#${rollout}: ${word}. ${todo}`)
+}
+
 async function capture(paths: Readonly<Record<string, string>>): Promise<void> {
-  const headers = { accept: "text/html", cookie: `immunity=${cluster.plane.token}` }
   for (const [name, path] of Object.entries(paths)) {
-    const response = await fetch(cluster.url + path, { headers })
+    const response = await fetchPage(path)
     if (!response.ok && name !== "not-found") throw new Error(`${path} responded with ${response.status}`)
     captured.set(name, await response.text())
     console.log(`captured ${name}`)
+    const [, app, rollout] = /^\/a\/(\w+)\/r\/(\d+)$/.exec(path) ?? []
+    if (app) await compareStatus(app, Number(rollout))
   }
 }
 

@@ -143,7 +143,7 @@ function pagesWith(text: string): Readonly<Record<string, string>> {
   const row = {
     name: text,
     detail: text,
-    sampleUnit: text,
+    sampleUnit: "requests",
     tone: "bad",
     status: text,
     because: text,

@@ -24,7 +24,7 @@ export const exitMeanings: Readonly<Record<keyof typeof exit, string>> = {
   forbidden: "missing token or permission",
   badEnd: "the rollout failed or is being rolled back; analyze: the canary is worse",
   refused: "refused by a rule such as a lock, or because the state has changed",
-  undecided: "no decision yet: the rollout is paused or waiting for an operator; analyze: inconclusive",
+  undecided: "no decision yet: the rollout is held or waiting for an operator; analyze: inconclusive",
   running: "still running when the timeout expired",
   different: "drift --exit-code: an instance was modified; verify, audit check: a record was modified",
   noData: "analyze: the metrics source has no data for the canary or the baseline",

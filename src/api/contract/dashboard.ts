@@ -39,7 +39,7 @@ export type SignalRow = Pick<VerdictView, "unit" | "canary" | "control" | "becau
   readonly name: string
   readonly detail: string
   /** The thing that `samples` counts, in the plural. */
-  readonly sampleUnit: string
+  readonly sampleUnit: "requests" | "independent requests" | "events" | "readings"
   readonly tone: Tone
   readonly status: string
   readonly charts: readonly Chart[]

@@ -1,6 +1,8 @@
 import { expect, it } from "vitest"
+import type { Policy } from "../../core/model/policy.ts"
 import { atProd3 } from "../../testing/core-scenarios.ts"
-import { verdict } from "../../testing/core-world.ts"
+import { papiPolicy, verdict } from "../../testing/core-world.ts"
+import { metricOf } from "../../testing/metric.ts"
 import { progressOf } from "./progress.ts"
 import { signalTable } from "./signals.ts"
 import { trafficView } from "./traffic.ts"
@@ -9,6 +11,28 @@ it("shows missing evidence as progress", () => {
   const { world, rollout } = atProd3()
   world.evaluate([verdict("unsure", true)])
   expect(signalTable(rollout(), []).rows).toMatchObject([{ tone: "busy", status: "Collecting" }])
+})
+
+it.each([
+  ["none", "requests"],
+  ["cookie", "independent requests"],
+] as const)("says what each row's samples count, with sticky: %s", (by, unit) => {
+  const metrics = [
+    metricOf("error_rate", "error-proportion"),
+    metricOf("queue", "gauge"),
+    metricOf("orders", "events"),
+  ]
+  const regions = papiPolicy().regions.map((region) => ({ ...region, sticky: { ...region.sticky, by } }))
+  const { world, rollout } = atProd3(papiPolicy({ metrics, regions } as Partial<Policy>))
+  world.evaluate(
+    metrics.map(({ name }) => verdict("unsure", true, { metric: name })),
+    1_000,
+  )
+  expect(signalTable(rollout(), []).rows.map(({ sampleUnit }) => sampleUnit)).toEqual([
+    unit,
+    "readings",
+    "events",
+  ])
 })
 
 it("marks the step at which a rollout failed", () => {

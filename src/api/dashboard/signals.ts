@@ -36,7 +36,10 @@ export function signalTable(rollout: Rollout, intervals: readonly Interval[]): S
 }
 
 /** The thing that a verdict's `samples` counts. */
-function sampleUnitOf(rollout: Rollout, { metric: name, assignedPerRequest }: Verdict): string {
+function sampleUnitOf(
+  rollout: Rollout,
+  { metric: name, assignedPerRequest }: Verdict,
+): SignalRow["sampleUnit"] {
   const metric = rollout.policy.metrics.find((one) => one.name === name)
   if (!metric) return name === "memory_growth" || name === "cpu_usage" ? "readings" : "requests"
   if (metric.kind === "events") return "events"

@@ -96,7 +96,7 @@ function applyProposal(draft: Draft, rollout: Rollout, reason: string): Refusal 
   if (rollout.phase.name !== "holding" || rollout.phase.hold.proposal === undefined) {
     return refuse(
       "wrong-phase",
-      `rollout ${rollout.number} is paused for a reason that approval cannot resolve; see immunity status`,
+      `rollout ${rollout.number} is held for a reason that approval cannot resolve; see immunity status`,
     )
   }
   const { proposal, because } = rollout.phase.hold
@@ -191,7 +191,7 @@ export function resume(draft: Draft, number: number | undefined, reason: string)
   }
   return withRollout(draft, number, (rollout) => {
     if (rollout.phase.name !== "holding")
-      return refuse("wrong-phase", `rollout ${number} is not paused; it is ${rollout.phase.name}`)
+      return refuse("wrong-phase", `rollout ${number} is not held or halted; it is ${rollout.phase.name}`)
     const blocked = blockerOf(draft, "advance", rollout)
     if (blocked) return refuse(blocked.why, `${blocked.because}. Resolve that first`)
     const afresh = rollout.phase.hold.weight === "zero" ? ({ afresh: true } as const) : {}

@@ -201,7 +201,7 @@ export type Window = { readonly needed: Duration; readonly observed: Duration; r
 export const requiredTime = ({ needed, extensions }: Window, isSlowed: boolean): Duration =>
   needed * (1 + extensions) * (isSlowed ? 2 : 1)
 
-/** Why a rollout is paused, and what happens without intervention. */
+/** Why a rollout is held, and what happens without intervention. */
 export type Hold = {
   readonly why:
     | "no-data"

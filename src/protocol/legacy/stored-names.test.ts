@@ -1,4 +1,8 @@
 import { expect, it } from "vitest"
+import { entryOf } from "../../api/views/rollout-view.ts"
+import { notificationsFor } from "../../engine/notifications.ts"
+import { atProd3 } from "../../testing/core-scenarios.ts"
+import { papiPolicy, verdict } from "../../testing/core-world.ts"
 import { decodeEvent, encodeEvent } from "./stored-names.ts"
 
 const policy = (compare: object, hook: object, then: string) => ({
@@ -43,4 +47,16 @@ it.each<unknown>([
   { type: "commit-found", policy: { regions: 7 } },
 ])("leaves the unreadable event %j unchanged", (stored) => {
   expect(decodeEvent(stored)).toStrictEqual(stored)
+})
+
+it("publishes stored names in webhooks and in the timeline", () => {
+  const { world } = atProd3(papiPolicy({ notify: [{ webhook: "team", on: ["hold"] }] }))
+  const [before, known] = [world.state, world.events.length]
+  world.evaluate([verdict("nodata", true)])
+  const events = world.events.slice(known)
+  expect(notificationsFor(before, events)).toMatchObject([{ type: "held", data: { hold: { why: "blind" } } }])
+  const timeline = events.map((event) =>
+    entryOf({ ...event, stream: "papi", version: 1, sequence: 1, hash: "" }),
+  )
+  expect(timeline.map(({ type }) => type)).toEqual(["looked", "held"])
 })

@@ -35,6 +35,12 @@ export function Signals({ signals: { rows, omittedEndpoints }, rollout }: PagePr
         ))}
       </div>
       {rollout.figuresNote && <p class="muted">{rollout.figuresNote}</p>}
+      {rows.some(({ sampleUnit }) => sampleUnit === "independent requests") && (
+        <p class="muted">
+          A client that stays on one release counts with only a few of its requests, so there can be fewer
+          independent requests than requests.
+        </p>
+      )}
       {omittedEndpoints > 0 && (
         <small>Not shown: {plural(omittedEndpoints, "endpoint")} with less traffic.</small>
       )}

@@ -127,7 +127,7 @@ export const applicationCommands = {
     method: "post",
     role: "release",
     path: "/v1/apps/{app}/resume",
-    summary: "Resume a paused application, or a paused rollout such as shop#7",
+    summary: "Resume a paused application, or a held rollout such as shop#7",
     body: Reason,
     response: Done,
     toCommand: (_, { reason }) => ({ type: "resume", rollout: undefined, reason }),

@@ -6,10 +6,7 @@ import { maxRequests } from "./responses-compare.ts"
 import type { RequestToRepeat, ToCompare, ToComparer } from "./responses-wire.ts"
 
 const program = fileURLToPath(
-  new URL(
-    import.meta.url.endsWith(".ts") ? "./answers-process.ts" : "./answers-process.js",
-    import.meta.url,
-  ),
+  new URL(import.meta.url.endsWith(".ts") ? "./answers-process.ts" : "./answers-process.js", import.meta.url),
 )
 
 /** The limit of the process's heap in megabytes, without buffers. */

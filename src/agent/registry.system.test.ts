@@ -105,8 +105,8 @@ describe.skipIf(!engine)("between two servers that share a registry", async () =
     const pushed = await registry.manifest("team/images", digest.replace(":", "-"))
     expect(copy).toEqual({ repository, manifest: pushed.digest })
     expect(JSON.parse(pushed.text).config.digest).toBe(digest)
-    expect(engine.said()).toContain(`pushed to ${repository}@${pushed.digest}`)
-    expect(engine.said() + JSON.stringify(await originOf())).not.toContain("let-me-push")
+    expect(engine.output()).toContain(`pushed to ${repository}@${pushed.digest}`)
+    expect(engine.output() + JSON.stringify(await originOf())).not.toContain("let-me-push")
   })
 
   it("another server is sent all but the image, and fetches that by its digest", async () => {
@@ -167,7 +167,7 @@ describe.skipIf(!engine)("between two servers that share a registry", async () =
     await registry.stop()
     try {
       const late = await digestOf("late")
-      expect(engine.said()).toMatch(
+      expect(engine.output()).toMatch(
         /NOT PUSHED; this server will send the image directly to other servers: .* did not accept/,
       )
       expect((await originOf(late)).registry).toBeUndefined()

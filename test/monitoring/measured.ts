@@ -37,7 +37,7 @@ export async function measured(worlds: readonly CoreWorld[]): Promise<() => Prom
     health: async () => ({ damage: undefined, deadLetters: 0 }),
     isFull: () => false,
     isKilled: () => false,
-    falseAlarms: { most: 5, spent: () => 0.5 },
+    falseAlarms: { max: 5, spent: () => 0.5 },
   } as unknown as Parameters<typeof telemetry>[0])
   return async () => {
     requests++

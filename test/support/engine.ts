@@ -96,7 +96,7 @@ export async function realEngine(
     build,
     registry,
     /** The output of all builds. */
-    said: () => output,
+    output: () => output,
     /** Creates a folder for an agent. */
     folder: () => mkdtempSync(join(dir, "agents", "agent-")),
     /** Sends a request to the socket of the engine. */

@@ -77,7 +77,7 @@ describe("a registry's webhook", async () => {
       payload,
       headers: { ...type, ...headers },
     })
-    return { status: response.statusCode, orders: [...changed], said: response.body }
+    return { status: response.statusCode, orders: [...changed], output: response.body }
   }
   const body = ofDistribution(`main-${String(commit).slice(0, 7)}`)
   const bearer = { authorization: `Bearer ${key}` }
@@ -103,7 +103,7 @@ describe("a registry's webhook", async () => {
   })
 
   it("names the remedy for an address without a repository, and for an unknown format", async () => {
-    expect((await send(body, bearer, "")).said).toContain("?repository=HOST/PATH")
-    expect((await send({ docker_url: "quay.io/team/papi" }, bearer)).said).toContain("immunity release")
+    expect((await send(body, bearer, "")).output).toContain("?repository=HOST/PATH")
+    expect((await send({ docker_url: "quay.io/team/papi" }, bearer)).output).toContain("immunity release")
   })
 })

@@ -32,7 +32,7 @@ function following(journal: { events: readonly StoredEvent[] }) {
   } as unknown as Dependencies
   return {
     follower: new JournalFeed(parts, ({ sequence }) => received.push(sequence)),
-    onEvents: received,
+    received,
     ends,
   }
 }
@@ -40,34 +40,34 @@ function following(journal: { events: readonly StoredEvent[] }) {
 describe("a follower of the journal", () => {
   it("delivers each event once and in order, across pages and gaps", async () => {
     const journal = { events: upTo(1_203).filter(({ sequence }) => sequence % 7 !== 3) }
-    const { follower, onEvents, ends } = following(journal)
+    const { follower, received, ends } = following(journal)
     await follower.catchUp()
     await follower.catchUp()
     journal.events = [...journal.events, event(1_300), event(1_301)]
     await follower.catchUp()
-    expect(onEvents).toEqual(journal.events.map(({ sequence }) => sequence))
+    expect(received).toEqual(journal.events.map(({ sequence }) => sequence))
     expect(ends).toEqual([])
   })
 
   it("starts mid-journal without delivering earlier events", async () => {
     const journal = { events: upTo(10) }
-    const { follower, onEvents } = following(journal)
+    const { follower, received } = following(journal)
     follower.startAfter(10)
     await follower.catchUp()
     journal.events = upTo(12)
     await follower.catchUp()
-    expect(onEvents).toEqual([11, 12])
+    expect(received).toEqual([11, 12])
   })
 
   it("stops if its last event is gone, even if newer events follow", async () => {
     for (const later of [[], [event(43, "second 43")]]) {
       const journal = { events: upTo(10) }
-      const { follower, onEvents, ends } = following(journal)
+      const { follower, received, ends } = following(journal)
       await follower.catchUp()
       journal.events = [...upTo(8), ...later]
       await expect(follower.catchUp()).rejects.toThrow(JournalRewound)
       expect(ends[0]?.message).toMatch(/event 10 of papi .* was read earlier but no longer exists/)
-      expect(onEvents).toHaveLength(10)
+      expect(received).toHaveLength(10)
     }
   })
 

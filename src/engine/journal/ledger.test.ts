@@ -19,7 +19,7 @@ const ledgerAfter = (commandId: string): Ledger => {
   const budget = {
     spent: () => undefined,
     slower: () => undefined,
-    onEvents: () => undefined,
+    observe: () => undefined,
   } as unknown as RollbackBudget
   return new Ledger(
     "papi",
@@ -64,7 +64,7 @@ const ledgerOver = async (now: readonly StoredEvent[], responses: readonly strin
   const budget = {
     spent: () => undefined,
     slower: () => undefined,
-    onEvents: () => undefined,
+    observe: () => undefined,
     takes: () => false,
     during: (_app: string, _events: unknown, store: () => unknown) => store(),
   } as unknown as RollbackBudget

@@ -33,7 +33,7 @@ async function mute() {
       socket.destroy()
     })
   })
-  return { address: one.address, heard: received }
+  return { address: one.address, received }
 }
 
 describe("an instance that dies before it responds", () => {
@@ -45,7 +45,7 @@ describe("an instance that dies before it responds", () => {
       const { router, address } = await inFrontOf([one, two])
       const response = await fetchFrom(address, { method, body: method === "POST" ? "x" : "" })
       expect(response).toMatchObject({ status: 502, headers: { "x-immunity-router": "reset" } })
-      expect(one.heard.length + two.heard.length).toBe(1)
+      expect(one.received.length + two.received.length).toBe(1)
       const [a, b] = [await router.counted("r1", "r1-0"), await router.counted("r1", "r1-1")]
       expect(a.errors.reset + b.errors.reset).toBe(1)
       expect(a.requests + b.requests).toBe(1)

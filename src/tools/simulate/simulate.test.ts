@@ -32,9 +32,9 @@ const run = (canary: string, more: object = {}) => {
     simulate({ canary, control: baseline, ...tolerate, ...more })
   } catch (error) {
     if (!(error instanceof Stop)) throw error
-    return { printed: "", code: error.code, said: error.message }
+    return { printed: "", code: error.code, output: error.message }
   }
-  return { printed: printed.join(""), code: process.exitCode, said: "" }
+  return { printed: printed.join(""), code: process.exitCode, output: "" }
 }
 
 describe("immunity simulate", () => {
@@ -79,28 +79,28 @@ describe("immunity simulate", () => {
     expect(run(bad, { tolerateErrors: "20pp" }).code).toBe(0)
     expect(run(bad, { tolerateErrors: "a lot" })).toMatchObject({
       code: 2,
-      said: expect.stringMatching(/is not an amount such as 20%/),
+      output: expect.stringMatching(/is not an amount such as 20%/),
     })
   })
 
   it("says what is wrong with a file, and with its line", () => {
     expect(run(join(folder, "none.csv"))).toMatchObject({
       code: 2,
-      said: expect.stringMatching(/none\.csv does not exist$/),
+      output: expect.stringMatching(/none\.csv does not exist$/),
     })
     const broken = join(folder, "broken.csv")
     writeFileSync(broken, "time,requests,errors\n60,10,1\n120,10,11\n")
     expect(run(broken)).toMatchObject({
       code: 2,
-      said: `${broken}:3: 11 errors of 10 requests; requests must include the errors`,
+      output: `${broken}:3: 11 errors of 10 requests; requests must include the errors`,
     })
     const later = join(folder, "later.csv")
     writeFileSync(later, "time,requests,errors\n1790000000,10,1\n1790000060,10,1\n")
-    expect(run(later).said).toMatch(/no times in common: the first times are 2026-.* and 60 s/)
+    expect(run(later).output).toMatch(/no times in common: the first times are 2026-.* and 60 s/)
     const other = join(folder, "other.csv")
     writeFileSync(other, "time,requests,errors\n60,10,1\n120,10,1\n")
     const latency = join(folder, "latency.csv")
     writeFileSync(latency, "time,latency\n60,10\n120,10\n")
-    expect(run(other, { control: latency }).said).toMatch(/share neither errors nor latency/)
+    expect(run(other, { control: latency }).output).toMatch(/share neither errors nor latency/)
   })
 })

@@ -20,8 +20,7 @@ export function currentConditions(
   const now = shared.parts.clock.now()
   const controlPlane = controlPlaneConditions(shared, loop, now)
   if (!loop) return controlPlane
-  // Commands that the kill switch stopped have no fault of their own.
-  const recorded = loop.conditions.all.filter(({ suspended }) => !suspended)
+  const recorded = withoutConsequences(loop.conditions.all)
   const routers = ofKind(recorded, "router-degraded", "routes-unknown")
   return [
     ...recorded,
@@ -31,6 +30,15 @@ export function currentConditions(
     ...certificateConditions(app, loop.cluster, now),
     ...probeConditions(app, loop.cluster, () => loop.ledger.peek(), now),
   ]
+}
+
+/** Drops failed commands whose only cause is the kill switch, or a server that the application does not need. */
+export function withoutConsequences(conditions: readonly Condition[]): readonly Condition[] {
+  const unused = ofKind(conditions, "server-unreachable").filter(({ isUsed }) => !isUsed)
+  const isSentToUnused = (condition: Condition): boolean =>
+    (condition.kind === "fence-failed" || condition.kind === "routes-unknown") &&
+    unused.some(({ server }) => server === condition.server)
+  return conditions.filter((condition) => !condition.suspended && !isSentToUnused(condition))
 }
 
 function controlPlaneConditions(

@@ -34,8 +34,9 @@ function describe({ app, rollouts }: Application, condition: Condition): Descrip
         "If it persists, check the database and serve.log: immunity doctor",
       ]
     case "server-unreachable":
-    case "fence-failed":
       return [`Server ${condition.server} is unreachable`, "Check that its agent is running: immunity doctor"]
+    case "fence-failed":
+      return [`Server ${condition.server} does not accept commands`, checkServer]
     case "router-degraded":
     case "routes-unknown":
       return [

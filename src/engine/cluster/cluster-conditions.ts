@@ -29,7 +29,8 @@ export function recordServerConditions(
     // If the agent responded, the problem is its router's.
     if (cluster.servers.has(server)) conditions.add({ kind: "router-degraded", server, message })
     else {
-      const isUsed = !agents.get(server)?.instancesOnly || usesServer(state, server)
+      const isPrimary = !agents.get(server)?.instancesOnly
+      const isUsed = !state.external && (isPrimary || usesServer(state, server))
       conditions.add({ kind: "server-unreachable", server, isUsed, message })
     }
   }

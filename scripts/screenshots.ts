@@ -1,6 +1,5 @@
-// Takes screenshots of every page and state of a real installation, checks each with axe, and checks
-// that the CLI and the pages agree on each state:
-// npm run screenshots [-- FOLDER]
+// Takes screenshots of every page and state of a real installation, checks each with axe, and checks that the
+// CLI and the pages agree on each state: npm run screenshots [-- FOLDER]
 import { join } from "node:path"
 import { exit } from "../src/lib/exit.ts"
 import { slowMinute } from "../src/testing/wait.ts"

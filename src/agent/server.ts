@@ -7,7 +7,7 @@ import type { Agent } from "../ports/agent.ts"
 import { bindAgent } from "../protocol/agent-rpc.ts"
 import { RpcError } from "../protocol/errors.ts"
 import { localMethods } from "../protocol/legacy/agent-methods.ts"
-import { bind, closeServer, type RpcServer, requestListener, serveOnSocket } from "../protocol/rpc.ts"
+import { bind, closerOf, type RpcServer, requestListener, serveOnSocket } from "../protocol/rpc.ts"
 import { type Credentials, controlPlaneName } from "./trust/authority.ts"
 
 /** A configuration of the largest size, in any script. */
@@ -48,6 +48,7 @@ export async function serveRemotely(
     { ...credentials, minVersion: "TLSv1.3", requestCert: true, rejectUnauthorized: true },
     requestListener({ peer: "agent", methods: bindAgent(agent), maxBodyBytes, authorize }),
   )
+  const close = closerOf(server)
   server.requestTimeout = 0
   server.headersTimeout = 10_000
   server.maxConnections = 256
@@ -56,7 +57,7 @@ export async function serveRemotely(
   await new Promise<void>((resolve, reject) => server.once("error", reject).listen(at.port, at.host, resolve))
   return {
     renew: (fresh) => server.setSecureContext({ ...fresh, minVersion: "TLSv1.3" }),
-    close: () => closeServer(server),
+    close,
   }
 }
 

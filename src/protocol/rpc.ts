@@ -9,7 +9,7 @@ import {
   type Server,
   type ServerResponse,
 } from "node:http"
-import { Readable } from "node:stream"
+import { type Duplex, Readable } from "node:stream"
 import { pipeline } from "node:stream/promises"
 import { errorText } from "../lib/error-text.ts"
 import { RemoteError, RpcError } from "./errors.ts"
@@ -134,13 +134,27 @@ export async function serveOnSocket(path: string, service: Service): Promise<Rpc
   await rm(path, { force: true })
   // An upload may take longer than any fixed limit.
   const server = createServer({ requestTimeout: 0 }, requestListener(service))
+  const close = closerOf(server)
   await new Promise<void>((resolve, reject) => server.once("error", reject).listen(path, resolve))
   await chmod(path, 0o600)
-  return { close: () => closeServer(server) }
+  return { close }
 }
 
-export const closeServer = (server: Server): Promise<void> =>
-  new Promise((resolve) => server.close(() => resolve()).closeAllConnections())
+/**
+ * Returns the function that closes a server and its connections; call it before listening. Node's own
+ * `closeAllConnections` misses a connection in its TLS handshake, which a polling client then keeps open for ever.
+ */
+export function closerOf(server: Server): () => Promise<void> {
+  const sockets = new Set<Duplex>()
+  server.on("connection", (socket) => {
+    sockets.add(socket.once("close", () => sockets.delete(socket)))
+  })
+  return () =>
+    new Promise((resolve) => {
+      server.close(() => resolve())
+      for (const socket of sockets) socket.destroy()
+    })
+}
 
 /** Connections are not reused: older releases of Node 24 throw for an idle one that the peer closes. */
 export const overSocket =

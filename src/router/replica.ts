@@ -10,7 +10,7 @@ import { RpcError } from "../protocol/errors.ts"
 import type { GroupMembers } from "../protocol/route-table.ts"
 import { controlMethods, maxRequestBytes, readSnapshot, replicaMethods } from "../protocol/router.ts"
 import { accessLogFolder } from "../protocol/router-paths.ts"
-import { type BoundMethod, bind, requestListener } from "../protocol/rpc.ts"
+import { type BoundMethod, bind, closerOf, requestListener } from "../protocol/rpc.ts"
 import type { Log } from "./log.ts"
 import type { RunningRouter } from "./main.ts"
 
@@ -85,11 +85,12 @@ export async function serveReplica(
       authorize,
     }),
   )
+  const close = closerOf(server)
   server.keepAliveTimeout = 60_000
   server.on("tlsClientError", () => undefined)
   await once(server.listen(options.port), "listening")
   return {
     port: (server.address() as AddressInfo).port,
-    close: () => server.close().closeAllConnections(),
+    close: () => void close(),
   }
 }

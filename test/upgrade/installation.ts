@@ -25,11 +25,14 @@ export class Installation {
   readonly #listen: number
   readonly #parts: readonly Supervised[]
   readonly #shop: Shop
+  /** The program that was installed first. */
+  readonly #released: string
   #users: Users | undefined
   #journal: readonly string[] = []
 
   private constructor(dir: string, plane: ControlPlane, listen: number, parts: readonly Supervised[]) {
     this.#dir = dir
+    this.#released = realpathSync(join(dir, "immunity"))
     this.#plane = plane
     this.#listen = listen
     this.#parts = parts
@@ -84,6 +87,12 @@ export class Installation {
     const before = part.pid
     const installed = dirname(dirname(realpathSync(join(this.#dir, "immunity"))))
     if (before === 0) throw new Error(`${part.name} is not running`)
+    // A released agent never exits if a TLS handshake is in progress. Its supervisor then kills it.
+    const mayHang = part.name === "agent-b" && installed !== dirname(dirname(this.#released))
+    const killer = mayHang
+      ? setTimeout(() => part.pid === before && process.kill(before, "SIGKILL"), 5_000)
+      : undefined
+    using _ = { [Symbol.dispose]: () => clearTimeout(killer) }
     process.kill(before, "SIGTERM")
     await until(`${part.name} of ${installed}`, async () => {
       const command = readFileSync(`/proc/${part.pid}/cmdline`, "utf8")

@@ -7,7 +7,7 @@ import { Type } from "typebox"
 import { errorText } from "../../lib/error-text.ts"
 import type { Clock } from "../../ports/clock.ts"
 import { RpcError } from "../../protocol/errors.ts"
-import { closeServer, readJson } from "../../protocol/rpc.ts"
+import { closerOf, readJson } from "../../protocol/rpc.ts"
 import { checked } from "../../protocol/typebox-reader.ts"
 import { type Authority, type Credentials, controlPlaneName, serverHost } from "./authority.ts"
 import type { Registry } from "./registry.ts"
@@ -71,6 +71,7 @@ export async function openEnrollmentServer(
       )
     },
   )
+  const close = closerOf(server)
   server.requestTimeout = 10_000
   server.headersTimeout = 5_000
   server.maxConnections = 256
@@ -83,7 +84,7 @@ export async function openEnrollmentServer(
   return {
     port: typeof at === "object" && at ? at.port : port,
     renew: () => server.setSecureContext({ ...parts.credentials(), minVersion: "TLSv1.3" }),
-    close: () => closeServer(server),
+    close,
   }
 }
 

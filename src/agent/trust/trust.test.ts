@@ -1,6 +1,8 @@
 import { createHash, X509Certificate } from "node:crypto"
+import { once } from "node:events"
 import { chmodSync, readFileSync } from "node:fs"
 import { request } from "node:https"
+import { connect } from "node:net"
 import { join } from "node:path"
 import { afterEach, beforeEach, expect, it } from "vitest"
 import type { Agent } from "../../ports/agent.ts"
@@ -255,4 +257,19 @@ it("the enrollment server does nothing else, and hides why a request failed", as
   const key = "not a key"
   const join = { server: "a", secret: "x".repeat(43), key, address: "127.0.0.1:1" }
   expect((await send("/join", JSON.stringify(join))).text).toContain("P-256")
+})
+
+it("stops an agent's server although a connection is still in its TLS handshake", async () => {
+  const { address, served } = await serving(await joined("a"), "a")
+  const [host = "", port] = address.split(":")
+  const handshaking = connect(Number(port), host).on("error", () => undefined)
+  closing.unshift(() => void handshaking.destroy())
+  await once(handshaking, "connect")
+  // The server accepts connections in order, so it has the first one once this call has returned.
+  await enroll("a", address, controlPlane)
+  let isClosed = false
+  void served.close().then(() => {
+    isClosed = true
+  })
+  await expect.poll(() => isClosed, { timeout: 15_000 }).toBe(true)
 })

@@ -13,7 +13,7 @@ import { RemoteError } from "../../../src/protocol/errors.ts"
 import { localMethods } from "../../../src/protocol/legacy/agent-methods.ts"
 import { fromWire, toWire } from "../../../src/protocol/legacy/route-names.ts"
 import { controlMethods, readAppEntry, statsMethods } from "../../../src/protocol/router.ts"
-import { call, closeServer, type Method, overSocket } from "../../../src/protocol/rpc.ts"
+import { call, closerOf, type Method, overSocket } from "../../../src/protocol/rpc.ts"
 import { embeddedRouter } from "../../../src/providers/router/embedded.ts"
 import { StateFile } from "../../../src/router/control/state-file.ts"
 import { type Exchange, exchangesOf, recordingFolder, releasedCommits } from "./recordings.ts"
@@ -154,8 +154,8 @@ async function replayingPeer(): Promise<{ readonly dir: string; next: Exchange |
     const server = createServer((_, response) =>
       response.writeHead(peer.next?.status ?? 500).end(peer.next?.response),
     )
+    onTestFinished(closerOf(server))
     await once(server.listen(join(peer.dir, name)), "listening")
-    onTestFinished(() => closeServer(server))
   }
   return peer
 }

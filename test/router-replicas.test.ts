@@ -1,7 +1,6 @@
 import { mkdtemp } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { setTimeout as sleep } from "node:timers/promises"
 import { describe, expect, it, onTestFinished } from "vitest"
 import type { RouteSpec } from "../src/core/state/effects.ts"
 import { totalOf } from "../src/engine/analysis/counter-sum.ts"
@@ -165,14 +164,14 @@ describe("routers on other machines", () => {
   it("send requests to a pool's only replacement before their own first health check", async () => {
     const [{ router, replicas }, replica] = await Promise.all([newAgent(), newReplica("one")])
     replicas.update([replica])
-    const health = { path: "/healthz", every: 500, timeout: 5_000, healthy: 1, unhealthy: 2 }
+    // The replacement's first health check neither gets a response nor times out during this test.
+    const health = { path: "/healthz", every: 500, timeout: 300_000, healthy: 1, unhealthy: 2 }
     await router.setRoutes(fence(1), [{ ...routeTo("a", await backend("first")), health }], signal())
     const { address } = await instance(({ url }, response) => url === "/" && response.end("replacement"))
 
     replica.report(() => [{ id: "b", address, isReady: true }])
 
-    await sleep(100)
-    expect(await replica.get()).toBe("replacement")
+    await expect.poll(replica.get).toBe("replacement")
   })
 
   it("keep a table that is newer than a snapshot", async () => {

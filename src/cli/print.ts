@@ -10,8 +10,8 @@ import type {
 import { line } from "../lib/terminal.ts"
 
 /** Times are in UTC, as everywhere. */
-const untilWhen = (at: number | undefined): string =>
-  at === undefined ? "" : `, until ${new Date(at).toISOString().slice(0, 16).replace("T", " ")} UTC`
+const minute = (at: number): string => `${new Date(at).toISOString().slice(0, 16).replace("T", " ")} UTC`
+const untilWhen = (at: number | undefined): string => (at === undefined ? "" : `, until ${minute(at)}`)
 
 export const clock = (at: number): string => new Date(at).toISOString().slice(11, 19)
 
@@ -114,13 +114,18 @@ export function printRollout(view: RolloutView, hasStatus = false): void {
     )
   if (view.back)
     line(`  rollback all traffic was on ${view.back.to} ${view.back.milliseconds / 1000}s after the decision`)
-  if (summary.wait)
-    line(`  waiting  for ${summary.wait.for}${untilWhen(summary.wait.until)}; then ${summary.wait.then}`)
+  if (summary.wait) line(`  ${waitLine(summary.wait, summary.phase)}`)
   const actions = view.suggested ?? view.actions
   if (actions.length > 0)
     line(
       `  next     ${actions.map((action) => `immunity ${action} ${view.app}#${summary.number}`).join("   |   ")}`,
     )
+}
+
+/** The sentence of a held rollout has already given the reason. */
+function waitLine(wait: NonNullable<RolloutView["summary"]["wait"]>, phase: string): string {
+  if (phase !== "holding") return `waiting  for ${wait.for}${untilWhen(wait.until)}; then ${wait.then}`
+  return `then     ${wait.then}${wait.until === undefined ? "" : `, if nothing changes by ${minute(wait.until)}`}`
 }
 
 function printStatusBeside(status: StatusView, summary: RolloutView["summary"]): void {

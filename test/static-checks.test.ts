@@ -4,7 +4,12 @@ import { expect, it } from "vitest"
 
 const { scripts } = JSON.parse(readFileSync("package.json", "utf8")) as { readonly scripts: object }
 
-it.each(Object.keys(scripts).filter((name) => name.startsWith("check:")))("%s finds no problem", (script) => {
-  const { status, stdout, stderr } = spawnSync(process.execPath, ["--run", script], { encoding: "utf8" })
-  expect(status, stdout + stderr).toBe(0)
-})
+// The checks only compute, so a time limit would measure the load of the machine.
+it.each(Object.keys(scripts).filter((name) => name.startsWith("check:")))(
+  "%s finds no problem",
+  { timeout: 0 },
+  (script) => {
+    const { status, stdout, stderr } = spawnSync(process.execPath, ["--run", script], { encoding: "utf8" })
+    expect(status, stdout + stderr).toBe(0)
+  },
+)

@@ -20,15 +20,17 @@ export function currentConditions(
   const now = shared.parts.clock.now()
   const controlPlane = controlPlaneConditions(shared, loop, now)
   if (!loop) return controlPlane
+  // Each access unpacks the view of an idle application.
+  const { cluster } = loop
   const recorded = withoutConsequences(loop.conditions.all)
   const routers = ofKind(recorded, "router-degraded", "routes-unknown")
   return [
     ...recorded,
     ...controlPlane,
     ...errorConditions(app, loop, userErrors),
-    ...(routers.length > 0 ? unreachableRegions(loop.ledger.peek(), loop.cluster, routers) : []),
-    ...certificateConditions(app, loop.cluster, now),
-    ...probeConditions(app, loop.cluster, () => loop.ledger.peek(), now),
+    ...(routers.length > 0 ? unreachableRegions(loop.ledger.peek(), cluster, routers) : []),
+    ...certificateConditions(app, cluster, now),
+    ...probeConditions(app, cluster, () => loop.ledger.peek(), now),
   ]
 }
 

@@ -23,7 +23,7 @@ export type Trial = {
   readonly replaced: number
   /** The sum of start-up times of the program alone, in the same batches and under the same load. */
   readonly limit: number
-  /** From the command to the last response of the release that was taken back. */
+  /** From the command to the last response of the release that was rolled back. */
   readonly swapBack: number
   /** From the command until all instances of the rebuilt region are healthy. */
   readonly drill: number

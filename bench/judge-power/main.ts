@@ -24,13 +24,15 @@ const ratios = (wanted("ratios") ? cells : []).map((cell) => {
 })
 const alarms = (wanted("falseAlarms") ? [0.01, 0.05, 0.1, 0.5] : []).map((weight) => {
   const share = falseAlarms(weight, alpha, 5 * rollouts, 3000)
-  log(`nothing wrong at weight ${weight}, looking at every request: ${(100 * share).toFixed(2)} % accused`)
+  log(
+    `no regression at weight ${weight}, checked at every request: ${(100 * share).toFixed(2)}% false alarms`,
+  )
   return { weight, share }
 })
 const broken = Object.fromEntries(
   Object.entries(wanted("nulls") ? nulls : {}).map(([name, null_]) => {
     const share = accused(null_, alpha, rollouts)
-    log(`nothing wrong, ${name}: ${(100 * share).toFixed(2)} % accused`)
+    log(`no regression, ${name}: ${(100 * share).toFixed(2)}% false alarms`)
     return [name, share]
   }),
 )

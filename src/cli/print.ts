@@ -10,7 +10,8 @@ import type {
 import { line } from "../lib/terminal.ts"
 
 /** Times are in UTC, as everywhere. */
-const minute = (at: number): string => `${new Date(at).toISOString().slice(0, 16).replace("T", " ")} UTC`
+export const minute = (at: number): string =>
+  `${new Date(at).toISOString().slice(0, 16).replace("T", " ")} UTC`
 const untilWhen = (at: number | undefined): string => (at === undefined ? "" : `, until ${minute(at)}`)
 
 export const clock = (at: number): string => new Date(at).toISOString().slice(11, 19)

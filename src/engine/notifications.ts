@@ -31,7 +31,8 @@ export function notificationsFor(
   let after: Application | undefined
   const messages = events.flatMap((recorded, i) => {
     const topic = topicOf(recorded.event)
-    if (!topic || isTried(app, recorded.event)) return []
+    const receivers = targets.filter(({ on }) => topic !== undefined && on.includes(topic))
+    if (receivers.length === 0 || isTried(app, recorded.event)) return []
     const text = `${app.app}: ${sentenceOf(app, recorded)}`
     after ??= events.reduce(evolve, app)
     const pipeline = after.removed ? undefined : describePipeline(after, releaseIn(after, recorded.event))
@@ -40,20 +41,18 @@ export function notificationsFor(
       rolloutIn(recorded.event),
     )
     const nextStep = needsAttention(status.tone) ? `Status: ${status.name}. ${status.action}` : undefined
-    return targets
-      .filter((target) => target.on.includes(topic))
-      .map((target) => ({
-        to: target.webhook,
-        ...(target.channel === undefined ? {} : { channel: target.channel }),
-        id: `${app.app}-${recorded.at}-${i}-${storedEventType(recorded.event.type)}`,
-        at: recorded.at,
-        app: app.app,
-        type: storedEventType(recorded.event.type),
-        text: joinSentences([text, nextStep]),
-        page: pageOf(app.app, recorded.event),
-        ...(pipeline && { pipeline }),
-        data: encodeEvent(recorded.event),
-      }))
+    return receivers.map((target) => ({
+      to: target.webhook,
+      ...(target.channel === undefined ? {} : { channel: target.channel }),
+      id: `${app.app}-${recorded.at}-${i}-${storedEventType(recorded.event.type)}`,
+      at: recorded.at,
+      app: app.app,
+      type: storedEventType(recorded.event.type),
+      text: joinSentences([text, nextStep]),
+      page: pageOf(app.app, recorded.event),
+      ...(pipeline && { pipeline }),
+      data: encodeEvent(recorded.event),
+    }))
   })
   const measuring = all.filter(({ channel }) => channel === "cdevents")
   const showing = all.filter(({ channel = "" }) => gitHosts.includes(channel))

@@ -2,6 +2,7 @@ import type { Previewed } from "../../api/contract/fields.ts"
 import type { AppView, RouteView } from "../../api/contract/views.ts"
 import { exit } from "../../lib/exit.ts"
 import { line, print } from "../../lib/terminal.ts"
+import { minute } from "../print.ts"
 import { send } from "./declared.ts"
 import { timeoutOf, until } from "./follow.ts"
 import { type Common, client } from "./target.ts"
@@ -13,8 +14,8 @@ export async function preview(of: string, branch: string, options: Options): Pro
   const minutes = options.for === undefined ? undefined : timeoutOf(options.for) / 60_000
   const added = await send<Previewed>(options, "preview", { app: of, branch, minutes })
   const { app } = added
-  const end = new Date(added.until).toISOString().slice(0, 16).replace("T", " ")
-  if (!options.json) line(`${app} serves a preview of ${branch} and will be removed at ${end} UTC`)
+  const end = minute(added.until)
+  if (!options.json) line(`${app} serves a preview of ${branch} and will be removed at ${end}`)
   let address: string | undefined
   let view = await client(options).get<AppView>(`/v1/apps/${app}`)
   const isDone = async (): Promise<boolean> => {

@@ -82,8 +82,10 @@ export function statusOf(situation: Situation, focus?: RolloutNumber): Status {
   )
   const headline = first.tone === "bad" ? first : (own ?? first)
   const outranked = states.filter(
-    ({ reminder, explains }, index) =>
-      reminder !== undefined && states[index] !== headline && (!explains || explains !== headline.explains),
+    (state) =>
+      state !== headline &&
+      state.reminder !== undefined &&
+      (!state.explains || state.explains !== headline.explains),
   )
   return compose(headline, outranked, notesOn(situation, headline))
 }

@@ -255,8 +255,9 @@ const ingressOf = ({
   sticky,
   trustedProxies,
   routers,
-}: RegionFile): Pick<RegionPolicy, "affinity" | "trustedProxies" | "routers"> => ({
+}: RegionFile): Pick<RegionPolicy, "affinity" | "sessions" | "trustedProxies" | "routers"> => ({
   ...(typeof sticky === "object" && sticky.instance && { affinity: true }),
+  ...(sticky === "sessions" && { sessions: true }),
   ...(trustedProxies && { trustedProxies }),
   ...(routers && { routers }),
 })
@@ -283,7 +284,7 @@ const undecidedOf = (
     : { undecided: undecided === "approve" ? undecided : { harm: perMinuteOf(undecided.harm) } }
 
 function stickyOf(sticky: RegionFile["sticky"]): StickyPolicy {
-  if (sticky === undefined || sticky === "none") return { by: "none" }
+  if (sticky === undefined || sticky === "none" || sticky === "sessions") return { by: "none" }
   if (sticky === "address" || "by" in sticky) return { by: "address" }
   return "cookie" in sticky ? { by: "cookie", name: sticky.cookie } : { by: "header", name: sticky.header }
 }

@@ -74,6 +74,13 @@ function haproxyWarnings(file: File): readonly Warning[] {
         message: "router: haproxy does not support host; use listen instead, or use router: embedded",
         severity: "error",
       })
+    if (sticky === "sessions")
+      found.push({
+        path: ["regions", i, "sticky"],
+        message:
+          "router: haproxy does not support sticky: sessions; use sticky: { cookie: NAME, instance: true }, sticky: none or router: embedded",
+        severity: "error",
+      })
     const field = typeof sticky !== "object" ? "" : "cookie" in sticky ? "cookie" : "header"
     const name = (sticky as Readonly<Record<string, unknown>> | undefined)?.[field]
     if (typeof name === "string" && !tokenForHaproxy.test(name))

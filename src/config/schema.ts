@@ -129,6 +129,7 @@ const RegionSchema = Type.Object(
     sticky: maybe(
       Type.Union([
         Type.Literal("none"),
+        Type.Literal("sessions"),
         Type.Literal("address"),
         Type.Object({ cookie: headerName, ...stickyOptions }, strict),
         Type.Object({ header: headerName, ...stickyOptions }, strict),

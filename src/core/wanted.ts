@@ -209,7 +209,7 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
   )
   const router = policy.hosts ? rollout.policy.router : privateRouter(rollout)
   const assigning = assigningRollout(app, region, rollout)
-  const { sticky, selection, first, affinity, trustedProxies } = regionPolicy(assigning)
+  const { sticky, selection, first, affinity, sessions, trustedProxies } = regionPolicy(assigning)
   return {
     route: routeName(app.app, region.name),
     router,
@@ -219,6 +219,7 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
     salt: `${app.app}/${region.name}/${region.active ?? region.stable ?? 0}`,
     sticky,
     ...(affinity && { affinity }),
+    ...(sessions && { sessions }),
     ...(trustedProxies && { trustedProxies }),
     ...(policy.routers && { routers: policy.routers }),
     selection,

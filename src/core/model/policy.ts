@@ -232,6 +232,8 @@ export type RegionPolicy = {
   readonly sticky: StickyPolicy
   /** A sticky client also stays on one instance of its pool. */
   readonly affinity?: true | undefined
+  /** A client stays on the instance on which it started a session; `sticky` is then `none`. */
+  readonly sessions?: true
   /** IP addresses and ranges whose X-Forwarded headers are accepted. */
   readonly trustedProxies?: readonly string[] | undefined
   /** The servers whose routers receive the traffic; absent: only the control plane's. */

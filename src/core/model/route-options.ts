@@ -7,6 +7,8 @@ import type { Duration } from "./time.ts"
 export const routeOptions = {
   /** A sticky client also stays on one instance of its pool. */
   affinity: "flag",
+  /** A client stays on the instance on which it started a session. */
+  sessions: "flag",
   /** IP addresses and ranges whose X-Forwarded headers are accepted. */
   trustedProxies: "ipRanges",
   /** The servers whose routers receive the traffic; absent: only the control plane's. */

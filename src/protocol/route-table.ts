@@ -82,7 +82,12 @@ const health = object({
   fall: number(1, 1_000),
 })
 
-const instance = object({ id: word, address: address(1) })
+const instance = object({
+  id: word,
+  address: address(1),
+  /** It keeps its sessions, but gets no other requests while its pool has another instance. */
+  sessionsOnly: flag,
+})
 
 const pool = object({
   pool: word,

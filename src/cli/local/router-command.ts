@@ -20,7 +20,7 @@ export function addRouterCommand(program: Command): void {
     .option("--to <address[=weight]>", "a backend and its relative weight (repeatable)", gather)
     .option(
       "--sticky <by>",
-      "keep each client on one release: cookie=NAME, header=NAME, address or none",
+      "keep each client on one release: sessions, cookie=NAME, header=NAME, address or none",
       "none",
     )
     .option("--sticky-instance", "also keep each sticky client on one backend of its pool")

@@ -202,10 +202,12 @@ function protocolOf(protocol = "http1"): Pick<PoolTable, "protocol"> {
   throw new Error(`--protocol ${protocol} is invalid; use http1, http2 or grpc`)
 }
 
-function clientOptions(options: RouterOptions): Pick<RouteTable, "sticky" | "affinity" | "trustedProxies"> {
+function clientOptions(
+  options: RouterOptions,
+): Pick<RouteTable, "sticky" | "affinity" | "sessions" | "trustedProxies"> {
   const { stickyInstance, trustedProxy } = options
   const sticky = stickyOf(options.sticky)
-  if (stickyInstance && sticky.by === "none")
+  if (stickyInstance && options.sticky !== "sessions" && sticky.by === "none")
     throw new Error("--sticky-instance needs --sticky, which identifies the client")
   const invalid = trustedProxy?.find((range) => !parseIpRange(range))
   if (invalid !== undefined)
@@ -213,6 +215,7 @@ function clientOptions(options: RouterOptions): Pick<RouteTable, "sticky" | "aff
   return {
     sticky,
     ...(stickyInstance && { affinity: true }),
+    ...(options.sticky === "sessions" && { sessions: true }),
     ...(trustedProxy && { trustedProxies: trustedProxy }),
   }
 }
@@ -242,12 +245,12 @@ function readTarget(text: string): Target {
 }
 
 function stickyOf(text: string | undefined): Sticky {
-  if (text === undefined || text === "none") return { by: "none" }
+  if (text === undefined || text === "none" || text === "sessions") return { by: "none" }
   if (text === "address") return { by: "address" }
   const match = /^(cookie|header)=([!#$%&'*+\-.^_`|~0-9A-Za-z]+)$/.exec(text)
   const [, by, name] = match ?? []
   if (name === undefined || (by !== "cookie" && by !== "header"))
-    throw new Error(`--sticky ${text} is invalid; use none, address, cookie=NAME or header=NAME`)
+    throw new Error(`--sticky ${text} is invalid; use none, sessions, address, cookie=NAME or header=NAME`)
   return { by, name }
 }
 

@@ -1,6 +1,7 @@
 import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
+import { Session } from "../sessions/session.ts"
 import { isAsset } from "../skew/assets.ts"
 import { asPrivate, isFingerprinted, mayBeStored, withoutValidators } from "../skew/caching.ts"
 import type { Pin, ReleasePins } from "../skew/release-pins.ts"
@@ -8,7 +9,7 @@ import { isHtml, isPage, type RequestKind, requestKind } from "../skew/request-k
 import { isServerAction, maxActionBytes } from "../skew/server-action.ts"
 import { stickyKey } from "./pool-selection.ts"
 import { RecordedBody } from "./recorded-body.ts"
-import type { Chosen, Member, Route } from "./route.ts"
+import type { Affinity, Chosen, Member, Route } from "./route.ts"
 import { maySetStickyCookie } from "./sticky-cookie.ts"
 
 /** A slower response to a tab without a cookie sets none, since another tab may have received one meanwhile. */
@@ -23,8 +24,10 @@ export class Assignment {
   readonly kind: RequestKind
   /** The request as it is forwarded. */
   readonly request: RequestHead
-  /** Present for a server action that another release may have to run. */
+  /** Present for a request that may have to be sent to another release or instance. */
   readonly recordedBody: RecordedBody | undefined
+  /** Undefined without `sticky: sessions`. */
+  readonly session: Session | undefined
   /** Whether the current attempt goes to another release after a miss. */
   isFallback = false
   readonly #route: Route
@@ -35,6 +38,7 @@ export class Assignment {
   readonly #id: string | undefined
   readonly #key: string | undefined
   readonly #stickyCookie: string | undefined
+  readonly #affinity: Affinity | undefined
   readonly #point: number
   readonly #isByWeight: boolean
 
@@ -52,14 +56,18 @@ export class Assignment {
     this.kind = route.pins ? requestKind(head) : "other"
     this.pinnedPool = this.#poolOfPage(head)
     this.#id = this.#browserId(newId)
+    const session = route.sessionCookie && new Session(route, route.sessionCookie, head, address)
+    this.session = session
+    this.#affinity = key !== undefined && table.affinity ? { key } : session?.affinity
     const unit = key ?? this.#id
-    this.#point = unit === undefined ? route.nextPoint() : route.pointOf(unit)
-    // A key that was generated for a request other than a page may never be sent back.
-    this.client = assign !== undefined && this.kind === "other" ? this.#id : unit
+    this.#point = session?.point ?? (unit === undefined ? route.nextPoint() : route.pointOf(unit))
     this.#isByWeight = this.#followsWeights()
+    // A key that was generated for a request other than a page may never be sent back.
+    const client = assign !== undefined && this.kind === "other" ? this.#id : unit
+    this.client = session ? this.#clientWith(session) : client
     this.request = this.#mayHaveOtherPage() ? withoutValidators(head) : head
     const mayReplay = pins && table.pools.length > 1 && isServerAction(head)
-    this.recordedBody = mayReplay ? new RecordedBody(maxActionBytes) : undefined
+    this.recordedBody = session?.recordedBody ?? (mayReplay ? new RecordedBody(maxActionBytes) : undefined)
   }
 
   /** Whether the weights of this rollout chose the pool of the current attempt. */
@@ -71,11 +79,23 @@ export class Assignment {
   choose(tried: readonly Member[], tick: number): Chosen {
     const route = this.#route
     const rescue = tried.length > 1
+    const member = this.session?.pollingMember(this.pinnedPool, tried, tick)
+    if (member) return { kind: "member", member }
+    const finalPool = this.session?.finalPool
+    if (finalPool !== undefined)
+      return route.choose(this.#point, tried, rescue, tick, finalPool, this.#affinity)
     if (this.pinnedPool !== undefined && route.pins?.isReachable(this.pinnedPool, Date.now())) {
-      const chosen = route.choose(this.#point, tried, rescue, tick, this.pinnedPool, this.#key)
+      const chosen = route.choose(this.#point, tried, rescue, tick, this.pinnedPool, this.#affinity)
       if (chosen.kind === "member" || chosen.full) return chosen
     }
-    return route.choose(this.#point, tried, rescue, tick, this.#forcedPool(), this.#key)
+    return route.choose(this.#point, tried, rescue, tick, this.#forcedPool(), this.#affinity)
+  }
+
+  /** Whether the response is discarded, because another instance may hold the request's session. */
+  searchesOn(response: ResponseHead, member: Member, tried: readonly Member[], tick: number): boolean {
+    const { session } = this
+    if (!session?.isMiss(response, member)) return false
+    return session.pollingMember(this.pinnedPool, tried, tick) !== undefined
   }
 
   /** Lets the route learn where its pages are, and whether a cache may serve them. */
@@ -94,6 +114,13 @@ export class Assignment {
       own +
       this.#pins.write({ pool, id: this.#id, isProof: !isBehindCache(this.#route) }, this.request, isSecure)
     )
+  }
+
+  /** The Set-Cookie lines that keep a session on this instance. `response`: as the client will receive it. */
+  sessionCookies(response: ResponseHead, member: Member, isSecure: boolean): string {
+    return this.session && !this.isFallback
+      ? this.session.cookies(response, member, this.#point, isSecure)
+      : ""
   }
 
   /** Shared caches must store neither the router's cookies nor a response that depends on the release. */
@@ -147,7 +174,17 @@ export class Assignment {
     return this.#key === undefined ? undefined : this.#route.forcedPool(this.#key)
   }
 
+  /** As without sessions, a tab from before the rollout is no client, so that it is left out of the comparison. */
+  #clientWith(session: Session): string | undefined {
+    if (session.sid !== undefined) return session.sid
+    const isSticky = session.binding !== undefined || this.#id !== undefined
+    return isSticky && this.#isByWeight ? session.clientAt(this.#point) : undefined
+  }
+
   #followsWeights(): boolean {
+    // An Engine.IO session was assigned, and counted, at its handshake.
+    if (this.session?.sid !== undefined) return false
+    if (this.session?.finalPool !== undefined) return true
     return this.#forcedPool() === undefined && (this.pinnedPool === undefined || this.#id !== undefined)
   }
 

@@ -172,15 +172,29 @@ export class Exchange implements Receiver, Ticking {
   }
 
   head(head: ResponseHead): void {
-    if (this.#fallsBack(head)) return
+    if (this.#searchesOn(head) || this.#fallsBack(head)) return
     this.#phase = "responding"
     this.#recorded = undefined
     if (this.#record.responded(head)) this.kind = "stream"
-    const pool = this.#member?.pool ?? ""
+    const member = this.#member
+    const pool = member?.pool ?? ""
+    const isSecure = this.#record.origin.isSecure === true
     this.#assignment.observe(head)
-    const cookies = this.#assignment.cookies(head, pool, this.#record.origin.isSecure === true)
+    const cookies = this.#assignment.cookies(head, pool, isSecure)
     const exposed = this.#route.table.expose ? `x-immunity-pool: ${pool}\r\n` : ""
-    this.#client.respond(this.#assignment.withCacheControl(head, pool, cookies), exposed + cookies)
+    const response = this.#assignment.withCacheControl(head, pool, cookies)
+    const session = member ? this.#assignment.sessionCookies(response, member, isSecure) : ""
+    this.#client.respond(response, exposed + cookies + session)
+  }
+
+  /** Returns true if the response is discarded, uncounted, because the request goes to another instance. */
+  #searchesOn(head: ResponseHead): boolean {
+    const member = this.#member
+    if (!member || !this.#assignment.searchesOn(head, member, this.#tried, this.#context.coarse()))
+      return false
+    this.#endAttempt()
+    this.#attempt(this.#context.now())
+    return true
   }
 
   /** Returns true if the response is discarded, uncounted, because the request goes to another release. */
@@ -218,6 +232,8 @@ export class Exchange implements Receiver, Ticking {
 
   content(content: Buffer): void {
     this.#record.bytes += content.length
+    if (this.#member && this.#record.bytes === content.length)
+      this.#assignment.session?.observeContent(content, this.#member)
     this.#client.content(content)
   }
 

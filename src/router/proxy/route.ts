@@ -1,4 +1,6 @@
 import type { PoolTable, RouteTable } from "../../protocol/route-table.ts"
+import { PollingSessions } from "../sessions/polling-sessions.ts"
+import { SessionCookie } from "../sessions/session-cookie.ts"
 import { PageLoads } from "../skew/page-loads.ts"
 import { ReleasePins } from "../skew/release-pins.ts"
 import type { Counters, RouteCounters } from "./counters.ts"
@@ -17,6 +19,18 @@ export type Member = {
   readonly release: string | undefined
   readonly instance: Instance
   readonly counters: Counters
+  /** It takes only its own sessions while the pool has another usable instance. */
+  readonly sessionsOnly: boolean
+}
+
+/** Keeps a client on one instance of a pool. */
+export type Affinity = {
+  /** Ranks the instances. */
+  readonly key: string
+  /** The instance that holds the client's session, which takes precedence in its pool. */
+  readonly instance?: string | undefined
+  /** The key may stand for many clients, so a much less busy instance takes precedence. */
+  readonly yieldsToLoad?: boolean
 }
 
 type Pool = PoolTable & { readonly members: readonly Member[] }
@@ -37,6 +51,11 @@ export class Route {
   /** Undefined while version-skew protection is off. */
   pins: ReleasePins | undefined
   readonly pageLoads = new PageLoads()
+  /** Undefined without `sticky: sessions`. */
+  sessionCookie: SessionCookie | undefined
+  readonly pollingSessions = new PollingSessions()
+  /** The canary while it has traffic, or else the stable pool. */
+  newestPool: string | undefined
   /** Undefined unless the route names any. */
   proxies: TrustedProxies | undefined
   readonly #limits: Limits
@@ -73,11 +92,12 @@ export class Route {
     this.proxies = table.trustedProxies && new TrustedProxies(table.trustedProxies)
     if (table.sticky.by !== "address") this.counters.sawAddress(undefined)
     const pools = table.pools.map((pool): Pool => {
-      const members = pool.instances.map(({ id }) => ({
+      const members = pool.instances.map(({ id, sessionsOnly }) => ({
         pool: pool.pool,
         release: pool.release,
         instance: instanceOf(id),
         counters: this.counters.of(pool.pool, id),
+        sessionsOnly: sessionsOnly === true,
       }))
       return { ...pool, members }
     })
@@ -87,6 +107,9 @@ export class Route {
     this.counters.endpoints.apply(table, this.#limits.maxEndpoints)
     this.#ordered = cutOrder(pools, table.stable)
     this.#stable = pools.find((pool) => pool.pool === table.stable)
+    this.newestPool = this.#ordered.find(({ weight }) => weight > 0)?.pool
+    const members = pools.flatMap((pool) => pool.members)
+    this.sessionCookie = table.sessions && new SessionCookie(table, members)
   }
 
   /** Holds new requests until `letGo`, or at the latest until this time. */
@@ -149,7 +172,7 @@ export class Route {
     rescue: boolean,
     now: number,
     forced?: string | undefined,
-    stickyKey?: string | undefined,
+    affinity?: Affinity | undefined,
   ): Chosen {
     const pool =
       (forced === undefined ? undefined : this.#ordered.find((one) => one.pool === forced)) ??
@@ -159,7 +182,7 @@ export class Route {
     for (const candidate of order) {
       if (!candidate) continue
       const isLast = candidate === this.#stable || this.#stable === undefined
-      const chosen = this.#among(candidate, tried, isLast, now, stickyKey)
+      const chosen = this.#among(candidate, tried, isLast, now, affinity)
       if (chosen === "full") full = true
       else if (chosen) {
         if (pool && candidate !== pool && tried.length === 0) this.counters.fellBack(pool.pool)
@@ -168,7 +191,7 @@ export class Route {
     }
     // Without a usable stable instance, a canary instance that looks unhealthy is better than none.
     const rest =
-      !full && pool && pool !== this.#stable ? this.#among(pool, tried, true, now, stickyKey) : undefined
+      !full && pool && pool !== this.#stable ? this.#among(pool, tried, true, now, affinity) : undefined
     if (rest && rest !== "full") return { kind: "member", member: rest }
     return { kind: "nobody", full }
   }
@@ -186,24 +209,31 @@ export class Route {
     return member === "full" ? undefined : member
   }
 
+  /** The usable instances of the pools with traffic, and of a pool that open tabs still reach. */
+  reachableMembers(pinnedPool: string | undefined, tried: readonly Member[], now: number): readonly Member[] {
+    const isPinned = (pool: string) => pool === pinnedPool && this.pins?.isReachable(pool, Date.now())
+    return this.#ordered.flatMap(({ pool, weight, members }) =>
+      weight > 0 || isPinned(pool) ? usableMembers(members, untried(members, tried), true, now) : [],
+    )
+  }
+
   /** Of two random usable members, the one with fewer in-flight requests, unless the client has its own. */
   #among(
     pool: Pool,
     tried: readonly Member[],
     isLast: boolean,
     now: number,
-    stickyKey?: string,
+    affinity?: Affinity,
   ): Member | "full" | undefined {
-    const left =
-      tried.length === 0
-        ? pool.members
-        : pool.members.filter((member) => !tried.some((one) => one.instance === member.instance))
-    const usable = usableMembers(pool.members, left, isLast, now)
-    if (usable.length === 0) return undefined
-    if (stickyKey !== undefined && this.#table.affinity) {
-      const own = highestRanked(usable, stickyKey)
-      if (own.instance.inFlight < this.#limits.mostInFlight) return own
-    }
+    const all = usableMembers(pool.members, untried(pool.members, tried), isLast, now)
+    if (all.length === 0) return undefined
+    const holder = affinity?.instance && all.find(({ instance }) => instance.id === affinity.instance)
+    // Another instance would replace the session, so an overloaded one refuses the request instead.
+    if (holder) return holder.instance.inFlight < this.#limits.mostInFlight ? holder : "full"
+    const usable = this.#table.sessions ? openToNewClients(all) : all
+    const own = affinity && highestRanked(usable, affinity.key)
+    if (own && own.instance.inFlight < this.#limits.mostInFlight)
+      if (!affinity.yieldsToLoad || !isMuchBusier(own, usable)) return own
     const at = Math.floor(this.#random() * usable.length)
     const other = (at + 1 + Math.floor(this.#random() * (usable.length - 1))) % usable.length
     const [first, second] = [usable[at], usable[other]]
@@ -227,3 +257,19 @@ const startingLoad = 4
 /** Rendezvous hashing: all routers agree, and the loss of an instance moves only its own clients. */
 const highestRanked = (members: readonly Member[], key: string): Member =>
   members.reduce((best, one) => (pointOf(one.instance.id, key) > pointOf(best.instance.id, key) ? one : best))
+
+const untried = (members: readonly Member[], tried: readonly Member[]): readonly Member[] =>
+  tried.length === 0
+    ? members
+    : members.filter((member) => !tried.some((one) => one.instance === member.instance))
+
+function openToNewClients(members: readonly Member[]): readonly Member[] {
+  const open = members.filter(({ sessionsOnly }) => !sessionsOnly)
+  return open.length > 0 ? open : members
+}
+
+/** The parallel requests of one page, which do not make an instance busy. */
+const pageLoad = 16
+
+const isMuchBusier = ({ instance }: Member, members: readonly Member[]): boolean =>
+  members.some((other) => instance.inFlight > 2 * other.instance.inFlight + pageLoad)

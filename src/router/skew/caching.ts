@@ -28,11 +28,16 @@ export function isFreshInSharedCache({ headers }: ResponseHead): boolean {
   return rules.some(({ value }) => /(?:^|max-?age=)0*[1-9]/i.test(value) && !forbidsStoring.test(value))
 }
 
+/** Whether the response forbids every shared cache to store it. */
+export function isUnshareable({ headers }: ResponseHead): boolean {
+  const rules = headers.filter(controlsCaches)
+  return rules.length > 0 && rules.every(({ value }) => forbidsStoring.test(value))
+}
+
 /** Whether a shared cache could store the response. Many store pages and files even without being told to. */
 export function mayBeStored(request: RequestHead, response: ResponseHead): boolean {
   if (request.method !== "GET" && request.method !== "HEAD") return false
-  const rules = response.headers.filter(controlsCaches)
-  if (rules.length > 0) return !rules.every(({ value }) => forbidsStoring.test(value))
+  if (response.headers.some(controlsCaches)) return !isUnshareable(response)
   return (
     response.headers.some(({ lower }) => lower === "expires" || lower === "last-modified") ||
     isHtml(response) ||

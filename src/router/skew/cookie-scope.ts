@@ -20,3 +20,26 @@ const commonParent = (domain: string, host: string): string =>
   host === domain || host.endsWith(`.${domain}`)
     ? domain
     : commonParent(domain.slice(domain.indexOf(".") + 1), host)
+
+export type RouterCookie = {
+  readonly name: string
+  readonly value: string
+  /** Undefined: only the request's host. */
+  readonly domain: string | undefined
+  readonly isSecure: boolean
+  /** Whether the browser has a cookie of this name already. */
+  readonly isReplacement: boolean
+  /** Absent: until the browser closes. */
+  readonly maxAgeSeconds?: number
+}
+
+export function setCookieLines(cookie: RouterCookie): string {
+  const { name, value, domain, maxAgeSeconds } = cookie
+  // A sign-in that returns by cross-site POST needs SameSite=None, which browsers accept only with Secure.
+  const attributes = `Path=/; HttpOnly${cookie.isSecure ? "; SameSite=None; Secure" : ""}`
+  const start = `Set-Cookie: ${name}=${value}${maxAgeSeconds ? `; Max-Age=${maxAgeSeconds}` : ""}`
+  if (domain === undefined) return `${start}; ${attributes}\r\n`
+  // A cookie of this host alone would be sent first, and hide the shared one.
+  const removal = cookie.isReplacement ? `Set-Cookie: ${name}=; Max-Age=0; ${attributes}\r\n` : ""
+  return `${removal}${start}; Domain=${domain}; ${attributes}\r\n`
+}

@@ -4,7 +4,7 @@ import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import { hostName } from "../proxy/host-names.ts"
 import { cookieValue } from "../proxy/pool-selection.ts"
-import { sharedDomains } from "./cookie-scope.ts"
+import { setCookieLines, sharedDomains } from "./cookie-scope.ts"
 
 /** The content of the release cookie. */
 export type Pin = {
@@ -16,7 +16,7 @@ export type Pin = {
   readonly isProof: boolean
 }
 
-const digest = (text: string, length = 8): string =>
+export const digest = (text: string, length = 8): string =>
   createHash("sha256").update(text).digest("hex").slice(0, length)
 const cookieFormat = /^([\da-f]{8}|[\da-f]{32})(?:\.([\da-f]{8})\.([\w-]{1,36}))?$/
 
@@ -92,14 +92,13 @@ export class ReleasePins {
     const value = id === undefined ? token : `${token}.${this.#rollout}.${id}`
     const current = cookieValue(headerValue(headers, "cookie") ?? "", this.#name)
     if (value === current) return ""
-    // A sign-in that returns by cross-site POST needs SameSite=None, which browsers accept only with Secure.
-    // They send Sec-Fetch headers only where they accept that, which reveals a proxy that terminates TLS.
-    const mayBeSecure = isSecure || headerValue(headers, "sec-fetch-site") !== undefined
-    const attributes = `Path=/; HttpOnly${mayBeSecure ? "; SameSite=None; Secure" : ""}`
-    const domain = this.#domains.get(hostName(host))
-    if (domain === undefined) return `Set-Cookie: ${this.#name}=${value}; ${attributes}\r\n`
-    // A cookie of this host alone would be sent first, and hide the shared one.
-    const removal = current === undefined ? "" : `Set-Cookie: ${this.#name}=; Max-Age=0; ${attributes}\r\n`
-    return `${removal}Set-Cookie: ${this.#name}=${value}; Domain=${domain}; ${attributes}\r\n`
+    return setCookieLines({
+      name: this.#name,
+      value,
+      domain: this.#domains.get(hostName(host)),
+      // Browsers send Sec-Fetch headers only where they accept Secure, which reveals a proxy that terminates TLS.
+      isSecure: isSecure || headerValue(headers, "sec-fetch-site") !== undefined,
+      isReplacement: current !== undefined,
+    })
   }
 }

@@ -7,7 +7,7 @@ import { AgentState } from "./agent-state.ts"
 import { artifactCommands } from "./artifact-commands.ts"
 import { ChangeSignal } from "./change-signal.ts"
 import { Configurations } from "./configurations.ts"
-import { ExitReasons } from "./exit-reasons.ts"
+import { Explanations } from "./diagnosis/explanations.ts"
 import { Fencing } from "./fencing.ts"
 import { instanceCommands } from "./instance-commands.ts"
 import { instanceLauncher } from "./instance-launcher.ts"
@@ -58,7 +58,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       platform: compute.groups,
       router,
       clock,
-      exitReasons: new ExitReasons(dir, secrets),
+      explanations: new Explanations({ dir, secrets, compute, clock }),
       secrets,
       changed,
     })

@@ -75,8 +75,8 @@ export async function runBuild(
   }
   // An engine's error may quote the build's output, which has not passed through the log.
   const reason = new SecretMask(Object.values(secrets)).replace(built.because)
-  const because = `${reason}: ${await failingLine(logFile)}`
-  return { kind: "failed", because: `${because}${offline(spec, because)}${missingProgram(because)}` }
+  const because = `${reason}: ${await failingLine(logFile, app)}`
+  return { kind: "failed", because: `${because}${offline(spec, because)}` }
 }
 
 const siteOf = (root: string, sources: readonly string[]): BuildSpec["site"] => ({
@@ -90,13 +90,6 @@ function variablesOf({ env, configuration, secrets = [] }: JobVariables): BuildV
     variables: Object.fromEntries(all.filter(([key]) => !secrets.includes(key))),
     secrets: Object.fromEntries(all.filter(([key]) => secrets.includes(key))),
   }
-}
-
-function missingProgram(because: string): string {
-  const program = /\b(npm|pnpm|yarn|bun): (?:(?:command )?not found|Permission denied)/.exec(because)?.[1]
-  return program
-    ? ` (install ${program} on the server where all users can run it, such as /usr/local/bin)`
-    : ""
 }
 
 /** A hint about network access, where a build may have failed without it. */

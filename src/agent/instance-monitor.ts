@@ -3,14 +3,14 @@ import type { InstanceSpec } from "../core/state/effects.ts"
 import type { AgentInstance } from "../ports/agent.ts"
 import type { RunningInstance } from "../ports/compute.ts"
 import type { AgentContext } from "./agent-context.ts"
-import { ExitReasons } from "./exit-reasons.ts"
+import { Explanations } from "./diagnosis/explanations.ts"
 import { logFields } from "./instance-launcher.ts"
 import { allJobs } from "./job-commands.ts"
 import { LogRetention } from "./log-retention.ts"
 import { memoryExceeded } from "./memory-limit.ts"
 import { Probe } from "./probes.ts"
 
-type Status = Pick<AgentInstance, "state" | "exit" | "probe">
+type Status = Pick<AgentInstance, "state" | "exit" | "probe" | "misconfigured">
 
 const checkIntervalMs = 500
 const firstCheckDelayMs = 20
@@ -18,7 +18,7 @@ const firstCheckDelayMs = 20
 /** Watches the health, memory and logs of instances, even when no control plane is polling. */
 export class InstanceMonitor {
   readonly #context: AgentContext
-  readonly #exitReasons: ExitReasons
+  readonly #explanations: Explanations
   readonly #logs: LogRetention
   readonly #probes = new Map<string, Probe>()
   /** The exit reasons of instances that were stopped for exceeding their memory. */
@@ -29,7 +29,7 @@ export class InstanceMonitor {
 
   constructor(context: AgentContext) {
     this.#context = context
-    this.#exitReasons = new ExitReasons(context.dir, context.secrets)
+    this.#explanations = new Explanations(context)
     this.#logs = new LogRetention(join(context.dir, "logs"), (id) =>
       allJobs(context).some((job) => job.id === id),
     )
@@ -42,16 +42,25 @@ export class InstanceMonitor {
   }
 
   async describe(instances: readonly RunningInstance[]): Promise<readonly AgentInstance[]> {
-    await this.#exitReasons.readLogs(instances)
+    const appOf = (id: string): string => this.#context.state.spec(id)?.app ?? ""
+    await this.#explanations.update(
+      instances.map(({ id, state, exit }) => ({
+        id,
+        state,
+        exit,
+        app: appOf(id),
+        isUnhealthy: this.#probes.get(id)?.health.ready !== true,
+      })),
+    )
     return instances.map((instance) => ({
       id: instance.id,
-      app: this.#context.state.spec(instance.id)?.app ?? "",
+      app: appOf(instance.id),
       address: instance.address,
       startedAt: instance.startedAt,
       memory: instance.memory,
       cpuSeconds: instance.cpuSeconds,
       differences: instance.differences,
-      ...warningsField(instance.warnings),
+      ...warningsField([...(instance.warnings ?? []), ...this.#explanations.warningsOf(instance.id)]),
       ...this.#watch(instance),
     }))
   }
@@ -110,14 +119,18 @@ export class InstanceMonitor {
       new Probe(instance.address, spec.run, clock, () => changeSignal.notify())
     this.#probes.set(instance.id, probe)
     this.#enforceMemoryLimit(instance, spec)
-    const { ready, everReady, failure: message } = probe.health
-    return { state: ready ? "ready" : everReady ? "unready" : "starting", exit: undefined, probe: message }
+    const { ready, everReady, failure } = probe.health
+    return {
+      state: ready ? "ready" : everReady ? "unready" : "starting",
+      exit: undefined,
+      ...this.#explanations.ofProbe(instance.id, failure),
+    }
   }
 
   #ended(instance: RunningInstance): Status {
     const { id, exit } = instance
     const { state, changeSignal, log } = this.#context
-    const because = this.#outOfMemory.get(id) ?? this.#exitReasons.of(instance)
+    const because = this.#outOfMemory.get(id) ?? this.#explanations.ofExit(instance)
     const probe = this.#probes.get(id)
     if (probe) {
       // A serving instance may be terminating, so its traffic is moved immediately.

@@ -25,6 +25,11 @@ it.each([
     "Traceback (most recent call last):\n  File \"a.py\", line 1\nModuleNotFoundError: No module named 'flask'\n",
     "ModuleNotFoundError: No module named 'flask'",
   ],
+  [
+    "a database client",
+    "error: sorry, too many clients already\n    at parse (pg.js:1)\n  severity: 'FATAL',\n  routine: 'InitializeSessionUserId'\n}\n",
+    "error: sorry, too many clients already",
+  ],
   ["make", "main.c:3: error: expected ';'\nmake: *** [all] Error 1\n", "main.c:3: error: expected ';'"],
   ["a program of few words", "it will not do\n\n", "it will not do"],
 ])("finds the failure reason in the output of %s", async (_, output, line) => {

@@ -1,6 +1,8 @@
 import { closeSync, openSync, writeSync } from "node:fs"
 import { open, stat } from "node:fs/promises"
 import type { LogChunk } from "../ports/agent.ts"
+import { diagnose } from "./diagnosis/diagnose.ts"
+import { explanationOf } from "./diagnosis/remedy.ts"
 import { type Generation, generationsOf } from "./log-generations.ts"
 import { SecretMask } from "./secret-mask.ts"
 
@@ -138,25 +140,23 @@ async function readBytes(path: string, at: number, length: number): Promise<Buff
   }
 }
 
-/** Lines that follow a failure without naming it: stack frames, npm's footer, closing brackets. */
-const besides =
-  /^\s*(at |Node\.js v\d|[\])}{([,;]*$|npm (error|ERR!) (A complete log|errno|syscall|code|path|command)|make(\[\d+\])?: \*\*\*|error: Recipe)/
-const errorPattern =
-  /\b(error|fatal|failed|failure|exception|panic|not found|cannot|denied|refused)\b|Error:/i
+const endBytes = 32_768
 
-export const noOutput = "no output"
-
-/** The line that names the failure, for a message about it; else the last line with content. */
-export async function failingLine(path: string, mask?: SecretMask): Promise<string> {
+/** The end of a log, long enough for an error and its stack trace; empty if there is no log. */
+export async function readLogEnd(path: string, mask?: SecretMask): Promise<string> {
   const size = await stat(path).then(
     (found) => found.size,
     () => 0,
   )
-  const chunk = await readLog(path, Math.max(0, size - 4_096), 4_096, true, mask)
-  const lines = (chunk?.text ?? "").split("\n").filter((line) => line.trim() !== "")
-  const relevant = lines.filter((line) => !besides.test(line))
-  const found =
-    relevant.slice(-12).findLast((line) => errorPattern.test(line)) ?? relevant.at(-1) ?? lines.at(-1)
-  // A message is stored for good, so it does not even reveal the length of a secret.
-  return (found?.trim() ?? noOutput).replaceAll(/\*{4,}/g, "***").slice(0, 300)
+  const end = (generationsOf(path).at(-1)?.end ?? 0) + size
+  return (await readLog(path, end - Math.min(size, endBytes), endBytes, true, mask))?.text ?? ""
+}
+
+export const noOutput = "no output"
+
+/** The line that names the failure, for a message about it. With `app`, a known cause adds its remedy. */
+export async function failingLine(path: string, app?: string): Promise<string> {
+  const diagnosis = diagnose(await readLogEnd(path), { knownCauses: app !== undefined })
+  if (!diagnosis) return noOutput
+  return app === undefined ? diagnosis.line : explanationOf(diagnosis, app)
 }

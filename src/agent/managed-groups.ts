@@ -5,7 +5,7 @@ import type { Clock } from "../ports/clock.ts"
 import { type Groups, InsufficientCapacity, type Member, type RunningGroup } from "../ports/compute.ts"
 import type { Fence, Router } from "../ports/router.ts"
 import { configVariables } from "./config-variables.ts"
-import type { Ended, ExitReasons } from "./exit-reasons.ts"
+import type { Explained, Explanations } from "./diagnosis/explanations.ts"
 import type { InstanceSecrets } from "./instance-secrets.ts"
 import { Probe } from "./probes.ts"
 
@@ -13,7 +13,7 @@ type Parts = {
   readonly platform: Groups
   readonly router: Pick<Router, "state">
   readonly clock: Clock
-  readonly exitReasons: ExitReasons
+  readonly explanations: Explanations
   readonly secrets: Pick<InstanceSecrets, "starting" | "forget">
   readonly changed: () => void
 }
@@ -64,7 +64,9 @@ export class ManagedGroups {
       this.#probes.delete(id)
     }
     if (!found) return undefined
-    await this.#parts.exitReasons.readLogs(found.flatMap(({ members }) => members.flatMap(lastRun)))
+    await this.#parts.explanations.update(
+      found.flatMap(({ app, members }) => members.flatMap((member) => lastRun(app, member))),
+    )
     const instances = found.flatMap((group) => group.members.map((member) => this.#describe(group, member)))
     const groups = found.map(({ id, app, revision, size, shortage }) => ({
       id,
@@ -137,7 +139,7 @@ export class ManagedGroups {
 
   #describe({ id: group, app, check }: RunningGroup, member: Member): AgentInstance {
     const { health, state, ...reported } = member
-    const [because] = lastRun(member).map((run) => this.#parts.exitReasons.of(run))
+    const [because] = lastRun(app, member).map((run) => this.#parts.explanations.ofExit(run))
     const crashes =
       member.crashes && because
         ? { crashes: { ...member.crashes, exit: { ...member.crashes.exit, because } } }
@@ -159,5 +161,5 @@ export class ManagedGroups {
 }
 
 /** The run before a member's latest restart. */
-const lastRun = ({ id, crashes }: Member): readonly Ended[] =>
-  crashes ? [{ id, state: "ended", exit: crashes.exit, run: crashes.count }] : []
+const lastRun = (app: string, { id, crashes }: Member): readonly Explained[] =>
+  crashes ? [{ id, app, state: "ended", exit: crashes.exit, run: crashes.count }] : []

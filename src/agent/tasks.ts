@@ -287,7 +287,7 @@ export class Tasks {
     maskedLog?.close()
     const exitCode = exit?.lost ? undefined : (exit?.code ?? (session && signalExitCode(exit?.signal)))
     const path = this.readableLog(task.id)
-    const line = path === undefined ? noOutput : await failingLine(path)
+    const line = path === undefined ? noOutput : await failingLine(path, task.app)
     const reason = task.failure ?? exit?.because ?? "exited with an unknown exit code"
     const because = line === noOutput ? reason : `${reason}: ${line}`
     const outcome: JobOutcome = exitCode === 0 ? { kind: "passed" } : { kind: "failed", because }

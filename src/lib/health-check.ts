@@ -51,7 +51,17 @@ function overHttp1(
 }
 
 const statusProblem = (path: string, status: number): string | undefined =>
-  status >= 200 && status < 400 ? undefined : `${path} returned HTTP ${status}`
+  status >= 200 && status < 400 ? undefined : `${path} returned HTTP ${status}${statusHints[status] ?? ""}`
+
+const hostHint = " (if the application rejects unknown host names, set run.health.host)"
+const pathHint = " (set run.health.path to a page that needs no sign-in)"
+const statusHints: Readonly<Record<number, string>> = {
+  400: hostHint,
+  401: pathHint,
+  403: hostHint,
+  404: pathHint,
+  421: hostHint,
+}
 
 const grpcCall = {
   ":method": "POST",

@@ -22,6 +22,8 @@ export type AgentInstance = Pick<InstanceFacts, "group" | "crashes" | "leaving">
   readonly differences: readonly Difference[]
   /** The text of the last failed probe. */
   readonly probe: string | undefined
+  /** `probe` names a cause that waiting will not remove, and its fix. */
+  readonly misconfigured?: true | undefined
   /** Problems that do not stop it, each with its fix. */
   readonly warnings?: readonly string[] | undefined
 }

@@ -42,6 +42,16 @@ export type TaskStreams = {
   readonly resize: (size: WindowSize) => Promise<void>
 }
 
+/** A listening TCP socket. `host` is an address, or `*` for all. */
+export type Listener = { readonly host: string; readonly port: number; readonly isLoopback: boolean }
+
+/** `host` and `port`: where the instance must listen, as it sees them. */
+export type InstanceSockets = {
+  readonly host: string
+  readonly port: number
+  readonly listeners: readonly Listener[]
+}
+
 /** The server has no capacity for an instance; a retry may succeed. */
 export class InsufficientCapacity extends Error {}
 
@@ -77,6 +87,8 @@ export interface Compute {
   warnings?(): readonly string[]
   /** The configuration that `start` handed over, where the provider can read it back. */
   configurationOf?(id: InstanceId): Promise<ConfigurationPayload | undefined>
+  /** Where a running instance listens, if the provider can see that. */
+  listeners?(id: InstanceId): Promise<InstanceSockets | undefined>
   /** Why the log of a running instance is not being copied. */
   logProblem?(id: InstanceId): string | undefined
   /** The capacity for instances; defaults to the whole machine's. */

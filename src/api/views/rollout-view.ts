@@ -102,6 +102,7 @@ export function rolloutView(
     window: current && "window" in current ? windowView(current.window, conditions) : undefined,
     tests: testsOf(current, mine),
     releaseCommand: rollout.releaseCommand,
+    failedInstance: failedInstanceOf(rollout, mine),
     hooks: hooksOf(app, rollout.number),
     look: rollout.lastEvaluation && {
       ...rollout.lastEvaluation,
@@ -277,6 +278,20 @@ function harmOf(events: readonly StoredEvent[], intervals: readonly Interval[]):
   const began = events.find((stored) => stored.event.type === "step-started")
   const ended = events.find((stored) => stored.event.type === "weight-returned")
   return { requests, bad, milliseconds: began && ended ? Math.max(0, ended.at - began.at) : 0 }
+}
+
+/** Prefers an instance that exited: the newest one may have been stopped before it wrote anything. */
+function failedInstanceOf(rollout: Rollout, stored: readonly StoredEvent[]): string | undefined {
+  if (rolloutState(rollout).tone !== "bad") return undefined
+  const events = stored.map(({ event }) => event)
+  const healthy = new Set(
+    events.flatMap((event) => (event.type === "instance-ready" ? [event.instance] : [])),
+  )
+  const failed = (type: "instance-crashed" | "instance-requested"): readonly string[] =>
+    events.flatMap((event) => (event.type === type && !healthy.has(event.instance) ? [event.instance] : []))
+  return (
+    failed("instance-crashed").at(-1) ?? (rollout.hadTraffic ? undefined : failed("instance-requested")[0])
+  )
 }
 
 function concerns(stored: StoredEvent, rollout: Rollout): boolean {

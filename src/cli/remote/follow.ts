@@ -2,11 +2,10 @@ import { durationOf, durationPattern } from "../../api/contract/durations.ts"
 import type { AppView, RolloutSummary, RolloutView } from "../../api/contract/views.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print, safe } from "../../lib/terminal.ts"
-import { tailOfJob } from "./logs.ts"
+import { failedStartLog } from "./logs.ts"
 import { type Common, client } from "./target.ts"
 
 const pollInterval = 250
-const logTailLines = 30
 
 /** `7be2d4e.c3` → `7be2d4e`; the views name releases in their `commit` fields. */
 export const commitIn = (release: string): string => release.replace(/\..*/, "")
@@ -39,7 +38,7 @@ export async function followRollout(
     report(options, `${app}#${number}`, view.summary)
     return codeOf(view, requested) !== undefined
   })
-  await printReleaseLog(options, view)
+  await printFailedStart(options, view)
   const code = codeOf(view, requested) ?? exit.running
   print(options, view, () => undefined)
   process.exitCode = code
@@ -94,7 +93,7 @@ export async function followCommit(
   })
   const failed = view.rollouts.find((rollout) => isOwn(rollout) && rollout.phase === "failed")
   if (failed)
-    await printReleaseLog(
+    await printFailedStart(
       options,
       await client(options).get<RolloutView>(`/v1/apps/${app}/rollouts/${failed.number}`),
     )
@@ -128,11 +127,8 @@ function endOfCommit(view: AppView, commit: string, rollouts: readonly RolloutSu
   return isLive ? exit.ok : exit.refused
 }
 
-/** Prints the end of the log of a release command that failed. */
-async function printReleaseLog(options: Common, { releaseCommand }: RolloutView): Promise<void> {
-  if (releaseCommand?.passed !== false) return
-  const lines = await tailOfJob(releaseCommand.job, logTailLines, options)
-  process.stderr.write(lines.map((text) => `  | ${text}\n`).join(""))
+async function printFailedStart(options: Common, view: RolloutView): Promise<void> {
+  process.stderr.write(await failedStartLog(view, options))
 }
 
 /** A rollback is not complete while the release command that it stops is still running. */

@@ -1,11 +1,12 @@
 import type { Command } from "commander"
-import type { InstanceView } from "../../api/contract/views.ts"
+import type { AppView, InstanceView, RolloutView } from "../../api/contract/views.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { LogCursor } from "../../lib/log-cursor.ts"
 import { logText } from "./log-text.ts"
 import { appName, base, type Common, client } from "./target.ts"
 
 type Options = Common & { readonly follow?: boolean; readonly access?: boolean }
+type Logged = Pick<InstanceView, "id">
 type Chunk = { readonly text: string; readonly next: number; readonly ended: boolean }
 
 const pollInterval = 500
@@ -18,7 +19,7 @@ export function addLogs(program: Command): void {
       const app = name ?? appName(undefined)
       if (options.access) return printAccessLog(app, options)
       const instances = await instancesOf(app, options)
-      if (instances) await ofAll(app, instances, options)
+      if (instances) await ofAll(app, [...instances, ...(await failedInstances(app, options))], options)
       else await ofOne(app, options)
     })
 }
@@ -31,6 +32,15 @@ const instancesOf = (app: string, options: Options): Promise<readonly InstanceVi
       if (error instanceof Stop && error.code === exit.usage) return undefined
       throw error
     })
+
+/** An instance of the newest rollout that never became healthy, and is no longer listed. */
+async function failedInstances(app: string, options: Options): Promise<readonly Logged[]> {
+  const path = `/v1/apps/${encodeURIComponent(app)}`
+  const [newest] = (await client(options).get<AppView>(path)).rollouts
+  if (newest?.tone !== "bad") return []
+  const { failedInstance: id } = await client(options).get<RolloutView>(`${path}/rollouts/${newest.number}`)
+  return id === undefined ? [] : [{ id }]
+}
 
 const read = (kind: string, name: string, from: number, options: Options): Promise<Chunk> =>
   client(options).get<Chunk>(`/v1/logs?${kind}=${encodeURIComponent(name)}&from=${from}`)
@@ -75,19 +85,29 @@ async function ofOne(name: string, options: Options): Promise<void> {
   }
 }
 
-/** The last lines of a job's log; none if its server no longer has it. */
-export async function tailOfJob(job: string, count: number, options: Common): Promise<readonly string[]> {
+const tailLines = 30
+
+/** The end of the log that explains a failed start; empty if there is none, or its server no longer has it. */
+export async function failedStartLog(view: RolloutView, options: Common): Promise<string> {
+  const job = view.releaseCommand?.passed === false ? view.releaseCommand.job : undefined
+  const name = job ?? view.failedInstance
+  const lines = name === undefined ? [] : await tailOf(job ? "job" : "instance", name, options)
+  if (lines.length === 0) return ""
+  return `The log ends as follows (immunity logs ${name}):\n${lines.map((text) => `  | ${text}\n`).join("")}`
+}
+
+async function tailOf(kind: string, name: string, options: Common): Promise<readonly string[]> {
   let tail = ""
   const cursor = new LogCursor()
   for (;;) {
-    const chunk = await cursor.next((from) => read("job", job, from, options)).catch(() => undefined)
-    if (!chunk?.bytes) return tail === "" ? [] : logText(tail).trimEnd().split("\n").slice(-count)
+    const chunk = await cursor.next((from) => read(kind, name, from, options)).catch(() => undefined)
+    if (!chunk?.bytes) return tail === "" ? [] : logText(tail).trimEnd().split("\n").slice(-tailLines)
     tail = (tail + chunk.text).slice(-16_384)
   }
 }
 
 /** Whole lines, each after the name of its instance. */
-async function ofAll(app: string, first: readonly InstanceView[], options: Options): Promise<void> {
+async function ofAll(app: string, first: readonly Logged[], options: Options): Promise<void> {
   const cursors = new Map<string, LogCursor>()
   const width = Math.max(...first.map(({ id }) => id.length), 0)
   const printLine = (id: string, text: string) =>

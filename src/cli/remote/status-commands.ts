@@ -11,7 +11,7 @@ import { unreachableServer } from "../../lib/api-client.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print } from "../../lib/terminal.ts"
 import { headline, printApp, printInstances, printRollout, printTimeline } from "../print.ts"
-import { addLogs } from "./logs.ts"
+import { addLogs, failedStartLog } from "./logs.ts"
 import { addLs } from "./ls.ts"
 import { addOpen } from "./open.ts"
 import { relevantRollout } from "./relevant-rollout.ts"
@@ -87,6 +87,7 @@ async function why(target: string | undefined, options: Common): Promise<void> {
     if (app) for (const text of [headline(app), app.todo, ""]) line(text)
     printRollout(view, app !== undefined)
   })
+  if (!options.json) process.stdout.write(await failedStartLog(view, options))
   const { phase } = view.summary
   if (["rolled-back", "failed", "rollback-failed", "aborting", "rolling-back"].includes(phase))
     process.exitCode = exit.badEnd

@@ -76,10 +76,10 @@ export const probeConditions = (
   now: Instant,
 ): readonly Condition[] =>
   [...cluster.servers.values()].flatMap(({ instances }) =>
-    instances.flatMap(({ id, app: owner, state, probe, startedAt }): readonly Condition[] => {
+    instances.flatMap(({ id, app: owner, state, probe, misconfigured, startedAt }): readonly Condition[] => {
       const isSlow = state === "starting" && now - startedAt > usualStart
       if (owner !== app || probe === undefined || (state !== "unready" && !isSlow)) return []
-      const kind = isSlow ? "instance-starting" : "instance-unhealthy"
+      const kind = isSlow && !misconfigured ? "instance-starting" : "instance-unhealthy"
       return [{ kind, instance: id, rollout: poolOf(application(), id), message: probe }]
     }),
   )

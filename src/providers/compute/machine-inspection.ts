@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto"
 import { closeSync, lstatSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from "node:fs"
 import { join } from "node:path"
+import type { Listener } from "../../ports/compute.ts"
 import { livingAt, pids } from "./proc.ts"
 
 /** Folders that any user can write to; all others are closed to an instance's user. */
@@ -15,14 +16,14 @@ export type FoundProcess = {
   readonly name: string
 }
 
-type Listener = { readonly address: string; readonly inode: string; readonly isLoopback: boolean }
+type Socket = { readonly address: string; readonly inode: string; readonly isLoopback: boolean }
 
 /** Processes, sockets and files of instances. Empty without /proc. */
 export type MachineInspection = {
   /** By primary group, which is unique to an instance. */
   readonly processes: ReadonlyMap<number, readonly FoundProcess[]>
   /** Listening sockets by user; `address` includes the port. */
-  readonly listening: ReadonlyMap<number, readonly Listener[]>
+  readonly listening: ReadonlyMap<number, readonly Socket[]>
   /** Files and folders in shared places, by group, with their status-change times. */
   readonly written: ReadonlyMap<number, readonly { readonly path: string; readonly at: number }[]>
 }
@@ -79,24 +80,33 @@ function processesOf(among: ReadonlySet<number>): MachineInspection["processes"]
 export const groupOf = (pid: number): number | undefined => quietly(() => lstatSync(`/proc/${pid}`).gid)
 
 function listeningOf(among: ReadonlySet<number>): MachineInspection["listening"] {
-  const found = new Map<number, Listener[]>()
-  for (const table of ["/proc/net/tcp", "/proc/net/tcp6"]) {
-    const lines = (quietly(() => readListeners(table)) ?? "").split("\n").slice(1)
-    for (const line of lines) {
-      const [, local = "", , state, , , , user, , inode = ""] = line.trim().split(/\s+/)
-      const uid = Number(user)
-      // State 0A is LISTEN.
-      if (state !== "0A" || !among.has(uid)) continue
-      const address = placeOf(local)
-      add(found, uid, {
-        address,
-        inode,
-        isLoopback: address.startsWith("127.") || local.startsWith(ipv6Loopback),
-      })
-    }
-  }
+  const found = new Map<number, Socket[]>()
+  for (const { uid, ...socket } of socketsIn("/proc/net")) if (among.has(uid)) add(found, uid, socket)
   return found
 }
+
+/** Where these processes listen. They must share a network namespace. */
+export function listenersOf(processes: readonly number[]): readonly Listener[] {
+  const own = new Set(processes.flatMap((pid) => [...socketsOf(pid)]))
+  return socketsIn(`/proc/${processes[0]}/net`)
+    .filter(({ inode }) => own.has(inode))
+    .map(({ address, isLoopback }) => {
+      const [host = "", port] = address.split(":")
+      return { host: isLoopback && !host.startsWith("127.") ? "::1" : host, port: Number(port), isLoopback }
+    })
+}
+
+const socketsIn = (folder: string): readonly (Socket & { readonly uid: number })[] =>
+  ["tcp", "tcp6"]
+    .flatMap((table) => (quietly(() => readListeners(join(folder, table))) ?? "").split("\n").slice(1))
+    .flatMap((line) => {
+      const [, local = "", , state, , , , user, , inode = ""] = line.trim().split(/\s+/)
+      // State 0A is LISTEN.
+      if (state !== "0A") return []
+      const address = placeOf(local)
+      const isLoopback = address.startsWith("127.") || local.startsWith(ipv6Loopback)
+      return [{ uid: Number(user), address, inode, isLoopback }]
+    })
 
 /** Linux lists listening sockets first, so the connections of a busy server need not be read. */
 function readListeners(table: string): string {

@@ -125,6 +125,8 @@ export const RolloutView = Type.Object({
       stoppedBy: maybe(Type.String()),
     }),
   ),
+  /** An instance that never became healthy, if the rollout failed; the ID names its log. */
+  failedInstance: maybe(Type.String()),
   /** Each hook's latest result, as text. */
   hooks: Type.Array(Type.String()),
   look: maybe(EvaluationView),

@@ -10,13 +10,19 @@ import { discard } from "../../../lib/file-trees.ts"
 import { PortRange } from "../../../lib/port-range.ts"
 import type { Artifacts, SharedCopies } from "../../../ports/artifacts.ts"
 import type { Clock } from "../../../ports/clock.ts"
-import type { Compute, ComputeSpec, RunningInstance, TaskStreams } from "../../../ports/compute.ts"
+import type {
+  Compute,
+  ComputeSpec,
+  InstanceSockets,
+  RunningInstance,
+  TaskStreams,
+} from "../../../ports/compute.ts"
 import type { NodeRuntimes } from "../../../ports/node-runtimes.ts"
 import type { Fence } from "../../../ports/router.ts"
 import { type Account, become, freeAccountId, type Isolation, isolationIn } from "../accounts.ts"
 import { DataFolders } from "../data-folders.ts"
 import { makeWritable, writableFolders } from "../instance-folders.ts"
-import { inspectMachine, type MachineInspection } from "../machine-inspection.ts"
+import { inspectMachine, listenersOf, type MachineInspection } from "../machine-inspection.ts"
 import { MemoryMeter } from "../memory-meter.ts"
 import { refusePodFields } from "../no-pod-fields.ts"
 import { proportionalBytes, startOf, type Usage, usageByGroup } from "../proc.ts"
@@ -235,6 +241,12 @@ class ProcessCompute implements Compute {
   #processesOf(record: Record): InstanceProcesses {
     const leader = record.exit ? { ...record, scope: undefined } : record
     return new InstanceProcesses(leader, this.#home(record.spec.id), record.uid)
+  }
+
+  async listeners(id: string): Promise<InstanceSockets | undefined> {
+    const record = this.#known.get(id)
+    if (!record || record.exit) return undefined
+    return { host: this.#host, port: record.port, listeners: listenersOf(this.#processesOf(record).find()) }
   }
 
   warnings(): readonly string[] {

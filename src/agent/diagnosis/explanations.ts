@@ -1,0 +1,118 @@
+import type { Exit } from "../../core/state/events.ts"
+import type { AgentInstance } from "../../ports/agent.ts"
+import type { Clock } from "../../ports/clock.ts"
+import type { Compute, RunningInstance } from "../../ports/compute.ts"
+import type { InstanceSecrets } from "../instance-secrets.ts"
+import { logPath } from "../job-records.ts"
+import { readLogEnd } from "../log-file.ts"
+import { causesIn, type Diagnosis, diagnose } from "./diagnose.ts"
+import { explanationOf, isAddress, listeningProblem } from "./remedy.ts"
+
+export type Explained = Pick<RunningInstance, "id" | "state" | "exit"> & {
+  readonly app: string
+  /** Tells apart the exits of an instance that is restarted in place. */
+  readonly run?: number
+  /** Whether a running instance fails its health check. */
+  readonly isUnhealthy?: boolean
+}
+
+type Parts = {
+  readonly dir: string
+  readonly secrets: Pick<InstanceSecrets, "maskOf">
+  readonly compute: Pick<Compute, "listeners">
+  readonly clock: Clock
+}
+
+type Stage = "ended" | "unhealthy" | "healthy"
+type Explanation = { readonly text: string; readonly hasRemedy: boolean }
+type Entry = { readonly stage: Stage; readonly at: number; readonly found: Explanation | undefined }
+
+const rereadAfterMs: Readonly<Record<Stage, number>> = {
+  ended: Number.POSITIVE_INFINITY,
+  unhealthy: 2_000,
+  healthy: 15_000,
+}
+
+/** Spares the logs of healthy instances the search for every cause. */
+const mayAffectRequests = /denied|read-?only|HTTP_HOST|blocked host|not allowed/i
+
+const keyOf = ({ id, run = 0 }: Pick<Explained, "id" | "run">): string => `${id} ${run}`
+
+/** Explains from its log and its sockets why an instance exited, is unhealthy, or fails some requests. */
+export class Explanations {
+  readonly #parts: Parts
+  readonly #entries = new Map<string, Entry>()
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  async update(instances: readonly Explained[]): Promise<void> {
+    const keys = new Set(instances.map(keyOf))
+    for (const key of this.#entries.keys()) if (!keys.has(key)) this.#entries.delete(key)
+    const at = this.#parts.clock.mono()
+    for (const one of instances) {
+      const stage = one.state === "ended" ? "ended" : one.isUnhealthy ? "unhealthy" : "healthy"
+      const known = this.#entries.get(keyOf(one))
+      const last = known?.stage === stage ? known : undefined
+      if (last && at < last.at + rereadAfterMs[stage]) continue
+      const found = await this.#explain(one, stage).catch(() => undefined)
+      // A warning stays after its line has left the end of the log.
+      this.#entries.set(keyOf(one), {
+        stage,
+        at,
+        found: stage === "healthy" ? (last?.found ?? found) : found,
+      })
+    }
+  }
+
+  /** The reason for an exit; undefined if the log adds nothing. */
+  ofExit(one: Pick<Explained, "id" | "run" | "exit">): string | undefined {
+    const found = this.#found(one, "ended")
+    return one.exit && found && `${one.exit.because}: ${found.text}`
+  }
+
+  /** Adds the explanation to the result of a failed health check. */
+  ofProbe(id: string, failure: string | undefined): Pick<AgentInstance, "probe" | "misconfigured"> {
+    const found = this.#found({ id }, "unhealthy")
+    if (failure === undefined || !found) return { probe: failure }
+    return { probe: `${failure}; ${found.text}`, ...(found.hasRemedy && { misconfigured: true }) }
+  }
+
+  warningsOf(id: string): readonly string[] {
+    const found = this.#found({ id }, "healthy")
+    return found ? [`An instance logged: ${found.text}.`] : []
+  }
+
+  #found(one: Pick<Explained, "id" | "run">, stage: Stage): Explanation | undefined {
+    const entry = this.#entries.get(keyOf(one))
+    return entry?.stage === stage ? entry.found : undefined
+  }
+
+  async #explain({ id, app, exit }: Explained, stage: Stage): Promise<Explanation | undefined> {
+    if (stage === "ended" && !isFailure(exit)) return undefined
+    const sockets = stage === "unhealthy" ? await this.#parts.compute.listeners?.(id) : undefined
+    const misplaced = sockets && listeningProblem(sockets)
+    if (misplaced) return { text: misplaced, hasRemedy: true }
+    const diagnosis = diagnosisIn[stage](await this.#logOf(id))
+    return diagnosis && { text: explanationOf(diagnosis, app), hasRemedy: diagnosis.cause !== undefined }
+  }
+
+  /** The journal cannot be edited, so a log that cannot be masked is not quoted. */
+  async #logOf(id: string): Promise<string> {
+    const mask = await this.#parts.secrets.maskOf(id)
+    return mask ? readLogEnd(logPath(this.#parts.dir, id), mask) : ""
+  }
+}
+
+const diagnosisIn: Readonly<Record<Stage, (log: string) => Diagnosis | undefined>> = {
+  ended: (log) => diagnose(log),
+  unhealthy: (log) => [diagnose(log)].find((diagnosis) => diagnosis?.isError),
+  healthy: (log) => (mayAffectRequests.test(log) ? causesIn(log).find(affectsRequests) : undefined),
+}
+
+const isFailure = (exit: Exit | undefined): boolean => exit !== undefined && exit.code !== 0 && !exit.lost
+
+const affectsRequests = ({ cause }: Diagnosis): boolean =>
+  (cause?.kind === "read-only" && cause.path !== undefined && !cause.path.startsWith("/")) ||
+  (cause?.kind === "rejected-host" && cause.host !== undefined && !isAddress(cause.host))

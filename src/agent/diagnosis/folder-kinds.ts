@@ -1,0 +1,15 @@
+const disposable = /^\.?_*(te?mp|.*caches?_*|logs?|pids?|run|sockets?|sessions?|work|compiled)$/i
+const persistent = /^\.?(data|databases?|db|uploads?|storage|media|files|attachments|instance|var|state)$/i
+
+export type FolderKind = "data" | "writable"
+
+/** The outermost folder of a relative path whose name tells its purpose. A cache inside a data folder is a cache. */
+export function folderByName(
+  folders: readonly string[],
+): { readonly folder: string; readonly kind: FolderKind } | undefined {
+  const cache = folders.findIndex((name) => disposable.test(name))
+  const at = cache >= 0 ? cache : folders.findIndex((name) => persistent.test(name))
+  return at < 0
+    ? undefined
+    : { folder: folders.slice(0, at + 1).join("/"), kind: cache >= 0 ? "writable" : "data" }
+}

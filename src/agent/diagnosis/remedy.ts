@@ -1,0 +1,65 @@
+import { unreachable } from "../../core/model/unreachable.ts"
+import type { InstanceSockets } from "../../ports/compute.ts"
+import type { Cause, Diagnosis } from "./diagnose.ts"
+import { folderByName } from "./folder-kinds.ts"
+
+/** A log line and, if its cause is known, the change to make. */
+export const explanationOf = ({ line, cause }: Diagnosis, app: string): string =>
+  cause ? `${line.replace(/\.$/, "")}. ${remedyFor(cause, app)}` : line
+
+export function remedyFor(cause: Cause, app: string): string {
+  switch (cause.kind) {
+    case "read-only":
+      return readOnlyRemedy(cause)
+    case "missing-variable":
+      return `${cause.name} is not set. Set it with: ${setVariableCommand(app, cause.name)} (run.config: env passes it as a variable; a build also needs it in build.config)`
+    case "missing-program":
+      return cause.name.includes("/") && !cause.name.startsWith("/")
+        ? `Commit ${cause.name} as an executable file, or create it in build.command`
+        : `Install ${cause.name} on the server where all users can run it, such as /usr/local/bin, or correct the command`
+    case "missing-package":
+      return `Add ${cause.name} to the project's dependencies, and install them in build.command`
+    case "rejected-host":
+      return cause.host === undefined || isAddress(cause.host)
+        ? "The application rejects the host name of the health check; set run.health.host to a name that it allows"
+        : `If ${cause.host} is one of your host names, add it to those that the application allows`
+    case "unknown-option":
+      return `Remove the option ${cause.option} from the command in immunity.yaml`
+    case "port-unavailable":
+      return "Each instance has its own port; make the application listen on $PORT and on no fixed port"
+    case "database-unreachable":
+      return `The application cannot reach its database. Check that it is running, and set its address, for example with: ${setVariableCommand(app, "DATABASE_URL")}`
+    case "out-of-memory":
+      return "Raise run.memory and the runtime's own heap limit, or reduce the application's memory use"
+    default:
+      return unreachable(cause)
+  }
+}
+
+export const setVariableCommand = (app: string, name: string): string =>
+  `immunity config set ${app} --secret ${name} --reason WHY`
+
+export const isAddress = (host: string): boolean => /^([\d.]+|\[.*\]|localhost)$/.test(host)
+
+function readOnlyRemedy({ path, isFolder }: Extract<Cause, { kind: "read-only" }>): string {
+  const folders = path?.split("/").slice(0, isFolder ? undefined : -1) ?? []
+  if (path === undefined)
+    return "A release is read-only; add the folder that it writes to run.data (kept) or run.writable (discarded) in immunity.yaml"
+  if (path.startsWith("/") || path.startsWith("../") || folders.length === 0)
+    return `A release is read-only; make the application write ${path} into a folder of its own, such as data, and add to immunity.yaml: run: { data: [data] }`
+  const { folder, kind } = folderByName(folders) ?? { folder: folders.join("/"), kind: "data" }
+  return `A release is read-only; add to immunity.yaml: run: { ${kind}: [${folder}] }`
+}
+
+/** Why connections to an instance fail although it listens. */
+export function listeningProblem({ listeners, port, host }: InstanceSockets): string | undefined {
+  const own = listeners.filter((listener) => listener.port === port)
+  if (own.length > 0)
+    return own.every((listener) => listener.isLoopback && listener.host !== host)
+      ? `it listens only on ${own.map((listener) => listener.host).join(" and ")}, where the router cannot reach it. Make it listen on ${host}`
+      : undefined
+  const ports = [...new Set(listeners.map((listener) => listener.port))]
+  return ports.length === 0
+    ? undefined
+    : `it listens on port ${ports.join(" and ")} instead of $PORT (${port}). Make it read PORT, or pass the port in start, such as --port $PORT`
+}

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest"
+import { basePathOf } from "./base-path.ts"
 import type { Manifest } from "./manifest.ts"
 import { fallbackOf, route } from "./route.ts"
 
@@ -29,4 +30,28 @@ it("follows links to folders in a URL of up to 64 segments", () => {
   const statusAt = (segments: number) =>
     route(files, undefined, `${"/loop".repeat(segments - 1)}/about.html`, "", { "/loop": "" }).status
   expect([statusAt(2), statusAt(64), statusAt(65)]).toEqual([200, 200, 404])
+})
+
+const built = siteOf("index.html", "assets/main.js", "assets/main.css", "config.js")
+
+it.each([
+  ['<script src="/shop/assets/main.js"></script>', "/shop"],
+  ["<link href=/a/caf%C3%A9/assets/main.css?v=2>", "/a/café"],
+  [
+    '<script src="/api/config.js"></script><script src="/assets/main.js"></script><link href="/assets/main.css">',
+    "",
+  ],
+  ['<script src="./assets/main.js"></script><script src="//cdn.example/lib/config.js"></script>', ""],
+])("finds the base path of %s", (page, base) => {
+  expect(basePathOf(built, page)).toBe(base)
+})
+
+it.each([
+  ["/shop/assets/main.js", { status: 200, file: built["/assets/main.js"] }],
+  ["/assets/main.js", { status: 200, file: built["/assets/main.js"] }],
+  ["/shop/", { status: 200, file: built["/index.html"] }],
+  ["/shop?a=1", { status: 301, location: "/shop/?a=1" }],
+  ["/shopping/assets/main.js", { status: 404 }],
+])("routes %s on a site that was built for /shop/", (url, expected) => {
+  expect(route(built, undefined, url, "*/*", {}, "/shop")).toEqual(expected)
 })

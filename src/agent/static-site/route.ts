@@ -1,4 +1,5 @@
 import { extname } from "node:path"
+import { decodePath } from "./base-path.ts"
 import type { FolderLinks, Manifest, SiteFile } from "./manifest.ts"
 
 export type Route =
@@ -10,18 +11,24 @@ const maxDepth = 64
 const asset =
   /\.(m?js|css|map|json|wasm|png|jpe?g|gif|svg|webp|avif|ico|woff2?|[ot]tf|mp[34]|webm|pdf|zip|txt|xml|ya?ml)$/i
 
-/** Chooses the response to a request. `fallback` is the page for client-side routes. */
+/**
+ * Chooses the response to a request. `fallback` is the page for client-side routes. The site is served below `base`
+ * and at the root, because a proxy in front may remove the prefix.
+ */
 export function route(
   files: Manifest,
   fallback: SiteFile | undefined,
   url: string,
   accept: string,
   links: FolderLinks = {},
+  base = "",
 ): Route {
   const [encoded = ""] = url.split("?", 1)
-  const path = decode(encoded)
+  const path = decodePath(encoded)
   if (!path?.startsWith("/")) return { status: 400 }
-  const find = (wanted: string): SiteFile | undefined => fileAt(files, links, wanted)
+  const find = (wanted: string): SiteFile | undefined =>
+    fileAt(files, links, wanted) ??
+    (base && wanted.startsWith(`${base}/`) ? fileAt(files, links, wanted.slice(base.length)) : undefined)
   const file = path.endsWith("/")
     ? (find(`${path}index.html`) ?? find(`${path.slice(0, -1)}.html`))
     : (find(path) ?? find(`${path}.html`))
@@ -64,12 +71,4 @@ function fileAt(files: Manifest, links: FolderLinks, path: string): SiteFile | u
   )
   const file = files[`${folder}/${name}`]
   return file && { ...file, immutable: false }
-}
-
-function decode(path: string): string | undefined {
-  try {
-    return decodeURIComponent(path)
-  } catch {
-    return undefined
-  }
 }

@@ -5,6 +5,7 @@ import { join } from "node:path"
 import Negotiator from "negotiator"
 import send from "send"
 import { staticSite } from "../../ports/builder.ts"
+import { basePathOf } from "./base-path.ts"
 import { type FolderLinks, linksName, type Manifest, manifestName, type SiteFile } from "./manifest.ts"
 import { fallbackOf, route } from "./route.ts"
 
@@ -12,6 +13,8 @@ const read = (name: string): unknown => JSON.parse(readFileSync(join(staticSite.
 const files = read(manifestName) as Manifest
 const links = read(linksName) as FolderLinks
 const fallback = fallbackOf(files, process.argv[2], links)
+const index = files["/index.html"] ?? fallback
+const base = index ? basePathOf(files, readFileSync(index.path, "utf8")) : ""
 
 // The router closes idle connections; closing them here too would race with its next request.
 const server = createServer({ keepAliveTimeout: 0 }, respond)
@@ -23,7 +26,7 @@ function respond(request: IncomingMessage, response: ServerResponse): void {
     response.writeHead(405, { allow: "GET, HEAD" }).end()
     return
   }
-  const result = route(files, fallback, request.url ?? "/", request.headers.accept ?? "", links)
+  const result = route(files, fallback, request.url ?? "/", request.headers.accept ?? "", links, base)
   response.statusCode = result.status
   response.setHeader("cache-control", "no-cache").setHeader("x-content-type-options", "nosniff")
   if ("location" in result) response.setHeader("location", result.location)

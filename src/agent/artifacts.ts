@@ -32,6 +32,8 @@ export type ArtifactFolder = Artifacts &
   ArtifactTransfer & {
     /** The read-only folder of an artifact's files; its manifest lies beside it as `<digest>.json`. */
     readonly at: (digest: Digest) => Promise<string>
+    /** Like `unpack`, for a tar that has been extracted. */
+    readonly addReceived: (digest: Digest, folder: string) => Promise<void>
     /** The time of the last addition; undefined when the artifact is missing. */
     readonly addedAt: (digest: Digest) => Promise<Instant | undefined>
   }
@@ -71,9 +73,18 @@ export function artifactFolder(dir: string): ArtifactFolder {
   const changes = new SerialQueue()
   const addedAt = async (digest: Digest): Promise<Instant | undefined> =>
     (await stat(manifestFile(digest)).catch(() => undefined))?.mtimeMs
+  const addReceived = async (digest: Digest, folder: string): Promise<void> => {
+    const { digest: found } = await add(folder)
+    // The content stays under its own digest, but the caller asked for another one.
+    if (found !== digest)
+      throw new Error(
+        `the received artifact has digest ${found}, expected ${digest}; it was damaged on the way or at its source. If this repeats, push a commit to build a new one`,
+      )
+  }
   return {
     manifest,
     add,
+    addReceived,
     async copy(digest, folder) {
       await copyTree(tree(digest), folder, await manifest(digest), copyPrivately)
     },
@@ -113,12 +124,7 @@ export function artifactFolder(dir: string): ArtifactFolder {
       await mkdir(incoming, { recursive: true })
       try {
         await unpackInto(incoming, tar)
-        const { digest: found } = await add(incoming)
-        // The content stays under its own digest, but the caller asked for another one.
-        if (found !== digest)
-          throw new Error(
-            `the received artifact has digest ${found}, expected ${digest}; it was damaged on the way or at its source. If this repeats, push a commit to build a new one`,
-          )
+        await addReceived(digest, incoming)
       } finally {
         await discard(incoming)
       }

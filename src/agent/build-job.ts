@@ -39,7 +39,12 @@ export async function runBuild(
   await untar(source, tree)
   const site = spec.static === undefined ? undefined : siteOf(spec.static, await walk(tree))
   const { variables, secrets = {} } = variablesOf(spec)
-  const runtime = await runtimes?.forBuild({ app, tree, variables: variables ?? {}, hasArtifacts }, signal)
+  // An image brings its own runtime.
+  const isImage = spec.dockerfile !== undefined
+  const runtime =
+    isImage && spec.command === undefined
+      ? undefined
+      : await runtimes?.forBuild({ app, tree, variables: variables ?? {}, hasArtifacts }, signal)
   if (runtime?.kind === "failed") return runtime
   if (runtime) log.write(Buffer.from(`immunity: using Node ${runtime.version}, because ${runtime.because}\n`))
   const packages = await cache.find(tree, spec.command, variables, runtime?.version)
@@ -62,6 +67,7 @@ export async function runBuild(
     path: runtime?.path,
     command: spec.command,
     output: spec.output,
+    dockerfile: spec.dockerfile,
     network: spec.network,
     timeout: spec.timeout,
     variables,
@@ -71,7 +77,7 @@ export async function runBuild(
   const built = await builder.build(request, log.write, signal)
   if (built.kind === "built") {
     if (packages) await cache.save(app, packages, built.digest)
-    return runtime ? { ...built, node: runtime.version } : built
+    return runtime && !isImage ? { ...built, node: runtime.version } : built
   }
   // An engine's error may quote the build's output, which has not passed through the log.
   const reason = new SecretMask(Object.values(secrets)).replace(built.because)

@@ -1,5 +1,5 @@
 import { createReadStream, createWriteStream, existsSync } from "node:fs"
-import { mkdir, readFile, writeFile } from "node:fs/promises"
+import { lstat, mkdir, readFile, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { pipeline } from "node:stream/promises"
 import type { Digest } from "../core/model/ids.ts"
@@ -23,11 +23,13 @@ export type ImageTransferParts = {
   readonly artifacts: Pick<ArtifactFolder, "add" | "copy" | "addedAt" | "remove">
 }
 
+export type ImageTransfer = ArtifactTransfer & Pick<ArtifactFolder, "addReceived">
+
 /**
  * Transfers an image as the engine's tar, with its source tree for tests and its origin; all digests are
  * verified before use. With a shared registry, the receiver fetches the image from there instead.
  */
-export function imageTransfer(parts: ImageTransferParts): ArtifactTransfer {
+export function imageTransfer(parts: ImageTransferParts): ImageTransfer {
   const { containers, provenances, artifacts } = parts
   let passing = 0
   const folder = async (): Promise<string> => {
@@ -43,8 +45,23 @@ export function imageTransfer(parts: ImageTransferParts): ArtifactTransfer {
   const has = async (digest: Digest): Promise<boolean> =>
     (await provenances.of(digest)) !== undefined &&
     (await containers.image(digest, AbortSignal.timeout(30_000))) !== undefined
+  const addReceived = async (digest: Digest, coming: string): Promise<void> => {
+    const origin = await readOrigin(provenances, coming, digest)
+    const file = join(coming, "image.tar")
+    const isLean = !existsSync(file)
+    if (isLean) await fetched(parts.registry, origin)
+    else await checked(file, origin)
+    const hasTree = !isLean || existsSync(join(coming, "tree"))
+    const tree = hasTree ? (await artifacts.add(join(coming, "tree"))).digest : origin.tree
+    if (tree !== origin.tree)
+      throw new Error(`the tree of ${digest} should be ${origin.tree}, but ${tree} was received`)
+    if (!isLean) await containers.load(digest, createReadStream(file), AbortSignal.timeout(timeoutMs))
+    // Comes last, for it allows the image to run here.
+    await provenances.remember(origin)
+  }
   return {
     has,
+    addReceived,
     async pack(digest, lean) {
       const reported = await provenances.of(digest)
       if (!reported)
@@ -71,18 +88,7 @@ export function imageTransfer(parts: ImageTransferParts): ArtifactTransfer {
       const coming = await folder()
       try {
         await unpackInto(coming, tar)
-        const origin = await readOrigin(provenances, coming, digest)
-        const file = join(coming, "image.tar")
-        const isLean = !existsSync(file)
-        if (isLean) await fetched(parts.registry, origin)
-        else await checked(file, origin)
-        const hasTree = !isLean || existsSync(join(coming, "tree"))
-        const tree = hasTree ? (await artifacts.add(join(coming, "tree"))).digest : origin.tree
-        if (tree !== origin.tree)
-          throw new Error(`the tree of ${digest} should be ${origin.tree}, but ${tree} was received`)
-        if (!isLean) await containers.load(digest, createReadStream(file), AbortSignal.timeout(timeoutMs))
-        // Comes last, for it allows the image to run here.
-        await provenances.remember(origin)
+        await addReceived(digest, coming)
       } finally {
         await discard(coming)
       }
@@ -104,6 +110,13 @@ export function imageTransfer(parts: ImageTransferParts): ArtifactTransfer {
       return (stays ? 0 : (image?.bytes ?? 0)) + (tree ?? 0)
     },
   }
+}
+
+/** Whether an extracted transfer is that of an image. A folder cannot contain its own digest. */
+export async function holdsImage(folder: string, digest: Digest): Promise<boolean> {
+  const file = join(folder, "origin.json")
+  const found = await lstat(file).catch(() => undefined)
+  return found?.isFile() === true && found.size < 1024 ** 2 && (await readFile(file, "utf8")).includes(digest)
 }
 
 /** Throws unless the tar contains exactly the image of this origin. */

@@ -20,9 +20,10 @@ export const instanceLauncher = (
     const variables = spec.run.config === "env" ? { secretEnv: configVariables(configuration) } : {}
     // Recorded before the start, so that every running instance has a known owner.
     await state.recordSpec(fence.app, lasting)
-    const [handed, granted] = compute.handsConfigurationOver
-      ? [{ configuration }, {}]
-      : [{}, await configurations.grant(fence.app, spec)]
+    const [handed, granted] =
+      compute.handsConfigurationOver || spec.run.fromDockerfile
+        ? [{ configuration }, {}]
+        : [{}, await configurations.grant(fence.app, spec)]
     const terminal = spec.session?.terminal
     const env = {
       ...spec.run.env,

@@ -109,14 +109,20 @@ export class InstanceMonitor {
 
   /** Starts or stops the instance's probe as needed. */
   #watch(instance: RunningInstance): Status {
-    const { state, clock, changeSignal } = this.#context
+    const { state, clock, changeSignal, compute } = this.#context
     const spec = state.spec(instance.id)?.spec
     if (instance.state === "ended" || !spec) return this.#ended(instance)
     // On a virtual machine that boots first, the address is known only after the start.
     if (instance.address === undefined) return { state: "starting", exit: undefined, probe: undefined }
     const probe =
       this.#probes.get(instance.id) ??
-      new Probe(instance.address, spec.run, clock, () => changeSignal.notify())
+      new Probe(
+        instance.address,
+        spec.run,
+        clock,
+        () => changeSignal.notify(),
+        async () => compute.healthCommand?.(instance.id),
+      )
     this.#probes.set(instance.id, probe)
     this.#enforceMemoryLimit(instance, spec)
     const { ready, everReady, failure } = probe.health

@@ -1,7 +1,8 @@
-import type { RunPolicy } from "../core/model/policy.ts"
+import type { HealthPolicy, RunPolicy } from "../core/model/policy.ts"
 import { errorText } from "../lib/error-text.ts"
 import { checkHealth } from "../lib/health-check.ts"
 import type { Clock } from "../ports/clock.ts"
+import { type ImageHealthParts, imageHealth } from "./image-health.ts"
 
 type Checked = Pick<RunPolicy, "health" | "protocol">
 
@@ -17,20 +18,32 @@ export class Probe {
   readonly #stop = new AbortController()
 
   /** `changed` is called whenever the instance becomes ready or stops being ready. */
-  constructor(address: string, run: Checked, clock: Clock, changed: () => void) {
-    void this.#run(address, run, clock, changed)
+  constructor(
+    address: string,
+    run: Checked,
+    clock: Clock,
+    changed: () => void,
+    command: ImageHealthParts["command"] = async () => undefined,
+  ) {
+    const request = (failsFrom?: number): Promise<string | undefined> => send(address, run, failsFrom)
+    const check = run.health.fromImage ? imageHealth({ command, request, clock }) : request
+    void this.#run(check, run.health, clock, changed)
   }
 
   stop(): void {
     this.#stop.abort()
   }
 
-  async #run(address: string, run: Checked, clock: Clock, changed: () => void): Promise<void> {
-    const policy = run.health
+  async #run(
+    check: () => Promise<string | undefined>,
+    policy: HealthPolicy,
+    clock: Clock,
+    changed: () => void,
+  ): Promise<void> {
     let good = 0
     let bad = 0
     while (!this.#stop.signal.aborted) {
-      const problem = await send(address, run)
+      const problem = await check()
       if (this.#stop.signal.aborted) return
       good = problem === undefined ? good + 1 : 0
       bad = problem === undefined ? 0 : bad + 1
@@ -46,13 +59,17 @@ export class Probe {
 }
 
 /** The problem in a few words; undefined when the instance is healthy. */
-async function send(address: string, { health, protocol }: Checked): Promise<string | undefined> {
+async function send(
+  address: string,
+  { health, protocol }: Checked,
+  failsFrom?: number,
+): Promise<string | undefined> {
   // An instance without a health check only has to run, and its probe stops when it ends.
   if (health.runs) return undefined
   // A timeout of 0 means that there is none.
   const timeout = health.timeout > 0 ? AbortSignal.timeout(health.timeout) : new AbortController().signal
   const name = protocol === "grpc" ? "the gRPC health check" : health.path
-  return checkHealth({ ...health, address, protocol, userAgent: "immunity-probe" }, timeout).catch(
+  return checkHealth({ ...health, address, protocol, failsFrom, userAgent: "immunity-probe" }, timeout).catch(
     (error: unknown) =>
       timeout.aborted ? `${name} did not respond within ${health.timeout}ms` : errorText(error),
   )

@@ -18,11 +18,11 @@ export function checkRuntime(yaml: Yaml, file: File): void {
 
 function checkStart(yaml: Yaml, { start, static: site, build }: File): void {
   if (site === undefined) {
-    if (start === undefined)
+    if (start === undefined && build?.dockerfile === undefined)
       yaml.problem(
         "C102",
         [],
-        "start is missing; add the command that starts the application, or static: FOLDER for a static site",
+        "start is missing; add the command that starts the application, build.dockerfile for an image, or static: FOLDER for a static site",
       )
     return
   }
@@ -31,6 +31,12 @@ function checkStart(yaml: Yaml, { start, static: site, build }: File): void {
       "C210",
       ["static"],
       "static and start cannot both be set; remove start to use the built-in web server, or remove static",
+    )
+  if (build?.dockerfile !== undefined)
+    yaml.problem(
+      "C210",
+      ["static"],
+      "static and build.dockerfile cannot both be set; remove static to run the image, or remove build.dockerfile",
     )
   if (build?.by === "ci")
     yaml.problem(

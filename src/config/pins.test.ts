@@ -120,7 +120,7 @@ it("covers every pinnable key", () => {
 const unpinnable = {
   "identifies the file": ["version", "app"],
   "is the release itself, which the analysis measures": [
-    ...["command", "output", "timeout", "env", "config", "by"].map((key) => `build.${key}`),
+    ...["command", "dockerfile", "output", "timeout", "env", "config", "by"].map((key) => `build.${key}`),
     ...["protocol", "health", "drain", "memory", "cpus", "env", "config", "pod", "data", "writable"].map(
       (key) => `run.${key}`,
     ),

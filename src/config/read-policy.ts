@@ -3,6 +3,7 @@ import { isCompared, treatmentOf } from "../core/rollout/treatment.ts"
 import { applyAliases } from "./aliases.ts"
 import { checkAws } from "./check-aws.ts"
 import { checkDecisions } from "./check-decisions.ts"
+import { checkImage } from "./check-image.ts"
 import { checkIngress } from "./check-ingress.ts"
 import { checkRecreate, checkRuntime } from "./check-runtime.ts"
 import { Yaml } from "./document.ts"
@@ -58,6 +59,7 @@ export function readPolicy(
   metricReferences(yaml, effective)
   addressConflicts(yaml, effective)
   checkRuntime(yaml, file)
+  checkImage(yaml, effective)
   checkTypography(yaml, file)
   for (const { path, message } of serverLimitProblems(file)) yaml.problem("C208", path, message)
   const tooLarge = podProblem(file)

@@ -1,3 +1,4 @@
+import { posix } from "node:path"
 import { ladder } from "../core/analysis/ramp.ts"
 import { defaultTable } from "../core/decision/default-table.ts"
 import { healthyWhileRunning } from "../core/instances/instance-spec.ts"
@@ -89,15 +90,17 @@ const buildOf = ({ build = {} }: File): Policy["build"] => ({
   output: build.output ?? ".",
   network: build.network ?? "none",
   timeout: duration(build.timeout, "10m"),
+  ...(build.dockerfile === undefined ? {} : { dockerfile: posix.normalize(build.dockerfile) }),
   ...(build.by ? { by: build.by } : {}),
   ...(build.env ? { env: build.env } : {}),
   ...(build.config ? { config: build.config } : {}),
 })
 
-const runOf = ({ start = "", run = {} }: File): Policy["run"] => ({
+const runOf = ({ start = "", run = {}, build }: File): Policy["run"] => ({
   start,
+  ...(build?.dockerfile === undefined ? {} : { fromDockerfile: true }),
   ...(run.protocol === undefined || run.protocol === "http1" ? {} : { protocol: run.protocol }),
-  health: healthOf(run.health),
+  health: build?.dockerfile !== undefined && run.health === undefined ? imageHealth : healthOf(run.health),
   drain: duration(run.drain, "20s"),
   memory: run.memory === undefined ? undefined : bytesOf(run.memory),
   ...(run.cpus === undefined ? {} : { cpus: run.cpus }),
@@ -112,6 +115,16 @@ const runOf = ({ start = "", run = {} }: File): Policy["run"] => ({
 
 /** Workers receive no traffic; only the rollout uses their route. */
 const nowhere = "127.0.0.1:0"
+
+/** A home page may be slower and more expensive than a page that exists for health checks. */
+const imageHealth: HealthPolicy = {
+  path: "/",
+  fromImage: true,
+  every: 2_000,
+  timeout: 5_000,
+  healthy: 2,
+  unhealthy: 3,
+}
 
 function healthOf(health: NonNullable<File["run"]>["health"]): HealthPolicy {
   if (health === "none") return healthyWhileRunning

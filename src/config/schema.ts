@@ -340,6 +340,12 @@ export const FileSchema = Type.Object(
       Type.Object(
         {
           command: maybe(command),
+          dockerfile: maybe(
+            Type.String({
+              pattern: "^(?!(.*/)?\\.\\.(/|$))[\\w.][\\w./-]{0,200}$",
+              description: "a file of the project such as Dockerfile or docker/Dockerfile.production",
+            }),
+          ),
           output: maybe(Type.String()),
           network: maybe(network),
           timeout: maybe(duration),

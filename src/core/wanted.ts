@@ -78,7 +78,7 @@ const builds = (app: Application): readonly Effect[] =>
     const { image, job, policy } = commit.state
     const servers = policy.regions[0]?.servers ?? []
     const server = servers.find((known) => !isLeft(app, known)) ?? servers[0] ?? "local"
-    const { command, output, timeout } = policy.build
+    const { command, output, timeout, dockerfile } = policy.build
     // Policies from earlier versions have no network setting for builds.
     const network = policy.build.network ?? "none"
     const origin = originOf(app.source.url, commit.at)
@@ -91,6 +91,7 @@ const builds = (app: Application): readonly Effect[] =>
       commit: commit.id,
       origin,
       ...given,
+      ...(dockerfile === undefined ? {} : { dockerfile }),
     } as const
     const site = policy.build.static === undefined ? {} : { static: policy.build.static }
     const variables = buildVariables(policy.build, app.configuration)

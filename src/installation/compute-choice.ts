@@ -5,7 +5,12 @@ import { executable } from "./executable.ts"
 
 /** How instances run on a server, which also decides whether an artifact is a folder or an image. */
 export type ComputeChoice =
-  | { readonly kind: "process" }
+  /** Applications with `build.dockerfile` run as containers. Without `socket`, the agent looks for an engine. */
+  | {
+      readonly kind: "process"
+      readonly socket?: string | undefined
+      readonly registry?: RegistryChoice | undefined
+    }
   /** `socket`: the API of a Docker or Podman; only the agent uses it. */
   | { readonly kind: "docker"; readonly socket: string; readonly registry?: RegistryChoice | undefined }
   /** Pods fetch images from the registry. */
@@ -34,6 +39,8 @@ export type ComputeChoice =
 /** The value of `--engine` for an agent that builds no images. */
 export const noEngine = "none"
 
+const defaultEngine = "/var/run/docker.sock"
+
 /** A Gateway of the cluster, as `namespace/name` or `namespace/name/listener`, and its page of metrics. */
 export type GatewayChoice = { readonly gateway: string; readonly metrics: string }
 
@@ -42,7 +49,7 @@ export type RegistryChoice = { readonly repository: string; readonly login?: str
 
 export type ComputeFlags = {
   readonly compute: string
-  readonly engine: string
+  readonly engine?: string
   readonly driver?: string
   readonly registry?: string
   readonly registryLogin?: string
@@ -68,7 +75,7 @@ export function maxInstancesOf({ mostInstances: text }: ComputeFlags): number | 
 
 /** The choice that the flags of `serve` and `agent` describe. */
 export function computeOf(flags: ComputeFlags): ComputeChoice {
-  const { compute: kind, engine: socket, driver } = flags
+  const { compute: kind, engine: socket = defaultEngine, driver } = flags
   const registry = registryOf(flags)
   if (driver !== undefined && kind !== "script")
     throw new Stop(exit.usage, `--driver ${driver} requires --compute script, not ${kind}`)
@@ -97,12 +104,12 @@ export function computeOf(flags: ComputeFlags): ComputeChoice {
   }))
     if (value !== undefined)
       throw new Stop(exit.usage, `--${flag} ${value} requires --compute kubernetes, not ${kind}`)
-  if (kind === "process") return { kind }
+  if (kind === "process") return { kind, socket: flags.engine, registry }
   if (kind === "aws") return awsOf(flags)
   if (kind === "docker" && socket === noEngine)
     throw new Stop(
       exit.usage,
-      "--engine none requires --compute kubernetes; local containers need a container engine",
+      "--engine none requires --compute kubernetes or process; local containers need a container engine",
     )
   if (kind === "docker") return { kind, socket, registry }
   if (kind !== "script")
@@ -148,10 +155,10 @@ function registryOf({ compute, registry, registryLogin }: ComputeFlags): Registr
     if (registryLogin === undefined) return undefined
     throw new Stop(exit.usage, `--registry-login ${registryLogin} requires --registry`)
   }
-  if (compute !== "docker" && compute !== "kubernetes")
+  if (!["process", "docker", "kubernetes"].includes(compute))
     throw new Stop(
       exit.usage,
-      `--registry ${registry} requires --compute docker or kubernetes, not ${compute}`,
+      `--registry ${registry} requires --compute process, docker or kubernetes, not ${compute}`,
     )
   // Engines take a first part without a dot or a port for a folder on Docker Hub, not for a host.
   if (
@@ -168,11 +175,12 @@ function registryOf({ compute, registry, registryLogin }: ComputeFlags): Registr
 
 /** The choice as flags for an agent's command line. */
 export function computeFlags(choice: ComputeChoice | undefined): readonly string[] {
-  if (choice?.kind === "docker" || choice?.kind === "kubernetes") {
+  if (choice?.kind === "process" || choice?.kind === "docker" || choice?.kind === "kubernetes") {
     const { repository, login } = choice.registry ?? {}
     const { kubeconfig, namespace, gateway, podFields } = choice.kind === "kubernetes" ? choice : {}
     return [
-      ...["--compute", choice.kind, "--engine", choice.socket],
+      ...(choice.kind === "process" ? [] : ["--compute", choice.kind]),
+      ...(choice.socket === undefined ? [] : ["--engine", choice.socket]),
       ...(kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig]),
       ...(namespace === undefined ? [] : ["--namespace", namespace]),
       ...(gateway === undefined ? [] : ["--gateway", gateway.gateway, "--gateway-metrics", gateway.metrics]),

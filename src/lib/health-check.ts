@@ -13,6 +13,8 @@ export type HealthCheck = {
   readonly userAgent: string
   /** Whether an HTTP/1.1 check passes without waiting for the body. */
   readonly ignoresBody?: boolean
+  /** The lowest HTTP status that fails the check; 400 by default. */
+  readonly failsFrom?: number | undefined
   readonly onConnect?: () => void
 }
 
@@ -27,7 +29,7 @@ export const checkHealth = (check: HealthCheck, signal: AbortSignal): Promise<st
   check.protocol === undefined ? overHttp1(check, signal) : overHttp2(check, signal)
 
 function overHttp1(
-  { address, path, host, userAgent, ignoresBody, onConnect }: HealthCheck,
+  { address, path, host, userAgent, ignoresBody, failsFrom, onConnect }: HealthCheck,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   return new Promise((resolve, reject) => {
@@ -36,7 +38,7 @@ function overHttp1(
     const headers = { "User-Agent": userAgent, ...(host ? { Host: host } : {}) }
     const outgoing = request({ ...target, headers, signal, agent: false }, (response) => {
       const finish = (): void => {
-        resolve(statusProblem(path, response.statusCode ?? 0))
+        resolve(statusProblem(path, response.statusCode ?? 0, failsFrom))
         outgoing.destroy()
       }
       response.on("error", reject).on("end", finish).resume()
@@ -50,8 +52,10 @@ function overHttp1(
   })
 }
 
-const statusProblem = (path: string, status: number): string | undefined =>
-  status >= 200 && status < 400 ? undefined : `${path} returned HTTP ${status}${statusHints[status] ?? ""}`
+const statusProblem = (path: string, status: number, failsFrom = 400): string | undefined =>
+  status >= 200 && status < failsFrom
+    ? undefined
+    : `${path} returned HTTP ${status}${statusHints[status] ?? ""}`
 
 const hostHint = " (if the application rejects unknown host names, set run.health.host)"
 const pathHint = " (set run.health.path to a page that needs no sign-in)"
@@ -71,7 +75,7 @@ const grpcCall = {
 }
 
 function overHttp2(
-  { address, protocol, path, host, service = "", userAgent, onConnect }: HealthCheck,
+  { address, protocol, path, host, service = "", userAgent, failsFrom, onConnect }: HealthCheck,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const session = connect(`http://${address}`, {}, onConnect)
@@ -90,7 +94,7 @@ function overHttp2(
     })
     stream.on("error", fail).on("close", () => reject(new Error("the connection closed without a response")))
     if (protocol !== "grpc") {
-      stream.on("response", (headers) => resolve(statusProblem(path, headers[":status"] ?? 0)))
+      stream.on("response", (headers) => resolve(statusProblem(path, headers[":status"] ?? 0, failsFrom)))
       return
     }
     const metadata: IncomingHttpHeaders = {}

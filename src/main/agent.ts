@@ -1,41 +1,31 @@
-import { existsSync, realpathSync } from "node:fs"
+import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { artifactFolder, discard } from "../agent/artifacts.ts"
+import { artifactFolder } from "../agent/artifacts.ts"
 import { processSandbox } from "../agent/confine.ts"
-import { imageTransfer } from "../agent/image-transfer.ts"
 import { replicaRouter } from "../agent/replica-router.ts"
 import { openRouterSet } from "../agent/router-set.ts"
 import { type RunAgent, runAgent } from "../agent/run-agent.ts"
 import { joinFleet, joinOnce, readIdentity } from "../agent/trust/identity.ts"
 import type { GatewayMetrics } from "../core/model/policy.ts"
-import { type ComputeChoice, noEngine } from "../installation/compute-choice.ts"
+import type { ComputeChoice } from "../installation/compute-choice.ts"
+import { containerProviders } from "../installation/container-providers.ts"
 import { agentFolderMode, keyIn, makeFolder, ownArgv, toolPath } from "../installation/folders.ts"
-import { serverNodes } from "../installation/server-nodes.ts"
+import { localProviders } from "../installation/local-providers.ts"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
 import { program } from "../lib/version.ts"
+import type { Builder } from "../ports/builder.ts"
 import type { RouterConnection } from "../ports/router.ts"
-import {
-  addressesIn,
-  dockerBuilder,
-  machineImageBuilder,
-  objectionTo,
-  processBuilder,
-  provenancesIn,
-  treesOfImages,
-} from "../providers/builder/index.ts"
+import { machineImageBuilder, processBuilder } from "../providers/builder/index.ts"
 import { systemClock } from "../providers/clock/system.ts"
 import {
   clusterApi,
-  dockerCompute,
+  dockerfileUnsupported,
   kubernetesCompute,
   openAccess,
-  processCompute,
   scriptCompute,
 } from "../providers/compute/index.ts"
-import { dockerEngine, registryImages } from "../providers/containers/index.ts"
 import { gatewayCounters, presetCounters } from "../providers/metrics/index.ts"
-import { distributionRegistry } from "../providers/registry/index.ts"
 import { routers } from "../providers/router/index.ts"
 import { logTo } from "../telemetry/log.ts"
 import { type AgentPod, openAgentPod } from "./agent-pod.ts"
@@ -128,7 +118,18 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
   process.exit(0)
 }
 
-async function providersFor(choice: ComputeChoice, dir: string, path: string, host: string | undefined) {
+type Providers = Pick<RunAgent, "artifacts" | "runtimes" | "transfer" | "builder" | "compute"> & {
+  readonly loadBalancer?: RouterConnection
+}
+
+async function providersFor(
+  choice: ComputeChoice,
+  dir: string,
+  path: string,
+  host: string | undefined,
+): Promise<Providers> {
+  if (choice.kind === "process")
+    return localProviders({ dir, path, host, socket: choice.socket, registry: choice.registry })
   const [clock, sandbox] = [systemClock, processSandbox]
   const artifacts = artifactFolder(join(dir, "artifacts"))
   if (choice.kind === "aws") {
@@ -141,58 +142,51 @@ async function providersFor(choice: ComputeChoice, dir: string, path: string, ho
       owner: choice.owner ?? keyIn(dir),
       pollInterval: choice.pollSeconds * 1_000,
     })
-    const builder = machineImageBuilder({ sandbox, artifacts, path })
+    const builder = withoutDockerfiles(machineImageBuilder({ sandbox, artifacts, path }), choice.kind)
     return { artifacts, transfer: artifacts, builder, compute, loadBalancer }
   }
-  if (choice.kind === "process" || choice.kind === "script") {
-    const driver = () => ({
-      file: choice.kind === "script" ? choice.driver : "",
-      dir: join(dir, "driver"),
-      path,
-    })
-    const runtimes = choice.kind === "process" ? serverNodes(resolve(dir)) : undefined
+  if (choice.kind === "script") {
+    const driver = { file: choice.driver, dir: join(dir, "driver"), path }
     return {
       artifacts,
-      runtimes,
       transfer: artifacts,
-      builder: processBuilder({ sandbox, artifacts, path }),
-      compute:
-        choice.kind === "process"
-          ? processCompute({ dir, artifacts, clock, path, runtimes, host })
-          : scriptCompute({ dir, driver: driver(), clock, artifactAt: artifacts.at, host }),
+      builder: withoutDockerfiles(processBuilder({ sandbox, artifacts, path }), choice.kind),
+      compute: scriptCompute({ dir, driver, clock, artifactAt: artifacts.at, host }),
     }
   }
-  const key = keyIn(dir)
-  const provenances = provenancesIn(join(dir, "images"))
-  // Engines report resolved paths; with others, a container's own folders would look like a change.
-  const [handed, data] = [join(realpathSync(dir), "handed"), join(realpathSync(dir), "data")]
-  const containers = dockerEngine({ socket: choice.socket, owner: key, host, configurations: handed, data })
-  const images =
-    choice.socket === noEngine ? registryImages({ dir: join(dir, "registry-images") }) : containers
-  const { repository, login: loginFile } = choice.registry ?? {}
-  const registry = distributionRegistry({ containers: images, provenances, repository, loginFile })
-  const objection = objectionTo(provenances, containers, registry)
-  const passing = join(dir, "images-passing")
-  // Removes partial transfers of an agent that died.
-  await discard(passing)
+  const { socket, registry } = choice
+  const { trees, transfer, builder, compute, images, addressOf } = await containerProviders({
+    dir,
+    socket,
+    registry,
+    artifacts,
+    path,
+    host,
+  })
+  if (choice.kind === "docker") return { artifacts: trees, transfer, builder, compute }
   return {
-    artifacts: treesOfImages(provenances, artifacts),
-    transfer: imageTransfer({ dir: passing, containers: images, provenances, artifacts, registry }),
-    builder: dockerBuilder({ sandbox, artifacts, path, containers: images, clock, provenances, registry }),
-    compute:
-      choice.kind === "kubernetes"
-        ? kubernetesCompute({
-            dir,
-            api: clusterApi(await openAccess(choice)),
-            clock,
-            key,
-            imageAt: addressesIn(provenances, registry),
-            workingFolderOf: async (digest, signal) => (await images.image(digest, signal))?.workingFolder,
-            podFields: choice.podFields ?? false,
-          })
-        : dockerCompute({ dir, configurations: handed, data, containers, clock, key, objection }),
+    artifacts: trees,
+    transfer,
+    builder: withoutDockerfiles(builder, choice.kind),
+    compute: kubernetesCompute({
+      dir,
+      api: clusterApi(await openAccess(choice)),
+      clock,
+      key: keyIn(dir),
+      imageAt: addressOf,
+      workingFolderOf: async (digest, signal) => (await images.image(digest, signal))?.workingFolder,
+      podFields: choice.podFields ?? false,
+    }),
   }
 }
+
+/** For servers that cannot run an image as its Dockerfile says. */
+const withoutDockerfiles = (builder: Builder, compute: "kubernetes" | "aws" | "script"): Builder => ({
+  build: async (spec, log, signal) =>
+    spec.dockerfile === undefined
+      ? builder.build(spec, log, signal)
+      : { kind: "failed", because: dockerfileUnsupported(compute) },
+})
 
 const replicaIn = (dir: string, { supervise = true }: AgentOptions, pod?: AgentPod): RunAgent["routing"] => ({
   dir,

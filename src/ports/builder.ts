@@ -31,6 +31,8 @@ export type BuildSpec = BuildVariables & {
   readonly path?: string | undefined
   readonly command: string | undefined
   readonly output: string
+  /** See `BuildPolicy.dockerfile`. */
+  readonly dockerfile?: string | undefined
   readonly network: "none" | "allowed"
   readonly timeout: Duration
   /** A static site in the output's folder `root`. `addServer` runs after the command, on the output's real path. */

@@ -52,6 +52,13 @@ export type InstanceSockets = {
   readonly listeners: readonly Listener[]
 }
 
+/** The HEALTHCHECK of an instance's image. `run` resolves with the problem, and rejects if it cannot be run. */
+export type HealthCommand = {
+  readonly every: Duration
+  readonly retries: number
+  readonly run: () => Promise<string | undefined>
+}
+
 /** The server has no capacity for an instance; a retry may succeed. */
 export class InsufficientCapacity extends Error {}
 
@@ -87,6 +94,7 @@ export interface Compute {
   warnings?(): readonly string[]
   /** The configuration that `start` handed over, where the provider can read it back. */
   configurationOf?(id: InstanceId): Promise<ConfigurationPayload | undefined>
+  healthCommand?(id: InstanceId): Promise<HealthCommand | undefined>
   /** Where a running instance listens, if the provider can see that. */
   listeners?(id: InstanceId): Promise<InstanceSockets | undefined>
   /** Why the log of a running instance is not being copied. */

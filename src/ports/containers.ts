@@ -18,6 +18,17 @@ export const portInside = 8_080
 /** A folder that outlives the container: `kept` is relative to the agent's data folders, `at` is inside. */
 export type DataVolume = { readonly kept: string; readonly at: string }
 
+/** The differences of a container whose image runs as its Dockerfile says. */
+export type OrdinaryContainer = {
+  readonly user: string
+  /** Root gets the few capabilities with which an entrypoint prepares files and switches to another user. */
+  readonly isRoot: boolean
+  /** Folders that start as private copies on disk, with the image's owners and modes. */
+  readonly scratch: readonly string[]
+  /** Folders that start empty, in memory, and writable for all. */
+  readonly caches: readonly string[]
+}
+
 /** Every option that a container can have. Other mounts, privileges and networks are left out on purpose. */
 export type ContainerSpec = {
   readonly name: string
@@ -42,6 +53,8 @@ export type ContainerSpec = {
   readonly configuration?: Digest | undefined
   /** Writable folders, all below the agent's own data folder; everything else is read-only. */
   readonly data?: readonly DataVolume[] | undefined
+  /** Absent: it runs as `containerUid`, with a small /tmp. */
+  readonly ordinary?: OrdinaryContainer | undefined
   /** A one-off command, whose output the engine must not log. */
   readonly session?: SessionSpec | undefined
   /** Informational labels; no decision uses them. */
@@ -74,6 +87,8 @@ export class PortTaken extends Error {}
 export type ImageSpec = {
   /** A folder with a Dockerfile. */
   readonly context: string
+  /** The Dockerfile's path in that folder, if it has another name. */
+  readonly dockerfile?: string | undefined
   /** Absent for a base image, which belongs to no commit. */
   readonly commit: CommitId | undefined
   readonly origin?: Origin | undefined
@@ -89,6 +104,37 @@ export type Image = {
   readonly workingFolder: string
   readonly labels: Readonly<Record<string, string>>
 }
+
+export type ImageHealthCheck = {
+  readonly command: readonly string[]
+  readonly every: Duration
+  readonly timeout: Duration
+  /** Failures in a row after which the container is unhealthy. */
+  readonly retries: number
+}
+
+/** The instructions of a Dockerfile that concern containers. */
+export type ImageSettings = Pick<Image, "volumes" | "workingFolder"> & {
+  readonly entrypoint: readonly string[]
+  readonly cmd: readonly string[]
+  readonly user: string
+  readonly env: Readonly<Record<string, string>>
+  /** The exposed TCP ports. */
+  readonly ports: readonly number[]
+  readonly healthCheck: ImageHealthCheck | undefined
+}
+
+export type PathKind = "folder" | "link" | "program" | "file"
+
+/** Both functions resolve with undefined for a path that the image lacks. */
+export type ImageContents = {
+  readonly settings: ImageSettings
+  readonly kindOf: (path: string) => Promise<PathKind | undefined>
+  readonly read: (path: string) => Promise<string | undefined>
+}
+
+/** `output`: the end of stdout and stderr. */
+export type ExecResult = { readonly code: number; readonly output: string }
 
 /** An image in a registry, named by the digest of its manifest, never by a tag. */
 export type RegistryCopy = { readonly repository: string; readonly manifest: Digest }
@@ -130,6 +176,10 @@ export interface Containers {
    * Copies a folder of an image to `into`, whose parent must exist; false when the image has no such folder.
    */
   copyOut(digest: Digest, folder: string, into: string, signal: AbortSignal): Promise<boolean>
+  /** Lets `use` read an image without running it. */
+  examine<T>(digest: Digest, use: (image: ImageContents) => Promise<T>, signal: AbortSignal): Promise<T>
+  /** Starts a command in a running container, as its user. */
+  exec(id: string, command: readonly string[]): Promise<{ readonly ended: Promise<ExecResult> }>
   build(spec: ImageSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Digest>
   /** The image that a name in a Dockerfile means on this server now; undefined when there is none. */
   meaning(reference: string, signal: AbortSignal): Promise<Digest | undefined>

@@ -36,6 +36,7 @@ const Health = Type.Object(
     host: Type.Optional(Type.String({ pattern: "^[A-Za-z0-9.:\\[\\]_-]{1,255}$" })),
     service: Type.Optional(Type.String({ pattern: "^[A-Za-z0-9._/-]{1,127}$" })),
     runs: Type.Optional(Type.Literal(true)),
+    fromImage: Type.Optional(Type.Literal(true)),
     every: duration,
     timeout: duration,
     healthy: Type.Integer({ minimum: 0, maximum: 1_000 }),
@@ -51,7 +52,8 @@ const Env = Type.Record(variable, Type.String({ maxLength: 20_000, pattern: "^[^
   maxProperties: 501,
 })
 const folders = Type.Array(Type.String({ pattern: dataFolder }), { maxItems: 20 })
-const Run = Type.Object(
+const relativeFolders = Type.Array(Type.String({ pattern: `^(?!/)${dataFolder}` }), { maxItems: 20 })
+const PlainRun = Type.Object(
   {
     start: command,
     protocol: Type.Optional(Type.Union([Type.Literal("http2"), Type.Literal("grpc")])),
@@ -61,13 +63,25 @@ const Run = Type.Object(
     cpus: Type.Optional(Type.Number({ minimum: 0.01, maximum: 1_024 })),
     env: Env,
     keep: whole,
-    data: Type.Optional(folders),
-    writable: Type.Optional(folders),
+    data: Type.Optional(relativeFolders),
+    writable: Type.Optional(relativeFolders),
     config: Type.Optional(Type.Literal("env")),
     pod: Type.Optional(PodFields),
   },
   only,
 )
+
+const ImageRun = Type.Object(
+  {
+    ...PlainRun.properties,
+    fromDockerfile: Type.Literal(true),
+    start: Type.Union([command, Type.Literal("")]),
+    data: Type.Optional(folders),
+    writable: Type.Optional(folders),
+  },
+  only,
+)
+const Run = Type.Union([PlainRun, ImageRun])
 
 /** Secrets arrive decrypted, since an agent holds no key. */
 const Configuration = Type.Object({
@@ -154,6 +168,7 @@ const Job = Type.Union([
     command: Type.Optional(text),
     output: text,
     network: Type.Union([Type.Literal("none"), Type.Literal("allowed")]),
+    dockerfile: Type.Optional(text),
     static: Type.Optional(text),
     ...jobVariables,
   }),

@@ -54,7 +54,11 @@ export async function realEngine(
   /**
    * Builds the server of the contract, or the given files; returns the digest, or the reason of a failure.
    */
-  const build = async (files: Readonly<Record<string, string>> = {}, commit = "a".repeat(40)) => {
+  const build = async (
+    files: Readonly<Record<string, string>> = {},
+    commit = "a".repeat(40),
+    dockerfile?: string,
+  ) => {
     const workspace = mkdtempSync(join(dir, "tree-"))
     const all = {
       "server.js": contractServer,
@@ -66,7 +70,7 @@ export async function realEngine(
     const scratch = mkdtempSync(join(dir, "scratch-"))
     const spec = { job: "papi-build-1", commit, origin, workspace, scratch, command: undefined, output: "." }
     return builder.build(
-      { ...spec, network: "none", timeout: 600_000 },
+      { ...spec, dockerfile, network: "none", timeout: 600_000 },
       (chunk) => {
         output += Buffer.from(chunk).toString()
       },

@@ -11,9 +11,8 @@ import { addChartCommands } from "./chart-commands.ts"
 import { inClusterHelp } from "./command-options.ts"
 import { addRouterCommand } from "./router-command.ts"
 
-const defaultEngine = "/var/run/docker.sock"
 const engineHelp =
-  "the Docker or Podman socket, used only by the agent; none if CI builds the images for Kubernetes"
+  "the Docker or Podman socket, or none (default: found automatically; /var/run/docker.sock with --compute)"
 const registryHelp =
   "the repository that images are pushed to and pulled from: registry.example.com:5000/team/images"
 const kubeconfigHelp =
@@ -178,7 +177,7 @@ function withComputeOptions(command: Command): Command {
       "how instances run: process, docker, kubernetes, aws, or script with --driver",
       "process",
     )
-    .option("--engine <socket>", engineHelp, defaultEngine)
+    .option("--engine <socket>", engineHelp)
     .option("--driver <file>", "the executable that runs instances, for --compute script")
     .option("--registry <repository>", registryHelp)
     .option("--registry-login <file>", "a file with user:password, readable only by its owner")

@@ -71,6 +71,8 @@ export type BuildPolicy = {
   /** `none` cuts the build off from the network; `allowed` is for builds that download dependencies. */
   readonly network: "none" | "allowed"
   readonly timeout: Duration
+  /** The path of an ordinary Dockerfile within `output`. The artifact is an image on any kind of server. */
+  readonly dockerfile?: string | undefined
   /** CI builds the images, and a commit waits until its image is named. Absent: it is built here. */
   readonly by?: "ci" | undefined
   readonly env?: Readonly<Record<string, string>> | undefined
@@ -99,6 +101,8 @@ export type RunPolicy = {
    * Run through `sh -c` inside the artifact; gets PORT, IMMUNITY_RELEASE, IMMUNITY_REGION, IMMUNITY_INSTANCE.
    */
   readonly start: string
+  /** The artifact is an image that runs as its Dockerfile says. An empty `start` means its own command. */
+  readonly fromDockerfile?: true | undefined
   readonly health: HealthPolicy
   /** How long requests in flight may finish before an instance is stopped. */
   readonly drain: Duration
@@ -127,6 +131,8 @@ export type HealthPolicy = {
   readonly service?: string | undefined
   /** For workers without HTTP: healthy as long as the process runs. */
   readonly runs?: true | undefined
+  /** The image's HEALTHCHECK decides; without one, any response but a server error passes. */
+  readonly fromImage?: true | undefined
   readonly every: Duration
   readonly timeout: Duration
   /** Successful probes in a row before an instance counts as ready. */

@@ -95,6 +95,8 @@ export type JobSpec = {
       readonly command: string | undefined
       readonly output: string
       readonly network: "none" | "allowed"
+      /** See `BuildPolicy.dockerfile`. */
+      readonly dockerfile?: string | undefined
       /** See `BuildPolicy.static`. */
       readonly static?: string | undefined
     })

@@ -1,4 +1,4 @@
-import { lstat, readFile } from "node:fs/promises"
+import { lstat, readFile, realpath } from "node:fs/promises"
 import { join } from "node:path"
 import type { Digest } from "../../core/model/ids.ts"
 import { errorText } from "../../lib/error-text.ts"
@@ -61,7 +61,7 @@ async function taken(
     const labelledCommit = found?.labels[revisionLabel]
     const objection =
       labelledCommit === commit
-        ? objectionToVolumes(found?.volumes)
+        ? objectionToVolumes(spec, found?.volumes)
         : `${address} ${labelMismatch(labelledCommit, commit)}`
     if (!found || objection !== undefined) {
       await containers.removeImage(digest, soon)
@@ -93,10 +93,13 @@ const labelMismatch = (labelledCommit: string | undefined, commit: string): stri
     ? `has no commit label; build it with --label ${revisionLabel}=${commit}`
     : `is labelled with commit ${labelledCommit}, expected ${commit}`
 
-const objectionToVolumes = (volumes: readonly string[] = []): string | undefined =>
-  volumes.length === 0
+const objectionToVolumes = (
+  { dockerfile }: BuildSpec,
+  volumes: readonly string[] = [],
+): string | undefined =>
+  volumes.length === 0 || dockerfile !== undefined
     ? undefined
-    : `the image declares VOLUME ${volumes.join(", ")}, whose data would be lost with each instance. Remove that line and ` +
+    : `the image declares VOLUME ${volumes.join(", ")}, whose data would be lost with each instance. Outside Kubernetes, set build.dockerfile to keep it. Otherwise remove that line and ` +
       "list persistent folders in immunity.yaml, relative to the working directory, as in run: { data } (use /tmp for temporary files)"
 
 async function image(
@@ -113,18 +116,20 @@ async function image(
       containerSpec.site.root,
       containerSpec.variables?.[staticSite.imageVariable],
     )
-  const dockerfile = await lstat(join(output, "Dockerfile")).catch(() => undefined)
-  if (!dockerfile?.isFile())
+  const { dockerfile } = containerSpec
+  const file = join(output, dockerfile ?? "Dockerfile")
+  // A link could lead to a file of this server.
+  if ((await realpath(file).catch(() => undefined)) !== file || !(await lstat(file)).isFile())
     return failed(
-      `there is no Dockerfile in ${containerSpec.output} at this commit; add one, or correct build.output`,
+      `there is no ${dockerfile ?? "Dockerfile"} in ${containerSpec.output} at this commit; add one, or correct ${dockerfile === undefined ? "build.output" : "build.dockerfile"}`,
     )
   const tree = await parts.artifacts.add(output)
   const { commit, origin, network, variables, secrets } = containerSpec
-  const spec = { context: output, commit, origin, network, variables, secrets }
+  const spec = { context: output, dockerfile, commit, origin, network, variables, secrets }
   const digest = await containers.build(spec, log, signal)
   const built = await containers.image(digest, signal)
   if (!built) return failed(`the container engine cannot find ${digest} after building it`)
-  const objection = objectionToVolumes(built.volumes)
+  const objection = objectionToVolumes(containerSpec, built.volumes)
   if (objection !== undefined) {
     await containers.removeImage(digest, signal)
     return failed(objection)
@@ -136,7 +141,7 @@ async function image(
     tree: tree.digest,
     command: containerSpec.command,
     network,
-    bases: await basesOf(containers, await readFile(join(output, "Dockerfile"), "utf8"), signal),
+    bases: await basesOf(containers, await readFile(file, "utf8"), signal),
     engine: await containers.version(signal),
     builtAt: parts.clock.now(),
   }

@@ -10,7 +10,7 @@ export function processBuilder(parts: CommandParts & { readonly artifacts: Artif
       if (spec.image !== undefined)
         return {
           kind: "failed",
-          because: `${spec.image} is ${spec.image.includes("@") ? "a container image, but this server does not run containers; start it with --compute docker or kubernetes" : "an AMI, which requires a server with --compute aws"}`,
+          because: `${spec.image} is ${spec.image.includes("@") ? "a container image, but this application runs as a process; set build.dockerfile in immunity.yaml, or start the server with --compute docker or kubernetes" : "an AMI, which requires a server with --compute aws"}`,
         }
       const ran = await runCommand(parts, spec, log, signal)
       if ("failed" in ran) return { kind: "failed", because: ran.failed }

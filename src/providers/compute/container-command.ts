@@ -5,8 +5,8 @@ const builtin =
   /^\s*(\.|:|\[|cd|command|done|echo|eval|exec|exit|export|false|fi|kill|printf|pwd|read|set|source|test|time|trap|true|ulimit|umask|unset|wait)(\s|$)/
 
 /** Splits plain commands into words, since small images have no shell; all others run with `sh`. */
-export function wordsOf(command: string): readonly string[] {
-  const expanded = command.replace(/\$PORT\b|\$\{PORT(:?-\d+)?\}/g, String(portInside))
+export function wordsOf(command: string, port: number = portInside): readonly string[] {
+  const expanded = command.replace(/\$PORT\b|\$\{PORT(:?-\d+)?\}/g, String(port))
   const isPlain = /^[\w@%+=:,./ -]+$/.test(expanded) && !/^\s*(\w+=|(exec|exit) )/.test(command)
   return isPlain ? expanded.trim().split(/\s+/) : ["sh", "-c", execLast(command)]
 }

@@ -9,20 +9,21 @@ export function containerEnvironment(
   spec: ComputeSpec,
   metricsPort: number,
   isConfigured: boolean,
+  image?: { readonly port: number; readonly home: string },
 ): { readonly env: Variables; readonly secretEnv: Variables } {
   const fixed: Variables = {
-    HOST: "0.0.0.0",
-    PORT: String(portInside),
-    HOME: "/tmp",
-    TMPDIR: "/tmp",
+    ...(image
+      ? { PORT: String(image.port) }
+      : { HOST: "0.0.0.0", PORT: String(portInside), HOME: "/tmp", TMPDIR: "/tmp" }),
     IMMUNITY_RELEASE: spec.release,
     IMMUNITY_REGION: spec.region,
     IMMUNITY_INSTANCE: spec.id,
     ...(isConfigured ? { IMMUNITY_CONFIGURATION_FILE: `${configMountPath}/${configurationFile}` } : {}),
   }
+  const defaults = { METRICS_PORT: String(metricsPort), ...(image && { HOST: "0.0.0.0", HOME: image.home }) }
   const secretEnv = without(spec.secretEnv ?? {}, fixed)
   return {
-    env: without({ METRICS_PORT: String(metricsPort), ...spec.run.env, ...fixed }, secretEnv),
+    env: without({ ...defaults, ...spec.run.env, ...fixed }, secretEnv),
     secretEnv,
   }
 }

@@ -1,13 +1,13 @@
 import { fchmodSync, fchownSync, type Stats } from "node:fs"
 import { chmod, cp, lchown, lstat, mkdir, readdir, rename, rm, stat } from "node:fs/promises"
-import { join, posix } from "node:path"
+import { basename, join, posix } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import type { AppName, RegionName } from "../../core/model/ids.ts"
 import { discard, isWithin } from "../../lib/file-trees.ts"
 import { SerialQueue } from "../../lib/serial-queue.ts"
 import { containerUid, type DataVolume } from "../../ports/containers.ts"
 import { type Repair, repairTree } from "./data-ownership.ts"
-import { hiddenOutput, recordSeed } from "./hidden-output.ts"
+import { hiddenOutput, recordSeed, shipsFiles } from "./hidden-output.ts"
 import { placeIn, replaceWithLink } from "./instance-folders.ts"
 
 /** How long a start waits for the routine ownership check of a large folder, which then continues behind it. */
@@ -24,11 +24,18 @@ const writableRoot = "writable.tmp"
 type ImageFiles = {
   readonly id: string
   readonly workingFolder: string
+  /** For an ordinary image: its user, and the folders that only VOLUME names. */
+  readonly ordinary?: { readonly uid: number | undefined; readonly volumes: readonly string[] } | undefined
   readonly copyOut: (at: string, into: string) => Promise<unknown>
 }
 
 /** A group of processes, or the user with which an engine runs containers. */
-type Writers = { readonly group: number | undefined } | "containers"
+type Writers =
+  | { readonly group: number | undefined }
+  | { readonly containerUser: number; readonly isOrdinary: boolean }
+
+/** `folder` as it was written, `kept` on this machine, and `at` in the container. */
+type Place = { readonly folder: string; readonly kept: string; readonly at: string }
 
 /**
  * An application's folders that outlive its instances; all instances of a region on this server share them,
@@ -98,31 +105,48 @@ export class DataFolders {
     return this.#queue.run(async () => {
       const home = join(this.#root, app, region)
       await mkdir(home, { recursive: true, mode: 0o711 })
-      // The container's user does not exist on this machine, so this folder keeps other users out.
-      await chmod(home, 0o700)
-      const mounts: DataVolume[] = []
-      const warnings: string[] = []
-      for (const folder of folders) {
-        const at = posix.join("/", image.workingFolder, folder)
-        const kept = join(home, nameOf(folder))
-        await keep(kept, "containers", async (fresh) => {
-          await image.copyOut(at, fresh)
-          await recordSeed(kept, fresh)
-          this.#checked.set(kept, { image: image.id, warnings: [] })
-        })
-        if (this.#checked.get(kept)?.image !== image.id) {
-          const shipped = `${kept}+shipped`
-          await discard(shipped)
-          await image.copyOut(at, shipped)
-          this.#checked.set(kept, { image: image.id, warnings: await hiddenOutput(folder, kept, shipped) })
-          await discard(shipped)
-        }
-        await this.#repair(kept, openToContainers)
-        warnings.push(...(this.#checked.get(kept)?.warnings ?? []))
-        mounts.push({ kept: posix.join(app, region, nameOf(folder)), at })
+      const places = await Promise.all(folders.map((folder) => placeOf(folder, home, image)))
+      const writers = writersOf(image)
+      // Checked first, because processes that still use a folder need to traverse `home`.
+      for (const { kept } of places) {
+        const found = await lstat(kept).catch(() => undefined)
+        if (found) refuseOthers(kept, found, writers)
       }
-      return { mounts, warnings }
+      // The container's user does not exist on this machine, so this folder keeps other users out.
+      if (places.length > 0) await chmod(home, 0o700)
+      for (const place of places) {
+        await this.#fill(place, image)
+        const repair = image.ordinary ? openTo(image.ordinary.uid) : openToContainers
+        if (repair) await this.#repair(place.kept, repair)
+      }
+      return {
+        mounts: places.map(({ kept, at }) => ({ kept: posix.join(app, region, basename(kept)), at })),
+        warnings: places.flatMap(({ kept }) => this.#checked.get(kept)?.warnings ?? []),
+      }
     })
+  }
+
+  /** Creates a missing data folder from the image, and notes which files of a new image it hides. */
+  async #fill({ folder, kept, at }: Place, image: ImageFiles): Promise<void> {
+    const copyOut = async (into: string): Promise<void> => {
+      await image.copyOut(at, into)
+      const isImplicit = image.ordinary?.volumes.includes(folder) && isWithin(image.workingFolder, [at])
+      if (isImplicit && (await shipsFiles(into)))
+        throw new Error(
+          `VOLUME ${at} holds the application's own files, so later releases would keep running the first one's. Remove that line, or add run: { writable: ${at} } for a fresh copy in each instance`,
+        )
+    }
+    await keep(kept, writersOf(image), async (fresh) => {
+      await copyOut(fresh)
+      await recordSeed(kept, fresh)
+      this.#checked.set(kept, { image: image.id, warnings: [] })
+    })
+    if (this.#checked.get(kept)?.image === image.id) return
+    const shipped = `${kept}+shipped`
+    await discard(shipped)
+    await copyOut(shipped)
+    this.#checked.set(kept, { image: image.id, warnings: await hiddenOutput(folder, kept, shipped) })
+    await discard(shipped)
   }
 
   /** Private copies of an image's folders for one container, as mounts. */
@@ -134,12 +158,12 @@ export class DataFolders {
     return this.#queue.run(async () => {
       const mounts = folders.map((folder, index) => ({
         kept: posix.join(writableRoot, instance, String(index)),
-        at: posix.join("/", image.workingFolder, folder),
+        at: posix.resolve("/", image.workingFolder, folder),
       }))
       await mkdir(this.#root, { recursive: true, mode: 0o711 })
       for (const { kept, at } of mounts) {
         await mkdir(join(this.#root, writableRoot, instance), { recursive: true, mode: 0o700 })
-        await keep(join(this.#root, kept), "containers", (fresh) => image.copyOut(at, fresh))
+        await keep(join(this.#root, kept), writersOf(image), (fresh) => image.copyOut(at, fresh))
       }
       return mounts
     })
@@ -167,7 +191,7 @@ export class DataFolders {
     const { gid } = await stat(home)
     if (gid >= first) return gid
     const taken = new Set<number>()
-    for (const app of await readdir(this.#root))
+    for (const app of (await readdir(this.#root)).filter((name) => name !== writableRoot))
       for (const region of await readdir(join(this.#root, app)))
         taken.add((await stat(join(this.#root, app, region))).gid)
     for (let group = first; group < first + count; group++)
@@ -199,7 +223,40 @@ const openToContainers: Repair = {
   },
 }
 
-const nameOf = (folder: string): string => folder.replaceAll("/", "__")
+/**
+ * For files of an earlier USER or of an operator. They keep their owner, whose instances may still run. Root
+ * needs no repair, and its entrypoint may rely on the modes that it has set.
+ */
+function openTo(user: number | undefined): Repair | undefined {
+  if (user === 0) return undefined
+  if (process.getuid?.() !== 0) return openToContainers
+  return {
+    isNeeded: ({ uid, mode }) => uid !== user && (mode & 0o006) !== 0o006,
+    apply: (file, found) => fchmodSync(file, (found.mode & 0o777) | (found.isDirectory() ? 0o777 : 0o666)),
+  }
+}
+
+/** Never root: the files of an image must not belong to root on this machine. */
+const writersOf = ({ ordinary }: ImageFiles): Writers => ({
+  containerUser: ordinary?.uid || containerUid,
+  isOrdinary: ordinary !== undefined,
+})
+
+/** A folder keeps its content when `run.data: data` becomes `VOLUME /app/data`, and the other way round. */
+async function placeOf(
+  folder: string,
+  home: string,
+  { workingFolder, ordinary }: ImageFiles,
+): Promise<Place> {
+  const at = posix.resolve("/", workingFolder, folder)
+  const relative = posix.relative(workingFolder, at)
+  const spellings = ordinary ? [folder, at, ...(/^(\.\.|$)/.test(relative) ? [] : [relative])] : [folder]
+  for (const kept of spellings.map((spelling) => join(home, nameOf(spelling))))
+    if (await isThere(kept)) return { folder, kept, at }
+  return { folder, kept: join(home, nameOf(folder)), at }
+}
+
+const nameOf = (folder: string): string => folder.replaceAll("/", "__").replaceAll(/[^\w.-]/g, "-")
 
 /** Creates a data folder with `ship`'s content where it is missing, completely or not at all. */
 async function keep(
@@ -221,13 +278,16 @@ async function keep(
  * Rejects a folder of other owners: changing them while instances write would be unsafe, so an operator must
  * do it.
  */
-function refuseOthers(kept: string, { uid, mode }: Stats, writers: Writers): void {
-  const isOfContainers = uid === containerUid
-  if (writers === "containers" && !isOfContainers && (mode & 0o007) !== 0o007)
+function refuseOthers(kept: string, { uid, gid, mode }: Stats, writers: Writers): void {
+  const isOfContainers = uid === containerUid || (gid === containerUid && uid < first)
+  // An ordinary image may have changed the folder's owner and mode.
+  const isOfProcesses =
+    "isOrdinary" in writers && writers.isOrdinary ? uid >= first && uid < first + count : !isOfContainers
+  if ("containerUser" in writers && isOfProcesses && (mode & 0o007) !== 0o007)
     throw new Error(
       `${kept} was created for plain processes; to make it writable by containers, run: chown -R ${containerUid} ${kept} && chmod -R a+rwX ${kept}`,
     )
-  if (writers !== "containers" && writers.group !== undefined && isOfContainers)
+  if ("group" in writers && writers.group !== undefined && isOfContainers)
     throw new Error(
       `${kept} was created for containers; to make it writable by plain processes, run: chown -R 0:${writers.group} ${kept} && chmod -R g+rwX,o= ${kept} && find ${kept} -type d -exec chmod g+s {} +`,
     )
@@ -245,8 +305,8 @@ async function open(path: string, writers: Writers): Promise<void> {
   if (found.isSymbolicLink()) return
   if (!found.isDirectory() && !found.isFile()) return rm(path)
   const mode = found.mode & 0o777
-  if (writers === "containers") {
-    if (process.getuid?.() === 0) await lchown(path, containerUid, containerUid)
+  if ("containerUser" in writers) {
+    if (process.getuid?.() === 0) await lchown(path, writers.containerUser, containerUid)
     await chmod(path, found.isDirectory() ? 0o777 : mode | 0o666)
   } else {
     if (writers.group !== undefined) await lchown(path, writers.group, writers.group)

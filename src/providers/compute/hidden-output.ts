@@ -30,6 +30,8 @@ export async function hiddenOutput(
   return []
 }
 
+export const shipsFiles = async (folder: string): Promise<boolean> => (await hashesIn(folder)).length > 0
+
 type ShippedFile = { readonly path: string; readonly size: number; readonly sha256: string }
 
 async function hashesIn(folder: string): Promise<readonly ShippedFile[]> {

@@ -1,8 +1,11 @@
 /** All compute drivers: one file and one line each. */
+export { ContainerSpecs } from "./docker/container-specs.ts"
 export { dockerCompute } from "./docker/docker.ts"
 export { type AccessChoice, openAccess } from "./kubernetes/access.ts"
 export { clusterApi } from "./kubernetes/api.ts"
 export { kubernetesCompute } from "./kubernetes/kubernetes.ts"
 export { watchGroups, watchPods } from "./kubernetes/pod-watch.ts"
+export { dockerfileUnsupported } from "./no-dockerfiles.ts"
 export { processCompute } from "./process/process.ts"
 export { scriptCompute } from "./script/script.ts"
+export { sideBySide } from "./side-by-side.ts"

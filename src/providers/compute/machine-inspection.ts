@@ -90,10 +90,18 @@ export function listenersOf(processes: readonly number[]): readonly Listener[] {
   const own = new Set(processes.flatMap((pid) => [...socketsOf(pid)]))
   return socketsIn(`/proc/${processes[0]}/net`)
     .filter(({ inode }) => own.has(inode))
-    .map(({ address, isLoopback }) => {
-      const [host = "", port] = address.split(":")
-      return { host: isLoopback && !host.startsWith("127.") ? "::1" : host, port: Number(port), isLoopback }
-    })
+    .map(listenerOf)
+}
+
+/** All listeners in the network namespace of a container's process, except Docker's DNS server. */
+export const listenersInNamespaceOf = (pid: number): readonly Listener[] =>
+  socketsIn(`/proc/${pid}/net`)
+    .map(listenerOf)
+    .filter(({ host }) => host !== "127.0.0.11")
+
+function listenerOf({ address, isLoopback }: Socket): Listener {
+  const [host = "", port] = address.split(":")
+  return { host: isLoopback && !host.startsWith("127.") ? "::1" : host, port: Number(port), isLoopback }
 }
 
 const socketsIn = (folder: string): readonly (Socket & { readonly uid: number })[] =>

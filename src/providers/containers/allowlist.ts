@@ -13,6 +13,8 @@ const variables = (maxLength: number) =>
     additionalProperties: false,
   })
 
+const mountPoint = Type.String({ maxLength: 1_000, pattern: "^(/(?!\\.{1,2}(/|$))[^/:,\\u0000-\\u001f]+)+$" })
+
 /** The allowlist. A spec with any other field is rejected. */
 const SpecSchema = Type.Object(
   {
@@ -21,7 +23,7 @@ const SpecSchema = Type.Object(
     command: Type.Array(plain(20_000), { minItems: 1, maxItems: 100 }),
     env: variables(20_000),
     secretEnv: Type.Optional(variables(40_000)),
-    port: Type.Integer({ minimum: 1_024, maximum: 65_535 }),
+    port: Type.Integer({ minimum: 1, maximum: 65_535 }),
     metricsPort: Type.Optional(Type.Integer({ minimum: 1_024, maximum: 65_535 })),
     memory: Type.Integer({ minimum: 16 * MiB, maximum: 1_024 * 1_024 * MiB }),
     cpus: Type.Number({ minimum: 0.01, maximum: 1_024 }),
@@ -37,11 +39,22 @@ const SpecSchema = Type.Object(
               maxLength: 500,
               pattern: "^[a-z0-9][a-z0-9_.-]*/[a-z0-9][a-z0-9_.-]*/(?!\\.{1,2}$)[A-Za-z0-9._-]+$",
             }),
-            at: Type.String({ maxLength: 1_000, pattern: "^(/(?!\\.{1,2}(/|$))[^/:,\\u0000-\\u001f]+)+$" }),
+            at: mountPoint,
           },
           { additionalProperties: false },
         ),
         { maxItems: 40 },
+      ),
+    ),
+    ordinary: Type.Optional(
+      Type.Object(
+        {
+          user: Type.String({ pattern: "^[\\w.-]{1,64}(:[\\w.-]{1,64})?$" }),
+          isRoot: Type.Boolean(),
+          scratch: Type.Array(mountPoint, { maxItems: 60 }),
+          caches: Type.Array(mountPoint, { maxItems: 10 }),
+        },
+        { additionalProperties: false },
       ),
     ),
     session: Type.Optional(SessionFields),
@@ -62,7 +75,10 @@ const SpecSchema = Type.Object(
 
 /** Why a spec is rejected, with its first field that is not allowed; undefined when it is valid. */
 export function refusalOf(spec: unknown): string | undefined {
-  if (Value.Check(SpecSchema, spec)) return undefined
+  if (Value.Check(SpecSchema, spec))
+    return spec.ordinary || spec.port >= 1_024
+      ? undefined
+      : "the container spec has a field or value that is not allowed: /port must be >= 1024"
   const [first] = Value.Errors(SpecSchema, spec)
   return `the container spec has a field or value that is not allowed: ${first ? `${first.instancePath || "/"} ${first.message}` : "malformed"}`
 }
@@ -71,9 +87,30 @@ export function refusalOf(spec: unknown): string | undefined {
 const scratch = "rw,noexec,nosuid,nodev,size=67108864,mode=1777"
 /** Engines mount these over a read-only root, larger and writable for all; no instance needs them. */
 const closed = "rw,noexec,nosuid,nodev,size=65536,mode=755"
-/** All containers share this user, but have separate processes and files. */
-export const user = `${containerUid}:${containerUid}`
-export const pidsLimit = 256
+/** Counts towards the container's memory limit. */
+const cache = "rw,nosuid,nodev,size=268435456,mode=1777"
+
+/** Containers that share a user still have separate processes and files. */
+export const userOf = ({ ordinary }: ContainerSpec): string =>
+  ordinary?.user ?? `${containerUid}:${containerUid}`
+
+/** Threads count too, and Apache and Tomcat start several hundred by default. */
+export const pidsLimitOf = ({ ordinary }: ContainerSpec): number => (ordinary ? 1_024 : 256)
+
+/** A subset of Docker's defaults. A program whose file has NET_BIND_SERVICE cannot even start without it. */
+export const capabilitiesOf = ({ ordinary }: ContainerSpec): readonly string[] => [
+  ...(ordinary ? ["NET_BIND_SERVICE"] : []),
+  ...(ordinary?.isRoot ? ["CHOWN", "DAC_OVERRIDE", "FOWNER", "KILL", "SETGID", "SETUID"] : []),
+]
+
+function tmpfsOf({ ordinary, data = [] }: ContainerSpec): Readonly<Record<string, string>> {
+  const mounted = [...(ordinary?.scratch ?? []), ...data.map(({ at }) => at)]
+  const usual = Object.entries({ "/tmp": scratch, "/run": closed, "/var/tmp": closed })
+  return Object.fromEntries([
+    ...usual.filter(([path]) => !ordinary || !mounted.includes(path)),
+    ...(ordinary?.caches ?? []).map((path) => [path, cache]),
+  ])
+}
 
 /** The ports at which a container is reached, in the engine's notation. */
 export const portsOf = ({ port, metricsPort }: ContainerSpec): readonly string[] =>
@@ -114,7 +151,8 @@ export const bodyOf = (
   Entrypoint: spec.command.slice(0, 1),
   Cmd: spec.command.slice(1),
   Env: Object.entries({ ...spec.env, ...spec.secretEnv }).map(([name, value]) => `${name}=${value}`),
-  User: user,
+  User: userOf(spec),
+  ...(spec.ordinary && { Volumes: Object.fromEntries(spec.ordinary.scratch.map((path) => [path, {}])) }),
   ...(spec.session?.stdin && { OpenStdin: true, StdinOnce: true, AttachStdin: true }),
   ...(spec.session?.terminal && { Tty: true }),
   Labels: {
@@ -129,11 +167,15 @@ export const bodyOf = (
   HostConfig: {
     ReadonlyRootfs: true,
     ...(shown.length === 0 ? {} : { Binds: shown.map(bindOf) }),
-    Tmpfs: { "/tmp": scratch, "/run": closed, "/var/tmp": closed },
+    Tmpfs: tmpfsOf(spec),
     CapDrop: ["ALL"],
+    ...(spec.ordinary && {
+      CapAdd: capabilitiesOf(spec),
+      Sysctls: { "net.ipv4.ip_unprivileged_port_start": "0" },
+    }),
     SecurityOpt: ["no-new-privileges"],
     Privileged: false,
-    PidsLimit: pidsLimit,
+    PidsLimit: pidsLimitOf(spec),
     Memory: spec.memory,
     MemorySwap: spec.memory,
     NanoCpus: Math.round(spec.cpus * 1e9),

@@ -13,6 +13,13 @@ const Ports = maybe(
   ),
 )
 
+export const Healthcheck = Type.Object({
+  Test: Words,
+  Interval: maybe(Type.Number()),
+  Timeout: maybe(Type.Number()),
+  Retries: maybe(Type.Integer()),
+})
+
 export const Listed = Type.Array(Type.Object({ Id: Type.String(), State: Type.String() }))
 export const ListedImages = Type.Array(Type.Object({ Id: Type.String(), RepoTags: Words }))
 export const Created = Type.Object({ Id: Type.String() })
@@ -26,7 +33,14 @@ export const Inspected = Type.Object({
   Id: Type.String(),
   Name: Type.String(),
   Image: Type.String(),
-  Config: Type.Object({ Labels, Env: Words, Cmd: Words, Entrypoint: Words, User: maybe(Type.String()) }),
+  Config: Type.Object({
+    Labels,
+    Env: Words,
+    Cmd: Words,
+    Entrypoint: Words,
+    User: maybe(Type.String()),
+    Healthcheck: maybe(Healthcheck),
+  }),
   State: Type.Object({
     Status: Type.String(),
     Pid: Type.Integer(),
@@ -54,6 +68,7 @@ export const Inspected = Type.Object({
     Type.Array(
       Type.Object({
         Type: maybe(Type.String()),
+        Name: maybe(Type.String()),
         Source: maybe(Type.String()),
         Destination: Type.String(),
         RW: maybe(Type.Boolean()),
@@ -71,6 +86,11 @@ export const InspectedImage = Type.Object({
     Volumes: maybe(Type.Record(Type.String(), Type.Unknown())),
     WorkingDir: maybe(Type.String()),
     Env: Words,
+    Entrypoint: Words,
+    Cmd: Words,
+    User: maybe(Type.String()),
+    ExposedPorts: maybe(Type.Record(Type.String(), Type.Unknown())),
+    Healthcheck: maybe(Healthcheck),
   }),
 })
 export const BuildLine = Type.Object({

@@ -3,6 +3,7 @@ import { readFile, rm, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { Type } from "typebox"
 import type { BuildVariables } from "../../ports/builder.ts"
+import type { ImageSpec } from "../../ports/containers.ts"
 import { read } from "./api-schemas.ts"
 import { callEngine } from "./wire.ts"
 
@@ -16,13 +17,13 @@ const EngineVersion = Type.Object({
  */
 export async function withBuildVariables<T>(
   socket: string,
-  { context, variables = {}, secrets = {} }: BuildVariables & { readonly context: string },
+  { context, dockerfile: file = "Dockerfile", variables = {}, secrets = {} }: BuildVariables & ImageSpec,
   signal: AbortSignal,
   build: (query: Readonly<Record<string, string>>) => Promise<T>,
 ): Promise<T> {
   const all = Object.entries({ ...variables, ...secrets })
   if (all.length === 0) return build({})
-  const dockerfile = (await readFile(join(context, "Dockerfile"), "utf8"))
+  const dockerfile = (await readFile(join(context, file), "utf8"))
     .replaceAll(/^\s*#.*$/gm, "")
     .replaceAll(/\\\r?\n/g, " ")
   const declared = [...dockerfile.matchAll(/^\s*ARG\s+(.+)/gim)].flatMap(([, words = ""]) =>

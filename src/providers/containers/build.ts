@@ -23,8 +23,9 @@ export async function buildImage(
   log: (chunk: Uint8Array) => void,
   signal: AbortSignal,
 ): Promise<Digest> {
+  const file = { dockerfile: spec.dockerfile ?? "Dockerfile" }
   const image = await withBuildVariables(socket, spec, signal, (variables) =>
-    build(socket, spec.context, { ...query(spec.network), ...variables }, log, signal),
+    build(socket, spec.context, { ...query(spec.network), ...file, ...variables }, log, signal),
   )
   const labels = labelsOf(spec)
   return labels === undefined ? image : labelled(socket, image, labels, signal)

@@ -1,6 +1,6 @@
 import type { Difference } from "../../core/state/events.ts"
 import type { ContainerSpec } from "../../ports/containers.ts"
-import { type BindMount, pidsLimit, portsOf, user } from "./allowlist.ts"
+import { type BindMount, capabilitiesOf, pidsLimitOf, portsOf, userOf } from "./allowlist.ts"
 import { digestOf, type Inspected } from "./api-schemas.ts"
 
 const kinds: readonly Difference["what"][] = ["changed", "added", "removed"]
@@ -53,18 +53,20 @@ export function changedSettings(
   expect("its image", digestOf(found.Image) === image)
   const command = [...(config.Entrypoint ?? []), ...(config.Cmd ?? [])]
   expect("its command", command.join(" ") === spec.command.join(" "))
-  expect("its user", config.User === user)
+  expect("its user", config.User === userOf(spec))
   const env = new Set(config.Env ?? [])
   for (const [name, value] of Object.entries(spec.env))
     expect(`environment ${name}`, env.has(`${name}=${value}`))
   expect("its memory limit", (host.Memory ?? 0) === spec.memory)
-  expect("its process limit", (host.PidsLimit ?? 0) === pidsLimit)
+  expect("its process limit", (host.PidsLimit ?? 0) === pidsLimitOf(spec))
   expect("its CPU limit", Math.abs(cpusOf(found) - spec.cpus) < 0.01)
   expect("its root filesystem", host.ReadonlyRootfs === true)
-  expect("its privileges", host.Privileged !== true && (host.CapAdd ?? []).length === 0)
+  const isGranted = (name: string): boolean => capabilitiesOf(spec).includes(name.replace(/^CAP_/, ""))
+  expect("its privileges", host.Privileged !== true && (host.CapAdd ?? []).every(isGranted))
   expect("devices", (host.Devices ?? []).length === 0, "added")
   expect("its namespaces", ![host.NetworkMode, host.PidMode, host.IpcMode].some((mode) => mode === "host"))
-  for (const mount of mountsOf(found, shown)) wrong.push({ path: `mount ${mount}`, what: "added" })
+  for (const mount of mountsOf(found, shown, spec.ordinary?.scratch))
+    wrong.push({ path: `mount ${mount}`, what: "added" })
   for (const one of shown) expect(`mount ${one.at}`, (found.Mounts ?? []).some(isThe(one)), "removed")
   const ports = portsOf(spec).map((port) => `${at} ${port}`)
   for (const port of publishedBy(found)) expect(`port ${port}`, ports.includes(port), "added")
@@ -83,14 +85,26 @@ const isThe =
   ({ Source, Destination, RW }: Mount): boolean =>
     Source === source && Destination === at && RW === writable
 
-const mountsOf = (found: Inspected, shown: readonly BindMount[]): readonly string[] => [
-  ...(found.HostConfig.Binds ?? []).filter(
-    (bind) => !shown.some(({ source, at }) => bind.startsWith(`${source}:${at}:`)),
-  ),
-  ...(found.Mounts ?? [])
-    .filter((mount) => mount.Type !== "tmpfs" && !shown.some((one) => isThe(one)(mount)))
-    .map(({ Destination }) => Destination),
-]
+function mountsOf(
+  found: Inspected,
+  shown: readonly BindMount[],
+  scratch: readonly string[] = [],
+): readonly string[] {
+  const mounts = found.Mounts ?? []
+  const volumes = mounts.filter(({ Type, Destination }) => Type === "volume" && scratch.includes(Destination))
+  // Podman lists volumes among the binds too.
+  const expected = [
+    ...shown.map(({ source, at }) => `${source}:${at}:`),
+    ...volumes.map(({ Name, Destination }) => `${Name}:${Destination}:`),
+  ]
+  return [
+    ...(found.HostConfig.Binds ?? []).filter((bind) => !expected.some((start) => bind.startsWith(start))),
+    ...mounts
+      .filter((mount) => mount.Type !== "tmpfs" && !volumes.includes(mount))
+      .filter((mount) => !shown.some((one) => isThe(one)(mount)))
+      .map(({ Destination }) => Destination),
+  ]
+}
 
 const publishedBy = (found: Inspected): readonly string[] =>
   Object.entries(found.HostConfig.PortBindings ?? {}).flatMap(([port, bindings]) =>

@@ -4,15 +4,34 @@ import type { Digest } from "../../core/model/ids.ts"
 import type { SessionSpec } from "../../core/model/session.ts"
 import type { Difference } from "../../core/state/events.ts"
 import { errorText } from "../../lib/error-text.ts"
+import { SerialQueue } from "../../lib/serial-queue.ts"
 import type { TaskStreams } from "../../ports/compute.ts"
-import { type Container, type ContainerSpec, type Containers, PortTaken } from "../../ports/containers.ts"
+import {
+  type Container,
+  type ContainerSpec,
+  type Containers,
+  type ExecResult,
+  type ImageContents,
+  PortTaken,
+} from "../../ports/containers.ts"
 import { type BindMount, bodyOf, refusalOf } from "./allowlist.ts"
-import { Changes, Created, containerOf, digestOf, Inspected, Listed, Version } from "./api-schemas.ts"
+import {
+  Changes,
+  Created,
+  containerOf,
+  digestOf,
+  Inspected,
+  InspectedImage,
+  Listed,
+  Version,
+} from "./api-schemas.ts"
 import { attachTo } from "./attach.ts"
 import { bindMounts, type MountRoots } from "./bind-mounts.ts"
 import { changedFiles, changedSettings } from "./compare.ts"
 import { DockerImages } from "./docker-images.ts"
-import { filesOf, seesFolder } from "./files.ts"
+import { execIn } from "./exec.ts"
+import { filesOf, kindAt, seesFolder, textAt } from "./files.ts"
+import { settingsOf } from "./image-settings.ts"
 import { demultiplex, EngineRefused, open } from "./wire.ts"
 
 const mark = "immunity.agent"
@@ -47,6 +66,7 @@ class DockerEngine extends DockerImages implements Containers {
   readonly #inspecting = new Map<string, Promise<Container | undefined>>()
   /** Ids of containers with this agent's mark. */
   readonly #mine = new Set<string>()
+  readonly #fileAccess = new SerialQueue()
 
   constructor({ socket, owner, host = "127.0.0.1", configurations, data }: DockerEngineParts) {
     super(socket, owner)
@@ -186,7 +206,8 @@ class DockerEngine extends DockerImages implements Containers {
       this.#inspected.set(id, { state: known.state, container, cacheHits: 0 })
     const path = `/containers/${id}/changes`
     const files = await this.api.call(Changes, { method: "GET", path, signal })
-    const kept = (spec.data ?? []).map(({ at }) => at)
+    const { scratch = [], caches = [] } = spec.ordinary ?? {}
+    const kept = [...(spec.data ?? []).map(({ at }) => at), ...scratch, ...caches]
     return [
       ...changedFiles(files ?? [], kept),
       ...changedSettings(
@@ -206,19 +227,58 @@ class DockerEngine extends DockerImages implements Containers {
     await demultiplex(await open(this.api.socket, { method: "GET", path, query, signal }), write)
   }
 
-  async copyOut(digest: Digest, folder: string, into: string, signal: AbortSignal): Promise<boolean> {
-    const image = await this.localDigest(digest, signal)
-    // No instance can have this name; a leftover of an earlier agent is removed first.
-    const name = `immunity-${this.owner}.files`
-    await this.remove(name, signal)
-    const body = { Image: image, Entrypoint: ["none"], Labels: { [mark]: this.owner } }
-    const path = "/containers/create"
-    const { Id: id } = await this.api.call(Created, { method: "POST", path, query: { name }, body, signal })
-    try {
-      return await filesOf(this.api.socket, id, folder, into, signal)
-    } finally {
-      await this.remove(id, AbortSignal.timeout(30_000))
-    }
+  copyOut(digest: Digest, folder: string, into: string, signal: AbortSignal): Promise<boolean> {
+    return this.#withFiles(digest, signal, async (id) => {
+      const { volumes = [] } = (await this.image(digest, signal)) ?? {}
+      // Podman fills volumes only at a start, which then fails because the entrypoint is a folder.
+      if (volumes.length > 0)
+        await this.api
+          .send({ method: "POST", path: `/containers/${id}/start`, signal })
+          .catch(() => undefined)
+      return filesOf(this.api.socket, id, folder, into, signal)
+    })
+  }
+
+  examine<T>(digest: Digest, use: (image: ImageContents) => Promise<T>, signal: AbortSignal): Promise<T> {
+    const { socket } = this.api
+    return this.#withFiles(digest, signal, async (id) => {
+      const path = `/images/${await this.localDigest(digest, signal)}/json`
+      const image = await this.api.call(InspectedImage, { method: "GET", path, signal })
+      return use({
+        settings: settingsOf(image, (await this.#ours(id, signal))?.Config.Healthcheck),
+        kindOf: (file) => kindAt(socket, id, file, signal),
+        read: (file) => textAt(socket, id, file, signal),
+      })
+    })
+  }
+
+  async exec(id: string, command: readonly string[]): Promise<{ readonly ended: Promise<ExecResult> }> {
+    if (!(await this.#isOurs(id, AbortSignal.timeout(30_000))))
+      throw new Error(`the container ${id} no longer exists`)
+    return execIn(this.api, id, command)
+  }
+
+  /** Engines show an image's files only through a container. This one cannot run anything. */
+  #withFiles<T>(digest: Digest, signal: AbortSignal, use: (id: string) => Promise<T>): Promise<T> {
+    return this.#fileAccess.run(async () => {
+      const image = await this.localDigest(digest, signal)
+      // No instance can have this name; a leftover of an earlier agent is removed first.
+      const name = `immunity-${this.owner}.files`
+      await this.remove(name, signal)
+      const body = {
+        Image: image,
+        Entrypoint: ["/"],
+        Labels: { [mark]: this.owner },
+        HostConfig: { NetworkMode: "none", CapDrop: ["ALL"] },
+      }
+      const path = "/containers/create"
+      const { Id: id } = await this.api.call(Created, { method: "POST", path, query: { name }, body, signal })
+      try {
+        return await use(id)
+      } finally {
+        await this.remove(id, AbortSignal.timeout(30_000))
+      }
+    })
   }
 
   /**

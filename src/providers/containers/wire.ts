@@ -138,7 +138,7 @@ function send(
     outgoing.on("error", (error: NodeJS.ErrnoException) =>
       reject(
         error.code === "ENOENT" || error.code === "ECONNREFUSED" || error.code === "EACCES"
-          ? new Error(`cannot reach a container engine at ${socketPath} (${error.code})`)
+          ? new Error(`cannot reach a container engine at ${socketPath} (${error.code})`, { cause: error })
           : error,
       ),
     )

@@ -97,7 +97,7 @@ export async function removeService({
 
 function settingsOf(options: ServiceOptions, user: boolean): ServiceSettings {
   const dir = resolve(options.dir ?? (user ? dataDir() : "/var/lib/immunity"))
-  const flags = { compute: "process", engine: "/var/run/docker.sock", ...options }
+  const flags = { compute: "process", ...options }
   const max = maxInstancesOf(flags)
   return {
     program: programPath(),

@@ -1,9 +1,13 @@
+import { existsSync, readdirSync } from "node:fs"
 import { mkdir, readFile, rm } from "node:fs/promises"
 import { join } from "node:path"
 import { writeAtomically } from "../../../lib/atomic-file.ts"
-import type { ContainerSpec } from "../../../ports/containers.ts"
+import type { ContainerSpec, ImageHealthCheck } from "../../../ports/containers.ts"
 
-type StoredSpec = ContainerSpec & { readonly warnings?: readonly string[] }
+type StoredSpec = ContainerSpec & {
+  readonly warnings?: readonly string[]
+  readonly healthCheck?: ImageHealthCheck | undefined
+}
 
 /** Stores each container's spec on the agent's disk, where the engine cannot change it. */
 export class ContainerSpecs {
@@ -22,6 +26,14 @@ export class ContainerSpecs {
   async read(id: string): Promise<StoredSpec | undefined> {
     const text = await readFile(this.#file(id), "utf8").catch(() => undefined)
     return text === undefined ? undefined : (JSON.parse(text) as StoredSpec)
+  }
+
+  has(id: string): boolean {
+    return existsSync(this.#file(id))
+  }
+
+  isEmpty(): boolean {
+    return !existsSync(this.#folder) || !readdirSync(this.#folder).some((name) => name.endsWith(".json"))
   }
 
   async forget(id: string): Promise<void> {

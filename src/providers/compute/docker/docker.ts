@@ -2,7 +2,14 @@ import type { Digest } from "../../../core/model/ids.ts"
 import { type ConfigurationPayload, payloadFor } from "../../../core/state/configuration-payload.ts"
 import type { Difference, Exit } from "../../../core/state/events.ts"
 import type { Clock } from "../../../ports/clock.ts"
-import type { Compute, ComputeSpec, RunningInstance, TaskStreams } from "../../../ports/compute.ts"
+import type {
+  Compute,
+  ComputeSpec,
+  HealthCommand,
+  InstanceSockets,
+  RunningInstance,
+  TaskStreams,
+} from "../../../ports/compute.ts"
 import {
   type Container,
   type ContainerSpec,
@@ -19,11 +26,15 @@ import { containerEnvironment } from "../container-environment.ts"
 import { ContainerLogs } from "../container-logs.ts"
 import { DataFolders } from "../data-folders.ts"
 import { writableFolders } from "../instance-folders.ts"
+import { listenersInNamespaceOf } from "../machine-inspection.ts"
 import { MemoryMeter } from "../memory-meter.ts"
 import { refusePodFields } from "../no-pod-fields.ts"
 import { proportionalBytes } from "../proc.ts"
 import { ContainerListCache } from "./container-list-cache.ts"
 import { ContainerSpecs } from "./container-specs.ts"
+import { HealthCommands } from "./health-commands.ts"
+import { type ImageLayout, layoutOf } from "./image-layout.ts"
+import { type ImagePlan, planOf } from "./image-plan.ts"
 import { type Namespaces, type Process, processesByNamespace } from "./namespaces.ts"
 
 /** An unusual port, since it is published too. */
@@ -34,6 +45,7 @@ const engineNotices = 3_000
 const longestComparison = 15_000
 const defaultMemory = 1024 ** 3
 const defaultCpus = 2
+const maxLayouts = 200
 
 export type DockerComputeParts = {
   /** Holds `logs/<instance>.log` and `containers/<instance>.json`. */
@@ -70,6 +82,8 @@ class DockerCompute implements Compute {
   readonly #requested = new Set<string>()
   readonly #containerList: ContainerListCache
   readonly #memory: MemoryMeter
+  readonly #healthCommands: HealthCommands
+  readonly #layouts = new Map<Digest, Promise<ImageLayout>>()
   readonly #warnings = new Map<string, readonly string[]>()
   readonly #inspected = new Map<string, LastComparison>()
   /** The first process of each running container, and when it was last found in /proc. */
@@ -82,6 +96,7 @@ class DockerCompute implements Compute {
     this.#data = new DataFolders(parts.data)
     this.#logs = new ContainerLogs(parts.dir, parts.containers)
     this.#containerList = new ContainerListCache(parts.containers, parts.clock)
+    this.#healthCommands = new HealthCommands(parts.containers, parts.clock)
     this.#memory = new MemoryMeter(parts.clock, (pid) => proportionalBytes(pid, ["Pss_Anon", "Pss_Shmem"]))
   }
 
@@ -120,33 +135,57 @@ class DockerCompute implements Compute {
 
   async #create(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<string> {
     const name = this.#name(spec.id)
+    const image = spec.run.fromDockerfile && (await this.#layoutOf(spec.digest, signal))
+    const plan = image && planOf(image, spec.run)
+    const { mounts, warnings = [] } = await this.#foldersOf(spec, by, plan, signal)
     const reported = payloadFor(by.app, spec)
     const configuration = reported && (await this.#configurations.put(name, reported))
-    const { mounts, warnings = [] } = await this.#foldersOf(spec, by, signal)
-    const containerSpec = specOf(name, spec, by, configuration, mounts)
+    const containerSpec = specOf(name, spec, by, configuration, mounts, plan)
     // Stored first, so that every running container has a known spec even after a crash.
-    await this.#specs.remember(spec.id, { ...containerSpec, warnings })
+    await this.#specs.remember(spec.id, { ...containerSpec, warnings, healthCheck: image?.healthCheck })
     this.#warnings.set(spec.id, warnings)
     return this.#parts.containers.create(containerSpec, signal)
+  }
+
+  #layoutOf(digest: Digest, signal: AbortSignal): Promise<ImageLayout> {
+    const layout = this.#layouts.get(digest) ?? this.#parts.containers.examine(digest, layoutOf, signal)
+    if (this.#layouts.size >= maxLayouts) this.#layouts.clear()
+    this.#layouts.set(digest, layout)
+    layout.catch(() => this.#layouts.delete(digest))
+    return layout
   }
 
   async #foldersOf(
     spec: ComputeSpec,
     { app }: Fence,
+    plan: ImagePlan | undefined,
     signal: AbortSignal,
   ): Promise<{ readonly mounts?: readonly DataVolume[]; readonly warnings?: readonly string[] }> {
     const { digest, region, run } = spec
-    const [data, writable] = [run.data ?? [], writableFolders(run)]
+    const { data, writable } = plan ?? { data: run.data ?? [], writable: writableFolders(run) }
     if (data.length + writable.length === 0) return {}
     const { containers } = this.#parts
     const image = await containers.image(digest, signal)
     if (!image) throw new Error(`the image ${digest} is no longer on this server`)
     const files = {
-      ...image,
+      id: image.id,
+      workingFolder: image.workingFolder,
+      ordinary: plan && { uid: plan.uid, volumes: plan.volumes },
       copyOut: (at: string, into: string) => containers.copyOut(digest, at, into, signal),
     }
     const { mounts, warnings } = await this.#data.open(app, region, data, files)
     return { mounts: [...mounts, ...(await this.#data.openWritable(spec.id, writable, files))], warnings }
+  }
+
+  async healthCommand(id: string): Promise<HealthCommand | undefined> {
+    const check = (await this.#specs.read(id))?.healthCheck
+    return check && this.#healthCommands.of(this.#name(id), check)
+  }
+
+  async listeners(id: string): Promise<InstanceSockets | undefined> {
+    const [spec, seen] = [await this.#specs.read(id), this.#seen.get(id)]
+    const listeners = seen && listenersInNamespaceOf(seen.pid)
+    return spec && listeners && { host: "0.0.0.0", port: spec.port, listeners }
   }
 
   streams(id: string): TaskStreams | undefined {
@@ -269,10 +308,12 @@ class DockerCompute implements Compute {
     processes: readonly Process[],
     signal: AbortSignal,
   ): Promise<readonly Difference[]> {
+    const entered = processes.filter((process) => process.entered)
+    // The image's own health check enters from outside too.
+    const strangers = this.#healthCommands.isRunning(container.name) ? entered.slice(0, -1) : entered
     const spec = await this.#specs.read(id)
     if (!spec) return [{ path: "its stored spec", what: "removed" }]
     this.#warnings.set(id, spec.warnings ?? [])
-    const strangers = processes.filter(({ entered }) => entered)
     const reported = await this.#configurations.digest(spec.name)
     return [
       ...(reported === spec.configuration
@@ -305,17 +346,19 @@ const specOf = (
   by: Fence,
   configuration: Digest | undefined,
   data: readonly DataVolume[] | undefined,
+  plan: ImagePlan | undefined,
 ): ContainerSpec => ({
   name,
   image: spec.digest,
-  command: wordsOf(spec.run.start),
-  ...containerEnvironment(spec, metricsInside, configuration !== undefined),
-  port: portInside,
+  command: plan?.command ?? wordsOf(spec.run.start),
+  ...containerEnvironment(spec, metricsInside, configuration !== undefined, plan),
+  port: plan?.port ?? portInside,
   metricsPort: metricsInside,
   memory: spec.run.memory ?? defaultMemory,
   cpus: spec.run.cpus ?? defaultCpus,
   configuration,
   data,
+  ...(plan && { ordinary: plan.ordinary }),
   ...(spec.session && { session: spec.session }),
   about: { app: by.app, region: spec.region, release: spec.release, instance: spec.id, epoch: by.epoch },
 })

@@ -11,6 +11,7 @@ import {
   type RunningInstance,
 } from "../../../ports/compute.ts"
 import type { Fence } from "../../../ports/router.ts"
+import { dockerfileUnsupported } from "../no-dockerfiles.ts"
 import { refusePodFields } from "../no-pod-fields.ts"
 import { callDriver, type Driver, DriverRefusal } from "./driver-call.ts"
 import { DriverLogs } from "./driver-logs.ts"
@@ -62,6 +63,7 @@ class ScriptCompute implements Compute {
 
   async start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
     refusePodFields(spec.run)
+    if (spec.run.fromDockerfile) throw new Error(dockerfileUnsupported("script"))
     const { start, env, memory, cpus, health, data = [] } = spec.run
     if (data.length > 0)
       throw new Error(

@@ -1,0 +1,31 @@
+import { expect, it } from "vitest"
+import { type Read, readPolicy } from "./read-policy.ts"
+
+const image = "build: { dockerfile: ./docker/Dockerfile }"
+const read = (keys: string, region = ""): Read =>
+  readPolicy(`version: 1\napp: shop\n${keys}\nregions: [{ name: prod, listen: 8101${region} }]\n`, {
+    file: "immunity.yaml",
+  })
+
+it("needs no start for a Dockerfile, and leaves the health check to the image unless the file has one", () => {
+  expect(read(image)).toMatchObject({
+    policy: {
+      build: { dockerfile: "docker/Dockerfile" },
+      run: { start: "", fromDockerfile: true, health: { fromImage: true } },
+    },
+  })
+  const own = read(`${image}\nrun: { health: { path: /up }, data: /data }`, ", servers: [web1]")
+  expect(own).toHaveProperty("policy.run.health.path", "/up")
+  expect(own).not.toHaveProperty("policy.run.health.fromImage")
+})
+
+it.each([
+  ["start: ./shop\nrun: { data: /data }", "", "requires build.dockerfile"],
+  [`${image}\nrun: { writable: /proc/sys }`, "", "belongs to the container engine"],
+  [`${image}\nrun: { env: { PORT: http } }`, "", 'run.env.PORT is "http"'],
+  [`${image}\nstatic: dist`, "", "static and build.dockerfile cannot both be set"],
+  ["build: { dockerfile: ../Dockerfile }", "", "a file of the project"],
+  [image, ", servers: [web1]", "run: { health: { path: / } }"],
+])("rejects %j%s", (keys, region, message) => {
+  expect(read(keys, region)).toMatchObject({ problems: [{ message: expect.stringContaining(message) }] })
+})

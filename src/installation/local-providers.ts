@@ -1,0 +1,99 @@
+import { readFile } from "node:fs/promises"
+import { join, resolve } from "node:path"
+import { artifactFolder } from "../agent/artifacts.ts"
+import { processSandbox } from "../agent/confine.ts"
+import { mixedTransfer } from "../agent/mixed-transfer.ts"
+import type { Digest } from "../core/model/ids.ts"
+import { writeAtomically } from "../lib/atomic-file.ts"
+import { errorText } from "../lib/error-text.ts"
+import type { ArtifactTransfer, Trees } from "../ports/artifacts.ts"
+import type { Builder } from "../ports/builder.ts"
+import type { Compute } from "../ports/compute.ts"
+import type { NodeRuntimes } from "../ports/node-runtimes.ts"
+import { processBuilder, provenancesIn, treesOfImages } from "../providers/builder/index.ts"
+import { systemClock } from "../providers/clock/system.ts"
+import { ContainerSpecs, processCompute, sideBySide } from "../providers/compute/index.ts"
+import { engineSockets, findEngine } from "../providers/containers/index.ts"
+import { noEngine } from "./compute-choice.ts"
+import { type ContainerOptions, type ContainerProviders, containerProviders } from "./container-providers.ts"
+import { serverNodes } from "./server-nodes.ts"
+
+/** Without `socket`, the engine is looked for when the first image needs it. */
+export type LocalOptions = Omit<ContainerOptions, "socket" | "artifacts"> & {
+  readonly socket?: string | undefined
+}
+
+export type LocalProviders = {
+  readonly artifacts: Trees
+  readonly runtimes: NodeRuntimes
+  readonly transfer: ArtifactTransfer
+  readonly builder: Builder
+  readonly compute: Compute
+}
+
+/** The providers of `--compute process`: processes, and containers for applications with `build.dockerfile`. */
+export function localProviders(options: LocalOptions): LocalProviders {
+  const { dir, path, host } = options
+  const artifacts = artifactFolder(join(dir, "artifacts"))
+  const runtimes = serverNodes(resolve(dir))
+  const provenances = provenancesIn(join(dir, "images"))
+  const isImage = async (digest: Digest): Promise<boolean> => (await provenances.of(digest)) !== undefined
+  const trees = treesOfImages(provenances, artifacts)
+  const folderBuilder = processBuilder({ sandbox: processSandbox, artifacts, path })
+
+  let opening: Promise<ContainerProviders> | undefined
+  /** A failure is not kept, so that an engine can be installed while the agent runs. */
+  const containers = (): Promise<ContainerProviders> => {
+    opening ??= socketFor(options)
+      .then((socket) => containerProviders({ ...options, socket, artifacts }))
+      .catch((error: unknown) => {
+        opening = undefined
+        throw error
+      })
+    return opening
+  }
+
+  return {
+    runtimes,
+    artifacts: {
+      lacks: async (digest) => (await trees.lacks?.(digest)) ?? false,
+      copy: async (digest, folder) => ((await isImage(digest)) ? trees : artifacts).copy(digest, folder),
+    },
+    transfer: mixedTransfer({
+      dir: join(dir, "artifacts-incoming"),
+      folders: artifacts,
+      isImage,
+      images: async () => (await containers()).transfer,
+    }),
+    builder: {
+      build: (spec, log, signal) =>
+        spec.dockerfile === undefined
+          ? folderBuilder.build(spec, log, signal)
+          : containers().then(
+              ({ builder }) => builder.build(spec, log, signal),
+              (error: unknown) => ({ kind: "failed", because: errorText(error) }),
+            ),
+    },
+    compute: sideBySide({
+      dir,
+      processes: processCompute({ dir, artifacts, clock: systemClock, path, runtimes, host }),
+      containers: async () => (await containers()).compute,
+    }),
+  }
+}
+
+/** An agent with containers stays with their engine, even while it is down and another one responds. */
+async function socketFor({ dir, socket }: LocalOptions): Promise<string> {
+  if (socket === noEngine)
+    throw new Error(
+      "build.dockerfile is turned off on this server by --engine none; remove that option, or use start without build.dockerfile",
+    )
+  const file = join(dir, "engine-socket")
+  const previous = await readFile(file, "utf8").catch(() => undefined)
+  const isInUse = previous !== undefined && !new ContainerSpecs(dir).isEmpty()
+  const chosen = isInUse
+    ? (socket ?? previous)
+    : await findEngine(socket === undefined ? engineSockets(process.env) : [socket])
+  if (chosen !== previous) await writeAtomically(file, chosen)
+  return chosen
+}

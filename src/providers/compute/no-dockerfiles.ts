@@ -1,0 +1,7 @@
+/** Why a kind of server rejects `build.dockerfile`, and what to write instead. */
+export const dockerfileUnsupported = (compute: "kubernetes" | "aws" | "script"): string =>
+  `build.dockerfile is not supported with --compute ${compute}; ${
+    compute === "kubernetes"
+      ? "remove it and set start. The image is still built from the Dockerfile, but its pods run as an unprivileged user and must listen on PORT"
+      : "remove it and set start, or deploy to a server with --compute process or docker"
+  }`

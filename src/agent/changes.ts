@@ -47,10 +47,21 @@ function essence({
   const found = new Map<AppName, string>()
   const add = (app: AppName, what: unknown): void =>
     void found.set(app, `${found.get(app) ?? ""}${JSON.stringify(what)}`)
-  for (const { app, id, state, address, exit, differences, warnings, crashes, leaving } of instances)
-    add(app, [id, state, address, exit, differences, warnings, crashes, leaving])
+  for (const {
+    app,
+    id,
+    state,
+    address,
+    exit,
+    differences,
+    warnings,
+    crashes,
+    leaving,
+    lacksConnections,
+  } of instances)
+    add(app, [id, state, address, exit, differences, warnings, crashes, leaving, lacksConnections])
   for (const group of groups) add(group.app, group)
-  for (const { app, id, state, outcome } of jobs) add(app, [id, state, outcome])
+  for (const { app, id, state, outcome, queued } of jobs) add(app, [id, state, outcome, queued])
   for (const [app, { epoch, routes }] of Object.entries(router?.apps ?? {}))
     add(app, [epoch, routes, routerProblem])
   return found

@@ -209,6 +209,7 @@ function watch(
       killGroup(child.pid)
     }, timeout)
     const cancel = () => killGroup(child.pid)
+    if (signal.aborted) cancel()
     signal.addEventListener("abort", cancel, { once: true })
     child.stdout?.on("data", log)
     child.stderr?.on("data", log)

@@ -61,6 +61,7 @@ export class InstanceMonitor {
       cpuSeconds: instance.cpuSeconds,
       differences: instance.differences,
       ...warningsField([...(instance.warnings ?? []), ...this.#explanations.warningsOf(instance.id)]),
+      ...(this.#explanations.lacksConnections(instance.id) && { lacksConnections: true }),
       ...this.#watch(instance),
     }))
   }

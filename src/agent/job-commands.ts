@@ -22,12 +22,15 @@ export function jobCommands(
             resultOf(shutdown.aborted ? "the agent is shutting down" : await tasks.run(fence, job)),
           )
         if (await jobs.needsSource(fence.app, job))
-          return { ...refused(`${server} no longer has the files that the test needs`), code: "no-source" }
+          return {
+            ...refused(`${server} no longer has the files that the ${job.kind} needs`),
+            code: "no-source",
+          }
         return resultOf(await jobs.run(fence.app, job, url))
       }),
     stopTask: (fence, job, reason) =>
       fencing.guard(fence, async () => {
-        const problem = tasks.cancel(fence.app, job, reason)
+        const problem = tasks.cancel(fence.app, job, reason) ?? (await jobs.cancel(fence.app, job, reason))
         return problem === undefined ? { kind: "done" } : refused(problem)
       }),
     session: (job, request) => tasks.exchange(job, request),

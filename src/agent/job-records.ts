@@ -37,10 +37,6 @@ export class JobRecords<Job extends AgentJob> {
     this.#jobs.set(job.id, job)
   }
 
-  deleteUnsaved(id: JobId): void {
-    this.#jobs.delete(id)
-  }
-
   /** The record is on disk before it is visible. */
   async save(job: Job): Promise<void> {
     await writeAtomically(this.#file(job.id), JSON.stringify(job))

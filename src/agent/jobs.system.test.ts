@@ -306,17 +306,35 @@ describe("builds and tests", () => {
     expect(readdirSync(join(dir, "sources"))).toEqual([])
   })
 
-  it("fails a job that was interrupted by an agent restart", async () => {
+  it("runs a build again that restarts interrupted or left waiting, but not for ever", async () => {
+    const requestAgain = (id: string, command: string) => start(command, { id, commit: "b".repeat(40) })
     const id = await start("echo begun; sleep 30")
-    await until("the first output", () => log(id).includes("begun"))
-    await jobs.stop()
-    await end(id)
-    writeFileSync(
-      join(dir, "jobs", `${id}.json`),
-      JSON.stringify({ id, app: "papi", state: "running", startedAt: 0 }),
-    )
-    await open()
-    expect(because(await end(id))).toBe("its agent was restarted while it ran")
+    await start("sleep 30")
+    const waiting = await start("true")
+    expect(jobs.list().find((job) => job.id === waiting)?.queued).toMatchObject({ ahead: 0, running: 2 })
+    expect(log(waiting)).toContain("waiting for a free job slot")
+    for (const starts of [1, 2, 3]) {
+      await until("its output", () => log(id).split("begun").length > starts)
+      await jobs.stop()
+      await open()
+      if (starts === 3) break
+      expect(jobs.list()).toEqual([])
+      await requestAgain(id, "echo begun; sleep 30")
+    }
+    expect(because(await end(id))).toBe("its agent was restarted 3 times while it ran")
+    await requestAgain(waiting, "true")
+    expect((await end(waiting)).kind).toBe("built")
+  })
+
+  it("cancels a job that is running, just starting or waiting, for its own application only", async () => {
+    const running = await start("echo begun; sleep 30", { timeout: 600_000 })
+    await until("the first output", () => log(running).includes("begun"))
+    expect(await jobs.cancel("blog", running, "no")).toContain("belongs to another application")
+    const starting = await start("sleep 600", { timeout: 600_000 })
+    await jobs.cancel("papi", starting, "it was cancelled")
+    const ids = [running, starting, await start("sleep 600"), await start("sleep 600")]
+    for (const id of ids.toReversed()) await jobs.cancel("papi", id, "it was cancelled")
+    for (const id of ids) expect(because(await end(id))).toBe("it was cancelled")
   })
 })
 

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto"
-import { createWriteStream, existsSync } from "node:fs"
+import { appendFileSync, createWriteStream, existsSync } from "node:fs"
 import { mkdir, readdir, rename, rm, stat, truncate } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -24,6 +24,7 @@ import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts
 import { findBrowser, installBrowser } from "./browser/find-browser.ts"
 import { runBuild, untar } from "./build-job.ts"
 import { configVariables, secretValues } from "./config-variables.ts"
+import { JobQueue, type Priority } from "./job-queue.ts"
 import { JobRecords, logPath } from "./job-records.ts"
 import { failingLine, LogFile } from "./log-file.ts"
 import { PackageCache } from "./package-cache.ts"
@@ -38,6 +39,8 @@ export type JobParts = {
   readonly path: string
   /** Absent where instances do not run on this server's Node. */
   readonly runtimes?: NodeRuntimes | undefined
+  /** How many builds run at once; absent: the default. */
+  readonly jobSlots?: number | undefined
   readonly hasArtifacts?: (app: AppName) => boolean
   /** Absent: nothing is logged. */
   readonly log?: Log | undefined
@@ -48,22 +51,39 @@ type Built = (app: AppName, digest: Digest) => Promise<void>
 
 type ConfinedJob = Exclude<JobSpec, { kind: "task" }>
 
-const atOnce = 2
+/** `starts`: how often it has begun to run; absent in the records of older agents. */
+type JobRecord = AgentJob & { readonly starts?: number; readonly isRepeatable?: boolean }
+
+/** A job that is queued or running. */
+type ActiveJob = {
+  readonly job: AgentJob
+  readonly spec: ConfinedJob
+  readonly url: string | undefined
+  /** Aborted with the reason when the job is cancelled. */
+  readonly cancellation: AbortController
+}
+
+/** A build that takes its agent down with it, such as by exhausting the memory, must not do so for ever. */
+const maxStarts = 3
+/** An interrupted build that was not requested again by then is no longer wanted. */
+const interruptedRetentionMs = 86_400_000
+/** How long a stop waits for its jobs to be killed and their workspaces removed. */
+const stopTimeoutMs = 2_000
 const browserRetryMs = 30_000
 const maxSource = 1024 ** 3
 
-/** Builds and tests: each runs once under its name, confined, with its log and its outcome on disk. */
+/** Builds and tests: each has one outcome under its name, and runs confined with its log on disk. */
 export class Jobs {
   readonly #parts: JobParts
   readonly #built: Built
   readonly #ended: () => void
-  readonly #records: JobRecords<AgentJob>
-  readonly #queue: (() => Promise<void>)[] = []
+  readonly #records: JobRecords<JobRecord>
+  readonly #queue: JobQueue
+  readonly #active = new Map<JobId, ActiveJob>()
   readonly #packages: PackageCache
   readonly #stop = new AbortController()
   /** Outside the agent's own folder, which confined commands, running as another user, cannot enter. */
   readonly #work: string
-  #running = 0
   #arrivals = 0
   /** Sources that were larger than allowed; their builds fail. */
   readonly #tooLarge = new Set<string>()
@@ -73,6 +93,7 @@ export class Jobs {
   private constructor(parts: JobParts, built: Built, ended: () => void) {
     this.#parts = parts
     this.#records = new JobRecords(parts.dir, "jobs")
+    this.#queue = new JobQueue(parts.jobSlots)
     this.#built = built
     this.#ended = ended
     this.#packages = new PackageCache(join(parts.dir, "packages"), parts.artifacts)
@@ -95,18 +116,41 @@ export class Jobs {
     await forgetOldSources(join(parts.dir, "sources"), parts.clock.now())
     await discard(jobs.#work)
     createWorkFolder(jobs.#work)
-    for (const job of jobs.list().filter(({ state }) => state === "running"))
-      await jobs.#end(job, { kind: "failed", because: "its agent was restarted while it ran" })
+    for (const job of jobs.#records.list()) {
+      const mayRepeat = job.isRepeatable && parts.clock.now() - job.startedAt < interruptedRetentionMs
+      if (job.state === "ended" || (mayRepeat && (job.starts ?? 0) < maxStarts)) continue
+      const times = job.starts === maxStarts ? ` ${maxStarts} times` : ""
+      await jobs.#end(job, { kind: "failed", because: `its agent was restarted${times} while it ran` })
+    }
     return jobs
   }
 
+  /** Omits a build that a restart interrupted, so that the control plane requests it again. */
   list(): readonly AgentJob[] {
-    return this.#records.list()
+    const ended = this.#records.list().filter(({ id, state }) => state === "ended" && !this.#active.has(id))
+    const active = [...this.#active.values()].map(
+      ({ job }): AgentJob => ({ ...job, isDisposable: true, queued: this.#queue.positionOf(job.id) }),
+    )
+    return [...ended, ...active]
   }
 
+  /** Kills the jobs without giving them an outcome. The next agent removes any workspace that is left. */
   async stop(): Promise<void> {
     this.#stop.abort()
-    await discard(this.#work)
+    const timer = new AbortController()
+    const cleaned = this.#queue.drain().then(() => discard(this.#work).catch(() => undefined))
+    await Promise.race([cleaned, this.#parts.clock.sleep(stopTimeoutMs, timer.signal)])
+    timer.abort()
+  }
+
+  /** Ends a queued or running job, which then fails with this reason. Returns the reason to refuse. */
+  async cancel(app: AppName, id: JobId, reason: string): Promise<string | undefined> {
+    const active = this.#active.get(id)
+    if (!active) return undefined
+    if (active.job.app !== app) return `${id} belongs to another application`
+    active.cancellation.abort(reason)
+    if (this.#queue.remove(id)) await this.#finish(active, { kind: "failed", because: reason })
+    return undefined
   }
 
   /** A source that is too large is read to its end and fails its build: a refusal would only be tried again. */
@@ -133,31 +177,41 @@ export class Jobs {
     }
   }
 
-  /** Whether a test can run only once the commit's source has been sent again. */
+  /** Whether a job can run only once the commit's source has been sent again. */
   async needsSource(app: AppName, spec: ConfinedJob): Promise<boolean> {
-    if (spec.kind !== "test" || !("command" in spec) || this.#records.get(spec.id)) return false
+    if ("browser" in spec || this.#isKnown(spec.id)) return false
+    if (spec.kind === "build") return !existsSync(this.#source(app, spec.commit))
     const isLacking = (await this.#parts.artifacts.lacks?.(spec.digest)) ?? false
     return isLacking && !existsSync(this.#source(app, commitOf(spec.release)))
   }
 
-  /** Starts a new job; a known name does nothing. Returns the reason if the job cannot start yet. */
+  /** Queues a new job; a known one only changes its priority. Returns the reason if the job cannot start yet. */
   async run(app: string, spec: ConfinedJob, url: string | undefined): Promise<string | undefined> {
-    if (this.#records.get(spec.id)) return undefined
-    const problem = "browser" in spec ? this.#browserProblem(spec.id) : undefined
+    const { id } = spec
+    const priority = priorityOf(spec)
+    if (priority === "hotfix") this.#queue.expedite(id)
+    if (this.#isKnown(id)) return undefined
+    if (this.#stop.signal.aborted) return "the agent is shutting down"
+    const problem = "browser" in spec ? this.#browserProblem(id) : undefined
     if (problem !== undefined) return `the browser check cannot run: ${problem}; ${installBrowser}`
+    const logFile = logPath(this.#parts.dir, id)
     const job: AgentJob = {
-      id: spec.id,
+      id,
       app,
       state: "running",
       startedAt: this.#parts.clock.now(),
       outcome: undefined,
     }
-    this.#records.setUnsaved(job)
-    // Without a record, a browser check that a restart interrupts runs again instead of failing.
-    if (!("browser" in spec)) await this.#records.save(job)
-    this.#queue.push(() => this.#carryOut(job, spec, url))
-    this.#next()
+    const active = { job, spec, url, cancellation: new AbortController() }
+    this.#active.set(id, active)
+    if (this.#records.get(id)) note(logFile, "starting again, because the agent was restarted")
+    this.#queue.add(id, priority, () => this.#carryOut(active).catch((error) => this.#abandon(job, error)))
+    if (this.#queue.positionOf(id)) note(logFile, "waiting for a free job slot on this server")
     return undefined
+  }
+
+  #isKnown(id: JobId): boolean {
+    return this.#active.has(id) || this.#records.get(id)?.state === "ended"
   }
 
   #browserProblem(job: JobId): string | undefined {
@@ -167,44 +221,64 @@ export class Jobs {
     return "problem" in browser ? browser.problem : this.#browserFailures.get(job)?.because
   }
 
-  #next(): void {
-    while (this.#running < atOnce) {
-      const work = this.#queue.shift()
-      if (!work) return
-      this.#running++
-      void work().finally(() => {
-        this.#running--
-        this.#next()
-      })
+  async #carryOut(active: ActiveJob): Promise<void> {
+    const { job, spec, url, cancellation } = active
+    // A job without a record, such as a browser check or a queued one, is requested again after a restart.
+    if (!("browser" in spec)) {
+      const starts = (this.#records.get(job.id)?.starts ?? 0) + 1
+      await this.#records.save({ ...job, starts, isRepeatable: spec.kind === "build" })
     }
-  }
-
-  async #carryOut(job: AgentJob, spec: ConfinedJob, url: string | undefined): Promise<void> {
     const log = new LogFile(logPath(this.#parts.dir, job.id), secretValues(spec))
     const workspace = join(this.#work, job.id)
-    const about = {
-      release: spec.kind === "build" ? spec.commit : spec.release,
-      app: job.app,
-      ...(spec.kind === "test" ? { region: spec.region } : {}),
-      job: job.id,
-    }
-    this.#parts.log?.info(about, `a ${spec.kind} started`)
-    const outcome = await this.#outcomeOf(job.app, spec, workspace, url, log)
+    this.#parts.log?.info(logFieldsOf(active), `a ${spec.kind} started`)
+    const signal = AbortSignal.any([this.#stop.signal, cancellation.signal])
+    const outcome = await this.#outcomeOf(job.app, spec, workspace, url, log, signal)
     log.close()
-    // Removed before the result is visible, since a control plane may send the same source again at once.
-    if (spec.kind === "build") await rm(this.#source(job.app, spec.commit), { force: true })
+    if (this.#stop.signal.aborted) return
     await discard(workspace)
+    const isCancelled = cancellation.signal.aborted && outcome.kind !== "built"
+    await this.#finish(
+      active,
+      isCancelled ? { kind: "failed", because: String(cancellation.signal.reason) } : outcome,
+    )
+  }
+
+  async #finish(active: ActiveJob, outcome: JobOutcome | BrowserOutcome): Promise<void> {
+    const { job, spec } = active
+    const fields = logFieldsOf(active)
+    // Removed before the result is visible, since a control plane may send the same source again at once.
+    if (spec.kind === "build" && !this.#sharesSource(job, spec.commit))
+      await rm(this.#source(job.app, spec.commit), { force: true })
     if (outcome.kind === "unavailable") {
       const { because } = outcome
-      this.#parts.log?.warn(about, `the browser check will be retried: ${because}`)
+      this.#parts.log?.warn(fields, `the browser check will be retried: ${because}`)
       this.#browserFailures.set(job.id, { because, retryAt: this.#parts.clock.now() + browserRetryMs })
-      this.#records.deleteUnsaved(job.id)
+      this.#active.delete(job.id)
       return this.#ended()
     }
     if (outcome.kind === "built") await this.#built(job.app, outcome.digest)
-    if (outcome.kind === "failed") this.#parts.log?.warn(about, `the ${spec.kind} failed: ${outcome.because}`)
-    else this.#parts.log?.info(about, `the ${spec.kind} succeeded`)
+    if (outcome.kind === "failed")
+      this.#parts.log?.warn(fields, `the ${spec.kind} failed: ${outcome.because}`)
+    else this.#parts.log?.info(fields, `the ${spec.kind} succeeded`)
     await this.#end(job, outcome)
+  }
+
+  /** A commit can be built again while its cancelled build is still ending. */
+  #sharesSource({ id, app }: AgentJob, commit: CommitId): boolean {
+    return [...this.#active.values()].some(
+      ({ job, spec }) => job.id !== id && job.app === app && spec.kind === "build" && spec.commit === commit,
+    )
+  }
+
+  /** The job could not be recorded, as on a full disk. It fails, so that it is not requested in a loop. */
+  #abandon(job: AgentJob, error: unknown): void {
+    this.#records.setUnsaved({
+      ...job,
+      state: "ended",
+      outcome: { kind: "failed", because: errorText(error) },
+    })
+    this.#active.delete(job.id)
+    this.#ended()
   }
 
   async #outcomeOf(
@@ -213,6 +287,7 @@ export class Jobs {
     workspace: string,
     url: string | undefined,
     log: LogFile,
+    signal: AbortSignal,
   ): Promise<JobOutcome | BrowserOutcome> {
     try {
       await createJobFolder(workspace)
@@ -227,13 +302,13 @@ export class Jobs {
             jobFolder: workspace,
             timeout: spec.timeout,
             log: log.write,
-            signal: this.#stop.signal,
+            signal,
           },
         )
       }
       return spec.kind === "build"
-        ? await this.#build(app, spec, workspace, log)
-        : await this.#test(app, spec, workspace, url, log)
+        ? await this.#build(app, spec, workspace, log, signal)
+        : await this.#test(app, spec, workspace, url, log, signal)
     } catch (error) {
       return { kind: "browser" in spec ? "unavailable" : "failed", because: errorText(error) }
     }
@@ -244,6 +319,7 @@ export class Jobs {
     spec: Extract<JobSpec, { kind: "build" }>,
     workspace: string,
     log: LogFile,
+    signal: AbortSignal,
   ): Promise<JobOutcome> {
     const source = this.#source(app, spec.commit)
     if (this.#tooLarge.delete(source))
@@ -261,7 +337,7 @@ export class Jobs {
       log,
       logFile: logPath(dir, spec.id),
     }
-    return runBuild(app, spec, context, this.#stop.signal)
+    return runBuild(app, spec, context, signal)
   }
 
   async #test(
@@ -270,6 +346,7 @@ export class Jobs {
     workspace: string,
     url: string | undefined,
     log: LogFile,
+    signal: AbortSignal,
   ): Promise<JobOutcome> {
     const tree = join(workspace, "app")
     const home = join(workspace, "home")
@@ -303,7 +380,7 @@ export class Jobs {
         network: "allowed",
       },
       log.write,
-      this.#stop.signal,
+      signal,
     )
     if (outcome.kind === "exited" && outcome.code === 0) return { kind: "passed" }
     const because =
@@ -315,8 +392,9 @@ export class Jobs {
     return { kind: "failed", because: await withLastLine(because, logPath(this.#parts.dir, spec.id)) }
   }
 
-  async #end(job: AgentJob, outcome: JobOutcome): Promise<void> {
-    await this.#records.save({ ...job, state: "ended", outcome })
+  async #end({ id, app, startedAt }: AgentJob, outcome: JobOutcome): Promise<void> {
+    await this.#records.save({ id, app, state: "ended", startedAt, outcome })
+    this.#active.delete(id)
     this.#ended()
     await this.#records.prune()
   }
@@ -325,6 +403,25 @@ export class Jobs {
   #source(app: AppName, commit: CommitId): string {
     if (!/^[0-9a-f]{40,64}$/.test(commit)) throw new Error(`${commit} is not a commit id`)
     return join(this.#parts.dir, "sources", `${app}-${commit}.tar`)
+  }
+}
+
+const priorityOf = (spec: ConfinedJob): Priority =>
+  spec.kind === "build" && spec.hotfix ? "hotfix" : spec.kind
+
+const logFieldsOf = ({ job, spec }: ActiveJob) => ({
+  release: spec.kind === "build" ? spec.commit : spec.release,
+  app: job.app,
+  ...(spec.kind === "test" ? { region: spec.region } : {}),
+  job: job.id,
+})
+
+/** Adds a line to a job's log if that is possible. */
+function note(logFile: string, text: string): void {
+  try {
+    appendFileSync(logFile, `immunity: ${text}\n`, { mode: 0o600 })
+  } catch {
+    // The job itself reports a full disk.
   }
 }
 

@@ -4,7 +4,7 @@ import { evolveDrill } from "./evolve/evolve-drill.ts"
 import { evolveExternal } from "./evolve/evolve-external.ts"
 import { evolveGroups } from "./evolve/evolve-groups.ts"
 import { evolveHooks } from "./evolve/evolve-hooks.ts"
-import { crashed, scaled } from "./evolve/evolve-pools.ts"
+import { crashed, poolsReleased, scaled } from "./evolve/evolve-pools.ts"
 import {
   built,
   commitOf,
@@ -188,7 +188,14 @@ function happened(app: Application, recorded: Recorded): Application {
     case "maintenance-started":
       return inRegion(app, event.region, (region) => ({
         ...region,
-        maintenance: { by, at, reason: recorded.because, message: event.message },
+        maintenance: {
+          by,
+          at,
+          reason: recorded.because,
+          message: event.message,
+          ...(event.page && { page: event.page }),
+          ...(event.keyHash && { keyHash: event.keyHash }),
+        },
       }))
     case "maintenance-ended":
       return inRegion(app, event.region, ({ maintenance: _, ...region }) => region)
@@ -201,7 +208,7 @@ function happened(app: Application, recorded: Recorded): Application {
     case "older-pools-closed":
       return { ...app, closesOlderPools: [...(app.closesOlderPools ?? []), ...event.commits].slice(-100) }
     case "pools-released":
-      return inRegion(app, event.region, (region) => ({ ...region, kept: [] }))
+      return poolsReleased(app, event)
     case "release-command-interrupted":
     case "rollout-expedited":
     case "contract-held":

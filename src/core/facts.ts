@@ -6,6 +6,7 @@ import { analyzed } from "./external/analyses.ts"
 import { rollbackHookEnded } from "./external/rollback.ts"
 import { hookResponded } from "./hooks/hooks.ts"
 import { trimAfterReturn } from "./instances/instances.ts"
+import { freeConnectionsFor } from "./instances/kept-pools.ts"
 import { observeGroups, restarted, scaledIn } from "./instances/observe-groups.ts"
 import { allWell, followServers, isLost } from "./instances/servers.ts"
 import { matchesAny } from "./model/glob.ts"
@@ -272,6 +273,7 @@ function sameWeights(a: Readonly<Record<number, number>>, b: Readonly<Record<num
 
 function instanceSeen(draft: Draft, region: Region, instance: Instance, found: InstanceFacts): void {
   const at = { region: region.name, instance: instance.id }
+  if (found.lacksConnections && freeConnectionsFor(draft, region.name, instance)) return
   if (found.state === "ended") {
     if (instance.state === "ended" || instance.retired) return
     if (isLost(draft.state, instance.server) && !instance.group)

@@ -10,13 +10,19 @@ import { replacementPause } from "./instances/instances.ts"
 import { keptUntil } from "./instances/kept-pools.ts"
 import { poolHealth, routeHealth } from "./instances/route-health.ts"
 import { isLeft } from "./instances/servers.ts"
-import { isLeaving, routedInstances, targetWeights, trafficStep } from "./instances/traffic.ts"
+import {
+  isLeaving,
+  routedInstances,
+  sessionHolders,
+  targetWeights,
+  trafficStep,
+} from "./instances/traffic.ts"
 import { freezeChanges } from "./model/freeze.ts"
 import { originOf } from "./model/origin.ts"
 import type { RunPolicy, TestPolicy } from "./model/policy.ts"
 import { defaultRouter, featuresOf, isPlatformRouter } from "./model/routers.ts"
 import type { Instant } from "./model/time.ts"
-import { maintenancePage } from "./operations/maintenance-page.ts"
+import { maintenanceOptions } from "./operations/maintenance-page.ts"
 import { previewEnd } from "./operations/preview.ts"
 import { runEffects } from "./operations/runs.ts"
 import { buildVariables, testVariables } from "./releases/job-variables.ts"
@@ -91,6 +97,7 @@ const builds = (app: Application): readonly Effect[] =>
       commit: commit.id,
       origin,
       ...given,
+      ...(app.closesOlderPools?.includes(commit.id) && { hotfix: true }),
       ...(dockerfile === undefined ? {} : { dockerfile }),
     } as const
     const site = policy.build.static === undefined ? {} : { static: policy.build.static }
@@ -146,6 +153,7 @@ function drillRoute(app: Application): RouteSpec | undefined {
     plain: true,
     salt: "",
     sticky: { by: "none" },
+    ...sessionsOf(app.rollouts[drill.pool]),
     pools:
       instances.length > 0
         ? [
@@ -227,7 +235,7 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
     first: first && { keys: first, pool: poolOfFirst(region, weights) },
     ...(featuresOf(router).skewProtection && skewOf(app, region, assigning)),
     ...(featuresOf(router).handover && handoverOf(app, region, rollout)),
-    ...(region.maintenance ? { maintenance: maintenancePage(region.maintenance.message) } : {}),
+    ...(region.maintenance && maintenanceOptions(region.maintenance)),
     holdRequests: policy.holdRequests,
     ...(rollout.policy.timeouts ? { timeouts: rollout.policy.timeouts } : {}),
     pools,
@@ -309,10 +317,19 @@ const poolSpec = (app: Application, region: Region, pool: number, weight: number
   ...poolHealth(app.rollouts[pool]?.policy.run.health, servingRollout(app, region)?.policy.run.health),
   ...groupField(region, pool),
   weight,
-  instances: routedInstances(app, region, pool, weight).flatMap(({ id, address }) =>
-    address ? [{ id, address }] : [],
-  ),
+  instances: [
+    ...routedInstances(app, region, pool, weight).flatMap(({ id, address }) =>
+      address ? [{ id, address }] : [],
+    ),
+    ...sessionHolders(app, region, pool, weight).flatMap(({ id, address }) =>
+      address ? [{ id, address, sessionsOnly: true as const }] : [],
+    ),
+  ],
 })
+
+/** A test that signs in needs its session on a private route too. */
+const sessionsOf = (rollout: Rollout | undefined): Pick<RouteSpec, "sessions"> =>
+  rollout && regionPolicy(rollout).sessions ? { sessions: true } : {}
 
 /** Mirrors a region's read-only requests to the rollout that is compared with it. */
 function mirrorOf(app: Application, source: Region): RouteSpec["mirror"] {
@@ -368,6 +385,7 @@ function previewRoute(app: Application, region: Region): RouteSpec | undefined {
     plain: true,
     salt: "",
     sticky: { by: "none" },
+    ...sessionsOf(rollout),
     ...(rollout.policy.timeouts ? { timeouts: rollout.policy.timeouts } : {}),
     pools:
       instances.length > 0

@@ -32,6 +32,8 @@ export class CommitReader {
   /** Set until all servers have responded in this term. */
   #silence: AbortController | undefined
   #head: { readonly id: CommitId; readonly since: Duration; isRead: boolean } | undefined
+  /** Aborted after the next poll that begins. */
+  #nextPoll: AbortController | undefined
 
   constructor(of: ReaderParts) {
     this.#of = of
@@ -53,6 +55,14 @@ export class CommitReader {
   /** Triggers an early poll; a false hint is harmless. */
   hint(): void {
     this.#hinted.abort(changesKey)
+  }
+
+  /** Resolves after a poll that began after this call, whether or not it succeeded, or else after the limit. */
+  async pollNow(limit: Duration): Promise<void> {
+    this.#nextPoll ??= new AbortController()
+    const { signal } = this.#nextPoll
+    this.hint()
+    await this.#of.parts.clock.sleep(limit, signal)
   }
 
   /** The application has another repository now. */
@@ -88,6 +98,8 @@ export class CommitReader {
       await this.#sleep(Math.max(0, pause() - parts.pace.poll) * fractionOf(ledger.app), until)
     while (!until.aborted) {
       const reading = new AbortController()
+      const awaited = this.#nextPoll
+      this.#nextPoll = undefined
       let again: Duration | undefined
       try {
         await this.#of.remoteCalls.through(async () => {
@@ -103,6 +115,8 @@ export class CommitReader {
       } catch (error) {
         if (until.aborted) return
         if (!reading.signal.aborted) conditions.setError({ kind: "source-unreadable" }, error)
+      } finally {
+        awaited?.abort(changesKey)
       }
       if (reading.signal.aborted) continue
       await this.#sleep(Math.min(pause(), again ?? Number.POSITIVE_INFINITY), until)

@@ -2,7 +2,7 @@ import { type Condition, ofKind } from "../core/conditions/condition.ts"
 import type { AppName } from "../core/model/ids.ts"
 import type { Instant } from "../core/model/time.ts"
 import type { UserErrors } from "./analysis/user-errors.ts"
-import { certificateConditions, probeConditions } from "./cluster/cluster-conditions.ts"
+import { certificateConditions, probeConditions, queueConditions } from "./cluster/cluster-conditions.ts"
 import { unreachableRegions } from "./cluster/unreachable-regions.ts"
 import { killSwitchSet } from "./journal/ledger.ts"
 import type { ApplicationLoop, Shared } from "./loop.ts"
@@ -30,6 +30,7 @@ export function currentConditions(
     ...errorConditions(app, loop, userErrors),
     ...(routers.length > 0 ? unreachableRegions(loop.ledger.peek(), cluster, routers) : []),
     ...certificateConditions(app, cluster, now),
+    ...queueConditions(app, cluster),
     ...probeConditions(app, cluster, () => loop.ledger.peek(), now),
   ]
 }

@@ -131,6 +131,7 @@ export function createEngine(given: Dependencies): Engine {
   const executeLocally = async ({ id, app, command, by }: QueuedCommand): Promise<Result | undefined> => {
     const loop = loops.get(app)
     if (!loop || loop.follows || loop.ledger.epoch === 0) return undefined
+    await loop.fetchFor(command)
     return loop.ledger.apply({ ...command, at: parts.clock.now(), by }, id)
   }
   const follower = new JournalFeed(parts, (event) => open(event.stream).take(event))
@@ -190,6 +191,7 @@ export function createEngine(given: Dependencies): Engine {
       // A new application needs its lease first, which takes a moment.
       for (let tries = 0; loop.ledger.epoch === 0 && !loop.follows && tries < 100; tries++)
         await parts.clock.sleep(50)
+      if (!loop.follows) await loop.fetchFor(command)
       const here = loop.follows
         ? undefined
         : await loop.ledger.apply({ ...command, at: parts.clock.now(), by }, commandId)

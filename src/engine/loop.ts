@@ -6,6 +6,7 @@ import type { Duration, Instant } from "../core/model/time.ts"
 import { releaseConcerned } from "../core/operations/release-behind.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Effect, MeasureSpec } from "../core/state/effects.ts"
+import type { Command } from "../core/state/input.ts"
 import { wanted } from "../core/wanted.ts"
 import type { StoredEvent } from "../ports/journal.ts"
 import type { Snapshot } from "../ports/snapshots.ts"
@@ -29,6 +30,9 @@ import { Reconciler } from "./reconciler/reconciler.ts"
 import type { RollbackBudget } from "./rollback-budget.ts"
 import { pauseAfter, retryDelay } from "./schedule-turn.ts"
 import type { Semaphore } from "./semaphore.ts"
+
+/** Shorter than the timeout of a forwarded command. */
+const fetchTimeout: Duration = 8_000
 
 /** Everything that all applications of one control plane share. */
 export type Shared = {
@@ -179,6 +183,15 @@ export class ApplicationLoop implements Holding {
   /** Announces that the repository may have new commits. */
   hint(): void {
     this.#reader.hint()
+  }
+
+  /** Reads the repository first if a command may mean a commit that was pushed since the last poll. */
+  async fetchFor(command: Command): Promise<void> {
+    if (command.type !== "deploy") return
+    const { commit, hotfix } = command
+    const mayBeNew =
+      commit === undefined ? hotfix : !this.ledger.peek().commits.some(({ id }) => id.startsWith(commit))
+    if (mayBeNew) await this.#reader.pollNow(fetchTimeout)
   }
 
   async #work(epoch: number, until: AbortSignal): Promise<void> {

@@ -62,14 +62,31 @@ export type ComputeFlags = {
   readonly awsOwner?: string
   readonly awsPoll?: string
   readonly mostInstances?: string
+  readonly jobSlots?: string
 }
 
-/** The value of `--max-instances`; undefined when not given. */
-export function maxInstancesOf({ mostInstances: text }: ComputeFlags): number | undefined {
+/** The limits of one server, for all applications together; undefined: the default. */
+export type AgentLimits = {
+  readonly mostInstances: number | undefined
+  readonly jobSlots: number | undefined
+}
+
+export const agentLimitsOf = ({ mostInstances, jobSlots }: ComputeFlags): AgentLimits => ({
+  mostInstances: countOf("--max-instances", mostInstances),
+  jobSlots: countOf("--job-slots", jobSlots),
+})
+
+/** The flags that give an agent these limits. */
+export const agentLimitFlags = ({ mostInstances, jobSlots }: Partial<AgentLimits>): readonly string[] => [
+  ...(mostInstances === undefined ? [] : ["--most-instances", String(mostInstances)]),
+  ...(jobSlots === undefined ? [] : ["--job-slots", String(jobSlots)]),
+]
+
+function countOf(flag: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined
   const limit = Number(text)
   if (!Number.isInteger(limit) || limit < 1)
-    throw new Stop(exit.usage, `--max-instances must be a whole number above 0, not "${text}"`)
+    throw new Stop(exit.usage, `${flag} must be a whole number above 0, not "${text}"`)
   return limit
 }
 

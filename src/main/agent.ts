@@ -35,6 +35,7 @@ export type AgentOptions = {
   readonly compute: ComputeChoice
   /** Maximum instances that may run on this server. */
   readonly mostInstances?: number | undefined
+  readonly jobSlots?: number | undefined
   readonly routerDir?: string | undefined
   readonly server?: string | undefined
   /** False: systemd, or another supervisor, starts the router. */
@@ -51,6 +52,7 @@ export async function joinAndStart(options: {
   readonly address: string
   readonly compute: ComputeChoice
   readonly mostInstances?: number | undefined
+  readonly jobSlots?: number | undefined
   readonly inCluster?: string | undefined
 }): Promise<void> {
   const pod = await podOf(options)
@@ -66,8 +68,8 @@ export async function joinAndStart(options: {
   process.stdout.write(
     `${identity.server} has joined ${identity.control} and is listening on ${identity.address}. To restart it later, run: immunity agent --dir ${options.dir}\n`,
   )
-  const { dir, compute, mostInstances } = options
-  await runWith({ dir, compute, mostInstances }, pod)
+  const { dir, compute, mostInstances, jobSlots } = options
+  await runWith({ dir, compute, mostInstances, jobSlots }, pod)
 }
 
 const podOf = async ({ dir, compute, inCluster }: AgentOptions): Promise<AgentPod | undefined> =>
@@ -101,6 +103,7 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
     network: pod?.network,
     version: program(),
     mostInstances: options.mostInstances,
+    jobSlots: options.jobSlots,
     dir: options.dir,
     clock: systemClock,
     // Under a supervisor this is agent.log, or the journal of systemd.

@@ -24,6 +24,8 @@ export type AgentInstance = Pick<InstanceFacts, "group" | "crashes" | "leaving">
   readonly probe: string | undefined
   /** `probe` names a cause that waiting will not remove, and its fix. */
   readonly misconfigured?: true | undefined
+  /** It exited or is unhealthy, and its log says that a database has no connection left. */
+  readonly lacksConnections?: true | undefined
   /** Problems that do not stop it, each with its fix. */
   readonly warnings?: readonly string[] | undefined
 }
@@ -38,7 +40,14 @@ export type AgentJob = {
   readonly outcome: JobOutcome | undefined
   /** The exit code of a task; absent if it was killed or never started. */
   readonly exitCode?: number | undefined
+  /** Present while a build or test waits for a slot; its state is `running` meanwhile. */
+  readonly queued?: QueuePosition | undefined
+  /** An unfinished build or test, which may be stopped as soon as its outcome no longer matters. */
+  readonly isDisposable?: true | undefined
 }
+
+/** `ahead`, `running`: the jobs of all applications on the server. */
+export type QueuePosition = { readonly ahead: number; readonly running: number; readonly isHotfix: boolean }
 
 /** The state of one server for the requested applications, at one moment. */
 export type Observed = {
@@ -121,7 +130,7 @@ export interface Agent extends RouterFiles {
    */
   keepArtifacts?(fence: Fence, keep: readonly Digest[] | "nothing", signal: AbortSignal): Promise<Pruned>
   runJob(fence: Fence, job: JobSpec, url: string | undefined, signal: AbortSignal): Promise<AgentResult>
-  /** Begins to kill a running task, which then fails with this reason. Older agents reject the call. */
+  /** Begins to kill a task or a disposable job, which then fails with this reason. Older agents reject the call. */
   stopTask(fence: Fence, job: JobId, reason: string, signal: AbortSignal): Promise<AgentResult>
   /** The input and output of a one-off command; undefined until `runJob` has delivered it. */
   session?(job: JobId, request: SessionRequest, signal: AbortSignal): Promise<SessionResponse | undefined>

@@ -170,6 +170,7 @@ const Job = Type.Union([
     network: Type.Union([Type.Literal("none"), Type.Literal("allowed")]),
     dockerfile: Type.Optional(text),
     static: Type.Optional(text),
+    hotfix: Type.Optional(Type.Boolean()),
     ...jobVariables,
   }),
   Type.Object({

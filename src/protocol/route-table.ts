@@ -1,4 +1,5 @@
 // Older routers keep running during an upgrade, so a new field must be optional. Durations are milliseconds.
+import { maxima } from "../core/model/maxima.ts"
 import { type RouteOptions, type RouteOptionValues, routeOptions } from "../core/model/route-options.ts"
 import { formatAddress, parseAddress } from "../lib/address.ts"
 import { parseIpRange } from "../lib/ip-range.ts"
@@ -35,8 +36,8 @@ const address =
   }
 
 const hostName = matching(
-  /^(?=.{1,253}$)[a-z0-9_-]+(\.[a-z0-9_-]+)*$/,
-  "a lowercase host name such as shop.example.com",
+  /^(?=.{1,253}$)(\*\.)?[a-z0-9_-]+(\.[a-z0-9_-]+)*$/,
+  "a lowercase host name such as shop.example.com or *.example.com",
 )
 
 const optionReaders: { readonly [K in keyof RouteOptionValues]: Reader<RouteOptionValues[K] | undefined> } = {
@@ -47,6 +48,11 @@ const optionReaders: { readonly [K in keyof RouteOptionValues]: Reader<RouteOpti
     ranges.every(parseIpRange) ? ranges : fail(path, "IP addresses or ranges", ranges),
   ),
   page: matching(/^[\x20-\x7e]{1,8192}$/, "1 to 8192 printable ASCII characters"),
+  html: matching(
+    new RegExp(`^[^]{1,${maxima.maintenancePage}}$`),
+    `1 to ${maxima.maintenancePage} characters`,
+  ),
+  sha256: matching(/^[\da-f]{64}$/, "a SHA-256 hash in hexadecimal"),
 }
 
 const readOptions: Reader<RouteOptions> = object(

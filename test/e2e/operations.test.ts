@@ -98,10 +98,20 @@ describe("a singleton application with a worker and migrations", () => {
     await run("maintenance", "on", "papi", "--message", "Back at noon", "--yes")
     const page = await request()
     expect([page.status, await page.text()]).toEqual([503, expect.stringContaining("Back at noon")])
+    const bypass = await run("maintenance", "on", "papi", "--bypass", "--json", "--yes")
+    const opened = await fetch(JSON.parse(bypass.stdout).bypass[0], { redirect: "manual" })
+    const cookie = opened.headers.getSetCookie()[0]?.split(";", 1)[0] ?? ""
+    expect((await fetch(new URL("/", opened.url), { headers: { cookie } })).status).toBe(200)
+    expect(await (await request()).text()).toContain("Back at noon")
     await run("maintenance", "off", "papi", "--yes")
     expect(await served()).toMatchObject({ version: "v1" })
     const recorded = (await cluster.timeline()).filter(({ by }) => by !== "immunity").map(({ type }) => type)
-    expect(recorded.slice(0, 3)).toEqual(["maintenance-ended", "maintenance-started", "scaled"])
+    expect(recorded.slice(0, 4)).toEqual([
+      "maintenance-ended",
+      "maintenance-started",
+      "maintenance-started",
+      "scaled",
+    ])
   })
 
   it("follows the new rollout when an earlier commit is deployed again", async () => {

@@ -76,7 +76,7 @@ describe("an agent that is killed", () => {
   })
 
   it.runIf(process.platform === "linux")(
-    "takes its builds down with it, and the next agent reports them as failed",
+    "takes its builds down with it, and the next agent accepts them again",
     async () => {
       const mark = `47${process.pid}`
       await build("cut", `setsid sleep ${mark} & sleep ${mark}`)
@@ -84,10 +84,12 @@ describe("an agent that is killed", () => {
       await kill()
       await until("the build to end", async () => (sleepers(mark).length === 0 ? true : undefined))
       start()
-      expect(await outcome("cut")).toEqual({
-        kind: "failed",
-        because: "its agent was restarted while it ran",
-      })
+      const { jobs } = await until("the next agent", () =>
+        agent.observe(["papi"], signal).catch(() => undefined),
+      )
+      expect(jobs.map(({ id }) => id)).not.toContain("cut")
+      await build("cut", "true")
+      expect((await outcome("cut")).kind).toBe("built")
     },
   )
 })

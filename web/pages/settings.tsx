@@ -36,7 +36,7 @@ function Settings({ app: view }: PageProps<"settings">): VNode {
         <CommandForm
           app={app}
           command={maintenance ? "end-maintenance" : "start-maintenance"}
-          fixed={{ region, tab: "settings" }}
+          fixed={{ region, tab: "settings", page: "", keyHash: "" }}
         />
       )}
     </li>

@@ -9,6 +9,7 @@ export type Cause =
   | { readonly kind: "unknown-option"; readonly option: string }
   | { readonly kind: "port-unavailable" }
   | { readonly kind: "database-unreachable" }
+  | { readonly kind: "connections-exhausted" }
   | { readonly kind: "out-of-memory" }
 
 export type Diagnosis = {
@@ -110,6 +111,10 @@ const rules: readonly (readonly [pattern: RegExp, cause: (text: string, line: st
   [
     /(?:unknown|unrecognized|invalid|illegal|no such|unexpected|bad) (?:option|flag|arguments?)\W{1,4}?(--?[\w.-]+)|flag provided but not defined: (-[\w.-]+)|Unknown (?:arguments?|option): ([\w.-]+)/i,
     (option) => ({ kind: "unknown-option", option: option.replace(/^-+/, "") }),
+  ],
+  [
+    /too many (?:clients|(?:database )?connections)|remaining connection slots are reserved|max_user_connections|max_client_conn|max number of clients reached|ER_CON_COUNT_ERROR/i,
+    () => ({ kind: "connections-exhausted" }),
   ],
   [
     /(ECONNREFUSED|ENETUNREACH|refused|unreachable).{0,80}\b(5432|3306|6379|27017)\b|\b(5432|3306|6379|27017)\b.{0,80}(refused|unreachable)|connection to server (at|on socket) .* failed|could not translate host name|Can't (connect to (local )?(MySQL |MariaDB )?server|reach database server)|mysqli?_(real_)?connect\(\)|SQLSTATE\[\w+\] \[2002\]|Error establishing a database connection|Communications link failure|Mongo\w*(ServerSelection|Network)Error/i,

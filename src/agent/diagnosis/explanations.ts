@@ -5,7 +5,7 @@ import type { Compute, RunningInstance } from "../../ports/compute.ts"
 import type { InstanceSecrets } from "../instance-secrets.ts"
 import { logPath } from "../job-records.ts"
 import { readLogEnd } from "../log-file.ts"
-import { causesIn, type Diagnosis, diagnose } from "./diagnose.ts"
+import { type Cause, causesIn, type Diagnosis, diagnose } from "./diagnose.ts"
 import { explanationOf, isAddress, listeningProblem } from "./remedy.ts"
 
 export type Explained = Pick<RunningInstance, "id" | "state" | "exit"> & {
@@ -24,7 +24,7 @@ type Parts = {
 }
 
 type Stage = "ended" | "unhealthy" | "healthy"
-type Explanation = { readonly text: string; readonly hasRemedy: boolean }
+type Explanation = { readonly text: string; readonly hasRemedy: boolean; readonly cause?: Cause | undefined }
 type Entry = { readonly stage: Stage; readonly at: number; readonly found: Explanation | undefined }
 
 const rereadAfterMs: Readonly<Record<Stage, number>> = {
@@ -79,6 +79,10 @@ export class Explanations {
     return { probe: `${failure}; ${found.text}`, ...(found.hasRemedy && { misconfigured: true }) }
   }
 
+  lacksConnections(id: string): boolean {
+    return this.#entries.get(keyOf({ id }))?.found?.cause?.kind === "connections-exhausted"
+  }
+
   warningsOf(id: string): readonly string[] {
     const found = this.#found({ id }, "healthy")
     return found ? [`An instance logged: ${found.text}.`] : []
@@ -95,7 +99,13 @@ export class Explanations {
     const misplaced = sockets && listeningProblem(sockets)
     if (misplaced) return { text: misplaced, hasRemedy: true }
     const diagnosis = diagnosisIn[stage](await this.#logOf(id))
-    return diagnosis && { text: explanationOf(diagnosis, app), hasRemedy: diagnosis.cause !== undefined }
+    return (
+      diagnosis && {
+        text: explanationOf(diagnosis, app),
+        hasRemedy: diagnosis.cause !== undefined,
+        cause: diagnosis.cause,
+      }
+    )
   }
 
   /** The journal cannot be edited, so a log that cannot be masked is not quoted. */

@@ -29,6 +29,8 @@ export function remedyFor(cause: Cause, app: string): string {
       return "Each instance has its own port; make the application listen on $PORT and on no fixed port"
     case "database-unreachable":
       return `The application cannot reach its database. Check that it is running, and set its address, for example with: ${setVariableCommand(app, "DATABASE_URL")}`
+    case "connections-exhausted":
+      return "Two releases run during a rollout; allow more connections in the database, or make each instance open fewer"
     case "out-of-memory":
       return "Raise run.memory and the runtime's own heap limit, or reduce the application's memory use"
     default:

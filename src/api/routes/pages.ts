@@ -1,5 +1,6 @@
 import type { FastifyRequest } from "fastify"
 import { Type } from "typebox"
+import { isWildcard } from "../../lib/wildcard-host.ts"
 import type { Api } from "../api.ts"
 import { check } from "../check.ts"
 import type { PathParameters } from "../contract/definition.ts"
@@ -132,7 +133,7 @@ function liveUrls(parts: ApiParts, app: string, hostname: string): ReadonlyMap<s
   return new Map(
     readRouting(parts, app).flatMap(({ region, hosts, listen }) => {
       const url = URL.parse(
-        `http://${hosts?.[0] ?? listen.replace(/^(0\.0\.0\.0|\[::\])?(?=:\d+$)/, () => hostname)}`,
+        `http://${hosts?.find((host) => !isWildcard(host)) ?? listen.replace(/^(0\.0\.0\.0|\[::\])?(?=:\d+$)/, () => hostname)}`,
       )
       return url && url.port !== "0" ? [[region, url.origin] as const] : []
     }),

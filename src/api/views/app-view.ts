@@ -117,7 +117,12 @@ function regionView(
     processes: processViews(app, region),
     restoring: restoring && shortCommit(restoring),
     crashLoop: crashLoopOf(app, [region], at)?.sentence,
-    maintenance: region.maintenance,
+    maintenance: region.maintenance && {
+      by: region.maintenance.by,
+      at: region.maintenance.at,
+      reason: region.maintenance.reason,
+      message: region.maintenance.message,
+    },
     gate: region.policy.gate !== undefined,
     mirror: region.policy.mirror?.from,
     strength: strengthView(app, region),

@@ -86,7 +86,9 @@ export function titleOf(event: Event): string {
     case "older-pools-closed":
       return `Releases before ${event.commits.map(shortCommit).join(", ")} closed to open tabs`
     case "pools-released":
-      return `Standby pools released in ${event.region}`
+      return event.only === undefined
+        ? `Standby pools released in ${event.region}`
+        : `Oldest standby pool released in ${event.region}`
     case "gate-approved":
       return event.signedIn ? "Approved by a signed-in user" : "Approved"
     case "gate-rejected":

@@ -1,5 +1,10 @@
 import type { Command } from "commander"
-import { type ComputeFlags, computeOf, maxInstancesOf } from "../../installation/compute-choice.ts"
+import {
+  type AgentLimits,
+  agentLimitsOf,
+  type ComputeFlags,
+  computeOf,
+} from "../../installation/compute-choice.ts"
 import { portOf } from "../../installation/port.ts"
 import { publicUrlOf } from "../../installation/public-url.ts"
 import { dataDir } from "../../lib/api-client.ts"
@@ -23,9 +28,9 @@ const gatewayMetricsHelp = "the URL of Traefik's metrics, or of Prometheus for `
 const podFieldsHelp =
   "allow run.pod in immunity.yaml; commits can then use every Secret and service account of the namespace"
 
-type ServeFlags = Omit<ServeOptions, "port" | "compute" | "mostInstances" | "falseAlarms"> &
+type ServeFlags = Omit<ServeOptions, "port" | "compute" | keyof AgentLimits | "falseAlarms"> &
   ComputeFlags & { readonly port: string; readonly falseAlarms?: string }
-type AgentFlags = ComputeFlags & Partial<Omit<AgentOptions, "compute" | "mostInstances">>
+type AgentFlags = ComputeFlags & Partial<Omit<AgentOptions, "compute" | keyof AgentLimits>>
 type JoinFlags = ComputeFlags & {
   readonly to: string
   readonly address: string
@@ -101,7 +106,7 @@ export function addServerCommands(program: Command): void {
       const { serve } = await import("../../main/serve.ts")
       const db = options.db ?? process.env.IMMUNITY_DB
       const compute = computeOf(options)
-      const maxInstances = maxInstancesOf(options)
+      const limits = agentLimitsOf(options)
       const falseAlarms = falseAlarmsOf(options.falseAlarms)
       const publicUrl = options.publicUrl === undefined ? undefined : publicUrlOf(options.publicUrl)
       const agentsUrl =
@@ -112,7 +117,7 @@ export function addServerCommands(program: Command): void {
         port: portOf(options.port),
         publicUrl,
         compute,
-        mostInstances: maxInstances,
+        ...limits,
         falseAlarms,
       }
       const served = await serve({ ...options, ...own })
@@ -137,7 +142,7 @@ export function addServerCommands(program: Command): void {
       await startAgent({
         ...options,
         compute,
-        mostInstances: maxInstancesOf(options),
+        ...agentLimitsOf(options),
         dir: needed(options.dir, "--dir <folder>"),
       })
     })
@@ -163,7 +168,7 @@ export function addServerCommands(program: Command): void {
         ...options,
         token,
         compute: computeOf(options),
-        mostInstances: maxInstancesOf(options),
+        ...agentLimitsOf(options),
       })
     })
   addRouterCommand(program)
@@ -194,6 +199,10 @@ function withComputeOptions(command: Command): Command {
     .option(
       "--max-instances, --most-instances <count>",
       "the maximum number of instances on this server, across all applications",
+    )
+    .option(
+      "--job-slots <count>",
+      "how many builds and tests run at once on this server; a test or hotfix may use one more (2)",
     )
 }
 

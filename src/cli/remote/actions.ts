@@ -127,20 +127,28 @@ async function deploy(
 ): Promise<void> {
   const limit = timeoutOf(options.timeout)
   const view = await client(options).get<AppView>(`/v1/apps/${app}`)
-  const chosen =
-    commit === undefined
-      ? view.commits[0]
-      : view.commits.find((known) => commit.startsWith(known.commit) || known.commit.startsWith(commit))
-  const name = chosen?.commit ?? commit ?? "the newest commit"
-  const regions = view.regions.map((region) => region.name).join(" → ") || "the regions in its immunity.yaml"
+  const nameIn = ({ commits }: AppView): string =>
+    commits.find((known) => !commit || commit.startsWith(known.commit) || known.commit.startsWith(commit))
+      ?.commit ??
+    commit ??
+    "the newest commit"
   const { hotfix = false, reason } = options
+  // For a hotfix, the server first reads the repository, which may have a newer commit.
+  const name = hotfix && commit === undefined ? "the newest commit" : nameIn(view)
+  const regions = view.regions.map((region) => region.name).join(" → ") || "the regions in its immunity.yaml"
   await consent(options, `deploy ${name} of ${app}`, [
-    ...(hotfix ? ["rollouts in progress are cancelled first"] : []),
+    ...(hotfix
+      ? [
+          "rollouts in progress are cancelled first; a release with no way back serves until the hotfix replaces it",
+        ]
+      : []),
     `${name} is built if necessary and promoted through ${regions}, with the current configuration`,
   ])
   const done = await send(options, "deploy", { app, commit, reason, hotfix })
   if (options.detach) return print(options, done, () => line("accepted"))
-  await followCommit(options, app, name, limit, view)
+  const isFetched = hotfix || commit !== undefined
+  const chosen = isFetched ? nameIn(await client(options).get<AppView>(`/v1/apps/${app}`)) : name
+  await followCommit(options, app, chosen, limit, view)
 }
 
 async function releaseImage(

@@ -32,6 +32,7 @@ export type Subject =
   | { readonly kind: "routes-unknown"; readonly server: ServerName }
   // Jobs and instances
   | { readonly kind: "job-blocked"; readonly job: JobId }
+  | { readonly kind: "job-queued"; readonly job: JobId }
   | ({ readonly kind: "start-failed" } & OfInstance)
   | ({ readonly kind: "instance-starting" } & OfInstance)
   | ({ readonly kind: "instance-unhealthy" } & OfInstance)
@@ -65,6 +66,7 @@ export const ofKind = <Kind extends ConditionKind>(
 /** Whether an operator should look into it. Other conditions only explain a delay that ends by itself. */
 export function isProblem(condition: Condition): boolean {
   switch (condition.kind) {
+    case "job-queued":
     case "instance-starting":
     case "analysis-slowed":
     case "polling-delayed":
@@ -108,6 +110,8 @@ export function labelOf(subject: Subject): string {
       return `routes ${subject.server}`
     case "job-blocked":
       return `job ${subject.job}`
+    case "job-queued":
+      return `queue ${subject.job}`
     case "start-failed":
       return `start ${subject.instance}`
     case "instance-starting":

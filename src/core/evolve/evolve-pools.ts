@@ -5,7 +5,7 @@ import { poolsIn } from "../state/places.ts"
 import { ofType, typeOf, web } from "../state/process-types.ts"
 import { stableAfter } from "../state/restarts.ts"
 import { regionPolicy } from "../state/rollout.ts"
-import { inInstance, inPool } from "./update.ts"
+import { inInstance, inPool, inRegion } from "./update.ts"
 
 export function crashed(
   app: Application,
@@ -41,6 +41,20 @@ export function crashed(
       restarts: { ...rollout.restarts, [type]: { total, consecutive, at, instance: instance.id, because } },
     }
   })
+}
+
+export function poolsReleased(
+  app: Application,
+  { region: name, only }: Extract<Event, { type: "pools-released" }>,
+): Application {
+  const released = inRegion(app, name, (region) => ({
+    ...region,
+    kept: only === undefined ? [] : region.kept.filter((pool) => pool !== only),
+  }))
+  const active = app.regions.find((region) => region.name === name)?.active
+  return only === undefined || active === undefined
+    ? released
+    : inPool(released, active, (rollout) => ({ ...rollout, awaitsPool: only }))
 }
 
 /** Every pool of the region gets the size, so that neither a promotion nor a rollback undoes it. */

@@ -6,6 +6,7 @@ import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
 import { isBackingOff } from "../state/restarts.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { groupOf, membersOf, restoreCapacity, sizeGroup, usesGroup } from "./groups.ts"
+import { awaitsKeptPool } from "./kept-pools.ts"
 import { instancesOf, leastUsefulFirst, stepOf, wantedCount } from "./pool-sizes.ts"
 import { isLeft, isLost, placeFor } from "./servers.ts"
 
@@ -106,7 +107,10 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
   const step = stepOf(rollout)
   const replacing = instances.some((instance) => instance.retired || instance.condemned)
   const newest = Math.max(0, ...instances.map((instance) => instance.requestedAt))
-  const paused = (replacing && draft.at < newest + replacementPause) || isBackingOff(rollout, type, draft.at)
+  const paused =
+    (replacing && draft.at < newest + replacementPause) ||
+    isBackingOff(rollout, type, draft.at) ||
+    awaitsKeptPool(draft.state, region, rollout)
   const missing = Math.min(
     wanted - good.length,
     capacityFor(draft, rollout, wanted, instances),

@@ -1,7 +1,10 @@
 import type { Draft } from "../evolve/draft.ts"
 import type { Instant } from "../model/time.ts"
-import type { Application, Region } from "../state/application.ts"
-import { stableIn } from "../state/places.ts"
+import type { Application, Instance, Region } from "../state/application.ts"
+import { activeIn, stableIn } from "../state/places.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { waitsForItsServer } from "./servers.ts"
+import { isLeaving } from "./traffic.ts"
 
 /** When `run.keepFor` ends for the region's previous pools, which also hold back contract steps; undefined: never. */
 export function keptUntil(app: Application, region: Region): Instant | undefined {
@@ -18,3 +21,30 @@ export function expireKeptPools(draft: Draft, region: Region): void {
       "run.keepFor has passed; a rollback now starts from the stored artifact",
     )
 }
+
+/**
+ * Stops the oldest kept pool for a new instance that got no database connection, and retires that instance without
+ * counting a crash. Returns false if no kept pool can be the cause.
+ */
+export function freeConnectionsFor(draft: Draft, name: Region["name"], instance: Instance): boolean {
+  const region = draft.region(name)
+  const rollout = region && activeIn(draft.state, region)
+  if (!region || rollout?.number !== instance.pool || isLeaving(rollout)) return false
+  if (instance.state !== "starting" || instance.retired || instance.group) return false
+  if (!awaitsKeptPool(draft.state, region, rollout)) {
+    const only = region.kept.findLast((pool) => pool !== rollout.number)
+    if (only === undefined) return false
+    draft.conclude(
+      { type: "pools-released", region: name, only },
+      `${instance.id} got no database connection, so the oldest kept pool is stopped and the start is tried again`,
+    )
+  }
+  const because = "it got no database connection while a kept pool held some"
+  draft.conclude({ type: "instance-retired", region: name, instance: instance.id, because }, because)
+  return true
+}
+
+/** Whether the kept pool that was stopped for this rollout may still hold its connections. */
+export const awaitsKeptPool = (app: Application, region: Region, { awaitsPool }: Rollout): boolean =>
+  awaitsPool !== undefined &&
+  Object.values(region.instances).some((one) => one.pool === awaitsPool && !waitsForItsServer(app, one))

@@ -26,6 +26,19 @@ export function routedInstances(
   return isHeldBack && weight < 100 ? healthy.slice(0, 1) : healthy
 }
 
+/** The healthy baseline instances that are not held back. Without them, their sessions would move twice. */
+export function sessionHolders(
+  app: Application,
+  region: Region,
+  pool: RolloutNumber,
+  weight: number,
+): readonly Instance[] {
+  const rollout = activeIn(app, region)
+  if (!rollout || !regionPolicy(rollout).sessions) return []
+  const routed = routedInstances(app, region, pool, weight)
+  return servingInstances(app, region, pool).filter((instance) => !routed.includes(instance))
+}
+
 function inRoute(
   app: Application,
   region: Region,

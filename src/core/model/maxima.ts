@@ -15,6 +15,7 @@ export const maxima = {
   webhookBytes: 64 * megabyte,
   /** Characters. */
   reason: 2_000,
+  maintenancePage: 65_536,
   applications: 100_000,
   /** Locks that an application holds at a time. */
   locks: 1_000,

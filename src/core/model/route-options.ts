@@ -21,6 +21,10 @@ export const routeOptions = {
   slowStart: "duration",
   /** Every request gets a 503 response with this HTML page, in ASCII. */
   maintenance: "page",
+  /** An operator's own page, which replaces that of `maintenance`. */
+  customMaintenancePage: "html",
+  /** A request with the key of this hash reaches the application during maintenance. */
+  maintenanceKeyHash: "sha256",
 } as const satisfies Readonly<Record<string, keyof RouteOptionValues>>
 
 export type RouteOptionValues = {
@@ -29,6 +33,8 @@ export type RouteOptionValues = {
   readonly names: readonly string[]
   readonly ipRanges: readonly string[]
   readonly page: string
+  readonly html: string
+  readonly sha256: string
 }
 
 export type RouteOptions = {

@@ -13,6 +13,8 @@ export type RouterFeatures = {
   readonly unlimitedTimeouts: boolean
   /** Counts requests by endpoint. */
   readonly endpointCounts: boolean
+  /** A custom maintenance page, and a bypass for operators. */
+  readonly maintenanceOptions: boolean
 }
 
 /** The built-in router. */
@@ -26,6 +28,7 @@ const none: RouterFeatures = {
   handover: false,
   unlimitedTimeouts: false,
   endpointCounts: false,
+  maintenanceOptions: false,
 }
 
 const platform: RouterFeatures = { ...none, belongsToPlatform: true }
@@ -39,6 +42,7 @@ const routers: Readonly<Record<string, RouterFeatures>> = {
     skewProtection: true,
     handover: true,
     endpointCounts: true,
+    maintenanceOptions: true,
   },
   haproxy: { ...none, unlimitedTimeouts: true },
   gateway: platform,

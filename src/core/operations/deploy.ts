@@ -9,10 +9,10 @@ import { select, withCurrentConfiguration } from "../releases/selection.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
 import { closeOlderPools } from "../rollout/reachable-pools.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
-import { supersede } from "../rollout/supersede.ts"
-import type { Release } from "../state/application.ts"
+import { keepAsStopgap, supersede } from "../rollout/supersede.ts"
+import type { Commit, Release } from "../state/application.ts"
 import { stableIn } from "../state/places.ts"
-import type { Rollout } from "../state/rollout.ts"
+import { type Rollout, underway } from "../state/rollout.ts"
 import { blockOf, newestCommit, releaseOf } from "../state/soundness.ts"
 import { queue } from "./promotion.ts"
 import { rollback } from "./rollout-commands.ts"
@@ -31,7 +31,7 @@ export function deploy(
       "unknown",
       wanted === undefined
         ? `no commit has been read from ${state.source.branch} yet; push one, or check for repository errors: immunity status ${state.app}`
-        : `${wanted} was not found on ${state.source.branch}; push it first`,
+        : `${wanted} is not among the recent commits of ${state.source.branch}; push it first, or check for repository errors: immunity status ${state.app}`,
     )
   if (commit.withdrawn)
     return refuse(
@@ -61,6 +61,7 @@ export function deploy(
       : refuse("unknown", "that commit has no build artifact")
   const refused = hotfix ? cancelForHotfix(draft, builtRelease(commit.id), reason) : undefined
   if (refused) return refused
+  if (hotfix) cancelOlderBuild(draft, commit)
   if (commit.state.name === "building")
     return hotfix ? undefined : refuse("wrong-phase", "the commit is already being built")
   if (commit.state.policy.build.by === "ci")
@@ -131,21 +132,46 @@ function stayWith(draft: Draft, built: Release, reason: string): Refusal | undef
   return undefined
 }
 
-/** Cancels rollouts in progress without a lock, so that the hotfix is compared with the stable release. */
+/**
+ * Cancels rollouts in progress without a lock, so that the hotfix is compared with the stable release. One that has
+ * the traffic and no way back becomes the stable release instead.
+ */
 function cancelForHotfix(draft: Draft, release: ReleaseId, reason: string): Refusal | undefined {
   const because = `superseded by the hotfix ${release.slice(0, 7)}: ${reason}`
   const leaving = othersUnderWay(draft, release)
-  const stuck = leaving.find(
-    (rollout) => rollout.hadTraffic && fallbackPool(draft.state, rollout) === undefined,
+  const partial = leaving.find(
+    (rollout) => cannotRollBack(draft, rollout) && !mustKeepServing(draft, rollout),
   )
-  if (stuck)
+  if (partial) {
+    const name = `${draft.state.app}#${partial.number}`
     return refuse(
       "not-allowed",
-      `rollout ${stuck.number} cannot be cancelled for a hotfix: it is receiving traffic and has no previous release`,
+      `rollout ${partial.number} made an irreversible change and has only part of the traffic. If the previous release still works with that change, run immunity rollback ${name}; otherwise give it the traffic with immunity approve ${name}. Then deploy the hotfix`,
     )
-  const done = leaving.find((rollout) => cannotRollBack(draft, rollout))
-  if (done)
-    return refuse("not-allowed", `rollout ${done.number} made an irreversible change; wait for it to finish`)
-  for (const rollout of leaving) supersede(draft, rollout, because)
+  }
+  for (const rollout of leaving) {
+    if (mustKeepServing(draft, rollout)) keepAsStopgap(draft, rollout, because)
+    else supersede(draft, rollout, because)
+  }
   return undefined
+}
+
+function mustKeepServing(draft: Draft, rollout: Rollout): boolean {
+  if (!rollout.hadTraffic) return false
+  const isIrreversible = cannotRollBack(draft, rollout)
+  if (fallbackPool(draft.state, rollout) !== undefined)
+    return isIrreversible && underway(rollout.phase)?.name === "baking"
+  const serves = (draft.region(rollout.region)?.weights[rollout.number] ?? 0) > 0
+  return serves || isIrreversible || rollout.from !== undefined
+}
+
+/** An application builds one commit at a time, and the hotfix contains the older one's changes. */
+function cancelOlderBuild(draft: Draft, hotfix: Commit): void {
+  const { commits } = draft.state
+  for (const { id, state } of commits.slice(
+    0,
+    commits.findIndex(({ id }) => id === hotfix.id),
+  ))
+    if (state.name === "building" && !state.bisects)
+      draft.add({ type: "commit-superseded", commit: id, supersededBy: hotfix.id }, "a hotfix goes first")
 }

@@ -1,3 +1,13 @@
+import type { RouteOptions } from "../model/route-options.ts"
+import type { Maintenance } from "../state/application.ts"
+
+/** A router that does not know custom pages serves the one with the message. */
+export const maintenanceOptions = ({ message, page, keyHash }: Maintenance): RouteOptions => ({
+  maintenance: maintenancePage(message),
+  ...(page && { customMaintenancePage: page }),
+  ...(keyHash && { maintenanceKeyHash: keyHash }),
+})
+
 /** The page that routers serve during maintenance. It is pure ASCII, and the message cannot add markup. */
 export function maintenancePage(message: string): string {
   const text = message.replace(/[^A-Za-z0-9 .,:!?()-]/gu, (character) => `&#${character.codePointAt(0)};`)

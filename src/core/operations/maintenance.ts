@@ -1,5 +1,6 @@
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
-import { isPlatformRouter } from "../model/routers.ts"
+import { featuresOf, isPlatformRouter } from "../model/routers.ts"
+import type { Maintenance } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { regionPolicy } from "../state/rollout.ts"
@@ -7,11 +8,10 @@ import { chosenRegions } from "./chosen-regions.ts"
 
 const defaultMessage = "This service is undergoing maintenance. Please try again shortly."
 
-export function startMaintenance(
-  draft: Draft,
-  { region: name, message, reason }: Extract<Command, { type: "start-maintenance" }>,
-): Refusal | undefined {
-  const regions = chosenRegions(draft.state, name)
+type StartCommand = Extract<Command, { type: "start-maintenance" }>
+
+export function startMaintenance(draft: Draft, command: StartCommand): Refusal | undefined {
+  const regions = chosenRegions(draft.state, command.region)
   if ("code" in regions) return regions
   for (const region of regions) {
     const rollout = stableIn(draft.state, region) ?? activeIn(draft.state, region)
@@ -20,12 +20,26 @@ export function startMaintenance(
         "not-allowed",
         `${region.name} uses router: ${rollout.policy.router}, through which Immunity cannot serve a maintenance page; configure one in that router`,
       )
+    const router = isPlatformRouter(rollout?.policy.router) ? undefined : rollout?.policy.router
+    if ((command.page ?? command.keyHash) !== undefined && !featuresOf(router).maintenanceOptions)
+      return refuse(
+        "not-allowed",
+        `${region.name} uses router: ${router}, which supports neither a custom maintenance page nor a bypass; use --message instead`,
+      )
     draft.add(
-      { type: "maintenance-started", region: region.name, message: message?.trim() || defaultMessage },
-      reason,
+      { type: "maintenance-started", region: region.name, ...settingsOf(command, region.maintenance) },
+      command.reason,
     )
   }
   return undefined
+}
+
+/** During maintenance, a new page keeps the key valid, and a new key alone keeps the page. */
+function settingsOf(command: StartCommand, current: Maintenance | undefined) {
+  const isKeyAlone = command.keyHash !== undefined && (command.message ?? command.page) === undefined
+  const { message, page } = isKeyAlone && current ? current : command
+  const keyHash = command.keyHash ?? current?.keyHash
+  return { message: message?.trim() || defaultMessage, ...(page && { page }), ...(keyHash && { keyHash }) }
 }
 
 /** Without a region, it ends everywhere. */

@@ -61,6 +61,11 @@ export function yieldToNewer(draft: Draft, rollout: Rollout): void {
   if (isHalted(rollout)) revertConfiguration(draft, rollout)
   const serves = (draft.region(region)?.weights[number] ?? 0) > 0
   if (rollout.from !== undefined || !serves) return supersede(draft, rollout, because)
+  keepAsStopgap(draft, rollout, because)
+}
+
+/** Ends a rollout that cannot give its traffic back. Its release is not promoted, and is no rollback target. */
+export function keepAsStopgap(draft: Draft, { number }: Rollout, because: string): void {
   draft.conclude(
     { type: "rollout-succeeded", rollout: number, stopgap: true },
     `${because}; it stays live until then, because no other release can serve`,

@@ -260,6 +260,10 @@ export type Maintenance = {
   readonly at: Instant
   readonly reason: string
   readonly message: string
+  /** HTML that replaces the page with the message. */
+  readonly page?: string | undefined
+  /** The SHA-256 of the key that lets an operator through. */
+  readonly keyHash?: string | undefined
 }
 
 /** The instances of one pool and process type, which a platform creates and replaces. */

@@ -97,6 +97,8 @@ export type JobSpec = {
       readonly network: "none" | "allowed"
       /** See `BuildPolicy.dockerfile`. */
       readonly dockerfile?: string | undefined
+      /** Goes first in its server's queue. */
+      readonly hotfix?: boolean | undefined
       /** See `BuildPolicy.static`. */
       readonly static?: string | undefined
     })
@@ -253,7 +255,12 @@ export type PoolSpec = {
   readonly group?: GroupId | undefined
   /** Percent; the weights of a route with pools sum to 100. */
   readonly weight: number
-  readonly instances: readonly { readonly id: InstanceId; readonly address: string }[]
+  readonly instances: readonly {
+    readonly id: InstanceId
+    readonly address: string
+    /** It keeps its sessions, but gets no other requests while its pool has another instance. */
+    readonly sessionsOnly?: true | undefined
+  }[]
 }
 
 /** A comparison that is wanted now. */

@@ -148,7 +148,13 @@ export type Event =
       /** Set if an autoscaler chose the size: the size that it may return to. */
       readonly min?: number
     }
-  | { readonly type: "maintenance-started"; readonly region: RegionName; readonly message: string }
+  | {
+      readonly type: "maintenance-started"
+      readonly region: RegionName
+      readonly message: string
+      readonly page?: string
+      readonly keyHash?: string
+    }
   | { readonly type: "maintenance-ended"; readonly region: RegionName }
   // a rollout's way up
   | {
@@ -205,7 +211,8 @@ export type Event =
       readonly then: string
     }
   /** The region's standby pools are released. */
-  | { readonly type: "pools-released"; readonly region: RegionName }
+  /** `only`: one kept pool instead of all, because the active rollout needs its database connections. */
+  | { readonly type: "pools-released"; readonly region: RegionName; readonly only?: RolloutNumber }
   /** Where one of these commits has all the traffic, open tabs no longer reach older releases. */
   | { readonly type: "older-pools-closed"; readonly commits: readonly CommitId[] }
   /** `saw`: the artifact and the evidence that the actor approved. `signedIn`: the actor's name is proven. */

@@ -80,6 +80,8 @@ export type Command =
       readonly type: "start-maintenance"
       readonly region?: RegionName | undefined
       readonly message?: string | undefined
+      readonly page?: string | undefined
+      readonly keyHash?: string | undefined
       readonly reason: string
     }
   | { readonly type: "end-maintenance"; readonly region?: RegionName | undefined; readonly reason: string }
@@ -237,6 +239,8 @@ export type InstanceFacts = {
   readonly differences: readonly Difference[]
   /** The result of its last failed probe. */
   readonly probe?: string | undefined
+  /** It exited or is unhealthy because a database has no connection left. */
+  readonly lacksConnections?: true | undefined
   /** Set if a platform created the instance. */
   readonly group?: GroupId | undefined
   /** Why its platform is waiting to evict it. */

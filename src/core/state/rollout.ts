@@ -66,6 +66,8 @@ type Progress = {
   readonly hadTraffic: boolean
   /** The last reported reason why its contract migration waits. */
   readonly reportedContractWait?: string | undefined
+  /** The kept pool that was stopped for its database connections. No instance starts until it is gone. */
+  readonly awaitsPool?: RolloutNumber | undefined
   /** The number of recorded evaluations. */
   readonly evaluations: number
   readonly lastEvaluation: Evaluation | undefined

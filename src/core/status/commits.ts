@@ -11,12 +11,22 @@ import { formatDuration, inProduction } from "./text.ts"
 
 const unaffected = "Running instances are unaffected."
 
-export function building({ app, at }: Situation): Finding | undefined {
+export function building({ app, at, conditions }: Situation): Finding | undefined {
   const commit = app.commits.find(({ state }) => state.name === "building")
   if (commit?.state.name !== "building") return undefined
+  const { job, since } = commit.state
+  const name = `${shortCommit(commit.id)} "${commit.subject.slice(0, 60)}"`
+  const elapsed = `${formatDuration(at - since)} so far`
+  const queued = ofKind(conditions, "job-queued").find((condition) => condition.job === job)
+  if (queued)
+    return {
+      sentence: `${name} is waiting to be built (${elapsed}): ${queued.message}; ${inProduction(app)}.`,
+      hint: `To build it first: immunity deploy ${app.app} ${shortCommit(commit.id)} --hotfix --reason WHY`,
+      explains: queued,
+    }
   return {
-    sentence: `${shortCommit(commit.id)} "${commit.subject.slice(0, 60)}" is being built (${formatDuration(at - commit.state.since)} so far); ${inProduction(app)}.`,
-    hint: `Build log: immunity logs ${commit.state.job}`,
+    sentence: `${name} is being built (${elapsed}); ${inProduction(app)}.`,
+    hint: `Build log: immunity logs ${job}`,
   }
 }
 

@@ -72,6 +72,7 @@ function describe({ app, rollouts }: Application, condition: Condition): Descrip
     case "certificate-missing":
     case "certificate-expiring":
     case "sticky-address-shared":
+    case "job-queued":
     case "instance-starting":
     case "analysis-slowed":
     case "polling-delayed":

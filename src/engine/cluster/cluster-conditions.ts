@@ -68,6 +68,17 @@ export const certificateConditions = (
     })),
   )
 
+/** The builds and tests that wait for a slot. Other applications' jobs are counted but not named. */
+export const queueConditions = (app: AppName, cluster: ClusterView): readonly Condition[] =>
+  [...cluster.servers.values()].flatMap(({ server, jobs }) =>
+    jobs.flatMap(({ id, app: owner, queued }): readonly Condition[] => {
+      if (owner !== app || !queued) return []
+      const running = queued.running === 1 ? "1 job" : `${queued.running} jobs`
+      const message = `it is number ${queued.ahead + 1} in the queue of server ${server}, which is running ${running}`
+      return [{ kind: "job-queued", job: id, message }]
+    }),
+  )
+
 /** The probe results of instances that are not healthy. */
 export const probeConditions = (
   app: AppName,

@@ -37,15 +37,18 @@ export function factsFor(
       server: seen.server,
       instances: seen.instances
         .filter((instance) => instance.app === app.app)
-        .map(({ id, state, address, exit, differences, probe, group, crashes, leaving }) => ({
-          instance: id,
-          state,
-          address,
-          exit,
-          differences,
-          ...(probe === undefined ? {} : { probe }),
-          ...(group === undefined ? {} : { group, crashes, leaving }),
-        })),
+        .map(
+          ({ id, state, address, exit, differences, probe, group, crashes, leaving, lacksConnections }) => ({
+            instance: id,
+            state,
+            address,
+            exit,
+            differences,
+            ...(probe === undefined ? {} : { probe }),
+            ...(lacksConnections && { lacksConnections }),
+            ...(group === undefined ? {} : { group, crashes, leaving }),
+          }),
+        ),
       groups: seen.groups?.filter((group) => group.app === app.app),
       jobs: seen.jobs.flatMap(({ id, app: owner }) => (owner === app.app ? [id] : [])),
       routes,

@@ -2,9 +2,11 @@ import { expect, it } from "vitest"
 import type { RouteSpec } from "../../core/state/effects.ts"
 import { emptyApplication } from "../../core/state/empty-application.ts"
 import type { Observed } from "../../ports/agent.ts"
+import { oneRegion } from "../../testing/core-scenarios.ts"
+import { CoreWorld } from "../../testing/core-world.ts"
 import { serverWith } from "../../testing/observed.ts"
 import { type ClusterView, released } from "./cluster-view.ts"
-import { orphansIn, sparing } from "./orphans.ts"
+import { cancelledJobsIn, orphansIn, sparing } from "./orphans.ts"
 
 const papi = emptyApplication("papi")
 const server = (name: string, ids: readonly string[], released?: readonly string[]): Observed => ({
@@ -116,4 +118,27 @@ it("and not when it ended, has no share, belongs to the journal, or the applicat
   expect(sparing(known, wanted, showing([route([id])], [id]), "local")).toBe(wanted)
   const removed = { ...papi, removed: { at: 0, by: "Mira", reason: "gone" } }
   expect(sparing(removed, [], showing([route([id])], [id]), "local")).toEqual([])
+})
+
+it("stops a build that nothing waits for, but no task and no job of another application", () => {
+  const world = new CoreWorld()
+  world.push("a1", oneRegion())
+  const [wanted = ""] = world.wants().flatMap((effect) => (effect.kind === "run-job" ? [effect.job.id] : []))
+  const task = {
+    id: "papi-release-1",
+    app: "papi",
+    state: "running",
+    startedAt: 0,
+    outcome: undefined,
+  } as const
+  const build = { ...task, isDisposable: true } as const
+  const jobs = [
+    task,
+    { ...build, id: wanted },
+    { ...build, id: "old" },
+    { ...build, id: "other", app: "shop" },
+  ]
+  expect(cancelledJobsIn(world.state, clusterOf({ ...server("local", []), jobs }))).toMatchObject([
+    { kind: "stop-task", server: "local", job: "old" },
+  ])
 })

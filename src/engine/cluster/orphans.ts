@@ -1,3 +1,4 @@
+import { awaitedJobs } from "../../core/facts.ts"
 import type { InstanceId, ServerName } from "../../core/model/ids.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Effect, RouteSpec } from "../../core/state/effects.ts"
@@ -54,6 +55,18 @@ export function orphansIn(
         : [{ kind: "remove-group", server, group, members, drain: grace, reason: "it is not in the journal" }]
     }),
   ]
+}
+
+/** Effects that stop builds and tests whose outcome no longer matters. */
+export function cancelledJobsIn(app: Application, cluster: ClusterView): readonly Effect[] {
+  const disposable = [...cluster.servers.values()].flatMap(({ server, jobs }) =>
+    jobs.flatMap(({ id, app: of, isDisposable }) => (isDisposable && of === app.app ? [{ id, server }] : [])),
+  )
+  if (disposable.length === 0 || app.ahead) return []
+  const awaited = awaitedJobs(app)
+  return disposable
+    .filter(({ id }) => !awaited.has(id))
+    .map(({ id: job, server }) => ({ kind: "stop-task", server, job, reason: "it was cancelled" }))
 }
 
 const strayGroups = (app: Application, cluster: ClusterView) =>

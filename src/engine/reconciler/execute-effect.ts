@@ -131,7 +131,11 @@ async function runJob(execution: Execution, job: JobSpec): Sent {
   const named = channel.parts.agents.get(job.server)
   const tester = job.kind === "test" && (!named || named.instancesOnly) ? channel.primaries()[0] : undefined
   const { agent, seen } = channel.at(tester?.server ?? job.server, cluster)
-  if (!agent || !seen || seen.jobs.some((known) => known.id === job.id)) return undefined
+  if (!agent || !seen) return undefined
+  const known = seen.jobs.find(({ id }) => id === job.id)
+  // A queued build may have become a hotfix since it was sent.
+  const isExpedited = job.kind === "build" && job.hotfix && known?.queued?.isHotfix === false
+  if (known) return isExpedited ? startJob(execution, agent, job) : undefined
   if (job.kind === "build") return startWithSource(execution, agent, job, job.commit)
   if (job.kind === "task") {
     await execution.transfer(job.instance.digest, agent)

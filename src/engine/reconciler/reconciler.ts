@@ -7,7 +7,7 @@ import { poolOf } from "../../core/state/places.ts"
 import type { Agent, AgentResult } from "../../ports/agent.ts"
 import { ArtifactTransfer } from "../cluster/artifact-transfer.ts"
 import { type ClusterView, released } from "../cluster/cluster-view.ts"
-import { orphansIn } from "../cluster/orphans.ts"
+import { cancelledJobsIn, orphansIn } from "../cluster/orphans.ts"
 import { Pruning } from "../cluster/prune.ts"
 import type { CommandChannel } from "./command-channel.ts"
 import { type AgentEffect, executeEffect } from "./execute-effect.ts"
@@ -60,7 +60,7 @@ export class Reconciler {
       if (effect.kind === "set-routes")
         sent = (await this.#routes.push(state, effect.routes, cluster, signal)) || sent
     const orphans = orphansIn(state, cluster, released(cluster, this.#channel.parts.agents))
-    const due = [...effects, ...orphans]
+    const due = [...effects, ...orphans, ...cancelledJobsIn(state, cluster)]
       .filter(isForAgent)
       .filter((effect) => !this.#isSatisfied(effect, cluster))
     const quick = due.filter((effect) => !this.#isSlow(effect))

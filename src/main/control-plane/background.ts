@@ -3,7 +3,7 @@ import { socketPath } from "../../agent/server.ts"
 import { supervise } from "../../agent/supervise.ts"
 import { keepRunning } from "../../engine/keep-running.ts"
 import { earnAutomation } from "../../engine/learning/earn-automation.ts"
-import { computeFlags } from "../../installation/compute-choice.ts"
+import { agentLimitFlags, computeFlags } from "../../installation/compute-choice.ts"
 import { ownArgv } from "../../installation/folders.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
@@ -34,7 +34,7 @@ export function superviseAgent(basics: Basics, { local }: Agents): void {
     const argv = ownArgv(
       ...["agent", "--dir", folders.agent, "--router-dir", folders.router],
       ...computeFlags(options.compute),
-      ...(options.mostInstances === undefined ? [] : ["--most-instances", String(options.mostInstances)]),
+      ...agentLimitFlags(options),
     )
     const agent = { name: "agent", socket: socketPath(folders.agent), argv, logDir: folders.root }
     runUntilStopped(basics, "agent supervisor", () => supervise(agent, clock, stopping))

@@ -25,6 +25,8 @@ export type ServeOptions = {
   readonly compute?: ComputeChoice
   /** Maximum instances that may run on this machine. */
   readonly mostInstances?: number | undefined
+  /** How many builds and tests run at once on this machine. */
+  readonly jobSlots?: number | undefined
   /** False alarms that all applications together may expect in thirty days. */
   readonly falseAlarms?: number | undefined
   /** False: systemd, or another supervisor, starts the agent. */

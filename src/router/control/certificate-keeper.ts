@@ -1,4 +1,5 @@
 import { errorText } from "../../lib/error-text.ts"
+import { isWildcard } from "../../lib/wildcard-host.ts"
 import type { RouteTable } from "../../protocol/route-table.ts"
 import type { CertificateBundle } from "../../protocol/router.ts"
 import { Orders } from "../acme/orders.ts"
@@ -82,7 +83,10 @@ export class CertificateKeeper {
   }
 
   async #bundle(hosts: readonly string[]): Promise<CertificateBundle> {
-    const found = hosts.map((host) => [host, this.#folder.find(host)?.pem]).filter(([, pem]) => pem)
+    // The keys become file names.
+    const found = hosts
+      .map((host) => [host.replace("*", "_"), this.#folder.find(host)?.pem])
+      .filter(([, pem]) => pem)
     return {
       ordersCertificates: this.#orders.isOpen || this.#primaryOrders,
       ...(await readChallenges(this.#dir)),
@@ -109,7 +113,7 @@ export class CertificateKeeper {
       (error: unknown) => [errorText(error)],
     )
     this.#orders.begin(
-      hosts.filter((host) => this.#isDue(host)),
+      hosts.filter((host) => this.#isOrdered(host) && this.#isDue(host)),
       hasReplicas || this.#isCopied,
     )
     this.#served = hosts.flatMap((host) => {
@@ -126,6 +130,11 @@ export class CertificateKeeper {
     })
   }
 
+  /** Authorities issue a wildcard certificate only after a DNS challenge, which the router cannot complete. */
+  #isOrdered(host: string): boolean {
+    return this.#orders.isOpen && !isWildcard(host)
+  }
+
   /** Renewed in the last third of its time, whatever that is. */
   #isDue(host: string): boolean {
     const known = this.#folder.find(host)
@@ -134,7 +143,7 @@ export class CertificateKeeper {
 
   #problemOf(host: string): string | undefined {
     const known = this.#folder.find(host)
-    const failure = this.#orders.isOpen ? this.#orders.failureOf(host) : undefined
+    const failure = this.#isOrdered(host) ? this.#orders.failureOf(host) : undefined
     if (failure) {
       const again = `${failure.because}; next attempt at ${new Date(failure.nextAt).toISOString().slice(11, 16)} UTC`
       const remedy = `Fix the cause, or add your own certificate: ${add}`
@@ -143,7 +152,9 @@ export class CertificateKeeper {
         ? undefined
         : `${endOf(host, known)} and renewal failed: ${again}. ${remedy}`
     }
-    if (!known || this.#orders.isOpen) return undefined
+    if (!known && this.#orders.isOpen && isWildcard(host))
+      return `${host} has no certificate, and a wildcard certificate cannot be ordered automatically. Obtain one with a DNS challenge, then add it: ${add}`
+    if (!known || this.#isOrdered(host)) return undefined
     const isEnding = leftOf(known) <= Math.min(14 * day, (known.until - known.from) / 3)
     return isEnding
       ? `${endOf(host, known)} and is not renewed automatically. Add a new one: ${add}`

@@ -10,10 +10,13 @@ export type ErrorResponse = {
   readonly pool?: string | undefined
   /** Where a redirected client shall go. */
   readonly location?: string
+  /** Complete Set-Cookie lines. */
+  readonly cookies?: string
 }
 
 const phrases: Readonly<Record<number, string>> = {
   200: "OK",
+  303: "See Other",
   308: "Permanent Redirect",
   400: "Bad Request",
   404: "Not Found",
@@ -29,10 +32,15 @@ const phrases: Readonly<Record<number, string>> = {
   505: "HTTP Version Not Supported",
 }
 
-/** The complete response; without its body for HEAD. */
+/** An operator's page is served from the application's origin without having passed a gate. */
+const pagePolicy =
+  "Content-Security-Policy: script-src 'none'; form-action 'none'; frame-src 'none'; object-src 'none'\r\n"
+
+/** The complete response, to be sent as UTF-8; without its body for HEAD. */
 export function writeErrorResponse(response: ErrorResponse, close: boolean, isHead: boolean): string {
   const body = `${response.message}\n`
-  const [type, retrySeconds] = response.reason === "maintenance" ? ["text/html", 60] : ["text/plain", 1]
+  const [type, retrySeconds, policy] =
+    response.reason === "maintenance" ? ["text/html", 60, pagePolicy] : ["text/plain", 1, ""]
   const retry = response.status === 503 ? `Retry-After: ${retrySeconds}\r\n` : ""
   const allow = response.status === 405 ? "Allow: GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS\r\n" : ""
   const pool = response.pool === undefined ? "" : `x-immunity-pool: ${response.pool}\r\n`
@@ -40,6 +48,7 @@ export function writeErrorResponse(response: ErrorResponse, close: boolean, isHe
   return (
     `HTTP/1.1 ${response.status} ${phrases[response.status] ?? "Error"}\r\nContent-Type: ${type}; charset=utf-8\r\n` +
     `Cache-Control: no-store\r\nContent-Length: ${Buffer.byteLength(body)}\r\n` +
+    `${policy}${response.cookies ?? ""}` +
     `x-immunity-router: ${response.reason}\r\n${location}${retry}${allow}${pool}${close ? "Connection: close\r\n" : ""}\r\n` +
     (isHead ? "" : body)
   )

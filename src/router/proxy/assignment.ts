@@ -125,7 +125,8 @@ export class Assignment {
 
   /** Shared caches must store neither the router's cookies nor a response that depends on the release. */
   withCacheControl(response: ResponseHead, pool: string, cookies: string): ResponseHead {
-    if (cookies !== "") return asPrivate(response)
+    // During maintenance, only operators get a response from an instance.
+    if (cookies !== "" || this.#route.table.maintenance !== undefined) return asPrivate(response)
     const pins = this.#pins
     if (!pins) return response
     const dependsOnRelease =

@@ -151,7 +151,7 @@ export class ClientConnection implements Client, ClientSide, SocketReader {
   respondWithError(response: ErrorResponse): void {
     const keep = this.#mayKeep && this.#head?.minor === 1
     this.flush()
-    this.socket.write(writeErrorResponse(response, !keep, this.#head?.method === "HEAD"), "latin1")
+    this.socket.write(writeErrorResponse(response, !keep, this.#head?.method === "HEAD"))
     this.#done(keep)
   }
 
@@ -276,7 +276,7 @@ export class ClientConnection implements Client, ClientSide, SocketReader {
 
   #refuse(response: ErrorResponse, isHead = false): void {
     this.#entrypoint.route(undefined)?.counters.routerResponded(response.reason)
-    this.socket.write(writeErrorResponse(response, true, isHead), "latin1")
+    this.socket.write(writeErrorResponse(response, true, isHead))
     this.#linger()
   }
 

@@ -4,6 +4,7 @@ import type { RequestHead } from "../http/request-head.ts"
 import type { Origin } from "../http/write-head.ts"
 import type { ClientSide } from "./client-side.ts"
 import { Exchange } from "./exchange.ts"
+import { openBypass } from "./maintenance.ts"
 import type { ProxyContext } from "./proxy-context.ts"
 import type { Route } from "./route.ts"
 
@@ -39,5 +40,9 @@ export function dispatch(
   let head = received
   let origin: Origin = { address: client.address, listener, isSecure, requestId: context.requestId() }
   if (route.proxies) [head, origin] = route.proxies.resolve(head, origin)
-  return entrypoint.intercept?.(head, origin) ?? new Exchange(context, route, client, head, origin)
+  return (
+    entrypoint.intercept?.(head, origin) ??
+    openBypass(route.table, head, origin.isSecure === true) ??
+    new Exchange(context, route, client, head, origin)
+  )
 }

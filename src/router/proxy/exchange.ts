@@ -10,6 +10,7 @@ import type { ClientSide } from "./client-side.ts"
 import type { Slot } from "./dense-set.ts"
 import type { InFlight } from "./instance.ts"
 import { type InstanceSide, isConnectFailure, type Receiver, type UpstreamFailure } from "./instance-side.ts"
+import { bypassesMaintenance } from "./maintenance.ts"
 import type { ProxyContext, Ticking } from "./proxy-context.ts"
 import { RecordedBody } from "./recorded-body.ts"
 import { RequestRecord } from "./request-record.ts"
@@ -73,9 +74,10 @@ export class Exchange implements Receiver, Ticking {
   /** Called once the request may be sent to an instance, whose latency counts from `now`. */
   go(now: number = this.#context.now()): void {
     const route = this.#route
-    const { maintenance, mirror } = route.table
-    if (maintenance !== undefined) return this.#fail(503, "maintenance", maintenance)
+    const { maintenance, customMaintenancePage, mirror } = route.table
     const { request, origin } = this.#record
+    if (maintenance !== undefined && !bypassesMaintenance(route.table, request))
+      return this.#fail(503, "maintenance", customMaintenancePage ?? maintenance)
     const address = origin.forwarded?.client ?? origin.address
     this.#assignment = new Assignment(route, request, address, this.#context.userId)
     this.#recorded = this.#assignment.recordedBody

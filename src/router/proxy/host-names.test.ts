@@ -10,6 +10,7 @@ import {
   routeTo,
   TestRouter,
 } from "../router.fixture.ts"
+import { domainOf, sharedDomains } from "../skew/cookie-scope.ts"
 import { hostName } from "./host-names.ts"
 
 it("reads the name of a Host header", () => {
@@ -18,7 +19,33 @@ it("reads the name of a Host header", () => {
   expect(hostName("[::1]:80")).toBe("[::1]")
 })
 
+it("shares the router's cookies below a wildcard, unless that is a public suffix", () => {
+  const domainFor = (host: string, ...hosts: string[]) => domainOf(sharedDomains(hosts), host)
+  expect(domainFor("anna.shop.example:80", "*.shop.example")).toBe("shop.example")
+  expect(domainFor("shop.example", "shop.example", "*.eu.shop.example")).toBe("shop.example")
+  expect(domainFor("anna.github.io", "*.github.io")).toBeUndefined()
+  expect(domainFor("anna.localhost", "*.localhost", "localhost")).toBeUndefined()
+})
+
 describe("routes with host names", () => {
+  it("match one label for a wildcard, and prefer an exact name", async () => {
+    const http = await nobody()
+    const router = await TestRouter.open({}, { shared: { http, https: undefined } })
+    await router.route(
+      routeTo([pool("s1", 100, await named("shop"))], { hosts: ["*.shop.test"] }),
+      routeTo([pool("b1", 100, await named("blog"))], { route: "papi/blog", hosts: ["blog.shop.test"] }),
+    )
+    const hosts = ["Anna.shop.test:80", "blog.shop.test", "shop.test", "a.b.shop.test", ".shop.test"]
+    const responses = await Promise.all(hosts.map((host) => fetchFrom(http, { headers: { host } })))
+    expect(responses.map(({ status, body }) => (status === 200 ? body : status))).toEqual([
+      "shop",
+      "blog",
+      404,
+      404,
+      404,
+    ])
+  })
+
   for (const workers of [0, 2])
     it(`share an address, and the host chooses (${workers} workers)`, async () => {
       const [shop, blog] = [await named("shop"), await named("blog")]

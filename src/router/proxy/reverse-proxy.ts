@@ -15,7 +15,7 @@ import type { Client } from "./client-side.ts"
 import { RouteCounters } from "./counters.ts"
 import { DenseSet } from "./dense-set.ts"
 import type { Entrypoint } from "./dispatch.ts"
-import { hostName } from "./host-names.ts"
+import { byHost } from "./host-names.ts"
 import { type HealthMark, Instance, type InstanceStatus } from "./instance.ts"
 import type { Limits } from "./limits.ts"
 import { isCopyable, sendCopy } from "./mirror.ts"
@@ -103,7 +103,7 @@ export class ReverseProxy {
 
   /** The route for a Host header, on addresses that several routes share. */
   routeOfHost(host: string | undefined): Route | undefined {
-    return host === undefined ? undefined : (this.#hosts.get(host) ?? this.#hosts.get(hostName(host)))
+    return host === undefined ? undefined : (this.#hosts.get(host) ?? byHost(this.#hosts, host))
   }
 
   /** Applies new routes to all further requests. In-flight requests finish on their instances. */

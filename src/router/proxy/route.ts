@@ -89,6 +89,7 @@ export class Route {
     this.#table = table
     this.#slowStart.apply(table, now)
     this.pins = table.skew && new ReleasePins(table)
+    this.pageLoads.setHosts(table.hosts ?? [])
     this.proxies = table.trustedProxies && new TrustedProxies(table.trustedProxies)
     if (table.sticky.by !== "address") this.counters.sawAddress(undefined)
     const pools = table.pools.map((pool): Pool => {

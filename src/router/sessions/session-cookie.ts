@@ -4,16 +4,17 @@ import type { RequestHead } from "../http/request-head.ts"
 import { pointOf } from "../proxy/hash-point.ts"
 import { hostName } from "../proxy/host-names.ts"
 import { cookieValue } from "../proxy/pool-selection.ts"
-import type { Member } from "../proxy/route.ts"
-import { setCookieLines, sharedDomains } from "../skew/cookie-scope.ts"
+import { domainOf, setCookieLines, sharedDomains } from "../skew/cookie-scope.ts"
 import { digest } from "../skew/release-pins.ts"
+
+type Placed = { readonly pool: string; readonly instance: { readonly id: string } }
 
 /** The content of the session cookie. */
 export type Binding = {
   /** The client's random ID, which outlasts its sessions. */
   readonly id: number
   /** The instance that holds its session; undefined once that has left the table. */
-  readonly member: Member | undefined
+  readonly member: Placed | undefined
 }
 
 const idCount = 2 ** 48
@@ -25,12 +26,12 @@ const maxAgeSeconds = 365 * 86_400
 /** Reads and writes a route's session cookie. It depends only on the table, so all workers and replicas agree. */
 export class SessionCookie {
   readonly #name: string
-  readonly #members: ReadonlyMap<string, Member>
+  readonly #members: ReadonlyMap<string, Placed>
   readonly #domains: ReadonlyMap<string, string>
   /** Rotates the IDs in each rollout, so that other clients are first each time. */
   readonly #offset: number
 
-  constructor({ route, salt, hosts = [] }: RouteTable, members: readonly Member[]) {
+  constructor({ route, salt, hosts = [] }: RouteTable, members: readonly Placed[]) {
     this.#name = `immunity-session-${digest(route)}`
     this.#members = new Map(members.map((member) => [tokenOf(member), member]))
     this.#domains = sharedDomains(hosts)
@@ -53,14 +54,14 @@ export class SessionCookie {
   }
 
   /** The Set-Cookie lines that bind the client to this instance. */
-  write(id: number, member: Member, request: RequestHead, isSecure: boolean): string {
+  write(id: number, member: Placed, request: RequestHead, isSecure: boolean): string {
     const host = hostName(request.host ?? "")
     // Sec-Fetch headers reveal a proxy that terminates TLS, but are also sent to loopback over plain HTTP.
     const isBehindTls = headerValue(request.headers, "sec-fetch-site") !== undefined && !loopback.test(host)
     return setCookieLines({
       name: this.#name,
       value: `${tokenOf(member)}.${id.toString(16).padStart(12, "0")}`,
-      domain: this.#domains.get(host),
+      domain: domainOf(this.#domains, host),
       isSecure: isSecure || isBehindTls,
       isReplacement: this.#valueIn(request) !== undefined,
       maxAgeSeconds,
@@ -73,7 +74,7 @@ export class SessionCookie {
 }
 
 /** Hides the instance's ID, which names the region and the rollout. */
-const tokenOf = ({ instance }: Member): string =>
+const tokenOf = ({ instance }: Placed): string =>
   Math.floor(pointOf("session", instance.id) * idCount)
     .toString(16)
     .padStart(12, "0")

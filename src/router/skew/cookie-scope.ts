@@ -1,20 +1,30 @@
 import { getDomain } from "tldts"
+import { isWildcard } from "../../lib/wildcard-host.ts"
+import { byHost } from "../proxy/host-names.ts"
 
 /**
  * By host name: the domain that it shares with the route's other hosts, such as `shop.example` for `www.` and
  * `api.`. It is never a public suffix, for which browsers reject the cookie.
  */
 export function sharedDomains(hosts: readonly string[]): ReadonlyMap<string, string> {
-  const sites = Map.groupBy(hosts, (host) => getDomain(host, { allowPrivateDomains: true }) ?? host)
+  const sites = Map.groupBy(hosts, (host) => getDomain(withoutWildcard(host), { allowPrivateDomains: true }))
   return new Map(
-    [...sites.values()]
-      .filter((siblings) => siblings.length > 1)
-      .flatMap((siblings) => {
-        const domain = siblings.reduce(commonParent)
+    [...sites]
+      .filter(([site, siblings]) => site !== null && (siblings.length > 1 || siblings.some(isWildcard)))
+      .flatMap(([, siblings]) => {
+        const domain = siblings.map(withoutWildcard).reduce(commonParent)
         return siblings.map((host) => [host, domain] as const)
       }),
   )
 }
+
+/** The shared domain for a Host header; undefined if it has none. */
+export const domainOf = (
+  domains: ReadonlyMap<string, string>,
+  host: string | undefined,
+): string | undefined => (host === undefined ? undefined : byHost(domains, host))
+
+const withoutWildcard = (host: string): string => (isWildcard(host) ? host.slice(2) : host)
 
 const commonParent = (domain: string, host: string): string =>
   host === domain || host.endsWith(`.${domain}`)

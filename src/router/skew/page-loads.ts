@@ -1,6 +1,8 @@
+import { isWildcard } from "../../lib/wildcard-host.ts"
 import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
+import { byHost } from "../proxy/host-names.ts"
 import { pathOf } from "./assets.ts"
 import { isFreshInSharedCache, mayComeFromCache } from "./caching.ts"
 
@@ -12,11 +14,18 @@ export class PageLoads {
   isCached = false
   /** The first path segments of the pages, by which a request is traced to a page of this route. */
   readonly #sections = new Set<string>()
+  #hosts: ReadonlyMap<string, string> | undefined
+
+  /** The names below a wildcard count as one host, because there is no limit to their number. */
+  setHosts(hosts: readonly string[]): void {
+    this.#hosts = hosts.some(isWildcard) ? new Map(hosts.map((host) => [host, host])) : undefined
+  }
 
   observe(request: RequestHead, page: ResponseHead): void {
     if (page.status !== 200 && page.status !== 304) return
     this.isCached ||= mayComeFromCache(request) && isFreshInSharedCache(page)
-    if (this.#sections.size < maxSections) this.#sections.add(sectionOf(request.host, pathOf(request)))
+    if (this.#sections.size < maxSections)
+      this.#sections.add(sectionOf(this.#groupOf(request.host), pathOf(request)))
   }
 
   /**
@@ -31,9 +40,15 @@ export class PageLoads {
     const site = headerValue(headers, "sec-fetch-site")
     const isSameOrigin =
       site === undefined ? refererHost !== undefined && refererHost === host : site === "same-origin"
+    const group = this.#groupOf(host)
     return (
-      isSameOrigin && (this.#sections.has(sectionOf(host, "/")) || this.#sections.has(sectionOf(host, path)))
+      isSameOrigin &&
+      (this.#sections.has(sectionOf(group, "/")) || this.#sections.has(sectionOf(group, path)))
     )
+  }
+
+  #groupOf(host: string | undefined): string | undefined {
+    return (this.#hosts && host && byHost(this.#hosts, host)) ?? host
   }
 }
 

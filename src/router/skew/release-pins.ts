@@ -2,9 +2,8 @@ import { createHash } from "node:crypto"
 import type { RouteTable } from "../../protocol/route-table.ts"
 import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
-import { hostName } from "../proxy/host-names.ts"
 import { cookieValue } from "../proxy/pool-selection.ts"
-import { setCookieLines, sharedDomains } from "./cookie-scope.ts"
+import { domainOf, setCookieLines, sharedDomains } from "./cookie-scope.ts"
 
 /** The content of the release cookie. */
 export type Pin = {
@@ -87,7 +86,7 @@ export class ReleasePins {
   }
 
   /** The Set-Cookie lines that give the browser this pin; empty if it has it already. */
-  write({ pool, id, isProof }: Pin, { host = "", headers }: RequestHead, isSecure: boolean): string {
+  write({ pool, id, isProof }: Pin, { host, headers }: RequestHead, isSecure: boolean): string {
     const token = (isProof ? this.#proofs.get(pool) : undefined) ?? digest(pool)
     const value = id === undefined ? token : `${token}.${this.#rollout}.${id}`
     const current = cookieValue(headerValue(headers, "cookie") ?? "", this.#name)
@@ -95,7 +94,7 @@ export class ReleasePins {
     return setCookieLines({
       name: this.#name,
       value,
-      domain: this.#domains.get(hostName(host)),
+      domain: domainOf(this.#domains, host),
       // Browsers send Sec-Fetch headers only where they accept Secure, which reveals a proxy that terminates TLS.
       isSecure: isSecure || headerValue(headers, "sec-fetch-site") !== undefined,
       isReplacement: current !== undefined,

@@ -1,6 +1,7 @@
 import { readdir, readFile, stat } from "node:fs/promises"
 import { join } from "node:path"
 import { errorText } from "../../lib/error-text.ts"
+import { wildcardFor } from "../../lib/wildcard-host.ts"
 import { type Certificate, readCertificate } from "./certificate.ts"
 
 type Known = { readonly version: string; readonly certificate?: Certificate; readonly problem?: string }
@@ -107,6 +108,3 @@ export class CertificateFolder {
     }
   }
 }
-
-/** `*.example.com` for `shop.example.com`. */
-const wildcardFor = (name: string): string => `*${name.slice(name.indexOf("."))}`

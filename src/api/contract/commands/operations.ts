@@ -1,10 +1,14 @@
 import { Type } from "typebox"
+import { maxima } from "../../../core/model/maxima.ts"
 import { define } from "../definition.ts"
 import { Done, reason, strict } from "../fields.ts"
 
 const region = Type.Optional(
   Type.String({ maxLength: 100, description: "one region; by default, all production regions" }),
 )
+
+/** Characters of an operator's own maintenance page. */
+export const maxPageLength: number = maxima.maintenancePage
 
 /** Commands that act on what is running, without a build. */
 export const operationCommands = {
@@ -82,12 +86,33 @@ export const operationCommands = {
             description: "the text on the page, up to 300 characters",
           }),
         ),
+        page: Type.Optional(
+          Type.String({
+            minLength: 1,
+            maxLength: maxPageLength,
+            description: "HTML to serve instead of the standard page; its scripts and forms are disabled",
+          }),
+        ),
+        keyHash: Type.Optional(
+          Type.String({
+            pattern: "^[0-9a-f]{64}$",
+            description:
+              "the SHA-256, in hexadecimal, of a random key; /.immunity/maintenance/KEY lets a browser through",
+          }),
+        ),
       },
       strict,
     ),
     response: Done,
     toCommand: (_, body) => ({ type: "start-maintenance", ...body }),
-    cli: { usage: "maintenance on <app>", defaults: { reason: "requested by an operator" } },
+    cli: {
+      usage: "maintenance on <app>",
+      options: {
+        page: ["--page <file>", "an HTML file to serve instead of the standard page"],
+        keyHash: ["--bypass", "print a secret link that lets a browser reach the application"],
+      },
+      defaults: { reason: "requested by an operator" },
+    },
     consequences: ({ region }) => [
       `every request to ${region ?? "production"} gets a 503 page; instances and workers keep running`,
       "releases and migrations can start, but their analysis waits until maintenance ends",

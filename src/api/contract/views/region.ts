@@ -39,6 +39,10 @@ export const RouteView = Type.Object({
   first: maybe(Type.Object({ keys: Type.Array(Type.String()), pool: maybe(Type.String()) })),
   /** The page that the router serves instead of the application. */
   maintenance: maybe(Type.String()),
+  /** An operator's own page, which takes precedence. */
+  customMaintenancePage: maybe(Type.String()),
+  /** The SHA-256 of the key that bypasses maintenance. */
+  maintenanceKeyHash: maybe(Type.String()),
   /** Milliseconds that new requests may wait for a swap. */
   holdRequests: maybe(Type.Number()),
   stable: maybe(Type.String()),

@@ -27,6 +27,10 @@ export function addServiceCommand(program: Command): void {
       "--max-instances, --most-instances <count>",
       "the maximum number of instances on this server, across all applications",
     )
+    .option(
+      "--job-slots <count>",
+      "how many builds and tests run at once on this server; a test or hotfix may use one more (2)",
+    )
     .option("--print", "print the units and write nothing")
     .action(async (options: ServiceOptions & { readonly user?: boolean; readonly print?: boolean }) =>
       (await import("./service.ts")).installService(options),

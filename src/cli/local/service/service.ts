@@ -7,10 +7,11 @@ import { shutdownAgent } from "../../../agent/client.ts"
 import { socketPath } from "../../../agent/server.ts"
 import { listenOf } from "../../../config/units.ts"
 import {
+  agentLimitFlags,
+  agentLimitsOf,
   type ComputeFlags,
   computeFlags,
   computeOf,
-  maxInstancesOf,
 } from "../../../installation/compute-choice.ts"
 import { agentFolderMode, foldersIn, makeFolder } from "../../../installation/folders.ts"
 import { portOf } from "../../../installation/port.ts"
@@ -98,7 +99,6 @@ export async function removeService({
 function settingsOf(options: ServiceOptions, user: boolean): ServiceSettings {
   const dir = resolve(options.dir ?? (user ? dataDir() : "/var/lib/immunity"))
   const flags = { compute: "process", ...options }
-  const max = maxInstancesOf(flags)
   return {
     program: programPath(),
     dir,
@@ -108,10 +108,7 @@ function settingsOf(options: ServiceOptions, user: boolean): ServiceSettings {
       ...(options.agents === undefined ? [] : ["--agents", options.agents]),
       ...(options.publicUrl === undefined ? [] : ["--public-url", publicUrlOf(options.publicUrl)]),
     ],
-    agentFlags: [
-      ...computeFlags(computeOf(flags)),
-      ...(max === undefined ? [] : ["--most-instances", String(max)]),
-    ],
+    agentFlags: [...computeFlags(computeOf(flags)), ...agentLimitFlags(agentLimitsOf(flags))],
     user,
     joined: existsSync(join(dir, "identity.json")),
   }

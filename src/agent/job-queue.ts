@@ -1,0 +1,72 @@
+import type { JobId } from "../core/model/ids.ts"
+import type { QueuePosition } from "../ports/agent.ts"
+
+/** Most urgent first. */
+const priorities = ["hotfix", "test", "build"] as const
+export type Priority = (typeof priorities)[number]
+
+type Waiting = { readonly id: JobId; priority: Priority; readonly run: () => Promise<void> }
+
+const defaultJobSlots = 2
+
+/**
+ * Runs jobs by priority, and then in the order of arrival. Hotfixes and tests have one more slot, so that they
+ * never wait for long builds alone.
+ */
+export class JobQueue {
+  readonly #slots: number
+  #waiting: Waiting[] = []
+  readonly #running = new Set<Promise<void>>()
+
+  constructor(slots: number = defaultJobSlots) {
+    this.#slots = slots
+  }
+
+  /** `run` must not reject. */
+  add(id: JobId, priority: Priority, run: () => Promise<void>): void {
+    this.#waiting.push({ id, priority, run })
+    this.#advance()
+  }
+
+  /** Moves a waiting job ahead of all but earlier hotfixes. */
+  expedite(id: JobId): void {
+    for (const job of this.#waiting) if (job.id === id) job.priority = "hotfix"
+    this.#advance()
+  }
+
+  /** Returns false if the job was not waiting. */
+  remove(id: JobId): boolean {
+    const before = this.#waiting.length
+    this.#waiting = this.#waiting.filter((job) => job.id !== id)
+    return this.#waiting.length < before
+  }
+
+  /** Undefined unless the job is waiting. */
+  positionOf(id: JobId): QueuePosition | undefined {
+    const ahead = this.#waiting.findIndex((job) => job.id === id)
+    if (ahead === -1) return undefined
+    return { ahead, running: this.#running.size, isHotfix: this.#waiting[ahead]?.priority === "hotfix" }
+  }
+
+  /** Drops the waiting jobs, and resolves once the running ones have ended. */
+  async drain(): Promise<void> {
+    this.#waiting = []
+    await Promise.all(this.#running)
+  }
+
+  #advance(): void {
+    this.#waiting.sort((a, b) => priorities.indexOf(a.priority) - priorities.indexOf(b.priority))
+    for (let next = this.#waiting[0]; next && this.#hasSlotFor(next); next = this.#waiting[0]) {
+      this.#waiting.shift()
+      const done: Promise<void> = next.run().finally(() => {
+        this.#running.delete(done)
+        this.#advance()
+      })
+      this.#running.add(done)
+    }
+  }
+
+  #hasSlotFor({ priority }: Waiting): boolean {
+    return this.#running.size < this.#slots + (priority === "build" ? 0 : 1)
+  }
+}

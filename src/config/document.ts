@@ -28,6 +28,7 @@ import {
   wrongValue,
 } from "./explain.ts"
 import { didYouMean, type Problem } from "./problem.ts"
+import { ofIntendedForms } from "./union-errors.ts"
 
 const maxDepth = 20
 /** The limit of YAML aliases: enough for all regions to share keys, too few to exhaust the memory. */
@@ -38,7 +39,6 @@ const forbidden = new Set(["__proto__", "constructor", "prototype"])
 
 /** Keys of other tools and of later versions, reported as not supported yet. */
 const notYet = new Set([
-  "dockerfile",
   "registry",
   "provenance",
   "compute",
@@ -159,7 +159,7 @@ export class Yaml {
     const reported = new Set<string>()
     // The deepest error is the actual error; those above only follow from it.
     const depth = (error: { readonly instancePath: string }) => error.instancePath.split("/").length
-    const errors = schemaErrors(schema, this.value)
+    const errors = ofIntendedForms(schemaErrors(schema, this.value))
     // Where a word such as `none` is one choice, a value of another type was meant as one of the others.
     const unlikely = new Set(
       errors.flatMap((error) =>

@@ -1,6 +1,6 @@
 version: 1
 app: papi
-build: { dockerfile: Dockerfile }
+build: { provenance: true }
 start: node server.js
 test: node test.js
 regions:

@@ -30,6 +30,7 @@ export type Subject =
   | { readonly kind: "router-degraded"; readonly server: ServerName }
   | { readonly kind: "fence-failed"; readonly server: ServerName }
   | { readonly kind: "routes-unknown"; readonly server: ServerName }
+  | { readonly kind: "sessions-ignored" }
   // Jobs and instances
   | { readonly kind: "job-blocked"; readonly job: JobId }
   | { readonly kind: "job-queued"; readonly job: JobId }
@@ -108,6 +109,8 @@ export function labelOf(subject: Subject): string {
       return `fence ${subject.server}`
     case "routes-unknown":
       return `routes ${subject.server}`
+    case "sessions-ignored":
+      return "sessions"
     case "job-blocked":
       return `job ${subject.job}`
     case "job-queued":

@@ -23,9 +23,6 @@ export function notesOn(situation: Situation, headline: Finding): readonly strin
     ...failedHooks(app),
     ...undeployedCommit(app),
     ...idleAutoscalers(app),
-    ...ofKind(conditions, "job-queued").flatMap((queued) =>
-      queued === headline.explains ? [] : [`Job ${queued.job} is waiting: ${queued.message}`],
-    ),
     ...ofKind(conditions, "certificate-expiring", "sticky-address-shared").map(({ message }) => message),
   ].map((note) => `${clause(note)}.`)
 }

@@ -43,6 +43,11 @@ function describe({ app, rollouts }: Application, condition: Condition): Descrip
         `The router on server ${condition.server} has a problem`,
         "Fix it, and the router recovers automatically.",
       ]
+    case "sessions-ignored":
+      return [
+        "Sessions held in memory may be lost",
+        "Restart that server's agent and router on this version; see docs/guides/upgrading.md.",
+      ]
     case "job-blocked":
       return [`Job ${condition.job} cannot start`, checkServer]
     case "start-failed": {

@@ -3,7 +3,9 @@ import { isUncertified } from "../../core/model/certificate-problem.ts"
 import type { AppName, ServerName } from "../../core/model/ids.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
-import { placesOf, poolOf } from "../../core/state/places.ts"
+import { poolName, routeName } from "../../core/state/input.ts"
+import { placesOf, poolOf, stableIn } from "../../core/state/places.ts"
+import { regionPolicy } from "../../core/state/rollout.ts"
 import type { Agent } from "../../ports/agent.ts"
 import type { ConditionSet } from "../condition-set.ts"
 import { type ClusterView, certificateProblemsIn } from "./cluster-view.ts"
@@ -35,6 +37,23 @@ export function recordServerConditions(
     }
   }
   conditions.set({ kind: "responses-unreadable" }, unreadableResponses(cluster))
+  conditions.set({ kind: "sessions-ignored" }, ignoredSessions(state, cluster))
+}
+
+/** An older agent or router drops the option from its table. Only regions without a rollout are conclusive. */
+function ignoredSessions(state: Application, { servers }: ClusterView): string | undefined {
+  for (const region of state.regions) {
+    const stable = region.active === undefined ? stableIn(state, region) : undefined
+    if (!stable || !regionPolicy(stable).sessions) continue
+    for (const { server, router } of servers.values()) {
+      const route = router?.apps[state.app]?.routes.find(
+        (one) => one.route === routeName(state.app, region.name),
+      )
+      if (route?.stable === poolName(stable.number) && !route.sessions)
+        return `the router on server ${server} is too old for sticky: sessions in ${region.name}`
+    }
+  }
+  return undefined
 }
 
 const usesServer = (state: Application, server: ServerName): boolean =>

@@ -1,0 +1,41 @@
+import { expect, it } from "vitest"
+import type { RouteSpec } from "../../core/state/effects.ts"
+import { statusOf } from "../../core/status/status.ts"
+import type { Observed } from "../../ports/agent.ts"
+import { oneRegion, served } from "../../testing/core-scenarios.ts"
+import { CoreWorld } from "../../testing/core-world.ts"
+import { serverWith } from "../../testing/observed.ts"
+import { ConditionSet } from "../condition-set.ts"
+import { queueConditions, recordServerConditions } from "./cluster-conditions.ts"
+import type { ClusterView } from "./cluster-view.ts"
+
+const clusterWith = (more: Partial<Observed>): ClusterView => ({
+  servers: new Map([["local", { ...serverWith("local", []), ...more }]]),
+  problems: {},
+})
+
+it("reports a router that drops sticky: sessions from its table", () => {
+  const world = served(oneRegion({}, { sessions: true }))
+  const kindsWith = (routes: readonly RouteSpec[]) => {
+    const conditions = new ConditionSet()
+    const apps = { papi: { epoch: 1, generation: 1, routes } }
+    const router = { pid: 1, apps, inFlight: {}, released: [], listeners: {}, degraded: undefined }
+    recordServerConditions(conditions, world.state, clusterWith({ router }), new Map())
+    return conditions.all.map(({ kind }) => kind)
+  }
+  expect(kindsWith(world.routes())).toEqual([])
+  expect(kindsWith(world.routes().map(({ sessions: _, ...route }) => route))).toEqual(["sessions-ignored"])
+})
+
+it("shows that a build is waiting, and its position", () => {
+  const world = new CoreWorld()
+  world.push("a1", oneRegion())
+  const [id = ""] = world.wants().flatMap((effect) => (effect.kind === "run-job" ? [effect.job.id] : []))
+  const queued = { ahead: 1, running: 2, isHotfix: false }
+  const job = { id, app: "papi", state: "running", startedAt: 0, outcome: undefined, queued } as const
+  const conditions = queueConditions("papi", clusterWith({ jobs: [job, { ...job, id: "x", app: "shop" }] }))
+  expect(conditions).toHaveLength(1)
+  expect(statusOf({ app: world.state, at: world.now, conditions }).sentence).toMatch(
+    /is waiting to be built .* number 2 in the queue of server local/,
+  )
+})

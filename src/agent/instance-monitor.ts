@@ -49,6 +49,7 @@ export class InstanceMonitor {
         state,
         exit,
         app: appOf(id),
+        isImage: this.#context.state.spec(id)?.spec.run.fromDockerfile,
         isUnhealthy: this.#probes.get(id)?.health.ready !== true,
       })),
     )

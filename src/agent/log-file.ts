@@ -158,5 +158,5 @@ export const noOutput = "no output"
 export async function failingLine(path: string, app?: string): Promise<string> {
   const diagnosis = diagnose(await readLogEnd(path), { knownCauses: app !== undefined })
   if (!diagnosis) return noOutput
-  return app === undefined ? diagnosis.line : explanationOf(diagnosis, app)
+  return app === undefined ? diagnosis.line : explanationOf(diagnosis, { app })
 }

@@ -22,7 +22,7 @@ export type Diagnosis = {
 
 /** Lines that follow a failure without naming it: stack frames, an error's properties, npm's footer, brackets. */
 const besides =
-  /^\s*(at |from \S+:\d+|\S+\.rb:\d+:in [`'][^']*'$|File ".*", line \d|\.\.\. \d+ (more|common frames)|#\d+ |Node\.js v\d|[\])}{([,;^~\s]*$|\(See full trace|Tasks: TOP|npm (error|ERR!) (A complete log|errno|syscall|code|path|command)|make(\[\d+\])?: \*\*\*|error: Recipe)|^\s+\w+: .*,$|^\s+(routine|code|errno|syscall|path|port|requireStack): /
+  /^\s*(at |from \S+:\d+|\S+\.rb:\d+:in [`'][^']*'$|File ".*", line \d|\.\.\. \d+ (more|common frames)|#\d+ |Node\.js v\d|[\])}{([,;^~\s]*$|Emitted 'error' event|throw er;|\(See full trace|Tasks: TOP|npm (error|ERR!) (A complete log|errno|syscall|code|path|command)|make(\[\d+\])?: \*\*\*|error: Recipe)|^\s+\w+: .*,$|^\s+(routine|code|errno|syscall|path|port|requireStack): /
 const errorPattern =
   /\b(error|fatal|failed|failure|exception|panic|not found|cannot|denied|refused)\b|(Error|Exception)[:)]/i
 

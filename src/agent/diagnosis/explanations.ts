@@ -6,15 +6,15 @@ import type { InstanceSecrets } from "../instance-secrets.ts"
 import { logPath } from "../job-records.ts"
 import { readLogEnd } from "../log-file.ts"
 import { type Cause, causesIn, type Diagnosis, diagnose } from "./diagnose.ts"
-import { explanationOf, isAddress, listeningProblem } from "./remedy.ts"
+import { explanationOf, isAddress, listeningProblem, type Subject } from "./remedy.ts"
 
-export type Explained = Pick<RunningInstance, "id" | "state" | "exit"> & {
-  readonly app: string
-  /** Tells apart the exits of an instance that is restarted in place. */
-  readonly run?: number
-  /** Whether a running instance fails its health check. */
-  readonly isUnhealthy?: boolean
-}
+export type Explained = Pick<RunningInstance, "id" | "state" | "exit"> &
+  Subject & {
+    /** Tells apart the exits of an instance that is restarted in place. */
+    readonly run?: number
+    /** Whether a running instance fails its health check. */
+    readonly isUnhealthy?: boolean
+  }
 
 type Parts = {
   readonly dir: string
@@ -93,15 +93,15 @@ export class Explanations {
     return entry?.stage === stage ? entry.found : undefined
   }
 
-  async #explain({ id, app, exit }: Explained, stage: Stage): Promise<Explanation | undefined> {
+  async #explain({ id, app, isImage, exit }: Explained, stage: Stage): Promise<Explanation | undefined> {
     if (stage === "ended" && !isFailure(exit)) return undefined
     const sockets = stage === "unhealthy" ? await this.#parts.compute.listeners?.(id) : undefined
-    const misplaced = sockets && listeningProblem(sockets)
+    const misplaced = sockets && listeningProblem(sockets, isImage)
     if (misplaced) return { text: misplaced, hasRemedy: true }
     const diagnosis = diagnosisIn[stage](await this.#logOf(id))
     return (
       diagnosis && {
-        text: explanationOf(diagnosis, app),
+        text: explanationOf(diagnosis, { app, isImage }),
         hasRemedy: diagnosis.cause !== undefined,
         cause: diagnosis.cause,
       }
@@ -123,6 +123,8 @@ const diagnosisIn: Readonly<Record<Stage, (log: string) => Diagnosis | undefined
 
 const isFailure = (exit: Exit | undefined): boolean => exit !== undefined && exit.code !== 0 && !exit.lost
 
-const affectsRequests = ({ cause }: Diagnosis): boolean =>
-  (cause?.kind === "read-only" && cause.path !== undefined && !cause.path.startsWith("/")) ||
+const affectsRequests = ({ cause, line }: Diagnosis): boolean =>
+  (cause?.kind === "read-only" &&
+    cause.path !== undefined &&
+    (!cause.path.startsWith("/") || /EROFS|read-only/i.test(line))) ||
   (cause?.kind === "rejected-host" && cause.host !== undefined && !isAddress(cause.host))

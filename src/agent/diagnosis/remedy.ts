@@ -3,22 +3,26 @@ import type { InstanceSockets } from "../../ports/compute.ts"
 import type { Cause, Diagnosis } from "./diagnose.ts"
 import { folderByName } from "./folder-kinds.ts"
 
-/** A log line and, if its cause is known, the change to make. */
-export const explanationOf = ({ line, cause }: Diagnosis, app: string): string =>
-  cause ? `${line.replace(/\.$/, "")}. ${remedyFor(cause, app)}` : line
+/** The application that a remedy is for. `isImage`: it is built from its own Dockerfile. */
+export type Subject = { readonly app: string; readonly isImage?: boolean | undefined }
 
-export function remedyFor(cause: Cause, app: string): string {
+/** A log line and, if its cause is known, the change to make. */
+export const explanationOf = ({ line, cause }: Diagnosis, subject: Subject): string =>
+  cause ? `${line.replace(/\.$/, "")}. ${remedyFor(cause, subject)}` : line
+
+function remedyFor(cause: Cause, { app, isImage }: Subject): string {
   switch (cause.kind) {
     case "read-only":
-      return readOnlyRemedy(cause)
+      return readOnlyRemedy(cause, isImage)
     case "missing-variable":
       return `${cause.name} is not set. Set it with: ${setVariableCommand(app, cause.name)} (run.config: env passes it as a variable; a build also needs it in build.config)`
     case "missing-program":
+      if (isImage) return `Add ${cause.name} to the image, or correct the command`
       return cause.name.includes("/") && !cause.name.startsWith("/")
         ? `Commit ${cause.name} as an executable file, or create it in build.command`
         : `Install ${cause.name} on the server where all users can run it, such as /usr/local/bin, or correct the command`
     case "missing-package":
-      return `Add ${cause.name} to the project's dependencies, and install them in build.command`
+      return `Add ${cause.name} to the project's dependencies, and install them in ${isImage ? "the Dockerfile" : "build.command"}`
     case "rejected-host":
       return cause.host === undefined || isAddress(cause.host)
         ? "The application rejects the host name of the health check; set run.health.host to a name that it allows"
@@ -43,18 +47,36 @@ export const setVariableCommand = (app: string, name: string): string =>
 
 export const isAddress = (host: string): boolean => /^([\d.]+|\[.*\]|localhost)$/.test(host)
 
-function readOnlyRemedy({ path, isFolder }: Extract<Cause, { kind: "read-only" }>): string {
-  const folders = path?.split("/").slice(0, isFolder ? undefined : -1) ?? []
-  if (path === undefined)
-    return "A release is read-only; add the folder that it writes to run.data (kept) or run.writable (discarded) in immunity.yaml"
-  if (path.startsWith("/") || path.startsWith("../") || folders.length === 0)
-    return `A release is read-only; make the application write ${path} into a folder of its own, such as data, and add to immunity.yaml: run: { data: [data] }`
-  const { folder, kind } = folderByName(folders) ?? { folder: folders.join("/"), kind: "data" }
-  return `A release is read-only; add to immunity.yaml: run: { ${kind}: [${folder}] }`
+type ReadOnly = Extract<Cause, { kind: "read-only" }>
+
+function readOnlyRemedy(cause: ReadOnly, isImage: boolean | undefined): string {
+  const found = folderToAdd(cause, isImage)
+  if (found) return `A release is read-only; add to immunity.yaml: run: { ${found.kind}: [${found.folder}] }`
+  return cause.path === undefined
+    ? "A release is read-only; add the folder that it writes to run.data (kept) or run.writable (discarded) in immunity.yaml"
+    : `A release is read-only; make the application write ${cause.path} into a folder of its own, such as data, and add to immunity.yaml: run: { data: [data] }`
+}
+
+/** The folder that makes a path writable; undefined if that would be the whole application, or outside of it. */
+export function folderToAdd(
+  { path = "", isFolder }: ReadOnly,
+  isImage: boolean | undefined,
+): ReturnType<typeof folderByName> {
+  const isAbsolute = path.startsWith("/")
+  const folders = path.split("/").slice(0, isFolder ? undefined : -1)
+  const folder = folders.join("/")
+  if (path.startsWith("../") || (isAbsolute && !isImage) || folder === "") return undefined
+  const named = folderByName(folders)
+  if (named && named.folder !== "/var") return named
+  // A file directly in a folder such as /app lies among the code.
+  return isAbsolute && !isFolder && folders.length < 3 ? undefined : { folder, kind: "data" }
 }
 
 /** Why connections to an instance fail although it listens. */
-export function listeningProblem({ listeners, port, host }: InstanceSockets): string | undefined {
+export function listeningProblem(
+  { listeners, port, host }: InstanceSockets,
+  isImage = false,
+): string | undefined {
   const own = listeners.filter((listener) => listener.port === port)
   if (own.length > 0)
     return own.every((listener) => listener.isLoopback && listener.host !== host)
@@ -63,5 +85,5 @@ export function listeningProblem({ listeners, port, host }: InstanceSockets): st
   const ports = [...new Set(listeners.map((listener) => listener.port))]
   return ports.length === 0
     ? undefined
-    : `it listens on port ${ports.join(" and ")} instead of $PORT (${port}). Make it read PORT, or pass the port in start, such as --port $PORT`
+    : `it listens on port ${ports.join(" and ")} instead of $PORT (${port}). ${isImage ? `Add EXPOSE ${ports[0]} to the Dockerfile, or set run.env.PORT` : "Make it read PORT, or pass the port in start, such as --port $PORT"}`
 }

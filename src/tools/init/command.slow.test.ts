@@ -25,8 +25,12 @@ const immunity = async (folder: string, ...args: readonly string[]): Promise<str
     ...process.env,
     IMMUNITY_SERVER: `http://127.0.0.1:${(plane.address() as AddressInfo).port}`,
   }
+  const flags = args[0] === "init" ? ["--no-trial"] : []
   return (
-    await promisify(execFile)(process.execPath, [resolve("src/main.ts"), ...args], { cwd: folder, env })
+    await promisify(execFile)(process.execPath, [resolve("src/main.ts"), ...args, ...flags], {
+      cwd: folder,
+      env,
+    })
   ).stdout
 }
 

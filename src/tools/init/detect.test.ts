@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest"
 import { readPolicy } from "../../config/read-policy.ts"
-import { detect } from "./detect.ts"
+import { guessesFor } from "./detect.ts"
 import { pipelineFile } from "./pipeline-file.ts"
 import type { Project } from "./project.ts"
 
@@ -16,8 +16,9 @@ function found(files: Readonly<Record<string, string | object>>, start?: string)
     files: Object.keys(files).filter((path) => !path.startsWith("node_modules/")),
     installed: (folder) => Object.keys(files).filter((path) => path.startsWith(`${folder}/`)),
     read: text,
+    kindOf: (path) => (text(path)?.startsWith("#!") ? "script" : "plain"),
   }
-  const known = detect(project, start)
+  const [known] = guessesFor(project, start)
   if (!known) return undefined
   const file = pipelineFile({ ...known, app: "shop", test: undefined, ports: [8101, 8102] })
   expect(readPolicy(file, { file: "immunity.yaml" })).toMatchObject({ warnings: [] })
@@ -64,7 +65,7 @@ describe("a project of Node", () => {
     ["the usual variable, taken apart", "const { PORT = 1 } = process.env", "node server.js"],
   ])("receives its port through %s", (_, source, start) => {
     const known = found({ "package.json": { scripts: { start: "node server.js" } }, "server.js": source })
-    expect(known).toMatchObject({ start, notes: [] })
+    expect(known).toMatchObject({ start, doubts: [] })
   })
 
   it("receives its port and host through the options of the command that it installs", () => {
@@ -82,7 +83,7 @@ describe("a project of Node", () => {
       "package.json": { main: "server.js" },
       "server.js": "var PORT = 3000\napp.listen(3000)",
     })
-    expect(known?.notes).toEqual([
+    expect(known?.doubts).toEqual([
       expect.stringContaining("always listens on 3000; change it to listen on $PORT"),
     ])
   })
@@ -162,17 +163,84 @@ describe("a project of another language", () => {
     expect(known?.build).toMatch(/go build -o immunity-server \.\/cmd\/shop$/)
   })
 
-  it("starts as its Procfile says, or else as its Dockerfile does", () => {
-    const files = { Dockerfile: 'FROM x\nENTRYPOINT ["./run"]\nCMD ["--port", "80"]\n', "run.rb": "" }
-    expect(found(files)?.start).toBe("./run --port $PORT")
-    expect(found({ ...files, Procfile: "worker: x\nweb: ruby run.rb -p $PORT\n" })?.start).toBe(
-      "ruby run.rb -p $PORT",
-    )
+  it("starts as its Procfile says", () => {
+    expect(found({ Procfile: "worker: x\nweb: ruby run.rb -p $PORT\n" })?.start).toBe("ruby run.rb -p $PORT")
+  })
+
+  it("is built from its Dockerfile", () => {
+    expect(found({ Dockerfile: "FROM x", "run.rb": "" })?.start).toEqual({ dockerfile: "Dockerfile" })
+  })
+
+  it("may be started by a script with a usual name, but by no other", () => {
+    expect(found({ "start.sh": "#!/bin/sh", "deploy.sh": "#!/bin/sh" })).toMatchObject({
+      start: "./start.sh",
+      isConjecture: true,
+    })
+    expect(found({ "deploy.sh": "#!/bin/sh" })).toBeUndefined()
   })
 
   it("is not guessed at", () => {
     expect(found({ "README.md": "A book." })).toBeUndefined()
   })
+})
+
+const packaged = (name: string) => ({
+  "package.json": { scripts: { start: "dev", build: "build" }, dependencies: { [name]: "1", vite: "8" } },
+})
+
+it.each([
+  [
+    "Rails",
+    { "config/application.rb": "class Application < Rails::Application", ...packaged("x") },
+    "rails server",
+  ],
+  [
+    "Laravel",
+    {
+      artisan: "",
+      "public/index.php": "",
+      "package.json": { scripts: { build: "vite build" }, devDependencies: { vite: "8" } },
+    },
+    "-t public",
+  ],
+  ["WordPress", { "wp-login.php": "", "index.php": "" }, "-t ."],
+  ["PHP", { "public/index.php": "" }, "-t public"],
+  ["Spring Boot", { "build.gradle.kts": 'id("org.springframework.boot")' }, "build/libs"],
+  ["Quarkus", { "pom.xml": "<groupId>io.quarkus</groupId>" }, "target/quarkus-app"],
+  ["a JVM build", { "pom.xml": "" }, "ls -S target"],
+  ["Tomcat", { "conf/server.xml": "" }, "catalina.sh"],
+  ["Rack", { "config.ru": "" }, "rackup"],
+  [
+    "Flask",
+    { "requirements.txt": "flask", "shop/__init__.py": "def create_app():" },
+    "gunicorn 'shop:create_app()'",
+  ],
+  [
+    "SvelteKit",
+    {
+      "package.json": {
+        scripts: { build: "vite build" },
+        devDependencies: { "@sveltejs/kit": "2", "@sveltejs/adapter-auto": "7", vite: "8" },
+      },
+    },
+    "build/index.js",
+  ],
+  ["Nuxt", packaged("nuxt"), ".output/server"],
+  ["Astro", packaged("@astrojs/node"), "dist/server/entry.mjs"],
+  ["NestJS", packaged("@nestjs/core"), "dist/main.js"],
+])("has a valid first guess for %s", (by, files, start) => {
+  expect(found(files)).toMatchObject({ by, start: expect.stringContaining(start) })
+})
+
+it("keeps folders that a project reserves for uploads", () => {
+  const files = {
+    "package.json": {},
+    "server.js": listens,
+    ".gitignore": "/public/uploads/*\r\ndist\n",
+    "storage/.keep": "",
+    "data/seed.json": "",
+  }
+  expect(found(files)?.data).toEqual(["public/uploads", "storage"])
 })
 
 it("keeps a start command that the user specified", () => {
@@ -246,7 +314,7 @@ MEDIA_ROOT = os.path.join(BASE_DIR, "media/")`,
   expect(known).toMatchObject({
     start: expect.stringMatching(/^python3 -m gunicorn shop.wsgi:application --bind/),
     build: expect.stringMatching(/requirements.txt gunicorn && .* collectstatic --noinput$/),
-    afterBuild: "ln -sf sqlite-data/db.sqlite3 db.sqlite3",
+    afterBuild: ["ln -sf sqlite-data/db.sqlite3 db.sqlite3"],
     buildConfig: ["SECRET_KEY"],
     release: "python3 manage.py migrate --noinput",
     processes: [

@@ -1,49 +1,102 @@
 import { withDjango } from "./django-project.ts"
+import { withUploadFolders } from "./folders.ts"
 import type { Found, ProcessType } from "./found.ts"
-import { goProject } from "./go-project.ts"
 import { healthPath, listening } from "./listening.ts"
 import { nodeProject } from "./node-project.ts"
 import { parseProcfile } from "./procfile.ts"
+import { programsOf } from "./programs.ts"
 import type { Project } from "./project.ts"
 import { pythonProject } from "./python-project.ts"
 import { sourceOf } from "./source.ts"
-
-const kinds = [nodeProject, pythonProject, goProject]
+import { stackProject } from "./stack-project.ts"
+import { frameworks, others } from "./stacks.ts"
 
 /**
- * Detects from a project's files how it is built and started, if possible. `start`: a command that the user
- * specified, which is kept.
+ * The ways in which a project may be built and started, the most likely first. `start`: a command that the
+ * user specified, which is kept.
  */
-export function detect(project: Project, start?: string): Found | undefined {
-  const procfile = parseProcfile(project.read("Procfile"))
-  const web = detectStart(project, start, procfile.web)
-  const [first, ...others] = procfile.processes
-  const found = web ? withDjango(project, web) : first && asWorker(project, first)
+export function guessesFor(project: Project, start?: string): readonly Found[] {
+  const { web } = parseProcfile(project.read("Procfile"))
+  const named = detect(project, start, web)
+  if (start !== undefined) return named ? [named] : []
+  const guesses = named
+    ? [named, web === undefined ? undefined : detect(project, undefined, undefined)]
+    : programsOf(project).map((command) => asConjecture(detect(project, undefined, command)))
+  const image =
+    project.files.includes("Dockerfile") && !named?.worker
+      ? withProcfile(project, withUploadFolders(fromImage, project))
+      : undefined
+  return [image, ...guesses].filter((guess) => guess !== undefined)
+}
+
+/** The file of a project whose start command is unknown. Only one without code may still become a Node server. */
+export function withoutGuess(project: Project): Found {
+  const isEmpty = project.files.every((file) => /^(\.|README|LICENSE|package(-lock)?\.json$)/i.test(file))
+  const start = isEmpty ? "node server.js" : "echo 'Set start in immunity.yaml' >&2; exit 1"
+  const note = isEmpty
+    ? `no start command was found; "${start}" is a guess: set it with --start`
+    : "no start command was found; set start in immunity.yaml, or delete the file and run: immunity init --start COMMAND"
+  return withProcfile(project, { by: "", start, env: {}, build: undefined, health: undefined, notes: [note] })
+}
+
+const fromImage: Found = {
+  by: "Dockerfile",
+  start: { dockerfile: "Dockerfile" },
+  env: {},
+  build: undefined,
+  health: undefined,
+  notes: [],
+}
+
+function detect(project: Project, start: string | undefined, web: string | undefined): Found | undefined {
+  const server = detectStart(project, start, web)
+  const { web: listed, processes } = parseProcfile(project.read("Procfile"))
+  const [worker] = listed === undefined ? processes : []
+  const found = server ? withDjango(project, server) : worker && asWorker(project, worker)
   if (!found) return undefined
+  return withProcfile(project, typeof found.start === "string" ? withUploadFolders(found, project) : found)
+}
+
+const asConjecture = (found: Found | undefined): Found | undefined =>
+  found && {
+    ...found,
+    isConjecture: true,
+    doubts: [`no file names the start command; "${found.start}" is a guess`],
+  }
+
+function withProcfile(project: Project, found: Found): Found {
+  const { release, processes, notes } = parseProcfile(project.read("Procfile"))
   const { adapt = (command: string): string => command } = found
   return {
     ...found,
-    release: procfile.release === undefined ? found.release : adapt(procfile.release),
-    processes: (web ? procfile.processes : others).map((one) => ({ ...one, start: adapt(one.start) })),
-    notes: [...found.notes, ...procfile.notes],
+    release: release === undefined ? found.release : adapt(release),
+    processes: processes.slice(found.worker ? 1 : 0).map((one) => ({ ...one, start: adapt(one.start) })),
+    notes: [...found.notes, ...notes],
   }
 }
 
 function detectStart(project: Project, start: string | undefined, web?: string): Found | undefined {
   const declared = start ?? web
-  // A Django project may have a package.json for its assets.
-  const isDjango = project.files.includes("manage.py")
-  for (const kind of isDjango ? [pythonProject, ...kinds] : kinds) {
-    const found = kind(project, declared)
-    if (found) return start === undefined ? found : { ...found, start, notes: [] }
-  }
-  const command = declared ?? commandOf(project.read("Dockerfile"))
-  if (command === undefined) return plainSite(project)
+  const node = nodeProject(project, declared)
+  const found =
+    // A Django project may have a package.json for its assets.
+    (project.files.includes("manage.py") ? pythonProject(project, declared) : undefined) ??
+    (typeof node?.start === "object" && !project.files.some(isServerCode) ? node : undefined) ??
+    stackProject(frameworks, project, declared) ??
+    node ??
+    (declared === undefined ? pythonProject(project) : undefined) ??
+    stackProject(others, project, declared) ??
+    pythonProject(project, declared)
+  if (found) return start === undefined ? found : { ...found, start, doubts: [] }
+  if (declared === undefined) return plainSite(project)
   const source = sourceOf(project, project.files)
-  const listener = start === undefined ? listening(command, source) : { start, env: {}, notes: [] }
-  const by = start !== undefined ? "" : declared === undefined ? "Dockerfile" : "Procfile"
-  return { by, ...listener, build: undefined, health: healthPath(source) }
+  const listener = start === undefined ? listening(declared, source) : { start, env: {} }
+  return { by: "", ...listener, build: undefined, health: healthPath(source), notes: [] }
 }
+
+/** These frameworks build their assets with the tools of a static site. */
+const isServerCode = (path: string): boolean =>
+  /^(artisan|wp-login\.php|config\/application\.rb|pom\.xml|build\.gradle(\.kts)?)$/.test(path)
 
 /** Without a web process, the first process type becomes `start`. */
 function asWorker(project: Project, { name, start, isSingleton }: ProcessType): Found | undefined {
@@ -75,26 +128,3 @@ const plainSite = ({ files }: Project): Found | undefined =>
         ],
       }
     : undefined
-
-/** The last ENTRYPOINT and CMD, as one command line. */
-function commandOf(dockerfile: string | undefined): string | undefined {
-  const last = (word: string) =>
-    [
-      ...(dockerfile ?? "").replaceAll(/\\\r?\n/g, " ").matchAll(new RegExp(`^\\s*${word}\\s+(.+)$`, "gim")),
-    ].at(-1)?.[1]
-  const words = [last("ENTRYPOINT"), last("CMD")].flatMap((text) =>
-    text === undefined ? [] : [asLine(text)],
-  )
-  return words.length > 0 ? words.join(" ") : undefined
-}
-
-function asLine(text: string): string {
-  try {
-    const words = JSON.parse(text) as readonly string[]
-    return words
-      .map((word) => (/^[\w./:=@%+,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
-      .join(" ")
-  } catch {
-    return text.trim()
-  }
-}

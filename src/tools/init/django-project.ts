@@ -1,9 +1,8 @@
 import { posix } from "node:path"
 import { isReservedVariable } from "../../core/releases/job-variables.ts"
+import { databaseFolder, withLinkedFile } from "./folders.ts"
 import type { Found } from "./found.ts"
 import type { Project } from "./project.ts"
-
-const databaseFolder = "sqlite-data"
 
 /** Paths with shell syntax are not recognized, so the result can be part of a command. */
 export const findManagePy = ({ files }: Project): string | undefined =>
@@ -23,11 +22,11 @@ export function withDjango(project: Project, found: Found): Found {
     found.build ?? [],
     collects ? `PYTHONPATH=${found.env.PYTHONPATH} python3 ${manage} collectstatic --noinput` : [],
   ].flat()
-  return {
+  const withFolders: Found = {
     ...found,
     build: steps.length > 0 ? steps.join(" && ") : undefined,
-    afterBuild: database === undefined ? undefined : linkDatabase(posix.join(base, database)),
     buildConfig: collects ? requiredVariables(settings) : [],
+    variables: requiredVariables(settings),
     release: `python3 ${manage} migrate --noinput`,
     health: healthPath(codeOf(project, /^(\w[\w-]*\/){1,2}urls\.py$/)),
     healthHost: allowedHost(settings),
@@ -37,6 +36,9 @@ export function withDjango(project: Project, found: Found): Found {
     ].flat(),
     notes: [...found.notes, ...notesOn(settings, database, media)],
   }
+  return database === undefined
+    ? withFolders
+    : withLinkedFile(withFolders, "data", databaseFolder, posix.join(base, database))
 }
 
 const codeOf = (project: Project, pattern: RegExp): string =>
@@ -44,13 +46,6 @@ const codeOf = (project: Project, pattern: RegExp): string =>
     .filter((path) => pattern.test(path))
     .map((path) => (project.read(path) ?? "").replaceAll(/"""[\s\S]*?"""|^\s*#.*/gm, ""))
     .join("\n")
-
-/** SQLite resolves the link, so its journal and WAL files are created in the data folder too. */
-function linkDatabase(file: string): string {
-  const folder = posix.dirname(file)
-  const target = posix.relative(folder, `${databaseFolder}/${posix.basename(file)}`)
-  return `${folder === "." ? "" : `mkdir -p ${folder} && `}ln -sf ${target} ${file}`
-}
 
 /** Variables without a default: the settings cannot be loaded without them. */
 const requiredVariables = (settings: string): readonly string[] =>

@@ -2,13 +2,14 @@
 export type Listening = {
   readonly start: string
   readonly env: Readonly<Record<string, string>>
-  /** Problems that immunity.yaml cannot solve, each with a remedy. */
-  readonly notes: readonly string[]
+  /** Why it may not listen there, each with a remedy. */
+  readonly doubts: readonly string[]
 }
 
 const port = "$PORT"
 /** On a server that others reach, the instance gets its address in HOST. */
-const host = "$" + "{HOST:-127.0.0.1}"
+export const hostVariable = "$" + "{HOST:-127.0.0.1}"
+const host = hostVariable
 
 /** Matches a variable whose name ends in PORT or HOST, as JavaScript, Python, Go, Ruby and Rust read one. */
 const variable = (name: string) =>
@@ -19,7 +20,7 @@ const variable = (name: string) =>
 const destructured = (name: string) =>
   new RegExp(`\\{[^{}]*\\b(${name})\\b[^{}]*\\}\\s*=\\s*process\\.env\\b`, "g")
 
-function variablesOf(source: string, name: string): readonly string[] {
+export function variablesOf(source: string, name: string): readonly string[] {
   const found = [...source.matchAll(variable(name)), ...source.matchAll(destructured(name))]
   return [...new Set(found.map(([, word = ""]) => word).filter((word) => word === word.toUpperCase()))]
 }
@@ -35,38 +36,38 @@ const takesOption = (source: string, name: string): boolean =>
 export function listening(start: string, source: string | undefined): Listening {
   const ported = withPort(start, source)
   const hosted = withHost(ported.start, source ?? "")
-  return { ...hosted, notes: ported.notes }
+  return { ...hosted, doubts: ported.doubts }
 }
 
 function withPort(start: string, source: string | undefined): Omit<Listening, "env"> {
-  if (/\$\{?PORT\b/.test(start)) return { start, notes: [] }
+  if (/\$\{?PORT\b/.test(start)) return { start, doubts: [] }
   const fixed = start.replace(/(\s--?(?:port|p)[= ])\d{2,5}\b/, (_, option: string) => `${option}${port}`)
-  if (fixed !== start) return { start: fixed, notes: [] }
+  if (fixed !== start) return { start: fixed, doubts: [] }
   if (source === undefined)
     return {
       start: withOption(start, `--port ${port}`),
-      notes: [`"${start}" is not installed here; it is assumed to support --port`],
+      doubts: [`"${start}" is not installed here; it is assumed to support --port`],
     }
   const variables = variablesOf(source, "PORT")
-  if (variables.includes("PORT")) return { start, notes: [] }
-  if (takesOption(source, "port")) return { start: withOption(start, `--port ${port}`), notes: [] }
+  if (variables.includes("PORT")) return { start, doubts: [] }
+  if (takesOption(source, "port")) return { start: withOption(start, `--port ${port}`), doubts: [] }
   const [other] = variables
-  if (other !== undefined) return { start: `${other}=${port} ${start}`, notes: [] }
+  if (other !== undefined) return { start: `${other}=${port} ${start}`, doubts: [] }
   const at = source.match(/\blisten\(\s*(\d{2,5})\b/)?.[1]
   return {
     start,
-    notes: [
+    doubts: [
       `the application does not appear to read PORT${at ? ` and always listens on ${at}` : ""}; change it to listen on $PORT`,
     ],
   }
 }
 
 /** npm takes options before two dashes for itself. */
-const withOption = (start: string, option: string): string =>
-  /^npm run [^ ]+$/.test(start) ? `${start} -- ${option}` : `${start} ${option}`
+export const withOption = (start: string, option: string): string =>
+  /\bnpm run [^ ]+$/.test(start) ? `${start} -- ${option}` : `${start} ${option}`
 
 /** If localhost resolves to ::1 first, a program that listens on it is unreachable at 127.0.0.1. */
-function withHost(start: string, source: string): Omit<Listening, "notes"> {
+function withHost(start: string, source: string): Omit<Listening, "doubts"> {
   const fixed = start.replace(/(\s--host(?:name)?[= ])localhost\b/, (_, option: string) => `${option}${host}`)
   if (fixed !== start) return { start: fixed, env: {} }
   if (/\s--host(name)?[= ]/.test(start) || !/["'`]localhost["'`]/.test(source)) return { start, env: {} }
@@ -84,11 +85,14 @@ const healthRoute =
   /["'`\s](\/(?:[\w-]+\/)*(?:healthz?|health[-_]?check|livez|readyz|alive|heartbeat|ping))\/?["'`]/g
 const readRoute = /(?:\.get|\.route|HandleFunc|\.Handle|\.GET)\(\s*["'`](?:GET )?(\/[^"'`:*<{]*)["'`]/g
 
+export const routesOf = (source: string): readonly string[] =>
+  [...source.matchAll(readRoute)].map(([, path = ""]) => path)
+
 /** The path for health checks: the program's own health route, else its first public one. */
 export function healthPath(source: string): string {
   const own = [...source.matchAll(healthRoute)].map(([, path = ""]) => path)
   if (own.includes("/healthz")) return "/healthz"
   if (own[0] !== undefined) return own[0]
-  const routes = [...source.matchAll(readRoute)].map(([, path = ""]) => path)
+  const routes = routesOf(source)
   return routes.includes("/") ? "/" : (routes[0] ?? "/")
 }

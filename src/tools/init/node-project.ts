@@ -69,8 +69,40 @@ export function nodeProject(project: Project, given?: string): Found | undefined
     health: healthPath(program.isOwn ? (program.source ?? "") : ""),
     writable: "next" in packages ? nextCaches(project) : [],
     isFrontend: frontendPackages.some((name) => name in packages),
-    notes: [...listener.notes, ...common.notes],
+    doubts: listener.doubts,
   }
+}
+
+/** How to install a project's packages and run its `build` script. */
+export function nodeBuild(project: Project): Partial<Found> | undefined {
+  const manifest = readPackage(project)
+  if (!manifest) return undefined
+  const { build, dependent: notes } = buildOf(project, manifest, {})
+  const packages = { ...manifest.dependencies, ...manifest.devDependencies }
+  return {
+    build,
+    notes,
+    buildConfig: manifest.scripts?.build ? publicVariables(project) : [],
+    adapt: (command) => withInstalledPrograms(viaNpm(command, manifest)),
+    isFrontend: frontendPackages.some((name) => name in packages),
+  }
+}
+
+/** The package's own programs, or those of its dependencies if it only wraps a published application. */
+export function packagePrograms(project: Project): readonly string[] {
+  const { bin, main, dependencies = {} } = readPackage(project) ?? {}
+  const own = [...(typeof bin === "string" ? [bin] : Object.values(bin ?? {})), main ?? []]
+    .flat()
+    .filter((file) => /^[\w./-]+$/.test(file) && project.files.includes(posix.normalize(file)))
+  if (own.length > 0) return own.map((file) => `node ${posix.normalize(file)}`)
+  return Object.keys(dependencies)
+    .flatMap((name) => {
+      const installed = readPackage(project, `node_modules/${name}/package.json`)
+      const usual = name.split("/").at(-1) ?? name
+      if (!installed || typeof installed.bin === "string") return [usual]
+      return Object.keys(installed.bin ?? {}).slice(0, 1)
+    })
+    .filter((name) => /^\w[\w.-]*$/.test(name))
 }
 
 function startOf(project: Project, manifest: Package, given: string | undefined): string | undefined {

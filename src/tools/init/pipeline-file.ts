@@ -1,7 +1,8 @@
 import { parse } from "yaml"
-import type { Found, ProcessType } from "./found.ts"
+import { type Found, isImage, type ProcessType } from "./found.ts"
 
-export type Described = Omit<Found, "by" | "notes"> & {
+/** The keys that do not depend on how the project runs. */
+export type Settings = {
   readonly app: string
   readonly test: string | undefined
   readonly browser?: boolean | undefined
@@ -11,25 +12,38 @@ export type Described = Omit<Found, "by" | "notes"> & {
   readonly ports: readonly [number, number]
 }
 
+export type Described = Omit<Found, "by" | "notes"> & Settings
+
 type Lines = readonly (string | false | undefined)[]
 
 /** The text of a first immunity.yaml. */
 export function pipelineFile(described: Described): string {
-  const { app, start, release, processes = [], build, buildConfig, test, browser, worker } = described
+  const { app, start, release, processes = [], buildConfig, test, browser, worker, drift } = described
+  const build = [described.build ?? [], described.afterBuild ?? []].flat().join(" && ")
+  const dockerfile = typeof start === "object" && "dockerfile" in start ? start.dockerfile : undefined
+  const command = (text: string): string => quoted(withExports(described, text))
   const lines: Lines = [
     "version: 1",
     `app: ${name(app)}`,
     ...section("build", [
-      build !== undefined && `command: ${quoted(build)}`,
-      needsNetwork(build ?? "") && "network: allowed",
+      build && `command: ${quoted(build)}`,
+      dockerfile && `dockerfile: ${dockerfile}`,
+      (dockerfile || needsNetwork(build)) && "network: allowed",
+      described.buildEnv && `env: { ${entries(described.buildEnv)} }`,
       list("config", buildConfig, "configuration keys that the build receives"),
     ]),
     typeof start === "string"
-      ? `start: ${quoted(start)}${worker ? "" : "   # gets PORT"}`
-      : `static: ${quoted(start.static)}`,
-    release !== undefined && `release: ${quoted(release)}   # runs once per region before instances start`,
-    ...section("processes", processes.map(processLine)),
+      ? `start: ${command(start)}${worker ? "" : "   # gets PORT"}`
+      : "static" in start && `static: ${quoted(start.static)}`,
+    release !== undefined && `release: ${command(release)}   # runs once per region before instances start`,
+    ...section(
+      "processes",
+      processes.map((type) => processLine({ ...type, start: withExports(described, type.start) })),
+    ),
     ...section("run", runLines(described)),
+    described.singleton &&
+      "metrics: { list: { error_rate: { max: 5% } } }   # without a baseline, this limit stops a bad release",
+    drift && `drift: ${drift}`,
     test !== undefined && `test: ${quoted(test)}   # gets IMMUNITY_URL, the address of the new instances`,
     browser && "browser: { pages: [/] }   # loaded in headless Chromium before a release receives traffic",
     ...section("regions", regionLines(described)),
@@ -37,11 +51,15 @@ export function pipelineFile(described: Described): string {
   return `${lines.filter(Boolean).join("\n")}\n`
 }
 
-function runLines({ health, healthHost, worker, env, config, keepFor, data, writable }: Described): Lines {
-  const check = entries({
-    ...(health === "/healthz" ? {} : { path: health }),
-    ...(healthHost && { host: healthHost }),
-  })
+function withExports({ exports = {} }: Pick<Found, "exports">, command: string): string {
+  const assignments = Object.entries(exports).map(([variable, code]) => `${variable}=${code}`)
+  return assignments.length === 0 ? command : `export ${assignments.join(" ")}; ${command}`
+}
+
+function runLines(described: Described): Lines {
+  const { start, health, healthHost, worker, singleton, env, config, keepFor, data, writable } = described
+  const isDefault = health === undefined || (health === "/healthz" && !isImage({ start }))
+  const check = entries({ ...(!isDefault && { path: health }), ...(healthHost && { host: healthHost }) })
   return [
     worker ? "health: none" : check && `health: { ${check} }`,
     entries(env) && `env: { ${entries(env)} }`,
@@ -50,17 +68,21 @@ function runLines({ health, healthHost, worker, env, config, keepFor, data, writ
     list("writable", writable, "private to each instance"),
     keepFor &&
       !worker &&
+      !singleton &&
       `keepFor: ${keepFor}   # the previous release keeps running for open tabs and instant rollback`,
   ]
 }
 
-const regionLines = ({ ports, worker }: Described): Lines =>
-  worker
-    ? [`- { name: production${worker.isSingleton ? ", strategy: recreate" : ""} }`]
-    : [
-        `- { name: sandbox, listen: ${ports[0]} }`,
-        `- { name: production, listen: ${ports[1]}, size: 2 }   # add gate: button to require an approval`,
-      ]
+function regionLines({ ports: [sandbox, production], start, worker, singleton }: Described): Lines {
+  if (worker) return [`- { name: production${worker.isSingleton ? ", strategy: recreate" : ""} }`]
+  const isStatic = typeof start === "object" && "static" in start
+  const keys = singleton ? ", strategy: recreate" : isStatic ? "" : ", sticky: sessions"
+  return [
+    singleton && `# One instance at a time, because ${singleton.because.replaceAll(/[^ -~]/g, "?")}.`,
+    singleton?.scope !== "server" && `- { name: sandbox, listen: ${sandbox}${keys} }`,
+    `- { name: production, listen: ${production}, size: ${singleton ? 1 : 2}${keys} }   # add gate: button to require an approval`,
+  ]
+}
 
 const processLine = (type: ProcessType): string =>
   `${name(type.name)}: ${type.isSingleton ? `{ start: ${quoted(type.start)}, strategy: recreate }` : quoted(type.start)}`
@@ -84,4 +106,4 @@ const entries = (env: Found["env"]): string =>
 
 /** Builds have no network by default; a build that clearly downloads packages gets it explicitly. */
 const needsNetwork = (build: string): boolean =>
-  /\b(npm (ci|i|install)|yarn|pnpm|bun|pip|poetry|uv|cargo|go|mvn|gradle|bundle|composer)\b/.test(build)
+  /\b(npm (ci|i|install)|yarn|pnpm|bun|pip|poetry|uv|cargo|go|mvnw?|gradlew?|bundle|composer)\b/.test(build)

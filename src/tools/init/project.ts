@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process"
-import { readdirSync, readFileSync, statSync } from "node:fs"
+import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { decodeText } from "../../core/model/decode-text.ts"
 
@@ -9,6 +9,8 @@ export type Project = {
   readonly files: readonly string[]
   /** Files below a folder outside the repository, such as an installed package. */
   readonly installed: (folder: string) => readonly string[]
+  /** `binary` and `script` are executable. */
+  readonly kindOf: (path: string) => "binary" | "script" | "plain"
   /** The text of a file; undefined where it is missing or too large for source code. */
   readonly read: (path: string) => string | undefined
 }
@@ -19,7 +21,8 @@ const maxBytes = 1024 ** 2
 export function projectIn(folder: string): Project {
   const installed = (below: string): readonly string[] => filesBelow(folder, below)
   return {
-    files: keptByGit(folder) ?? installed(""),
+    files: keptByGit(folder)?.filter((path) => !isInstalled(path)) ?? installed(""),
+    kindOf: (path) => kindOf(join(folder, path)),
     installed,
     read(path) {
       try {
@@ -32,8 +35,26 @@ export function projectIn(folder: string): Project {
   }
 }
 
+function kindOf(file: string): ReturnType<Project["kindOf"]> {
+  const found = statSync(file, { throwIfNoEntry: false })
+  if (!found?.isFile() || (found.mode & 0o111) === 0) return "plain"
+  return headOf(file, 4) === "\x7fELF" ? "binary" : "script"
+}
+
+/** The first bytes of a file, as Latin-1; empty if it cannot be read. */
+export function headOf(file: string, bytes: number): string {
+  try {
+    const [descriptor, buffer] = [openSync(file, "r"), Buffer.alloc(bytes)]
+    const length = readSync(descriptor, buffer)
+    closeSync(descriptor)
+    return buffer.toString("latin1", 0, length)
+  } catch {
+    return ""
+  }
+}
+
 /** Files that git would commit; undefined outside a repository. */
-function keptByGit(folder: string): readonly string[] | undefined {
+export function keptByGit(folder: string): readonly string[] | undefined {
   try {
     const args = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"]
     const output = execFileSync("git", args, {
@@ -42,7 +63,7 @@ function keptByGit(folder: string): readonly string[] | undefined {
       maxBuffer: 64 * maxBytes,
       stdio: ["ignore", "pipe", "ignore"],
     })
-    return output.split("\0").filter((path) => path !== "" && !isInstalled(path))
+    return output.split("\0").filter((path) => path !== "")
   } catch {
     return undefined
   }

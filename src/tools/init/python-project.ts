@@ -2,28 +2,31 @@ import { posix } from "node:path"
 import { shellQuoted } from "../../core/model/shell.ts"
 import { findManagePy } from "./django-project.ts"
 import type { Found } from "./found.ts"
-import { healthPath, listening } from "./listening.ts"
+import { hostVariable as address, healthPath, listening } from "./listening.ts"
 import type { Project } from "./project.ts"
 import { sourceOf } from "./source.ts"
 
 const folder = ".packages"
 const install = `python3 -m pip install --target ${folder}`
-const address = "$" + "{HOST:-127.0.0.1}"
 
-/** `given`: a command from a Procfile, which takes precedence over the detected one. */
+/** `given`: a command from a Procfile or a stack; without one, only a project with a WSGI module is recognized. */
 export function pythonProject(project: Project, given?: string): Found | undefined {
   const requirements = project.read("requirements.txt")
   const pyproject = project.read("pyproject.toml")
   const isDeclared = requirements !== undefined || pyproject !== undefined
-  if (!isDeclared && findManagePy(project) === undefined) return undefined
+  const isDjango = findManagePy(project) !== undefined
+  if (!isDeclared && !isDjango && !/^(gunicorn|uvicorn) /.test(given ?? "")) return undefined
   const dependencies = `${requirements ?? ""}\n${pyproject ?? ""}`
   const command = given ?? serving(project, dependencies)
   if (command === undefined) return undefined
   const source = sourceOf(project, project.files)
   const listener = listening(asModule(withBind(command)), source)
   const missing = [
-    ...(isDeclared ? [] : ["django"]),
+    ...(isDeclared || !isDjango ? [] : ["django"]),
     ...(/\bgunicorn\b/.test(command) && !/\bgunicorn\b/i.test(dependencies) ? ["gunicorn"] : []),
+    ...(/\buvicorn\b/.test(command) && !/\buvicorn\b|fastapi\[(standard|all)/i.test(dependencies)
+      ? ["uvicorn"]
+      : []),
   ]
   const build = installing(requirements, pyproject ?? "")
   return {
@@ -33,7 +36,8 @@ export function pythonProject(project: Project, given?: string): Found | undefin
     build: missing.length === 0 ? build : [build ?? install, ...missing].join(" "),
     health: healthPath(source),
     adapt: asModule,
-    notes: [...listener.notes, ...buildNotes(project, missing)],
+    notes: buildNotes(project, missing),
+    doubts: listener.doubts,
   }
 }
 
@@ -92,20 +96,7 @@ function serving(project: Project, dependencies: string): string | undefined {
     return `gunicorn ${moduleOf(posix.relative(base, wsgi))}:application${path} --bind ${address}:$PORT`
   }
   if (project.files.includes("manage.py")) return `python3 manage.py runserver ${address}:$PORT --noreload`
-  for (const file of project.files.filter((path) => path.endsWith(".py"))) {
-    const made = (project.read(file) ?? "").match(
-      /^(\w+)(?:\s*:[^=\n]+)?\s*=\s*(FastAPI|Starlette|Flask|Quart)\(/m,
-    )
-    if (!made) continue
-    const [, name, kind = ""] = made
-    if (/^(FastAPI|Starlette|Quart)$/.test(kind))
-      return `uvicorn ${moduleOf(file)}:${name} --host ${address} --port $PORT`
-    return depends("gunicorn")
-      ? `gunicorn ${moduleOf(file)}:${name} --bind ${address}:$PORT`
-      : `flask --app ${moduleOf(file)}:${name} run --host ${address} --port $PORT`
-  }
-  const main = ["main.py", "app.py", "server.py"].find((name) => project.files.includes(name))
-  return main === undefined ? undefined : `python3 ${main}`
+  return undefined
 }
 
 const moduleOf = (file: string): string => file.replace(/\.py$/, "").replaceAll("/", ".")

@@ -29,6 +29,8 @@ export function staticOutput(
     return setting(project, "next", "output") === "export"
       ? (setting(project, "next", "distDir") ?? "out")
       : undefined
+  if ("nuxt" in packages && /"build"\s*:\s*"nux[it] generate/.test(project.read("package.json") ?? ""))
+    return ".output/public"
   if (start !== undefined && !developmentServer.test(start)) return undefined
   if (serverRenderers.some((name) => name in packages) && !("@sveltejs/adapter-static" in packages))
     return undefined

@@ -1,0 +1,243 @@
+import { posix } from "node:path"
+import type { Found } from "./found.ts"
+import { hostVariable as host } from "./listening.ts"
+
+/** The file by which a stack was recognized, and the first group that its `text` captured. */
+export type Marker = { readonly file: string; readonly name: string }
+
+/** `given`: the start command of a Procfile or of the user. */
+type Command = string | ((marker: Marker, given?: string) => string)
+
+/** A first guess for a framework or a language. The trial run corrects what it gets wrong. */
+export type Stack = Partial<
+  Pick<Found, "buildEnv" | "release" | "env" | "exports" | "health" | "data" | "writable" | "variables">
+> & {
+  readonly name: string
+  /** It applies if a file with this path contains this text. */
+  readonly file: RegExp
+  readonly text?: RegExp
+  /** Another file that must exist. */
+  readonly beside?: string
+  /** Installs the project's packages, and runs its `build` script, before `build`. */
+  readonly packages?: "node" | "python"
+  readonly build?: Command
+  readonly start: Command
+  /** Shown unless the project's code matches `unless`. */
+  readonly notes?: readonly { readonly unless?: RegExp; readonly text: string }[]
+}
+
+const dependsOn = (name: string): Pick<Stack, "file" | "text" | "packages"> => ({
+  file: /^package\.json$/,
+  text: new RegExp(`"${name}"\\s*:`),
+  packages: "node",
+})
+
+const moduleOf = ({ file }: Marker): string => file.replace(/\.py$/, "").replaceAll("/", ".")
+
+const bundle =
+  "export BUNDLE_WITHOUT=development:test && { bundle check || { bundle config set --local path vendor/bundle && bundle install; }; }"
+const composer =
+  "{ test ! -f composer.json || composer install --no-dev --no-interaction --optimize-autoloader; }"
+
+const php = (root: string): Pick<Stack, "start" | "env"> => ({
+  start: `php -d variables_order=EGPCS -d display_errors=0 -d session.save_path="$TMPDIR" -S ${host}:$PORT -t ${root}`,
+  env: { PHP_CLI_SERVER_WORKERS: "8" },
+})
+const phpServer = {
+  text: "PHP's built-in server is used; for a busy site, deploy a Dockerfile with Apache or PHP-FPM",
+}
+
+/** Java ignores TMPDIR, and files in /tmp count as drift. */
+export const javaTemporaryFolder = {
+  JAVA_TOOL_OPTIONS: '"-Djava.io.tmpdir=$TMPDIR $JAVA_TOOL_OPTIONS"',
+} as const
+
+const maven =
+  '$(ls ./mvnw 2>/dev/null || echo mvn) --batch-mode -DskipTests -Dmaven.repo.local="$HOME/.m2" package'
+const gradle = (task: string): string =>
+  `GRADLE_USER_HOME="$HOME/.gradle" $(ls ./gradlew 2>/dev/null || echo gradle) --no-daemon ${task}`
+const isMaven = ({ file }: Marker): boolean => file === "pom.xml"
+const jvm: Pick<Stack, "file" | "build" | "start" | "exports"> = {
+  file: /^(pom\.xml|build\.gradle(\.kts)?)$/,
+  build: (marker) => (isMaven(marker) ? maven : gradle("assemble")),
+  // The largest archive is the one with the dependencies.
+  start: (marker) => `java -jar "$(ls -S ${isMaven(marker) ? "target" : "build/libs"}/*.[jw]ar | head -n 1)"`,
+  exports: { ...javaTemporaryFolder, SERVER_PORT: "$PORT" },
+}
+
+/** These take precedence over a start script in package.json, which often starts a development server. */
+export const frameworks: readonly Stack[] = [
+  {
+    name: "Rails",
+    file: /^config\/application\.rb$/,
+    text: /\bRails::Application\b/,
+    build: `${bundle} && if test -d app/assets; then RAILS_ENV=production SECRET_KEY_BASE=build bundle exec rails assets:precompile; fi`,
+    start: `bundle exec rails server --binding ${host} --port $PORT`,
+    release: "bundle exec rails db:prepare",
+    env: {
+      RAILS_ENV: "production",
+      BUNDLE_WITHOUT: "development:test",
+      RAILS_LOG_TO_STDOUT: "1",
+      RAILS_SERVE_STATIC_FILES: "1",
+    },
+    health: "/up",
+    variables: ["SECRET_KEY_BASE"],
+    data: ["storage"],
+    writable: ["tmp", "log"],
+  },
+  {
+    name: "Laravel",
+    file: /^artisan$/,
+    packages: "node",
+    build: `${composer} && { test -e public/storage || ln -s ../storage/app/public public/storage; }`,
+    ...php("public"),
+    env: { ...php("public").env, APP_ENV: "production", LOG_CHANNEL: "stderr" },
+    release: "php artisan migrate --force",
+    data: ["storage/app"],
+    writable: ["storage/framework", "storage/logs", "bootstrap/cache"],
+    notes: [
+      phpServer,
+      {
+        unless: /trustProxies\(|\$proxies\s*=/,
+        text: "to generate https links behind the router, call trustProxies(at: '*') in bootstrap/app.php",
+      },
+    ],
+  },
+  {
+    name: "WordPress",
+    file: /^wp-login\.php$/,
+    ...php("."),
+    health: "/wp-login.php",
+    data: ["wp-content/uploads"],
+    notes: [
+      phpServer,
+      {
+        text: "a release is read-only, so commit wp-config.php, plugins and themes instead of installing them in the dashboard; read the database password with getenv()",
+      },
+      {
+        unless: /HTTP_X_FORWARDED_PROTO/,
+        text: "for HTTPS, set $_SERVER['HTTPS'] = 'on' in wp-config.php when $_SERVER['HTTP_X_FORWARDED_PROTO'] is https",
+      },
+    ],
+  },
+  {
+    name: "Spring Boot",
+    ...jvm,
+    text: /org\.springframework\.boot/,
+    env: { SERVER_FORWARD_HEADERS_STRATEGY: "native", SERVER_SHUTDOWN: "graceful" },
+  },
+  {
+    name: "Quarkus",
+    ...jvm,
+    text: /io\.quarkus/,
+    start: (marker) => `java -jar ${isMaven(marker) ? "target" : "build"}/quarkus-app/quarkus-run.jar`,
+    exports: { ...javaTemporaryFolder, QUARKUS_HTTP_PORT: "$PORT" },
+    env: { QUARKUS_HTTP_PROXY_PROXY_ADDRESS_FORWARDING: "true" },
+  },
+  {
+    name: "Tomcat",
+    file: /^conf\/server\.xml$/,
+    // The ports in server.xml are fixed, and the valve applies the router's X-Forwarded headers.
+    build: `sed -i -E -e 's/(<Server port=")[0-9]+/\\1-1/' -e 's/(<Connector port=")8080/\\1\${port}/' -e 's/(unpackWARs=")true/\\1false/' -e 's|</Host>|<Valve className="org.apache.catalina.valves.RemoteIpValve"/>&|' conf/server.xml`,
+    start: `CATALINA_BASE="$PWD" CATALINA_TMPDIR="$TMPDIR" CATALINA_OPTS="-Dport=$PORT $CATALINA_OPTS" "\${CATALINA_HOME:-/usr/share/tomcat10}/bin/catalina.sh" run`,
+    writable: ["logs", "work", "conf/Catalina"],
+  },
+  {
+    name: "SvelteKit",
+    ...dependsOn("@sveltejs/adapter-(?:node|auto)"),
+    // With this, adapter-auto installs adapter-node; otherwise it builds no server.
+    buildEnv: { GCP_BUILDPACKS: "1" },
+    start: "node build/index.js",
+    // Without these, form posts fail the check of their origin.
+    env: { PROTOCOL_HEADER: "x-forwarded-proto", HOST_HEADER: "x-forwarded-host" },
+    notes: [
+      {
+        unless: /adapter-node/,
+        text: "to pin the version of the adapter, run: npx sv add sveltekit-adapter=adapter:node",
+      },
+    ],
+  },
+  { name: "Nuxt", ...dependsOn("nuxt"), start: "node .output/server/index.mjs" },
+  {
+    name: "Astro",
+    ...dependsOn("@astrojs/node"),
+    start: "node dist/server/entry.mjs",
+    env: { HOST: "127.0.0.1" },
+    notes: [
+      {
+        unless: /allowedDomains/,
+        text: "list your host names in security.allowedDomains, or Astro ignores X-Forwarded-Host",
+      },
+    ],
+  },
+  {
+    name: "NestJS",
+    ...dependsOn("@nestjs/core"),
+    // With TypeScript files outside of src, the compiler keeps the folder's name.
+    start: 'node "$(ls dist/main.js dist/src/main.js 2>/dev/null | head -n 1)"',
+    env: { NODE_ENV: "production" },
+    notes: [
+      {
+        unless: /trust ?proxy/i,
+        text: 'for secure cookies and client addresses, call app.set("trust proxy", 1)',
+      },
+    ],
+  },
+]
+
+/** These apply if neither package.json nor Django's files say how to start the project. */
+export const others: readonly Stack[] = [
+  {
+    name: "FastAPI",
+    file: /^[\w/]+\.py$/,
+    text: /^(\w+)(?:\s*:[^=\n]+)?\s*=\s*(?:FastAPI|Starlette|Quart)\(/m,
+    packages: "python",
+    start: (marker) => `uvicorn ${moduleOf(marker)}:${marker.name} --host ${host} --port $PORT`,
+    env: { FORWARDED_ALLOW_IPS: "*" },
+  },
+  {
+    name: "Flask",
+    file: /^[\w/]+\.py$/,
+    text: /^(\w+)(?:\s*:[^=\n]+)?\s*=\s*Flask\(|^def (create_app)\(/m,
+    packages: "python",
+    start: (marker) =>
+      `gunicorn '${moduleOf(marker).replace(/\.__init__$/, "")}:${marker.name.replace(/^create_app$/, "$&()")}' --bind ${host}:$PORT`,
+    env: { FORWARDED_ALLOW_IPS: "*" },
+    notes: [
+      {
+        unless: /ProxyFix/,
+        text: "for client addresses behind the router, wrap the application in werkzeug's ProxyFix",
+      },
+    ],
+  },
+  {
+    name: "Go",
+    file: /^[\w./-]*(?<!_test)\.go$/,
+    text: /^package main\b/m,
+    beside: "go.mod",
+    build: ({ file }, given = "") =>
+      `PATH=$PATH:/usr/local/go/bin go build -o ${/^(\.\/)?(bin\/)?[\w-]+/.exec(given)?.[0] ?? "immunity-server"} ${posix.dirname(`./${file}`)}`,
+    start: "./immunity-server",
+  },
+  { name: "a JVM build", ...jvm },
+  {
+    name: "Rack",
+    file: /^config\.ru$/,
+    build: bundle,
+    start: `bundle exec rackup --host ${host} --port $PORT`,
+    env: { RACK_ENV: "production", BUNDLE_WITHOUT: "development:test" },
+  },
+  { name: "PHP", file: /^public\/index\.php$/, build: composer, ...php("public"), notes: [phpServer] },
+  {
+    name: "PHP",
+    file: /^index\.php$/,
+    build: composer,
+    ...php("."),
+    notes: [
+      phpServer,
+      {
+        text: "every committed file can be downloaded, and .htaccess is ignored; keep data and secrets out of the served folder",
+      },
+    ],
+  },
+]

@@ -1,0 +1,37 @@
+import { existsSync, lstatSync } from "node:fs"
+import { dirname, relative } from "node:path"
+import { visitTree } from "../../../lib/file-trees.ts"
+import { headOf } from "../project.ts"
+import { databaseName, type Write } from "./observation.ts"
+
+const maxWrites = 2_000
+
+/** A database may be unchanged while SQLite writes to the files beside it. */
+const journal = /-(wal|shm|journal)$/
+
+/** The changes below a folder since an instant. A folder's own time reveals files that were removed again. */
+export async function changedFiles(
+  root: string,
+  since: number,
+): Promise<readonly Pick<Write, "path" | "isFolder" | "isDatabase">[]> {
+  const changed = new Map<string, boolean>()
+  if (!existsSync(root)) return []
+  await visitTree(root, (path, entry) => {
+    const modifiedAt = lstatSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
+    if (modifiedAt > since && changed.size < maxWrites)
+      changed.set(entry.isFile() ? path.replace(journal, "") : path, entry.isDirectory())
+    // A running application may remove a folder while it is read.
+  }).catch(() => undefined)
+  const parents = new Set([...changed.keys()].map((path) => dirname(path)))
+  return [...changed]
+    .filter(([path]) => !parents.has(path))
+    .map(([path, isFolder]) => ({
+      path: relative(root, path),
+      isFolder,
+      isDatabase:
+        !isFolder &&
+        (databaseName.test(path) ||
+          (lstatSync(path, { throwIfNoEntry: false })?.isFile() === true &&
+            headOf(path, 15) === "SQLite format 3")),
+    }))
+}

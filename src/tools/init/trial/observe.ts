@@ -1,0 +1,136 @@
+import { join } from "node:path"
+import { setTimeout } from "node:timers/promises"
+import { artifactFolder } from "../../../agent/artifacts.ts"
+import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
+import type { RunPolicy } from "../../../core/model/policy.ts"
+import { errorText } from "../../../lib/error-text.ts"
+import type { Compute } from "../../../ports/compute.ts"
+import { changedFiles } from "./changed-files.ts"
+import type { Coexistence, Observation, RunRequest, Site, Write } from "./observation.ts"
+import { findHealthCheck, loadFirstPage } from "./site.ts"
+import { TrialInstances } from "./trial-instances.ts"
+
+const releaseTimeoutMs = 5 * 60_000
+const helpTimeoutMs = 8_000
+/** Background work, such as opening a queue, often follows the first response. */
+const settleMs = 1_500
+
+/** Runs the release command and an instance as a deployment would, and reports what they did. */
+export async function observe(compute: Compute, request: RunRequest): Promise<Observation> {
+  const instances = new TrialInstances(compute, request)
+  try {
+    return await observeRun(instances, request)
+  } catch (error) {
+    return {
+      outcome: { kind: "exited", because: `could not be started: ${errorText(error)}` },
+      log: "",
+      writes: [],
+    }
+  } finally {
+    await instances.removeAll()
+  }
+}
+
+async function observeRun(instances: TrialInstances, request: RunRequest): Promise<Observation> {
+  const run = request.isConfined ? request.run : await allWritable(request)
+  const writes: Write[] = []
+  if (request.release !== undefined) {
+    const because = await instances.runTask("release", { ...run, start: request.release }, releaseTimeoutMs)
+    writes.push(...(await instances.writes("release", "release-command")))
+    if (because !== undefined)
+      return { outcome: { kind: "release-failed", because }, log: await instances.log("release"), writes }
+  }
+  await instances.start("first", run)
+  const failure = await instances.awaitStart("first", run)
+  if (failure) {
+    const log = await instances.log("first")
+    writes.push(...(await instances.writes("first", "instance")))
+    await instances.stop("first")
+    return {
+      outcome: failure,
+      log,
+      writes,
+      help: request.engine ? undefined : await helpOf(instances, request.run),
+    }
+  }
+  const { address = "" } = await instances.describe("first")
+  const page = run.health.runs ? undefined : await loadFirstPage(address)
+  // The search for a health check logs errors of its own.
+  const output = await instances.log("first")
+  const log =
+    page?.errorText && !diagnose(output)?.isError ? `${output}\nThe page reads: ${page.errorText}` : output
+  const site = page && { ...page, ...(await healthOf(instances, address, run, request.paths)) }
+  await setTimeout(settleMs)
+  const { state, exit } = await instances.describe("first")
+  writes.push(...(await instances.writes("first", "instance")))
+  if (state === "ended")
+    return {
+      outcome: { kind: "exited", because: exit?.because ?? "it ended" },
+      log: await instances.log("first"),
+      writes,
+    }
+  const health =
+    request.isConfined &&
+    site?.health &&
+    (run.fromDockerfile ? run.health : { ...run.health, ...site.health })
+  const coexistence = health ? await observeCoexistence(instances, request, { ...run, health }) : undefined
+  return { outcome: { kind: "running", site }, log, writes, coexistence }
+}
+
+/** An image keeps its own health check. */
+async function healthOf(
+  instances: TrialInstances,
+  address: string,
+  run: RunPolicy,
+  paths: readonly string[],
+): Promise<Pick<Site, "health" | "imageProblem">> {
+  if (!run.fromDockerfile) return { health: await findHealthCheck(address, paths) }
+  const imageProblem = await instances.probe("first", run)
+  return imageProblem === undefined
+    ? { health: { path: "/", host: undefined } }
+    : { health: undefined, imageProblem }
+}
+
+/** Top-level entries are named as well, so that none of their files is shared with another copy. */
+async function allWritable({ dir, digest, run }: RunRequest): Promise<RunPolicy> {
+  const manifest = await artifactFolder(join(dir, "artifacts")).manifest(digest)
+  const folders = manifest.flatMap(({ path }) => /^([^/]+)\//.exec(path)?.[1] ?? [])
+  const files = manifest
+    .filter(({ kind, path }) => kind === "file" && !path.includes("/"))
+    .map(({ path }) => path)
+  return { ...run, writable: [".", ...new Set(folders), ...files] }
+}
+
+async function helpOf(instances: TrialInstances, run: RunPolicy): Promise<string | undefined> {
+  // A command of several programs may do anything before the last one prints its help.
+  if (/&&|\|/.test(run.start)) return undefined
+  const separator = /\bnpm run [^ ]+$/.test(run.start) ? " --" : ""
+  await instances.runTask("help", { ...run, start: `${run.start}${separator} --help` }, helpTimeoutMs)
+  return instances.log("help")
+}
+
+/** A rollout starts an instance beside the previous one, and later on the data that it left. */
+async function observeCoexistence(
+  instances: TrialInstances,
+  { dir, app, region }: RunRequest,
+  run: RunPolicy,
+): Promise<Coexistence> {
+  const failureOf = async (id: string): Promise<string | undefined> => {
+    await instances.start(id, run)
+    if (await instances.awaitStart(id, run)) return instances.log(id)
+    await setTimeout(settleMs)
+    return (await instances.probe(id, run)) === undefined ? undefined : instances.log(id)
+  }
+  const { startedAt, differences } = await instances.describe("first")
+  const dataFiles = (await changedFiles(join(dir, "data", app, region), startedAt)).filter(
+    ({ isFolder }) => !isFolder,
+  )
+  const secondFailed = await failureOf("second")
+  await instances.removeAll()
+  return {
+    secondFailed,
+    restartFailed: dataFiles.length > 0 ? await failureOf("third") : undefined,
+    dataFiles: dataFiles.map(({ path }) => path.replaceAll("__", "/")),
+    sharedFiles: differences.flatMap(({ path, what }) => (what === "written" ? [path] : [])),
+  }
+}

@@ -1,0 +1,40 @@
+import { execFileSync } from "node:child_process"
+import { lstatSync, mkdirSync, writeFileSync } from "node:fs"
+import { dirname, join } from "node:path"
+import { keptByGit, type Project } from "../project.ts"
+
+const envFile = /(^|\/)(\.env(\.[\w.-]+)?|[\w.-]+\.env|\.envrc)$/
+const connection =
+  /^\s*(export\s+)?\w*(URL|URI|DSN|HOST|SOCKET|DATABASE|DB|PG|SQL|REDIS|MONGO|CONNECTION)\w*\s*[=:]|:\/\//i
+
+/** Removes every line that may lead to a database or another service. */
+export const withoutConnections = (env: string): string =>
+  env
+    .split(/\r\n?|\n/)
+    .filter((line) => !connection.test(line))
+    .join("\n")
+
+/** Packs the files that a commit would contain now, and returns the path of the archive. */
+export function archiveSource(folder: string, project: Project, into: string): string {
+  const [archive, edited] = [join(into, "source.tar"), join(into, "env-files")]
+  const files = (keptByGit(folder) ?? project.files).filter((file) =>
+    lstatSync(join(folder, file), { throwIfNoEntry: false }),
+  )
+  const tar = (mode: string, from: string, names: readonly string[]): void =>
+    void execFileSync("tar", [mode, "-f", archive, "-C", from, "--exclude=.git", "--null", "-T", "-"], {
+      input: names.map((name) => `./${name}\0`).join(""),
+      stdio: ["pipe", "ignore", "pipe"],
+    })
+  tar(
+    "-c",
+    folder,
+    files.filter((file) => !envFile.test(file)),
+  )
+  const envFiles = files.filter((file) => envFile.test(file))
+  for (const file of envFiles) {
+    mkdirSync(dirname(join(edited, file)), { recursive: true })
+    writeFileSync(join(edited, file), withoutConnections(project.read(file) ?? ""))
+  }
+  if (envFiles.length > 0) tar("-r", edited, envFiles)
+  return archive
+}

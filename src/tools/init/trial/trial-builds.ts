@@ -1,0 +1,131 @@
+import { join } from "node:path"
+import { artifactFolder } from "../../../agent/artifacts.ts"
+import { runBuild } from "../../../agent/build-job.ts"
+import { LogFile, readLogEnd } from "../../../agent/log-file.ts"
+import { PackageCache } from "../../../agent/package-cache.ts"
+import { createJobFolder } from "../../../agent/workspace-owner.ts"
+import type { Digest } from "../../../core/model/ids.ts"
+import type { BuildPolicy } from "../../../core/model/policy.ts"
+import type { LocalProviders } from "../../../installation/local-providers.ts"
+import type { Builder, BuildSpec } from "../../../ports/builder.ts"
+
+export type Build = { readonly log: string } & (
+  | { readonly kind: "built"; readonly digest: Digest; readonly node: string | undefined }
+  | { readonly kind: "failed"; readonly because: string }
+)
+
+type Previous = {
+  /** Everything but the command that decides the result. */
+  readonly key: string
+  readonly command: string | undefined
+  readonly spec: BuildSpec
+  readonly build: Extract<Build, { kind: "built" }>
+}
+
+const never = new AbortController().signal
+
+/** Builds like an agent. Corrections mostly append a step, and then only that step runs. */
+export class TrialBuilds {
+  readonly #dir: string
+  readonly #source: string
+  readonly #app: string
+  readonly #providers: LocalProviders
+  readonly #images = new Set<Digest>()
+  #previous: Previous | undefined
+  #count = 0
+
+  constructor(dir: string, source: string, app: string, providers: LocalProviders) {
+    this.#providers = providers
+    this.#dir = dir
+    this.#source = source
+    this.#app = app
+  }
+
+  /** `onStart` is called unless the previous build is still valid. */
+  async build(
+    policy: BuildPolicy,
+    variables: Readonly<Record<string, string>>,
+    onStart: (command: string | undefined) => void,
+  ): Promise<Build> {
+    const { command, config = [], ...others } = policy
+    const env = Object.fromEntries(Object.entries(variables).filter(([name]) => config.includes(name)))
+    const key = JSON.stringify([others, env])
+    const previous = this.#previous?.key === key ? this.#previous : undefined
+    if (previous && previous.command === command) return previous.build
+    const start = previous?.command === undefined ? "" : `${previous.command} && `
+    const appended = previous && command?.startsWith(start) ? command.slice(start.length) : undefined
+    onStart(appended ?? command)
+    const logFile = join(this.#dir, `build-${++this.#count}.log`)
+    const log = new LogFile(logFile)
+    const { builder } = this.#providers
+    let spec = previous?.spec
+    const recording: Builder = {
+      build(request, ...rest) {
+        spec = request
+        return builder.build(request, ...rest)
+      },
+    }
+    const outcome =
+      previous && appended !== undefined
+        ? {
+            ...previous.build,
+            ...(await builder.build({ ...previous.spec, command: appended }, log.write, never)),
+          }
+        : await this.#buildAll(policy, env, recording, log, logFile)
+    log.close()
+    const output = await readLogEnd(logFile)
+    this.#previous = undefined
+    if (outcome.kind !== "built" || !spec)
+      return {
+        kind: "failed",
+        because: "because" in outcome ? outcome.because : "no artifact was built",
+        log: output,
+      }
+    const build = {
+      kind: "built",
+      digest: outcome.digest,
+      node: outcome.node,
+      log: (appended === undefined ? "" : previous?.build.log) + output,
+    } as const
+    if (policy.dockerfile !== undefined) this.#images.add(build.digest)
+    this.#previous = { key, command, spec, build }
+    return build
+  }
+
+  /** Everything else is in the trial's folder. */
+  async removeImages(): Promise<void> {
+    for (const digest of this.#images)
+      await this.#providers.transfer.remove(digest, Number.POSITIVE_INFINITY).catch(() => undefined)
+  }
+
+  async #buildAll(
+    policy: BuildPolicy,
+    env: Readonly<Record<string, string>>,
+    builder: Builder,
+    log: LogFile,
+    logFile: string,
+  ): ReturnType<typeof runBuild> {
+    const workspace = join(this.#dir, "jobs", String(this.#count))
+    await createJobFolder(workspace)
+    const context = {
+      builder,
+      runtimes: this.#providers.runtimes,
+      hasArtifacts: false,
+      packages: new PackageCache(this.#dir, artifactFolder(join(this.#dir, "artifacts"))),
+      source: this.#source,
+      workspace,
+      log,
+      logFile,
+    }
+    const job = {
+      ...policy,
+      command: policy.command,
+      kind: "build",
+      id: `${this.#app}-trial`,
+      server: "local",
+      commit: "0".repeat(40),
+      env: { ...policy.env, ...env },
+    } as const
+    return runBuild(this.#app, job, context, never)
+  }
+}

@@ -10,7 +10,7 @@
 #                             PgBouncer, nginx, Podman, a registry, a certificate authority, Git LFS, Gitea)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus and Traefik, for test:analyze
-#   scripts/setup.sh apps     also Django, pip, PostgreSQL, Chromium and Podman, for test:apps
+#   scripts/setup.sh apps     also the frameworks, applications and databases of test:apps, Chromium and Podman
 #   scripts/setup.sh aws      also moto, an emulator of AWS, for test:aws
 #   scripts/setup.sh browsers  also Chromium and nginx, for test:frontends
 #   scripts/setup.sh jvm      also Java and Tomcat, for test:cold-start
@@ -62,11 +62,15 @@ if [ "$what" = tests ] || [ "$what" = faults ] || [ "$what" = apps ] || [ "$what
 fi
 if [ "$what" = apps ]; then
   /usr/bin/python3 -c "import pip" 2>/dev/null || missing="$missing python3-pip"
+  [ -x /usr/bin/rails ] && [ -x /usr/bin/puma ] || missing="$missing ruby-rails bundler ruby-sqlite3 puma"
+  [ -d /usr/share/wordpress ] || missing="$missing wordpress wordpress-theme-twentytwentythree php-cli php-mysql"
+  [ -x /usr/sbin/mariadbd ] || missing="$missing mariadb-server"
+  [ -x /usr/bin/tomcat10-instance-create ] || missing="$missing tomcat10-user"
 fi
 if [ "$what" = tests ] || [ "$what" = apps ] || [ "$what" = browsers ]; then
   command -v chromium >/dev/null 2>&1 || missing="$missing chromium"
 fi
-if [ "$what" = jvm ]; then
+if [ "$what" = jvm ] || [ "$what" = apps ]; then
   command -v java >/dev/null 2>&1 || missing="$missing default-jre-headless"
   [ -d /usr/share/tomcat10-examples ] || missing="$missing tomcat10-examples"
 fi
@@ -120,12 +124,16 @@ fetch_program() { # folder, a program that must be in it, packages
   echo "setup: NOT FOUND: micromamba, or what it fetches: $*. Put $program into $folder/bin," >&2
   echo "  or the tests that need it will be counted as skipped." >&2
 }
-[ "$what" != tests ] || fetch_program "${IMMUNITY_GITEA:-$cache/gitea}" gitea gitea=1.25
+[ "$what" != tests ] && [ "$what" != apps ] || fetch_program "${IMMUNITY_GITEA:-$cache/gitea}" gitea gitea=1.25
 [ "$what" != tests ] || fetch_program "${IMMUNITY_HELM:-$cache/helm}" helm kubernetes-helm
 [ "$what" != aws ] || fetch_program "${IMMUNITY_MOTO:-$cache/moto}" moto_server moto=5.1 flask flask-cors
 [ "$what" != apps ] ||
   fetch_program "${IMMUNITY_DJANGO:-$cache/django}" django-admin \
     python=3.12 django=5.2 gunicorn psycopg whitenoise dj-database-url
+# The packages with compiled code must match Debian's Python, which runs the application.
+[ "$what" != apps ] ||
+  fetch_program "${IMMUNITY_FASTAPI:-$cache/fastapi}" uvicorn \
+    "python=$(/usr/bin/python3 -c 'import sysconfig; print(sysconfig.get_python_version())')" fastapi uvicorn python-multipart itsdangerous
 [ "$what" != kubernetes ] && [ "$what" != analyze ] ||
   fetch_program "${IMMUNITY_TRAEFIK:-$cache/traefik}" traefik traefik=3.7
 [ "$what" != kubernetes ] ||

@@ -8,7 +8,8 @@ import { processesOf, removeFolder, temporaryFolder } from "../../src/tools/demo
 import { kill } from "../../src/tools/demo/on-interruption.ts"
 import { Cluster } from "../support/cluster.ts"
 
-export type AgentKind = "root" | "non-root" | "containers"
+/** `containers`: every application is an image. `mixed`: a root agent that finds an engine. */
+export type AgentKind = "root" | "non-root" | "containers" | "mixed"
 
 export type Machine = {
   readonly cluster: Cluster
@@ -24,13 +25,18 @@ const nobody = 65_534
 export async function openMachine(kind: AgentKind, cleanup: AsyncDisposableStack): Promise<Machine> {
   const tools = cleanup.adopt(temporaryFolder("immunity-tools"), removeFolder)
   chmodSync(tools, 0o755)
-  const engine = kind === "containers" ? await startEngine(join(tools, "podman")) : undefined
+  const engine =
+    kind === "containers" || kind === "mixed" ? await startEngine(join(tools, "podman")) : undefined
   if (engine && "impossible" in engine) throw new Error(engine.impossible)
   cleanup.defer(() => engine?.close())
   const dropsRoot = kind === "non-root" && isRoot
   const cluster = await Cluster.open(0, () => "", {
-    args: engine && ["--compute", "docker", "--engine", engine.socket],
-    env: { PATH: `${tools}/bin:${process.env.PATH}`, ...(dropsRoot && { HOME: tools }) },
+    args: engine && kind === "containers" ? ["--compute", "docker", "--engine", engine.socket] : undefined,
+    env: {
+      DOCKER_HOST: `unix://${engine?.socket ?? "/missing"}`,
+      PATH: `${tools}/bin:${process.env.PATH}`,
+      ...(dropsRoot && { HOME: tools }),
+    },
     before: dropsRoot ? ["setpriv", `--reuid=${nobody}`, `--regid=${nobody}`, "--clear-groups"] : [],
   })
   cleanup.defer(async () => deepEqual(await cluster.close(), []))

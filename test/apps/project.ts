@@ -18,6 +18,8 @@ export class Project {
   readonly cluster: Cluster
   /** The URL of production; set by `init`. */
   url = ""
+  /** The socket of the only container engine that its commands may use. */
+  engine: string | undefined
   readonly #isVerbose: boolean
 
   constructor(name: string, cluster: Cluster, isVerbose: boolean = false) {
@@ -28,23 +30,25 @@ export class Project {
     mkdirSync(this.folder)
   }
 
-  /** Commits the project and runs `immunity init`. A `window` shortens production's analysis and bake. */
-  async init(window?: string): Promise<void> {
+  /** Commits the project and runs `immunity init`, whose output it returns. A `window` shortens analysis and bake. */
+  async init(window?: string): Promise<string> {
     this.git("init", "--quiet", "--initial-branch=main")
     this.commit("Create the project")
-    await this.immunity("init")
+    const output = await this.immunity("init")
     const file = parseDocument(this.read("immunity.yaml"))
     if (this.#isVerbose) progress(this.read("immunity.yaml"))
-    this.url = `http://127.0.0.1:${file.getIn(["regions", 1, "listen"])}`
+    const production = (file.toJS() as { regions: unknown[] }).regions.length - 1
+    this.url = `http://127.0.0.1:${file.getIn(["regions", production, "listen"])}`
     if (window !== undefined) {
-      file.setIn(["regions", 1, "compare"], { for: window })
-      file.setIn(["regions", 1, "bake"], window)
+      file.setIn(["regions", production, "compare"], { for: window })
+      file.setIn(["regions", production, "bake"], window)
       this.write({ "immunity.yaml": file.toString() })
     }
     await this.immunity("validate")
     // A server reads a local repository only if its user owns it.
     const { uid, gid } = statSync(this.cluster.dir)
     for (const folder of [this.folder, join(this.folder, ".git")]) chownSync(folder, uid, gid)
+    return output
   }
 
   read(name: string): string {
@@ -123,6 +127,7 @@ export class Project {
     const env = {
       ...process.env,
       CI: "true",
+      DOCKER_HOST: `unix://${this.engine ?? "/missing"}`,
       NEXT_TELEMETRY_DISABLED: "1",
       IMMUNITY_DIR: this.cluster.plane.options.dir,
       IMMUNITY_SERVER: this.cluster.url,

@@ -1,5 +1,3 @@
-const requestsPerSecond = 20
-
 /** Sends requests at a steady rate, without retries. Anything but a complete 2xx response is a failure. */
 export class Traffic {
   requests = 0
@@ -10,7 +8,12 @@ export class Traffic {
   readonly #timer: NodeJS.Timeout
 
   /** With `hasWrites`, each round through `paths` also creates a note. */
-  constructor(url: string, paths: readonly string[], hasWrites: boolean = false) {
+  constructor(
+    url: string,
+    paths: readonly string[],
+    hasWrites: boolean = false,
+    requestsPerSecond: number = 20,
+  ) {
     this.#timer = setInterval(() => {
       const path = paths[this.requests++ % (paths.length + Number(hasWrites))]
       const note = path === undefined ? `note-${this.requests}` : undefined

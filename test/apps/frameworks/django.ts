@@ -11,6 +11,9 @@ import type { Framework } from "./framework.ts"
 
 export const python: string = join(fetchedPrograms("django", "IMMUNITY_DJANGO"), "python")
 
+const packages =
+  "asgiref dj_database_url django gunicorn packaging psycopg sqlparse typing_extensions whitenoise"
+
 export const django = (storage: "postgres" | "sqlite"): Framework => ({
   storage,
   hasWorker: true,
@@ -19,7 +22,7 @@ export const django = (storage: "postgres" | "sqlite"): Framework => ({
   async generate(project, { tools, engine }) {
     await project.run(python, "-m", "django", "startproject", "shop", ".")
     await manage(project, "startapp", "notes")
-    await project.run(python, join(import.meta.dirname, "pack-wheels.py"), tools)
+    await project.run(python, join(import.meta.dirname, "pack-wheels.py"), tools, ...packages.split(" "))
     project.write({
       ...sources,
       "requirements.txt": `--no-index\n--find-links ${tools}\ndjango\ngunicorn\nwhitenoise\n${storage === "postgres" ? "psycopg\ndj-database-url\n" : ""}`,

@@ -1,12 +1,11 @@
-"""Packs this environment's pure-Python packages as wheels, so that builds can run pip without PyPI."""
+"""Packs packages of this environment as wheels, so that builds can run pip without PyPI: FOLDER NAME..."""
 import sys
 import sysconfig
 from pathlib import Path
 from zipfile import ZipFile
 
 site = Path(sysconfig.get_path("purelib"))
-names = "asgiref dj_database_url django gunicorn packaging psycopg sqlparse typing_extensions whitenoise"
-for name in names.split():
+for name in sys.argv[2:]:
     info = next(site.glob(f"{name}-*.dist-info"))
     metadata = [info / file for file in ("METADATA", "WHEEL", "entry_points.txt")]
     with ZipFile(Path(sys.argv[1], f"{info.stem}-py3-none-any.whl"), "w", strict_timestamps=False) as wheel:

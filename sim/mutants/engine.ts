@@ -46,7 +46,7 @@ export const engineMutants: readonly Mutant[] = [
       {
         also: [
           // Without this edit, the signal would still abort commands in progress.
-          ["effects, cluster, until)", "effects, cluster, new AbortController().signal)"],
+          ["all, cluster, until)", "all, cluster, new AbortController().signal)"],
         ],
         needs: ['"replicas":2', '"pause"'],
         scenario: "a term ends while its commands are sent",

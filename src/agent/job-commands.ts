@@ -18,7 +18,7 @@ export function jobCommands(
     runJob: (fence, job, url) =>
       fencing.guard(fence, async () => {
         if (job.kind === "task")
-          return queue.run(job.id, async () =>
+          return queue.run(job.series ?? job.id, async () =>
             resultOf(shutdown.aborted ? "the agent is shutting down" : await tasks.run(fence, job)),
           )
         if (await jobs.needsSource(fence.app, job))

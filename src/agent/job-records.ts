@@ -6,9 +6,12 @@ import type { AgentJob } from "../ports/agent.ts"
 import { forgetGenerations } from "./log-generations.ts"
 
 const retained = 200
+/** More than the runs of an hour, which a control plane may not have recorded yet. */
+const retainedOfSeries = 100
+const seriesRetentionMs = 90 * 86_400_000
 
 /** Job records in a subfolder of the agent's folder. The newest finished ones are retained with their logs. */
-export class JobRecords<Job extends AgentJob> {
+export class JobRecords<Job extends AgentJob & { readonly series?: string | undefined }> {
   readonly #dir: string
   readonly #folder: string
   readonly #jobs = new Map<JobId, Job>()
@@ -45,7 +48,15 @@ export class JobRecords<Job extends AgentJob> {
 
   async prune(): Promise<void> {
     const ended = this.list().filter((job) => job.state === "ended")
-    for (const { id } of ended.sort((a, b) => a.startedAt - b.startedAt).slice(0, -retained)) {
+    ended.sort((a, b) => a.startedAt - b.startedAt)
+    const oldest = (ended.at(-1)?.startedAt ?? 0) - seriesRetentionMs
+    // A frequent series must not displace other jobs.
+    const expired = [...Map.groupBy(ended, ({ series }) => series)].flatMap(([series, jobs]) =>
+      series === undefined
+        ? jobs.slice(0, -retained)
+        : jobs.filter(({ startedAt }, i) => i < jobs.length - retainedOfSeries || startedAt < oldest),
+    )
+    for (const { id } of expired) {
       await removeLog(this.#dir, id)
       this.#jobs.delete(id)
       await rm(join(this.#folder, `${id}.log`), { force: true })

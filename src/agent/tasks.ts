@@ -43,6 +43,7 @@ type TaskParts = {
 }
 
 type TaskRecord = AgentJob & {
+  readonly series?: string | undefined
   readonly timeout: Duration
   readonly memoryLimit: number | undefined
   readonly bootId: string | undefined
@@ -109,17 +110,19 @@ export class Tasks {
 
   /** Omits a task whose start was interrupted by a restart, so that the control plane requests it again. */
   list(): readonly AgentJob[] {
-    return this.#records.list().flatMap(({ id, app, state, startedAt, outcome, exitCode }) => {
-      const progress = this.#active.get(id)?.progress
-      const needsRequest = state === "running" && progress?.phase === "pending" && !progress.request
-      return needsRequest ? [] : [{ id, app, state, startedAt, outcome, exitCode }]
-    })
+    return this.#records
+      .list()
+      .flatMap(({ id, app, state, startedAt, endedAt, release, outcome, exitCode }) => {
+        const progress = this.#active.get(id)?.progress
+        const needsRequest = state === "running" && progress?.phase === "pending" && !progress.request
+        return needsRequest ? [] : [{ id, app, state, startedAt, endedAt, release, outcome, exitCode }]
+      })
   }
 
-  /** Resolves once the task is recorded, or with the reason to refuse it. Calls for one id must not overlap. */
+  /** Resolves once the task is recorded, or with the reason to refuse it. Calls for one id or series must not overlap. */
   async run(
     fence: Fence,
-    { id, instance, timeout, secrets }: Extract<JobSpec, { kind: "task" }>,
+    { id, instance, timeout, secrets, series }: Extract<JobSpec, { kind: "task" }>,
   ): Promise<string | undefined> {
     if (instance.id !== id) return `instance.id is ${instance.id}; it must equal the task's id, ${id}`
     const request = { fence, spec: { ...instance, task: true } } as const
@@ -131,6 +134,10 @@ export class Tasks {
       return undefined
     }
     if (this.#parts.wasStarted(id)) return `the id ${id} has already been used; run the task under a new id`
+    const previous = this.#records
+      .list()
+      .find((task) => series && task.series === series && task.state === "running")
+    if (previous) return this.#refuseOverlap(previous.id)
     const { dir, clock, compute } = this.#parts
     const { session, configuration } = instance
     const values = session ? [] : secretValues({ configuration, secrets })
@@ -142,6 +149,8 @@ export class Tasks {
       state: "running",
       startedAt: clock.now(),
       outcome: undefined,
+      release: instance.release,
+      series,
       timeout,
       memoryLimit: instance.run.memory,
       bootId: this.#bootId,
@@ -151,6 +160,14 @@ export class Tasks {
     if (session) this.#sessions.set(id, new Session(clock))
     this.#activate(id, { phase: "pending", request, maskedLog })
     return undefined
+  }
+
+  /** A run whose start was interrupted is not requested again once the next one is due. */
+  #refuseOverlap(previous: JobId): string {
+    const progress = this.#active.get(previous)?.progress
+    if (progress?.phase === "pending" && !progress.request)
+      progress.cancelled = "interrupted by an agent restart"
+    return `the previous run, ${previous}, has not ended`
   }
 
   /** Begins to kill a task if it is still running, or returns the reason to refuse. */
@@ -291,7 +308,7 @@ export class Tasks {
     const reason = task.failure ?? exit?.because ?? "exited with an unknown exit code"
     const because = line === noOutput ? reason : `${reason}: ${line}`
     const outcome: JobOutcome = exitCode === 0 ? { kind: "passed" } : { kind: "failed", because }
-    await this.#records.save({ ...task, state: "ended", outcome, exitCode })
+    await this.#records.save({ ...task, state: "ended", endedAt: this.#parts.clock.now(), outcome, exitCode })
     session?.end(resultOf({ outcome, exitCode }))
     const fields = { app: task.app, job: task.id }
     if (exitCode === 0) log?.info(fields, "the task succeeded")

@@ -85,12 +85,17 @@ function applicationErrors(file: File): readonly Check[] {
       (run.keep ?? 0) > maxStandbyGroups,
       `run.keep is ${run.keep}, but a listener rule has only five target groups; use ${maxStandbyGroups} or less`,
     ],
-    ...Object.entries(file.processes ?? {}).map(([name, process]) =>
-      unsupported(
-        `processes.${name}.memory`,
-        typeof process === "object" ? process.memory : undefined,
-        sizing,
-      ),
+    ...Object.entries(file.processes ?? {}).flatMap(([name, process]) =>
+      typeof process === "string"
+        ? []
+        : [
+            unsupported(`processes.${name}.memory`, process.memory, sizing),
+            unsupported(
+              `processes.${name}.schedule`,
+              process.schedule,
+              "use a process type that keeps its own schedule",
+            ),
+          ],
     ),
     [
       "metrics",

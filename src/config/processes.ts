@@ -17,9 +17,16 @@ const ProcessSchema = Type.Object(
       Type.Literal("recreate", { description: "recreate: two releases never run at the same time" }),
     ),
     memory: maybe(memory),
+    drain: maybe(duration),
+    schedule: maybe(Type.String({ maxLength: 500, description: 'a cron schedule such as "30 3 * * *"' })),
+    zone: maybe(Type.String({ maxLength: 100 })),
+    timeout: maybe(duration),
+    regions: maybe(Type.Array(Type.String(), { minItems: 1, uniqueItems: true })),
   },
   strict,
 )
+
+export type ProcessFile = Static<typeof ProcessSchema>
 
 export const ProcessesSchema = named(
   "^(?!(web|release)$)[A-Za-z][A-Za-z0-9_-]{0,29}$",
@@ -43,14 +50,16 @@ export function releaseCommandPolicy(
 }
 
 export function processesPolicy(declared: Static<typeof ProcessesSchema> = {}): Pick<Policy, "processes"> {
-  const processes = Object.entries(declared).map(([name, written]): ProcessPolicy => {
-    const process: Static<typeof ProcessSchema> = typeof written === "string" ? { start: written } : written
+  const processes = Object.entries(declared).flatMap(([name, written]): ProcessPolicy | readonly [] => {
+    const process: ProcessFile = typeof written === "string" ? { start: written } : written
+    if (process.schedule !== undefined) return []
     return {
       name,
       start: process.start,
       size: process.size ?? 1,
       ...(process.strategy ? { recreate: true } : {}),
       ...(process.memory === undefined ? {} : { memory: bytesOf(process.memory) }),
+      ...(process.drain === undefined ? {} : { drain: durationOf(process.drain) }),
     }
   })
   return processes.length > 0 ? { processes } : {}

@@ -23,6 +23,7 @@ import { didYouMean, type Problem } from "./problem.ts"
 import { resolvePolicy } from "./resolve.ts"
 import { responsesProblems } from "./responses.ts"
 import { routerWarnings } from "./router.ts"
+import { checkScheduleRegions, checkSchedules } from "./schedules.ts"
 import { type File, FileSchema, type Pins, PinsSchema } from "./schema.ts"
 import { serverLimitProblems } from "./server-limits.ts"
 import { surgeWarnings } from "./surge.ts"
@@ -60,6 +61,7 @@ export function readPolicy(
   addressConflicts(yaml, effective)
   checkRuntime(yaml, file)
   checkImage(yaml, effective)
+  checkSchedules(yaml, file)
   checkTypography(yaml, file)
   for (const { path, message } of serverLimitProblems(file)) yaml.problem("C208", path, message)
   const tooLarge = podProblem(file)
@@ -71,6 +73,7 @@ export function readPolicy(
   for (const { path, message } of bypassedPins(file, policy, pinned))
     yaml.problem("C206", path, message, "error", true)
   checkRecreate(yaml, effective, policy)
+  checkScheduleRegions(yaml, policy)
   checkDecisions(yaml, file, policy)
   for (const { path, message } of responsesProblems(effective))
     yaml.problem("C202", ["responses", ...path], message, "error", true)

@@ -24,6 +24,7 @@ import { metricsPolicy } from "./metrics.ts"
 import { notifyPolicy } from "./notify.ts"
 import { previewsPolicy } from "./previews.ts"
 import { processesPolicy, releaseCommandPolicy } from "./processes.ts"
+import { schedulesPolicy } from "./schedules.ts"
 import type { File, RegionFile } from "./schema.ts"
 import { signalsPolicy } from "./signals.ts"
 import { withStaticSite } from "./static-site.ts"
@@ -47,6 +48,7 @@ function policyOf(file: File): Policy {
     run: runOf(file),
     ...releaseCommandPolicy(file.release),
     ...processesPolicy(file.processes),
+    ...schedulesPolicy(file, regions),
     ...(file.run?.keepFor === undefined ? {} : { keepFor: durationOf(file.run.keepFor) }),
     tests,
     ...hooksPolicy(file.hooks, regions),

@@ -16,7 +16,7 @@ export const serverLimitProblems = (file: File): readonly SchemaError[] => [
     if (value === undefined) return []
     const ms = durationOf(value)
     if (ms > longestWait) return [{ path, message: `${value} is too long; use 24h or less` }]
-    const isNone = ms === 0 && path[1] !== "drain" && !featuresOf(file.router).unlimitedTimeouts
+    const isNone = ms === 0 && path.at(-1) !== "drain" && !featuresOf(file.router).unlimitedTimeouts
     return isNone ? [{ path, message: `${value} is too short; use 1ms or more` }] : []
   }),
   ...memoryProblem(["run", "memory"], file.run?.memory),
@@ -25,7 +25,7 @@ export const serverLimitProblems = (file: File): readonly SchemaError[] => [
   ),
 ]
 
-function waitsOf({ run, regions, timeouts }: File): readonly Given[] {
+function waitsOf({ run, regions, timeouts, processes = {} }: File): readonly Given[] {
   const { every, timeout } = typeof run?.health === "object" ? run.health : {}
   const mirrors = regions.map(
     ({ mirror }, i): Given => [
@@ -40,6 +40,12 @@ function waitsOf({ run, regions, timeouts }: File): readonly Given[] {
     [["timeouts", "response"], timeouts?.response],
     [["timeouts", "idle"], timeouts?.idle],
     ...mirrors,
+    ...Object.entries(processes).map(
+      ([name, process]): Given => [
+        ["processes", name, "drain"],
+        typeof process === "object" ? process.drain : undefined,
+      ],
+    ),
   ]
 }
 

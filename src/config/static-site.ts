@@ -53,7 +53,8 @@ export function withStaticSite(policy: Policy, declared: Static<typeof StaticSch
 }
 
 /** Commands run in the artifact and may need any file of the project; otherwise it holds only the site. */
-const runsCommands = ({ tests, hooks = [], releaseCommand, processes }: Policy): boolean =>
+const runsCommands = ({ tests, hooks = [], releaseCommand, processes, schedules }: Policy): boolean =>
   [...tests, ...hooks].some((one) => "command" in one) ||
   releaseCommand !== undefined ||
-  processes !== undefined
+  processes !== undefined ||
+  schedules !== undefined

@@ -23,6 +23,7 @@ import {
 import { added, cleared, removed } from "./evolve/evolve-removal.ts"
 import { evolveRollout } from "./evolve/evolve-rollout.ts"
 import { runEnded } from "./evolve/evolve-runs.ts"
+import { evolveSchedules } from "./evolve/evolve-schedules.ts"
 import { carriedOn } from "./evolve/evolve-stale-journal.ts"
 import { forgetOld } from "./evolve/forget.ts"
 import { failuresAfter } from "./evolve/rehearsed.ts"
@@ -177,6 +178,10 @@ function happened(app: Application, recorded: Recorded): Application {
       return selected(app, event)
     case "restore-requested":
       return inRegion(app, event.region, (region) => ({ ...region, restore: event.restore }))
+    case "schedule-assigned":
+    case "schedule-removed":
+    case "schedule-ran":
+      return evolveSchedules(app, event, at)
     case "run-started": {
       const { type: _, ...run } = event
       return { ...app, runs: [...(app.runs ?? []), { ...run, by, at }] }

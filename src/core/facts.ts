@@ -14,6 +14,7 @@ import type { JobId } from "./model/ids.ts"
 import { repeatedJob } from "./model/test-jobs.ts"
 import { unreachable } from "./model/unreachable.ts"
 import { followCertificates } from "./operations/certificates.ts"
+import { followSchedules } from "./operations/follow-schedules.ts"
 import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
 import { detectStaleJournal } from "./operations/stale-journal.ts"
 import { touchesDependencies } from "./releases/major.ts"
@@ -56,6 +57,7 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       if (fact.letGo && !allWell(draft.state)) releaseLost(draft, new Set(fact.letGo))
       // Handled after the instances: one that was lost with its server has not failed.
       if (fact.standings && followServers(draft, fact.standings).length > 0) trimAfterReturn(draft)
+      followSchedules(draft, fact.servers)
       return undefined
     case "evaluated":
       handleAnalysis(draft, fact)

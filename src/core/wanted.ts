@@ -25,6 +25,7 @@ import type { Instant } from "./model/time.ts"
 import { maintenanceOptions } from "./operations/maintenance-page.ts"
 import { previewEnd } from "./operations/preview.ts"
 import { runEffects } from "./operations/runs.ts"
+import { scheduleTimes } from "./operations/scheduled-commands.ts"
 import { buildVariables, testVariables } from "./releases/job-variables.ts"
 import { contractWait } from "./releases/migrations.ts"
 import { cookieKeyOf, reachablePools } from "./rollout/reachable-pools.ts"
@@ -466,7 +467,7 @@ function testAction(
 }
 
 function wakeTimes(app: Application, now: Instant): readonly Instant[] {
-  const times: Instant[] = [...hookTimes(app)]
+  const times: Instant[] = [...hookTimes(app), ...scheduleTimes(app, now)]
   const end = previewEnd(app)
   if (end !== undefined) times.push(end)
   if (app.drill && !app.drill.result) times.push(drillDeadline(app, app.drill))

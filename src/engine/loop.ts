@@ -4,6 +4,7 @@ import { rollbackCalls } from "../core/external/rollback.ts"
 import type { AppName, InstanceId } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import { releaseConcerned } from "../core/operations/release-behind.ts"
+import { scheduleEffects } from "../core/operations/scheduled-commands.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Effect, MeasureSpec } from "../core/state/effects.ts"
 import type { Command } from "../core/state/input.ts"
@@ -13,7 +14,7 @@ import type { Snapshot } from "../ports/snapshots.ts"
 import { type Activity, activityAt } from "./activity.ts"
 import { AnalysisRunner } from "./analysis/analysis-runner.ts"
 import { recordServerConditions } from "./cluster/cluster-conditions.ts"
-import { type ClusterView, capacityIn, factsFor } from "./cluster/cluster-view.ts"
+import { type ClusterView, capacityIn, factsFor, taskReportsIn } from "./cluster/cluster-view.ts"
 import { actWithin, type Holding, type LeaseManager } from "./cluster/lease-manager.ts"
 import { ServerLiveness } from "./cluster/server-liveness.ts"
 import type { ServerObserver } from "./cluster/server-observer.ts"
@@ -292,7 +293,10 @@ export class ApplicationLoop implements Holding {
     this.conditions.set({ kind: "disk-full" }, this.#parts.diskProblem())
     this.#hooks.call(effects, until)
     this.#hooks.call(rollbackCalls(state, clock.now()), until)
-    const acted = await reconciler.perform(this.ledger.state, effects, cluster, until)
+    const runs = scheduleEffects(state, taskReportsIn(state.app, cluster), clock.now())
+    // The reconciler caches by the identity of the list.
+    const all = runs.length === 0 ? effects : [...effects, ...runs]
+    const acted = await reconciler.perform(this.ledger.state, all, cluster, until)
     this.#adoptFailures(channel.failures)
     if (!acted && !this.isActive) reconciler.prune(this.ledger.state, cluster, until)
     return acted

@@ -121,6 +121,8 @@ function topicOf(event: Event): Topic | undefined {
     case "maintenance-started":
     case "maintenance-ended":
       return "hold"
+    case "schedule-ran":
+      return event.failure ? "hold" : undefined
     case "drill-ended":
       return event.result.kind === "failed" ? "hold" : undefined
     case "commit-refused":
@@ -170,6 +172,8 @@ function sentenceOf(app: Application, recorded: Recorded): string {
     return `${event.region} is being rolled back to ${shortCommit(event.release)}: ${recorded.because}`
   if ("analysis" in event) return `${describeExternal(event)}: ${recorded.because}`
   if (event.type === "certificate-failing") return recorded.because
+  if (event.type === "schedule-ran")
+    return `scheduled command ${event.name} failed in ${event.region}: ${recorded.because}`
   if (event.type === "commit-refused")
     return `commit ${shortCommit(event.commit)} was rejected: ${event.problems[0] ?? recorded.because}`
   if (event.type === "build-failed")

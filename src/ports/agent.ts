@@ -1,6 +1,15 @@
 import type { Readable } from "node:stream"
 import type { Capacity } from "../core/model/capacity.ts"
-import type { AppName, CommitId, Digest, GroupId, InstanceId, JobId, ServerName } from "../core/model/ids.ts"
+import type {
+  AppName,
+  CommitId,
+  Digest,
+  GroupId,
+  InstanceId,
+  JobId,
+  ReleaseId,
+  ServerName,
+} from "../core/model/ids.ts"
 import type { SessionRequest, SessionResponse } from "../core/model/session.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { GroupSpec, InstanceSpec, JobSpec, RouteSpec } from "../core/state/effects.ts"
@@ -40,6 +49,9 @@ export type AgentJob = {
   readonly outcome: JobOutcome | undefined
   /** The exit code of a task; absent if it was killed or never started. */
   readonly exitCode?: number | undefined
+  /** Known only for tasks. */
+  readonly endedAt?: Instant | undefined
+  readonly release?: ReleaseId | undefined
   /** Present while a build or test waits for a slot; its state is `running` meanwhile. */
   readonly queued?: QueuePosition | undefined
   /** An unfinished build or test, which may be stopped as soon as its outcome no longer matters. */

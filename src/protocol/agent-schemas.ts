@@ -180,6 +180,7 @@ const Job = Type.Union([
     timeout: whole,
     instance: Type.Object({ ...Instance.properties, id, session: Type.Optional(SessionFields) }, only),
     secrets: jobVariables.secrets,
+    series: Type.Optional(id),
   }),
   Type.Object({ ...testJob, command: text, browser: Type.Optional(Type.Never()) }),
   Type.Object({

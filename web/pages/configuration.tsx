@@ -76,6 +76,9 @@ function Scale({ app, isEditable }: Props): VNode {
           <p class="muted">
             {processes.map((one) => `${one.name}: ${one.ready} of ${one.size} ready`).join(" · ")}
           </p>
+          {app.schedules?.map(
+            (schedule) => schedule.region === region && <p class="muted">{schedule.sentence}</p>,
+          )}
         </div>
         {isEditable && serving && (
           <CommandForm

@@ -10,6 +10,7 @@ import {
   KillSwitchView,
   RolloutView,
   RouteView,
+  ScheduleHistory,
   ServerView,
   TimelineEntry,
 } from "./views.ts"
@@ -62,6 +63,12 @@ export const reads = {
     path: "/v1/apps/{app}/record",
     summary: "Get the accuracy of an application's metrics and automatic decisions",
     response: RecordView,
+  },
+  schedules: {
+    method: "get",
+    path: "/v1/apps/{app}/schedules",
+    summary: "List an application's scheduled commands with their latest runs",
+    response: Type.Array(ScheduleHistory),
   },
   timeline: {
     method: "get",

@@ -37,6 +37,7 @@ import { warningsIn } from "../views/warnings.ts"
 import { readAccessLog } from "./access-log.ts"
 import { readLog } from "./log.ts"
 import { routeOf } from "./route.ts"
+import { readSchedules } from "./schedules.ts"
 
 export function readRoutes(api: Api, parts: ApiParts, lists: Lists): void {
   api.route({
@@ -91,6 +92,10 @@ export function readRoutes(api: Api, parts: ApiParts, lists: Lists): void {
         throw new ApiError(plan.code === "not-allowed" ? "wrong-phase" : plan.code, plan.message)
       return plan
     },
+  })
+  api.route({
+    ...routeOf(reads.schedules),
+    handler: async ({ params }) => readSchedules(parts, presentState(parts, params.app)),
   })
   api.route({
     ...routeOf(reads.timeline),

@@ -22,6 +22,7 @@ import { processViews } from "./processes.ts"
 import { removalView, removedView } from "./removal.ts"
 import { pausedBecause, resumeView } from "./resume.ts"
 import { summaryOf } from "./rollout-view.ts"
+import { scheduleViews } from "./schedules.ts"
 import { statusView } from "./status-view.ts"
 import { strengthView } from "./strength.ts"
 
@@ -33,8 +34,10 @@ export function appView(
   at: Instant,
 ): AppView {
   const summary = appSummary(app, conditions, at)
+  const schedules = scheduleViews(app, at)
   return {
     ...summary,
+    ...(schedules.length > 0 && { schedules }),
     version,
     source: app.source.url,
     branch: app.source.branch,

@@ -55,6 +55,15 @@ export function titleOf(event: Event): string {
       return `Release ${shortCommit(event.release)} selected`
     case "restore-requested":
       return `Rollback of ${event.region} to ${event.restore ? shortCommit(event.restore.release) : "its stable release"} requested`
+    case "schedule-assigned":
+      return `Command ${event.name} scheduled for ${event.when} on ${event.server} in ${event.region}`
+    case "schedule-removed":
+      return `Command ${event.name} is no longer scheduled in ${event.region}`
+    case "schedule-ran": {
+      const counts =
+        event.passed + event.failed > 1 ? ` (${event.passed} runs succeeded and ${event.failed} failed)` : ""
+      return `Scheduled command ${event.name} ${event.failure ? "failed" : "succeeded"} in ${event.region}${counts}`
+    }
     case "run-started":
       return `Command ${event.job} started on ${shortCommit(event.release)} in ${event.region}: ${event.command}`
     case "run-ended":

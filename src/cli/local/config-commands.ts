@@ -69,12 +69,16 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
   if (found.some(({ ok }) => !ok)) process.exitCode = exit.config
 }
 
-const commandsOf = ({ releaseCommand, processes = [] }: Policy): readonly string[] => [
+const commandsOf = ({ releaseCommand, processes = [], schedules = [] }: Policy): readonly string[] => [
   ...(releaseCommand
     ? [`release command (once per region, before instances start): ${releaseCommand.command}`]
     : []),
   ...processes.map(
     ({ name, size, recreate, start }) =>
       `process ${name} (${size} per region${recreate ? ", recreate" : ""}): ${start}`,
+  ),
+  ...schedules.map(
+    ({ name, cron, regions, start }) =>
+      `scheduled command ${name} ("${cron.expression}" in ${cron.zone}, only in ${regions.join(", ")}): ${start}`,
   ),
 ]

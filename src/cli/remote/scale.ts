@@ -27,10 +27,12 @@ export async function scale(
   const done = await send(options, "scale", { app, region, reason, sizes: Object.fromEntries(sizes) })
   if (options.detach) return print(options, done, () => line("accepted"))
   let regions: readonly RegionView[] = []
+  let schedules: AppView["schedules"]
   let failingSince: number | undefined
   process.exitCode = exit.running
   await until(limit, `scaling ${app}`, async () => {
     const view = await client(options).get<AppView>(`/v1/apps/${app}`)
+    schedules = view.schedules
     const hasProduction = view.regions.some(({ production }) => production)
     regions = view.regions.filter(({ name, production }) =>
       region === undefined ? production === hasProduction : name === region,
@@ -54,6 +56,8 @@ export async function scale(
   })
   print(options, regions, () => {
     for (const scaled of regions) line(`${scaled.name}: ${processSummary(scaled)}`)
+    for (const schedule of schedules ?? [])
+      if (sizes.has(schedule.name)) line(`${schedule.region}: ${schedule.sentence}`)
   })
 }
 

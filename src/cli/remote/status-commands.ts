@@ -16,12 +16,14 @@ import { addLs } from "./ls.ts"
 import { addOpen } from "./open.ts"
 import { relevantRollout } from "./relevant-rollout.ts"
 import { rolloutTarget } from "./rollout-target.ts"
+import { addSchedules } from "./schedules.ts"
 import { appName, base, type Common, client } from "./target.ts"
 
 /** Read-only commands. They import no schemas, so that they start quickly. */
 export function addStatusCommands(program: Command): void {
   base(program, "status [app]", "Show the state of applications and whether action is needed").action(status)
   addLs(program)
+  addSchedules(program)
   base(program, "show <rollout>", "Show one rollout, such as shop#7").action(show)
   base(program, "why [rollout]", "Explain a decision with its rule, measurements and evidence").action(why)
   base(program, "timeline <rollout>", "Show what happened in a rollout, oldest first").action(

@@ -47,6 +47,12 @@ export function runPolicyOf(policy: Policy, type: string): RunPolicy {
   const { run } = policy
   const process = processOf(policy, type)
   return process
-    ? { ...run, start: process.start, health: healthyWhileRunning, memory: process.memory ?? run.memory }
+    ? {
+        ...run,
+        start: process.start,
+        health: healthyWhileRunning,
+        memory: process.memory ?? run.memory,
+        drain: process.drain ?? run.drain,
+      }
     : run
 }

@@ -1,6 +1,6 @@
 import type { Application, Instance, Region } from "../state/application.ts"
 import { activeIn, awaitsReleaseCommand } from "../state/places.ts"
-import { isSingleton, sizeOf, typeOf, web } from "../state/process-types.ts"
+import { isSingleton, processOf, sizeOf, typeOf, web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { underway } from "../state/rollout.ts"
 import { instancesFor } from "./schedule.ts"
@@ -51,7 +51,9 @@ function wantedWorkers(app: Application, region: Region, rollout: Rollout, type:
   if (owner?.number === rollout.number) return sizeOf(rollout, type)
   if (!owner || rollout.number !== region.stable || isSingleton(owner, type) || isSingleton(rollout, type))
     return 0
-  return readyCount(region, owner, type) < sizeOf(owner, type) ? undefined : 0
+  const awaitsSuccessors =
+    processOf(owner.policy, type) && readyCount(region, owner, type) < sizeOf(owner, type)
+  return awaitsSuccessors ? undefined : 0
 }
 
 /**

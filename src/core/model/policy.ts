@@ -1,3 +1,4 @@
+import type { Cron } from "./cron.ts"
 import type { AppName, RegionName, ServerName } from "./ids.ts"
 import type { SignalsPolicy } from "./signals.ts"
 import type { Duration, Instant } from "./time.ts"
@@ -20,6 +21,8 @@ export type Policy = {
     | undefined
   /** Process types besides the one that receives traffic. */
   readonly processes?: readonly ProcessPolicy[] | undefined
+  /** Process types that run to completion at set times. */
+  readonly schedules?: readonly SchedulePolicy[] | undefined
   /** How long previous pools keep running after a rollout has succeeded; absent: until they are displaced. */
   readonly keepFor?: Duration | undefined
   readonly tests: readonly TestPolicy[]
@@ -92,6 +95,14 @@ export type ProcessPolicy = {
   readonly recreate?: true | undefined
   /** Replaces `run.memory`. */
   readonly memory?: number | undefined
+  /** Replaces `run.drain`. */
+  readonly drain?: Duration | undefined
+}
+
+export type SchedulePolicy = Pick<ProcessPolicy, "name" | "start" | "memory"> & {
+  readonly cron: Cron
+  readonly timeout: Duration
+  readonly regions: readonly RegionName[]
 }
 
 export type RunPolicy = {

@@ -14,7 +14,14 @@ export const usualPreviews: PreviewsPolicy = { lasts: 3 * 86_400_000, most: 5 }
 export function previewPolicy(policy: Policy, app: string, { of }: Preview): Policy {
   const [first] = policy.regions
   const host = policy.previews?.host?.replace("*", app.slice(of.length + 1))
-  const { hooks: _, failures: _failures, drill: _drill, migrations: _migrations, ...others } = policy
+  const {
+    hooks: _,
+    failures: _failures,
+    drill: _drill,
+    migrations: _migrations,
+    schedules: _schedules,
+    ...others
+  } = policy
   return {
     ...others,
     app,

@@ -1,9 +1,11 @@
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import { retireSurplus } from "../instances/instances.ts"
 import { maxima } from "../model/maxima.ts"
+import type { Policy } from "../model/policy.ts"
+import type { Region } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
-import { declaredSize, typesOf, web } from "../state/process-types.ts"
+import { declaredSize, scheduledIn, typesOf, web } from "../state/process-types.ts"
 import { chosenRegions } from "./chosen-regions.ts"
 
 /** Resizes running pools. Locks and freezes do not apply, because the release stays the same. */
@@ -13,18 +15,26 @@ export function scale(
 ): Refusal | undefined {
   const regions = chosenRegions(draft.state, name)
   if ("code" in regions) return regions
+  const policiesIn = (region: Region): readonly Policy[] =>
+    [activeIn(draft.state, region), stableIn(draft.state, region)].flatMap((rollout) => rollout?.policy ?? [])
+  const schedulesIn = (region: Region): readonly string[] =>
+    policiesIn(region).flatMap((policy) => scheduledIn(policy, region.name))
   for (const region of regions) {
-    const policies = [activeIn(draft.state, region), stableIn(draft.state, region)].flatMap(
-      (rollout) => rollout?.policy ?? [],
-    )
+    const policies = policiesIn(region)
     for (const [process, size] of Object.entries(sizes)) {
       const [declared] = policies.flatMap((policy) => declaredSize(policy, region.name, process) ?? [])
+      const isScheduled = regions.flatMap(schedulesIn).includes(process)
+      // A scheduled command usually runs in only one of the production regions.
+      if (declared === undefined && isScheduled) continue
       if (declared === undefined)
         return refuse(
           "unknown",
-          `${region.name} has no process type "${process}"; use one of ${[...new Set(policies.flatMap(typesOf))].join(", ")}`,
+          `${region.name} has no process type "${process}"; use one of ${[...new Set([...policies.flatMap(typesOf), ...schedulesIn(region)])].join(", ")}`,
         )
-      const problem = sizeProblem(process, size)
+      const problem =
+        isScheduled && size > 1
+          ? "a scheduled command has one run at a time; use 0 to turn it off, or 1"
+          : sizeProblem(process, size)
       if (problem) return refuse("bad-request", `${process}=${size}: ${problem}`)
       draft.add({ type: "scaled", region: region.name, process, size, declared }, reason)
       retireSurplus(draft, draft.region(region.name) ?? region, `${process} was scaled to ${size}`, process)

@@ -19,6 +19,7 @@ import type { RunResult, SessionSpec } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { External } from "./external.ts"
 import type { Rollout, TestRun } from "./rollout.ts"
+import type { ScheduleState } from "./schedules.ts"
 
 /** The decided state of one application, folded from its journal stream. */
 export type Application = {
@@ -51,6 +52,7 @@ export type Application = {
   readonly migratedUpTo?: Instant | undefined
   /** One-off commands that are running or finished recently. */
   readonly runs?: readonly Run[] | undefined
+  readonly schedules?: readonly ScheduleState[] | undefined
   /** In pipeline order, as the newest accepted commit lists them. */
   readonly regions: readonly Region[]
   /** The last rollouts of each region, and those that are still referred to (forget.ts). */

@@ -103,7 +103,12 @@ export type JobSpec = {
       readonly static?: string | undefined
     })
   /** Runs `instance.run.start` to completion, with an instance's environment and data but without traffic. */
-  | ({ readonly kind: "task"; readonly instance: InstanceSpec } & Pick<JobVariables, "secrets">)
+  | ({
+      readonly kind: "task"
+      readonly instance: InstanceSpec
+      /** Tasks of one series never overlap, and have a history of their own. Older agents ignore it. */
+      readonly series?: string | undefined
+    } & Pick<JobVariables, "secrets">)
   | (TestAction &
       JobVariables & {
         readonly kind: "test"

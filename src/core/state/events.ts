@@ -19,6 +19,7 @@ import type { Duration, Instant } from "../model/time.ts"
 import type { DrillResult, Lock, Restore, RunSpec, Source } from "../state/application.ts"
 import type { ExternalEvent } from "./external.ts"
 import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "./rollout.ts"
+import type { ScheduleFailure, ScheduleState } from "./schedules.ts"
 
 /** A difference between an instance and its release, in files or environment. */
 export type Difference = {
@@ -180,6 +181,18 @@ export type Event =
       readonly bisects?: true
       readonly restores?: RolloutNumber
       readonly scale?: Scale
+    }
+  | ({ readonly type: "schedule-assigned" } & Omit<ScheduleState, "recordedAt" | "failure">)
+  | { readonly type: "schedule-removed"; readonly region: RegionName; readonly name: string }
+  /** The runs that have ended since the last such event. */
+  | {
+      readonly type: "schedule-ran"
+      readonly region: RegionName
+      readonly name: string
+      readonly through: Instant
+      readonly passed: number
+      readonly failed: number
+      readonly failure?: ScheduleFailure
     }
   | ({ readonly type: "run-started" } & RunSpec)
   | { readonly type: "run-ended"; readonly job: JobId; readonly result: RunResult; readonly abandoned?: true }

@@ -8,6 +8,7 @@ import type {
   InstanceId,
   JobId,
   RegionName,
+  ReleaseId,
   RolloutNumber,
   ServerName,
 } from "../model/ids.ts"
@@ -223,12 +224,23 @@ export type ServerFacts = {
   readonly groups?: readonly GroupFacts[] | undefined
   /** Jobs of the application that the agent remembers; absent: unknown. */
   readonly jobs?: readonly JobId[]
+  /** The same jobs, with their results. */
+  readonly tasks?: readonly TaskFacts[] | undefined
   /** Acknowledged weights in percent, by route and pool; absent if no router responded. */
   readonly routes: Readonly<Record<string, Readonly<Record<string, number>>>> | undefined
   /** The application's certificate problems; absent if no router responded. */
   readonly certificates?: readonly CertificateProblem[] | undefined
   /** Ids that the router refuses forever. */
   readonly released: readonly InstanceId[]
+}
+
+/** `endedAt` and `release` are absent from older agents. */
+export type TaskFacts = {
+  readonly id: JobId
+  readonly startedAt: Instant
+  readonly endedAt?: Instant | undefined
+  readonly release?: ReleaseId | undefined
+  readonly outcome: JobOutcome | undefined
 }
 
 export type InstanceFacts = {

@@ -21,8 +21,13 @@ export const ofType = <T>(byType: Readonly<Record<string, T>> | undefined, type:
   byType && Object.hasOwn(byType, type) ? byType[type] : undefined
 
 /** The size in immunity.yaml; undefined if the policy has no such process type. */
-export const declaredSize = (policy: Policy, region: RegionName, type: string): number | undefined =>
-  (type === web ? policy.regions.find(({ name }) => name === region) : processOf(policy, type))?.size
+export function declaredSize(policy: Policy, region: RegionName, type: string): number | undefined {
+  if (scheduledIn(policy, region).includes(type)) return 1
+  return (type === web ? policy.regions.find(({ name }) => name === region) : processOf(policy, type))?.size
+}
+
+export const scheduledIn = ({ schedules = [] }: Policy, region: RegionName): readonly string[] =>
+  schedules.flatMap(({ name, regions }) => (regions.includes(region) ? [name] : []))
 
 /** The size of a complete pool, after scaling. */
 export function sizeOf({ policy, region, scale }: Rollout, type: string): number {

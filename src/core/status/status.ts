@@ -6,6 +6,7 @@ import { notesOn } from "./notes.ts"
 import * as problems from "./problems.ts"
 import * as restrictions from "./restrictions.ts"
 import * as rollouts from "./rollouts.ts"
+import { failedSchedules } from "./schedules.ts"
 import * as traffic from "./traffic.ts"
 
 /** The state of an application, as the CLI, the dashboard and notifications show it. */
@@ -58,6 +59,7 @@ const ranking: readonly Rule[] = [
   named("Build failed", "wait", commits.buildFailed),
   named("Inconclusive", "wait", commits.inconclusive),
   named("Blocked", "wait", commits.quarantined),
+  named("Schedule failed", "wait", failedSchedules),
   named("Degraded", "wait", commits.sourceUnreadable),
   named("Degraded", "wait", problems.remaining),
   idle.externalAnalysis,

@@ -3,6 +3,7 @@ import { awaitedJobs } from "../../core/facts.ts"
 import type { ObservedCapacity } from "../../core/model/capacity.ts"
 import type { CertificateProblem } from "../../core/model/certificate-problem.ts"
 import type { AppName, InstanceId, ServerName } from "../../core/model/ids.ts"
+import type { TaskReports } from "../../core/operations/scheduled-commands.ts"
 import { laterThan } from "../../core/operations/stale-journal.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Fact, ServerFacts, ServerStatus } from "../../core/state/input.ts"
@@ -33,6 +34,7 @@ export function factsFor(
           Object.fromEntries(route.pools.map((pool) => [pool.pool, pool.weight])),
         ]),
       )
+    const tasks = seen.jobs.filter((job) => job.app === app.app)
     return {
       server: seen.server,
       instances: seen.instances
@@ -50,7 +52,8 @@ export function factsFor(
           }),
         ),
       groups: seen.groups?.filter((group) => group.app === app.app),
-      jobs: seen.jobs.flatMap(({ id, app: owner }) => (owner === app.app ? [id] : [])),
+      jobs: tasks.map(({ id }) => id),
+      tasks,
       routes,
       certificates: seen.router && certificateProblemsIn(app.app, seen.router),
       released: agents.get(seen.server)?.instancesOnly ? letGo : (seen.router?.released ?? []),
@@ -69,6 +72,9 @@ export function factsFor(
   )
   return [...jobs, observed]
 }
+
+export const taskReportsIn = (app: AppName, { servers }: ClusterView): TaskReports =>
+  [...servers.values()].map(({ server, jobs }) => ({ server, tasks: jobs.filter((job) => job.app === app) }))
 
 /** Problems with the certificates of the application's own host names. */
 export function certificateProblemsIn(

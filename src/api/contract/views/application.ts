@@ -3,6 +3,7 @@ import { maybe, StatusView, Tone } from "./common.ts"
 import { ExternalView } from "./external.ts"
 import { DrillView, RegionView } from "./region.ts"
 import { RolloutSummary } from "./rollout.ts"
+import { ScheduleView } from "./schedule.ts"
 
 export const LockView = Type.Object({
   id: Type.Number(),
@@ -55,6 +56,8 @@ export const CommitView = Type.Object({
 export type CommitView = Static<typeof CommitView>
 
 export const AppView = Type.Object({
+  /** Absent if there are none. */
+  schedules: maybe(Type.Array(ScheduleView)),
   app: Type.String(),
   version: Type.Number(),
   source: Type.String(),

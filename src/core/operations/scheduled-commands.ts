@@ -1,0 +1,121 @@
+import { instanceSpec } from "../instances/instance-spec.ts"
+import { isLeft } from "../instances/servers.ts"
+import { isLeaving } from "../instances/traffic.ts"
+import { latestDue, nextDue } from "../model/cron.ts"
+import type { ServerName } from "../model/ids.ts"
+import type { SchedulePolicy } from "../model/policy.ts"
+import type { Instant } from "../model/time.ts"
+import type { Application, Region } from "../state/application.ts"
+import type { Effect } from "../state/effects.ts"
+import type { TaskFacts } from "../state/input.ts"
+import { activeIn, stableIn } from "../state/places.ts"
+import { sizeOf } from "../state/process-types.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { isSameSchedule, readRunId, runIdOf, type ScheduleState, seriesOf } from "../state/schedules.ts"
+
+/** A command that a region's serving release schedules there. */
+export type ScheduledCommand = Pick<ScheduleState, "region" | "name"> & {
+  readonly policy: SchedulePolicy
+  readonly rollout: Rollout
+  /** An operator has scaled it to 0. */
+  readonly isOff: boolean
+}
+
+export type ScheduledRun = TaskFacts & { readonly server: ServerName; readonly due: Instant }
+
+/** The servers that responded. */
+export type TaskReports = readonly {
+  readonly server: ServerName
+  readonly tasks?: readonly TaskFacts[] | undefined
+}[]
+
+export const scheduledCommands = (app: Application): readonly ScheduledCommand[] =>
+  app.regions.flatMap((region) => {
+    const rollout = region.removed ? undefined : runningRollout(app, region)
+    if (!rollout) return []
+    return (rollout.policy.schedules ?? [])
+      .filter(({ regions }) => regions.includes(region.name))
+      .map((policy) => ({
+        region: region.name,
+        name: policy.name,
+        policy,
+        rollout,
+        isOff: sizeOf(rollout, policy.name) === 0,
+      }))
+  })
+
+/** Runs are not judged and may change all the data, so a canary gets them only with most of the traffic. */
+function runningRollout(app: Application, region: Region): Rollout | undefined {
+  const [stable, active] = [stableIn(app, region), activeIn(app, region)]
+  if (!active?.hadTraffic || isLeaving(active)) return stable
+  return !stable || (region.weights[active.number] ?? 0) > 50 ? active : stable
+}
+
+export const whenOf = ({ policy: { cron } }: ScheduledCommand): string => `${cron.expression} (${cron.zone})`
+
+export const stateOfSchedule = (
+  { schedules }: Application,
+  command: ScheduledCommand,
+): ScheduleState | undefined => schedules?.find((schedule) => isSameSchedule(schedule, command))
+
+/** The runs that agents remember, oldest first. */
+export function runsOf(series: string, reports: TaskReports): readonly ScheduledRun[] {
+  return reports
+    .flatMap(({ server, tasks = [] }) =>
+      tasks.flatMap((task) => {
+        const run = task.id.startsWith(series) ? readRunId(task.id) : undefined
+        return run?.series === series ? [{ ...task, server, due: run.due }] : []
+      }),
+    )
+    .sort((a, b) => a.due - b.due)
+}
+
+/** Why a due run does not start yet. Locks, freezes and pauses do not apply, because no release changes. */
+export function delayOf(app: Application, schedule: ScheduleState, at: Instant): string | undefined {
+  if (app.regions.some(({ name, maintenance }) => name === schedule.region && maintenance))
+    return "the region is in maintenance mode"
+  if (app.releaseJob && app.rollouts[app.releaseJob.rollout]?.region === schedule.region)
+    return "a release command is running"
+  if (isLeft(app, schedule.server)) return `server ${schedule.server} is unreachable or drained`
+  return at < (schedule.notBefore ?? 0)
+    ? "its previous run may still be in progress on a lost server"
+    : undefined
+}
+
+/** The runs to start and to stop now. Of several due times that were missed, only the last one is run. */
+export function scheduleEffects(app: Application, reports: TaskReports, now: Instant): readonly Effect[] {
+  if (app.ahead) return []
+  if (app.removed)
+    return reports.flatMap(({ server, tasks = [] }) =>
+      tasks
+        .filter(({ id }) => readRunId(id))
+        .flatMap((task) => stop({ ...task, server }, "the application was removed")),
+    )
+  return scheduledCommands(app).flatMap((command) => {
+    const series = seriesOf(app.app, command)
+    const runs = runsOf(series, reports)
+    if (command.isOff) return runs.flatMap((run) => stop(run, `${command.name} was scaled to 0`))
+    const { policy, rollout, region } = command
+    const [schedule, release] = [stateOfSchedule(app, command), app.releases[rollout.release]]
+    if (schedule?.when !== whenOf(command) || !release || delayOf(app, schedule, now) !== undefined) return []
+    const { server, through } = schedule
+    if (!reports.some((report) => report.server === server) || runs.some(({ outcome }) => !outcome)) return []
+    const due = latestDue(policy.cron, Math.max(through, runs.at(-1)?.due ?? 0), now)
+    if (due === undefined) return []
+    const id = runIdOf(series, due)
+    const { run } = rollout.policy
+    const instance = instanceSpec(
+      release,
+      region,
+      { id, server },
+      { ...run, start: policy.start, memory: policy.memory ?? run.memory },
+    )
+    return [{ kind: "run-job", job: { kind: "task", id, server, timeout: policy.timeout, instance, series } }]
+  })
+}
+
+const stop = ({ id, server, outcome }: Omit<ScheduledRun, "due">, reason: string): readonly Effect[] =>
+  outcome ? [] : [{ kind: "stop-task", server, job: id, reason: `stopped because ${reason}` }]
+
+export const scheduleTimes = (app: Application, now: Instant): readonly Instant[] =>
+  app.schedules?.length ? scheduledCommands(app).flatMap(({ policy }) => nextDue(policy.cron, now) ?? []) : []

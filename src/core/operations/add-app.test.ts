@@ -39,5 +39,5 @@ it("a deploy before any commit was read leads to the reason, and names no commit
   expect(deploy()).toBe(
     "no commit has been read from main yet; push one, or check for repository errors: immunity status papi",
   )
-  expect(deploy("c0ffee")).toBe("c0ffee was not found on main; push it first")
+  expect(deploy("c0ffee")).toContain("c0ffee is not among the recent commits of main; push it first")
 })

@@ -36,6 +36,7 @@ const onlyNodeAndGit: Options = {
 const alone = (position: number, maxWorkers = 1): Options => ({
   sequence: { groupOrder: 2 + position },
   maxWorkers,
+  maxConcurrency: 2,
   setupFiles: ["test/support/user-environment.ts"],
   testTimeout: 0,
   hookTimeout: 0,

@@ -372,7 +372,7 @@ describe("the agent", () => {
     const { address } = await becomes("prod-1", "ready")
     await fetch(`http://${address}/leak`).catch(() => undefined)
     expect((await becomes("prod-1", "ended")).exit?.because).toMatch(
-      /^out of memory: it used \d+ MB, its limit is 150 MB$/,
+      /^out of memory: it used \d+ MB, its limit is 150 MB; raise run.memory/,
     )
   })
 

@@ -85,6 +85,9 @@ const healthRoute =
   /["'`\s](\/(?:[\w-]+\/)*(?:healthz?|health[-_]?check|livez|readyz|alive|heartbeat|ping))\/?["'`]/g
 const readRoute = /(?:\.get|\.route|HandleFunc|\.Handle|\.GET)\(\s*["'`](?:GET )?(\/[^"'`:*<{]*)["'`]/g
 
+export const isHealthRoute = (path: string): boolean =>
+  /health|ready|live|heartbeat|ping|^\/up\/?$/.test(path)
+
 export const routesOf = (source: string): readonly string[] =>
   [...source.matchAll(readRoute)].map(([, path = ""]) => path)
 

@@ -1,5 +1,6 @@
 import { parse } from "yaml"
 import { type Found, isImage, type ProcessType } from "./found.ts"
+import { isHealthRoute } from "./listening.ts"
 
 /** The keys that do not depend on how the project runs. */
 export type Settings = {
@@ -59,7 +60,13 @@ function withExports({ exports = {} }: Pick<Found, "exports">, command: string):
 function runLines(described: Described): Lines {
   const { start, health, healthHost, worker, singleton, env, config, keepFor, data, writable } = described
   const isDefault = health === undefined || (health === "/healthz" && !isImage({ start }))
-  const check = entries({ ...(!isDefault && { path: health }), ...(healthHost && { host: healthHost }) })
+  // An ordinary page costs more than a health route, and may create a session each time.
+  const isPage = health !== undefined && !isHealthRoute(health)
+  const check = entries({
+    ...(!isDefault && { path: health }),
+    ...(healthHost && { host: healthHost }),
+    ...(isPage && { every: "5s" }),
+  })
   return [
     worker ? "health: none" : check && `health: { ${check} }`,
     entries(env) && `env: { ${entries(env)} }`,

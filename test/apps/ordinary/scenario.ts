@@ -6,7 +6,7 @@ import { progress, step } from "../../support/steps.ts"
 import { request, Traffic } from "../traffic.ts"
 import type { Application, Setup, Visitor } from "./application.ts"
 
-const requestsPerSecond = 6
+const requestsPerSecond = 5
 const userCount = 2
 
 /**
@@ -120,8 +120,13 @@ export async function runScenario(
     return project.expectOutcome(first, "succeeded")
   })
   const openPage = async (): Promise<Page> => {
-    const context = cleanup.adopt(await browser.newContext({ baseURL: project.url }), (opened) =>
-      opened.close(),
+    const context = cleanup.adopt(
+      await browser.newContext({
+        baseURL: project.url,
+        viewport: { width: 800, height: 600 },
+        reducedMotion: "reduce",
+      }),
+      (opened) => opened.close(),
     )
     context.setDefaultTimeout(90_000)
     return context.newPage()

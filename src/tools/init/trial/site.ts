@@ -1,4 +1,5 @@
 import { request } from "undici"
+import { isHealthRoute } from "../listening.ts"
 import type { Page, Site } from "./observation.ts"
 
 const requestTimeoutMs = 30_000
@@ -56,7 +57,7 @@ export async function findHealthCheck(address: string, paths: readonly string[])
   return undefined
 }
 
-const rank = (path: string): number => (/health|ready|live|ping|^\/up$/.test(path) ? 0 : path === "/" ? 1 : 2)
+const rank = (path: string): number => (isHealthRoute(path) ? 0 : path === "/" ? 1 : 2)
 const rootAfterHealthRoutes = (a: string, b: string): number => rank(a) - rank(b)
 
 /** Some applications show the cause of an error only on the page. */

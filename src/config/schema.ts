@@ -430,7 +430,10 @@ export const FileSchema = Type.Object(
             run: command,
             timeout: maybe(duration),
             in: maybe(
-              Type.Literal("job", { description: "job: on Kubernetes, run the test in the release's image" }),
+              Type.Literal("job", {
+                description:
+                  "job: on Kubernetes or with build.dockerfile, run the test in the release's image",
+              }),
             ),
           },
           strict,

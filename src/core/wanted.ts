@@ -18,6 +18,7 @@ import {
   trafficStep,
 } from "./instances/traffic.ts"
 import { freezeChanges } from "./model/freeze.ts"
+import type { JobId } from "./model/ids.ts"
 import { originOf } from "./model/origin.ts"
 import type { RunPolicy, TestPolicy } from "./model/policy.ts"
 import { defaultRouter, featuresOf, isPlatformRouter } from "./model/routers.ts"
@@ -177,12 +178,13 @@ const drillRouteName = (app: string, region: string): string => `${routeName(app
 function drillTests(app: Application): readonly Effect[] {
   const { drill, rollouts, releases } = app
   const release = drill && releases[drill.release]
-  const policy = drill && rollouts[drill.pool]?.policy
-  if (!drill || !release || !policy || drill.result) return []
+  const rollout = drill && rollouts[drill.pool]
+  if (!drill || !release || !rollout || drill.result) return []
   // Without instances behind the route a test would fail, and prove nothing.
-  if (!drillRoute(app)?.pools.length) return []
+  const [fresh] = drillRoute(app)?.pools[0]?.instances ?? []
+  if (!fresh) return []
   return drill.tests.flatMap((run): readonly Effect[] => {
-    const test = policy.tests.find(({ name }) => name === run.name)
+    const test = rollout.policy.tests.find(({ name }) => name === run.name)
     if (run.passed !== undefined || !test) return []
     return [
       {
@@ -194,6 +196,7 @@ function drillTests(app: Application): readonly Effect[] {
           timeout: test.timeout,
           digest: release.digest,
           ...testAction(app, test, release, drill.region),
+          ...containerTest(rollout, release, test, run.job, drill.place.instances[fresh.id]),
           route: drillRouteName(app.app, drill.region),
           release: release.id,
           region: drill.region,
@@ -417,6 +420,9 @@ function tests(app: Application, rollout: Rollout): readonly Effect[] {
     const test = rollout.policy.tests.find((known) => known.name === run.name)
     if (run.passed !== undefined || !test) return []
     const server = regionPolicy(rollout).servers[0] ?? "local"
+    const inGroup =
+      groupOf(region, rollout.number, web) &&
+      testInstance(rollout, release, test, { id: run.job, server }, fresh.address)
     return [
       {
         kind: "run-job",
@@ -427,8 +433,7 @@ function tests(app: Application, rollout: Rollout): readonly Effect[] {
           timeout: test.timeout,
           digest: release.digest,
           ...testAction(app, test, release, rollout.region),
-          ...(groupOf(region, rollout.number, web) &&
-            testInstance(rollout, release, test, { id: run.job, server }, fresh.address)),
+          ...(inGroup ?? containerTest(rollout, release, test, run.job, region.instances[fresh.id])),
           route: previewName(app.app, rollout.region),
           release: release.id,
           region: rollout.region,
@@ -450,6 +455,18 @@ function testInstance(
   const env = { ...run.env, CI: "true", IMMUNITY_URL: `http://${address}` }
   return { instance: instanceSpec(release, region, at, { ...run, start: test.command, env }) }
 }
+
+/** A container reaches only the instances on its own server. */
+const containerTest = (
+  rollout: Rollout,
+  release: Release,
+  test: TestPolicy,
+  id: JobId,
+  tested: Instance | undefined,
+): { readonly instance?: InstanceSpec } =>
+  rollout.policy.run.fromDockerfile && tested?.address !== undefined
+    ? testInstance(rollout, release, test, { id, server: tested.server }, tested.address)
+    : {}
 
 function testAction(
   app: Application,

@@ -76,6 +76,8 @@ export type Container = {
   readonly startedAt: Instant
   readonly pid: number | undefined
   readonly address: string | undefined
+  /** The IP address at which other containers reach it; absent with rootless Podman. */
+  readonly innerHost?: string | undefined
   readonly exitCode: number | undefined
   readonly outOfMemory: boolean
   readonly memoryLimit: number | undefined

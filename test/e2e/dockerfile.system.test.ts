@@ -1,10 +1,14 @@
+import { spawn } from "node:child_process"
 import { existsSync, readFileSync, renameSync, symlinkSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { afterAll, describe, expect, it, vi } from "vitest"
-import { slowMinute } from "../../src/testing/wait.ts"
+import { shutdownAgent } from "../../src/agent/client.ts"
+import type { InstanceView, InvitationView } from "../../src/api/contract/views.ts"
+import { slowMinute, until } from "../../src/testing/wait.ts"
+import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { kill } from "../../src/tools/demo/on-interruption.ts"
 import { Cluster } from "../support/cluster.ts"
-import { realEngine } from "../support/engine.ts"
+import { anotherEngine, realEngine } from "../support/engine.ts"
 import { immunity, type Ran } from "../support/run.ts"
 
 vi.setConfig({ testTimeout: 10 * slowMinute })
@@ -18,13 +22,14 @@ build: { dockerfile: Dockerfile }
 run: { drain: 1s, config: env }
 release: node note.js migrated
 processes: { worker: node note.js working forever }
-test: node smoke.js
+tests: { outside: { run: node smoke.js }, inside: { run: node /opt/smoke.js, in: job } }
 ${region(port)}`
 
 /** Only its HEALTHCHECK can tell that it is healthy, because / fails. */
 const files = (base: string, release: string): Readonly<Record<string, string>> => ({
   Dockerfile: `FROM ${base}
 COPY index.js note.js ./
+COPY smoke.js /opt/
 VOLUME /data
 USER app
 EXPOSE 80
@@ -100,6 +105,9 @@ describe.skipIf(!engine)("a server that is started without --compute", () => {
       expect((await cli("drift", "papi", "--exit-code")).code).toBe(0)
       expect(JSON.stringify(await cluster.timeline())).not.toMatch(/process \S+ (was )?added|drift/i)
 
+      expect(await cli("drill", "papi", "--yes", "--reason", "test")).toMatchObject({ code: 0 })
+      await cluster.quiet()
+
       renameSync(socket, `${socket}.gone`)
       const { pid } = await cluster.agent.observe([], AbortSignal.timeout(slowMinute))
       kill(pid ?? Number.NaN)
@@ -112,5 +120,48 @@ describe.skipIf(!engine)("a server that is started without --compute", () => {
       await cluster.close()
     }
     expect(engine.command("ps", "--all", "--quiet")).toBe("")
+  })
+
+  it("sends the image to a joined server, which finds its own engine", async () => {
+    const [other, [agents, address]] = await Promise.all([anotherEngine(), freePorts(2)])
+    const pipeline = ([port]: readonly number[]): string => `version: 1
+app: papi
+build: { dockerfile: Dockerfile }
+run: { health: { path: /notes }, drain: 1s }
+test: node smoke.js
+regions: [{ name: production, listen: ${port}, servers: [local, web2], compare: none, bake: 0s }]
+`
+    const cluster = await Cluster.open(1, pipeline, {
+      args: ["--engine", engine.socket, "--agents", `127.0.0.1:${agents}`],
+    })
+    const dir = join(cluster.dir, "web2")
+    try {
+      cluster.serve()
+      const { token, to } = await until("an invitation", () =>
+        cluster.call<InvitationView>("POST", "/v1/servers/invitations", { server: "web2" }),
+      )
+      spawn(
+        "bin/immunity",
+        ["agent", "join", "--to", to, "--address", `127.0.0.1:${address}`, "--dir", dir],
+        {
+          env: { ...process.env, IMMUNITY_JOIN_TOKEN: token, DOCKER_HOST: `unix://${other.socket}` },
+          stdio: "ignore",
+        },
+      )
+      const commit = cluster.commit("a", "none", {
+        ...files(engine.base.slice(7), "a"),
+        "package.json": "{}",
+      })
+      await cluster.add()
+      await cluster.climb(commit, "succeeded")
+
+      const instances = await cluster.call<readonly InstanceView[]>("GET", "/v1/apps/papi/servers")
+      const remote = instances.find(({ server }) => server === "web2")
+      expect(await (await fetch(`http://${remote?.address}/notes`)).text()).toBe("a: ")
+    } finally {
+      await shutdownAgent(join(dir, "agent.sock"), AbortSignal.timeout(slowMinute)).catch(() => undefined)
+      await cluster.close()
+      await other.close()
+    }
   })
 })

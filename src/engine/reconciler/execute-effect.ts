@@ -121,8 +121,11 @@ async function stopTask(
 function whereItRuns(job: JobSpec, cluster: ClusterView): JobSpec {
   if (job.kind !== "test" || !job.instance) return job
   const { instance, ...test } = job
-  const { id, server, timeout } = job
-  return cluster.servers.get(server)?.runsTests ? { kind: "task", id, server, timeout, instance } : test
+  const { id, timeout } = job
+  const { server, run } = instance
+  return run.fromDockerfile || cluster.servers.get(server)?.runsTests
+    ? { kind: "task", id, server, timeout, instance }
+    : test
 }
 
 async function runJob(execution: Execution, job: JobSpec): Sent {

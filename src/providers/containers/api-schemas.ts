@@ -75,7 +75,10 @@ export const Inspected = Type.Object({
       }),
     ),
   ),
-  NetworkSettings: Type.Object({ Ports }),
+  NetworkSettings: Type.Object({
+    Ports,
+    Networks: maybe(Type.Record(Type.String(), Type.Object({ IPAddress: maybe(Type.String()) }))),
+  }),
 })
 export type Inspected = Static<typeof Inspected>
 export const InspectedImage = Type.Object({
@@ -133,6 +136,7 @@ export function containerOf(found: Inspected, host: string): Container {
     startedAt: Math.max(0, Date.parse(state.StartedAt) || 0),
     pid: running && state.Pid > 0 ? state.Pid : undefined,
     address: binding ? `${host.includes(":") ? `[${host}]` : host}:${binding.HostPort}` : undefined,
+    innerHost: Object.values(found.NetworkSettings.Networks ?? {})[0]?.IPAddress || undefined,
     exitCode: running || created ? undefined : state.ExitCode,
     outOfMemory: state.OOMKilled === true,
     memoryLimit: found.HostConfig.Memory || undefined,

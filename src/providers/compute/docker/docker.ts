@@ -102,7 +102,28 @@ class DockerCompute implements Compute {
 
   async start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {
     refusePodFields(spec.run)
-    await this.#containerList.change(() => this.#start(spec, by, signal))
+    const reachable = spec.task && spec.run.fromDockerfile ? await this.#withInnerUrl(spec, signal) : spec
+    await this.#containerList.change(() => this.#start(reachable, by, signal))
+  }
+
+  /** A test gets an instance's published address, which another container cannot reach. */
+  async #withInnerUrl(spec: ComputeSpec, signal: AbortSignal): Promise<ComputeSpec> {
+    const url = spec.run.env.IMMUNITY_URL
+    if (url === undefined) return spec
+    const tested = (await this.#containerList.list(signal)).find(
+      ({ state, address }) => state === "running" && url === `http://${address}`,
+    )
+    const id = tested && this.#instanceOf(tested)
+    const port = id === undefined ? undefined : (await this.#specs.read(id))?.port
+    if (port === undefined) return spec
+    if (tested?.innerHost === undefined)
+      throw new Error(
+        "containers of this engine cannot reach each other; remove in: job to run the test on the server",
+      )
+    return {
+      ...spec,
+      run: { ...spec.run, env: { ...spec.run.env, IMMUNITY_URL: `http://${tested.innerHost}:${port}` } },
+    }
   }
 
   async #start(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<void> {

@@ -11,8 +11,12 @@ import { specOf } from "../../../tools/driver-check/compute-world.ts"
 vi.setConfig({ testTimeout: 3 * slowMinute })
 
 const nginx = "/usr/sbin/nginx"
+const apache = [
+  "/usr/sbin/apache2",
+  ...["mpm_event", "authz_core"].map((name) => `/usr/lib/apache2/modules/mod_${name}.so`),
+]
 const tools = ["sh", "mkdir", "chown", "chmod", "ln", "setpriv"].map((name) => `/usr/bin/${name}`)
-const engine = await realEngine(undefined, [...tools, nginx].filter(existsSync))
+const engine = await realEngine(undefined, [...tools, nginx, ...apache].filter(existsSync))
 afterAll(() => engine?.close())
 
 /** `/PATH?write=TEXT` writes a file, `/PATH` reads it, and `/` describes the process. */
@@ -137,6 +141,38 @@ CMD ["nginx"]`,
       const body = "x".repeat(80 * 1024 ** 2)
       expect(await send("papi-1", "/upload", { method: "PUT", body })).toBe("")
       expect((await send("papi-1", "/upload")).length).toBe(body.length)
+      await expectOnlyChangeIsDetected("papi-1")
+      await compute.stop("papi-1", slowMinute, signal)
+      expect((await found("papi-1"))?.exit?.code).toBe(0)
+    },
+  )
+
+  it.skipIf(!apache.every(existsSync))(
+    "runs Apache, which creates its folders at the start and has many threads",
+    async () => {
+      const configuration = `LoadModule mpm_event_module /usr/lib/apache2/modules/mod_mpm_event.so
+LoadModule authz_core_module /usr/lib/apache2/modules/mod_authz_core.so
+ServerName localhost
+Listen 80
+User web
+Group web
+DocumentRoot /app
+PidFile /var/run/apache2/apache2.pid
+Mutex file:/var/lock/apache2
+ErrorLog /var/log/apache2/error.log
+StartServers 12
+MaxSpareThreads 400
+`
+      const image = await build(
+        `COPY apache2.conf /etc/apache2/
+RUN mkdir -p /var/log/apache2 /run/lock && ln -s /run /var/run && ln -s /run/lock /var/lock
+EXPOSE 80
+CMD mkdir /var/run/apache2 /var/lock/apache2 && chown web /var/lock/apache2 && exec apache2 -DFOREGROUND`,
+        { "apache2.conf": configuration },
+      )
+      await start("papi-1", image)
+
+      expect(await send("papi-1", "/server.js")).toBe(server)
       await expectOnlyChangeIsDetected("papi-1")
       await compute.stop("papi-1", slowMinute, signal)
       expect((await found("papi-1"))?.exit?.code).toBe(0)

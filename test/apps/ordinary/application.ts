@@ -2,7 +2,7 @@ import type { Page } from "playwright-core"
 import type { Machine } from "../machine.ts"
 import type { Project } from "../project.ts"
 
-/** What a user does in a browser whose base URL is the application's. */
+/** The actions of a user in a browser whose base URL is the application's. */
 export type Visitor = {
   readonly signIn: (page: Page) => Promise<void>
   readonly isSignedIn: (page: Page) => Promise<boolean>
@@ -34,7 +34,7 @@ export type Application = Visitor & {
   readonly paths: readonly [string, ...string[]]
   /** The file with the text `version-1`, which the good release changes. */
   readonly versionFile: string
-  /** Adds a mistake that the health check does not see. */
+  /** Adds a mistake that makes requests fail. */
   readonly addBug: (project: Project) => void
 }
 

@@ -68,5 +68,6 @@ ENABLED = false
   },
   paths: ["/", "/api/v1/version", "/api/healthz"],
   versionFile: footer,
-  addBug: (project) => project.append(footer, "{{index .Title 99}}\n"),
+  // Gitea sends status 200 before it renders, so only a template that does not parse makes requests fail.
+  addBug: (project) => project.append(footer, "{{if .Title}}\n"),
 }

@@ -72,14 +72,14 @@ async function copyNode(root: string): Promise<void> {
 async function copyWithLibraries(path: string, root: string): Promise<void> {
   const copy = join(root, path)
   const found = lstatSync(path)
-  if (existsSync(copy) && !found.isDirectory()) return
+  if (lstatSync(copy, { throwIfNoEntry: false }) && !found.isDirectory()) return
   mkdirSync(dirname(copy), { recursive: true })
   if (found.isDirectory()) {
     mkdirSync(copy, { recursive: true })
     for (const name of readdirSync(path)) await copyWithLibraries(join(path, name), root)
   } else if (found.isSymbolicLink()) {
     symlinkSync(readlinkSync(path), copy)
-    await copyWithLibraries(resolve(dirname(path), readlinkSync(path)), root)
+    if (existsSync(path)) await copyWithLibraries(resolve(dirname(path), readlinkSync(path)), root)
   } else {
     copyFileSync(path, copy)
     await copyLibraries(path, root)

@@ -33,6 +33,7 @@ class Users {
   readonly writes: string[] = []
   readonly #application: Visitor
   readonly #pages: readonly Page[]
+  readonly #signIns = new Map<Page, number>()
 
   constructor(application: Visitor, pages: readonly Page[]) {
     this.#application = {
@@ -44,12 +45,11 @@ class Users {
     this.#pages = pages
   }
 
-  /** Between rollouts, every request keeps its session. Returns how many users had to sign in first. */
+  /** Between rollouts, every request keeps its session. Returns the most sign-ins of one user since the last call. */
   async expectStableSessions(): Promise<number> {
-    const { isSignedIn, signIn, read } = this.#application
-    let signIns = 0
+    const { isSignedIn, read } = this.#application
     for (const page of this.#pages) {
-      if (page.url() === "about:blank" || !(await isSignedIn(page))) await signIn(page).then(() => signIns++)
+      if (page.url() === "about:blank" || !(await isSignedIn(page))) await this.#signIn(page)
       for (let i = 0; i < 6; i++) ok(await isSignedIn(page), "a session was lost between rollouts")
       ok((await this.#write(page)) || (await this.#write(page)), "no write was acknowledged")
       const stored = await read(page)
@@ -59,22 +59,24 @@ class Users {
         "acknowledged writes are lost",
       )
     }
+    const signIns = Math.max(0, ...this.#signIns.values())
+    this.#signIns.clear()
     return signIns
   }
 
-  /** Writes until a rollout has ended. Returns the most times that one user had to sign in again. */
-  async writeDuring(rollout: Promise<unknown>, pauseMs: number): Promise<number> {
+  async writeDuring(rollout: Promise<unknown>, pauseMs: number): Promise<void> {
     let isOver = false
     const ended = rollout.catch(() => undefined).then(() => (isOver = true))
-    const signIns = this.#pages.map(() => 0)
     while (!isOver) {
-      for (const [at, page] of this.#pages.entries()) {
-        if (await this.#application.isSignedIn(page)) await this.#write(page)
-        else await this.#application.signIn(page).then(() => (signIns[at] = (signIns[at] ?? 0) + 1))
-      }
+      for (const page of this.#pages)
+        await ((await this.#application.isSignedIn(page)) ? this.#write(page) : this.#signIn(page))
       await Promise.race([sleep(pauseMs), ended])
     }
-    return Math.max(...signIns)
+  }
+
+  async #signIn(page: Page): Promise<void> {
+    await this.#application.signIn(page)
+    this.#signIns.set(page, (this.#signIns.get(page) ?? 0) + 1)
   }
 
   async #write(page: Page): Promise<boolean> {
@@ -135,7 +137,8 @@ export async function runScenario(
   await check("sign-in and write", async () => {
     await application.install?.(await openPage())
     await expectVersion(1)
-    return `${await users.expectStableSessions()} users`
+    await users.expectStableSessions()
+    return `${users.writes.length} writes`
   })
 
   const traffic = new Traffic(project.url, paths, false, requestsPerSecond)
@@ -147,17 +150,17 @@ export async function runScenario(
       await traffic.settle()
       const tolerated = mayFail ? traffic.failures.length : failures
       const signIns = await users.expectStableSessions()
+      ok(signIns <= 1, `a user lost the session ${signIns} times in one rollout`)
       deepEqual(traffic.failures.slice(tolerated), [])
-      return `${traffic.failures.length - failures} of ${traffic.requests - requests} requests failed, ${users.writes.length} writes kept, ${signIns} new sign-ins afterwards. ${outcome}`
+      return `${traffic.failures.length - failures} of ${traffic.requests - requests} requests failed, ${users.writes.length} writes kept, at most ${signIns} new sign-ins a user. ${outcome}`
     })
   await measured("good release", false, async () => {
     project.replace(versionFile, "version-1", "version-2")
     const rollout = project.expectOutcome(project.commit("Change the version"), "succeeded")
-    const signIns = await users.writeDuring(rollout, window === undefined ? 60_000 : 10_000)
+    await users.writeDuring(rollout, window === undefined ? 60_000 : 10_000)
     const outcome = await rollout
-    ok(signIns <= 1, `a user lost the session ${signIns} times in one rollout`)
     await expectVersion(2)
-    return `At most ${signIns} sign-ins for one user during it. ${outcome}`
+    return outcome
   })
   await measured("bad release", true, async () => {
     application.addBug(project)

@@ -94,6 +94,7 @@ export const routesOf = (source: string): readonly string[] =>
 /** The path for health checks: the program's own health route, else its first public one. */
 export function healthPath(source: string): string {
   const own = [...source.matchAll(healthRoute)].map(([, path = ""]) => path)
+  if (/\bget "up" => "rails\/health#show"/.test(source)) return "/up"
   if (own.includes("/healthz")) return "/healthz"
   if (own[0] !== undefined) return own[0]
   const routes = routesOf(source)

@@ -80,7 +80,6 @@ export const frameworks: readonly Stack[] = [
       RAILS_LOG_TO_STDOUT: "1",
       RAILS_SERVE_STATIC_FILES: "1",
     },
-    health: "/up",
     variables: ["SECRET_KEY_BASE"],
     data: ["storage"],
     writable: ["tmp", "log"],

@@ -8,7 +8,7 @@ const packages =
   "annotated_doc annotated_types anyio click fastapi h11 idna itsdangerous pydantic pydantic_core python_multipart starlette typing_extensions typing_inspection uvicorn"
 
 /** FastAPI has no generator, so this follows the layout of its tutorial. */
-export async function generateFastApi({ project, machine }: Setup): Promise<Record<string, string>> {
+async function generateFastApi({ project, machine }: Setup): Promise<Record<string, string>> {
   await project.run(
     python,
     join(import.meta.dirname, "../frameworks/pack-wheels.py"),

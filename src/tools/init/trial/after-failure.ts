@@ -10,7 +10,7 @@ import { placeWrites } from "./place-writes.ts"
 import { type Context, nextVariant, retry, type Step, type Stopped, type Trial } from "./trial-state.ts"
 
 /** No stand-in can replace these variables. */
-const connection = /DATABASE|(^|_)(DB|PG|DSN)(_|$)|POSTGRES|MYSQL|MARIADB|MONGO|REDIS|AMQP|BROKER/
+export const connection = /DATABASE|(^|_)(DB|PG|DSN)(_|$)|POSTGRES|MYSQL|MARIADB|MONGO|REDIS|AMQP|BROKER/
 const readVariable =
   /(?:\benv(?:iron)?|getenv|LookupEnv)\W{0,3}(?:(?:get|fetch|var)\W{1,3})?([A-Z][A-Z\d]*_[A-Z\d_]+)\b/gi
 const unsupportedNode = /EBADENGINE|Unsupported (engine|version of Node)|engine "node" is incompatible/
@@ -35,7 +35,7 @@ export function afterFailure(
     cause?.kind === "database-unreachable" ||
     (cause?.kind === "missing-variable" && connection.test(cause.name))
   )
-    return needsDatabase(found, cause, log, context.source)
+    return needsDatabase(found, cause, observation, context.source)
   const isAboutCommand =
     cause === undefined || cause.kind === "unknown-option" || cause.kind === "port-unavailable"
   const isMissingFile = cause?.kind === "missing-program" && cause.name.includes("/")
@@ -72,7 +72,7 @@ const isWorthQuoting = (diagnosis: Diagnosis | undefined, { outcome }: Observati
   outcome.kind !== "build-failed" &&
   (diagnosis.isError || outcome.kind === "exited")
 
-function needsDatabase(found: Found, cause: Cause, log: string, source: string): Stopped {
+function needsDatabase(found: Found, cause: Cause, { outcome, log }: Observation, source: string): Stopped {
   const read = [...source.matchAll(readVariable)]
     .map(([, name = ""]) => name)
     .filter((name) => connection.test(name) && name === name.toUpperCase())
@@ -82,9 +82,14 @@ function needsDatabase(found: Found, cause: Cause, log: string, source: string):
       : read.length > 0
         ? [...new Set(read)].slice(0, maxConnectionVariables)
         : ["DATABASE_URL"]
+  const withNames = (known: readonly string[] = []): readonly string[] => [...new Set([...known, ...names])]
   return {
     kind: "stopped",
-    found: { ...found, variables: [...new Set([...(found.variables ?? []), ...names])] },
+    found: {
+      ...found,
+      variables: withNames(found.variables),
+      buildConfig: outcome.kind === "build-failed" ? withNames(found.buildConfig) : found.buildConfig,
+    },
     problem: `it needs its database, which a trial run never contacts. Set ${names.join(", ")} as shown below; the first release checks the rest in the sandbox`,
     log,
     isPlausible: true,

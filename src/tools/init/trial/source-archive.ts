@@ -8,7 +8,7 @@ const connection =
   /^\s*(export\s+)?\w*(URL|URI|DSN|HOST|SOCKET|DATABASE|DB|PG|SQL|REDIS|MONGO|CONNECTION)\w*\s*[=:]|:\/\//i
 
 /** Removes every line that may lead to a database or another service. */
-export const withoutConnections = (env: string): string =>
+const withoutConnections = (env: string): string =>
   env
     .split(/\r\n?|\n/)
     .filter((line) => !connection.test(line))

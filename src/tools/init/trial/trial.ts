@@ -12,6 +12,7 @@ import { type Found, isImage } from "../found.ts"
 import { routesOf } from "../listening.ts"
 import type { Project } from "../project.ts"
 import { sourceOf } from "../source.ts"
+import { connection } from "./after-failure.ts"
 import { canIsolate, observeInChild } from "./isolated.ts"
 import { nextStep } from "./next-step.ts"
 import type { Observation } from "./observation.ts"
@@ -118,7 +119,9 @@ class TrialRunner {
   }> {
     const { app, engine, report } = this.#options
     const variables = Object.fromEntries(
-      (found.variables ?? []).map((name) => [name, standIn(name, this.#secret)]),
+      (found.variables ?? [])
+        .filter((name) => !connection.test(name))
+        .map((name) => [name, standIn(name, this.#secret)]),
     )
     const build = await this.#builds.build(policy.build, variables, (command) =>
       report(

@@ -114,6 +114,6 @@ function singletonOf({ secondFailed, dataFiles }: Coexistence): Found["singleton
     ? undefined
     : {
         scope: "region",
-        because: `two instances would overwrite each other's changes to files such as ${file}`,
+        because: `two instances could overwrite each other's changes to files such as ${file}`,
       }
 }

@@ -6,7 +6,7 @@ import type { RunPolicy } from "../../../core/model/policy.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import type { Compute } from "../../../ports/compute.ts"
 import { changedFiles } from "./changed-files.ts"
-import type { Coexistence, Observation, RunRequest, Site, Write } from "./observation.ts"
+import type { Coexistence, Failure, Observation, RunRequest, Site, Write } from "./observation.ts"
 import { findHealthCheck, loadFirstPage } from "./site.ts"
 import { TrialInstances } from "./trial-instances.ts"
 
@@ -50,7 +50,8 @@ async function observeRun(instances: TrialInstances, request: RunRequest): Promi
       outcome: failure,
       log,
       writes,
-      help: request.engine ? undefined : await helpOf(instances, request.run),
+      help:
+        request.engine || !needsHelp(run.start, failure) ? undefined : await helpOf(instances, request.run),
     }
   }
   const { address = "" } = await instances.describe("first")
@@ -101,6 +102,12 @@ async function allWritable({ dir, digest, run }: RunRequest): Promise<RunPolicy>
   return { ...run, writable: [".", ...new Set(folders), ...files] }
 }
 
+/** A command that is given its port needs other options only if it listens on the wrong interface. */
+const needsHelp = (start: string, failure: Failure): boolean =>
+  !start.includes("$PORT") ||
+  (failure.kind === "not-listening" &&
+    !!failure.sockets?.listeners.some(({ port }) => port === failure.sockets?.port))
+
 async function helpOf(instances: TrialInstances, run: RunPolicy): Promise<string | undefined> {
   // A command of several programs may do anything before the last one prints its help.
   if (/&&|\|/.test(run.start)) return undefined
@@ -130,7 +137,7 @@ async function observeCoexistence(
   return {
     secondFailed,
     restartFailed: dataFiles.length > 0 ? await failureOf("third") : undefined,
-    dataFiles: dataFiles.map(({ path }) => path.replaceAll("__", "/")),
+    dataFiles: dataFiles.map(({ path }) => path.replace(/^[^/]+/, (name) => name.replaceAll("__", "/"))),
     sharedFiles: differences.flatMap(({ path, what }) => (what === "written" ? [path] : [])),
   }
 }

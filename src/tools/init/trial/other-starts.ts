@@ -37,6 +37,7 @@ export function otherStarts({ start, help, source, sockets }: StartFailure): rea
     ...subcommands,
     ...variables.map((name) => `${name}=$PORT ${start}`),
     withOption(start, "--port $PORT"),
+    withOption(start, "port=$PORT"),
     `SERVER_PORT=$PORT HTTP_PORT=$PORT ${start}`,
   ]
 }
@@ -63,10 +64,14 @@ function portOptionsIn(help: string): readonly string[] {
   const ports = options.filter(
     ({ name, line }) => /[-._]port$|Port$/.test(name) || (name.length === 2 && /\bport\b/i.test(line)),
   )
+  const takesUrl = /\s-[\w.-]+[ =]\W?http:\/\/(\*|0\.0\.0\.0|127\.0\.0\.1|localhost):\d/.test(help)
   const addresses = options.filter(({ name }) => /[-._](listen|addr|address|bind|http)$|Addr$/.test(name))
   return [
     ...ports.map(({ name }) => `${name} $PORT`),
-    ...addresses.map(({ name, line }) => `${name} ${/https?:\/\//.test(line) ? "http://" : ""}${host}:$PORT`),
+    ...addresses.flatMap(({ name }) => [
+      `${name} ${host}:$PORT`,
+      ...(takesUrl ? [`${name} http://${host}:$PORT`] : []),
+    ]),
   ].slice(0, maxPerKind)
 }
 

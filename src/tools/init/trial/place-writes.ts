@@ -120,8 +120,10 @@ function placeInRelease(found: Found, { path, isFolder, isDatabase }: Write, fil
   return withLinkedFile(found, "data", isDatabase ? databaseFolder : linkedData, path, exists)
 }
 
-/** A file of a store that each process reads once and rewrites as a whole, or locks. */
+/** SQLite, and files that are appended to or written once. */
+const sharable =
+  /\.(sqlite3?|db3?|log|pid|pem|key|crt|png|jpe?g|webp|gif)$|(^|\/)\.(htaccess|gitignore|(git)?keep)$|sqlite|cache|session|secret|upload/i
+
+/** A file with the application's own state. Each process would keep a copy in memory, and overwrite the others'. */
 export const singleWriterFile = (dataFiles: readonly string[]): string | undefined =>
-  dataFiles.find(
-    (path) => /\.(json|ya?ml|mv\.db|bolt|duckdb)$|\/LOCK$/.test(path) && !/cache|session/i.test(path),
-  )
+  dataFiles.find((path) => !sharable.test(path))

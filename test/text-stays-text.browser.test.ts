@@ -324,7 +324,7 @@ describe("user-supplied text stays text", () => {
         start: text,
         build: text,
         test: text,
-        run: { health: { path: text }, env: { KEY: text } },
+        run: { health: expect.objectContaining({ path: text }), env: { KEY: text } },
       })
       const source = { type: "prometheus", url: "", query: `up{pod="\${instance}"}` } as const
       const series = `queue{topic=${JSON.stringify(text)}}`

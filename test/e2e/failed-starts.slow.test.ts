@@ -18,7 +18,7 @@ const output = async (command: string): Promise<string> => {
   return stdout
 }
 const commit = (subject: string, code: string): string =>
-  cluster.commit(subject, "none", { "server.js": `console.log("${subject}")\n${code}` })
+  cluster.commit(subject, "none", { "package.json": "{}", "server.js": `console.log("${subject}")\n${code}` })
 const listen = (port: string): string =>
   `require("http").createServer((_, response) => response.end()).listen(${port}, "127.0.0.1")`
 

@@ -109,7 +109,7 @@ const rules: readonly (readonly [pattern: RegExp, cause: (text: string, line: st
     (name) => ({ kind: "missing-variable", name }),
   ],
   [
-    /(?:unknown|unrecognized|invalid|illegal|no such|unexpected|bad) (?:option|flag|arguments?)\W{1,4}?(--?[\w.-]+)|flag provided but not defined: (-[\w.-]+)|Unknown (?:arguments?|option): ([\w.-]+)/i,
+    /(?:unknown|unrecognized|invalid|illegal|no such|unexpected|unsupported|bad) (?:option(?: name)?|flag|arguments?)\W{1,4}?(--?[\w.-]+)|flag provided but not defined: (-[\w.-]+)|Unknown (?:arguments?|option): ([\w.-]+)/i,
     (option) => ({ kind: "unknown-option", option: option.replace(/^-+/, "") }),
   ],
   [

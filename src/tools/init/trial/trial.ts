@@ -101,12 +101,28 @@ class TrialRunner {
         source: this.#source,
         files: { committed: project.files, built },
       })
-      if (step.kind !== "retry") return step
+      if (step.kind !== "retry") return this.#withLimits(step)
       report(`  ${[step.because, ...changesOf(trial.found, step.trial.found)].join("; ")}`)
       trial = step.trial
     }
     const problem = `no working file was found in ${maxRunsPerGuess} runs`
     return trial.fallback ?? { kind: "stopped", found: trial.found, problem, log: "", isPlausible: false }
+  }
+
+  #isIsolated(found: Found): boolean {
+    return this.#canIsolate && !isImage(found)
+  }
+
+  /** With a network, committed settings could lead the release command to a real database. */
+  #mayMigrate(found: Found): boolean {
+    return this.#isIsolated(found) || (found.data ?? []).includes(databaseFolder)
+  }
+
+  #withLimits(result: Result): Result {
+    const { found } = result
+    if (found.release === undefined || this.#mayMigrate(found)) return result
+    const note = "the trial left out the release command, because it could not block its network access"
+    return { ...result, found: { ...found, notes: [...found.notes, note] } }
   }
 
   async #run(
@@ -142,12 +158,6 @@ class TrialRunner {
         built: [],
         buildLog: build.log,
       }
-    const isIsolated = this.#canIsolate && !isImage(found)
-    // With a network, committed settings could lead the release command to a real database.
-    const release =
-      isIsolated || found.data?.includes(databaseFolder) ? policy.releaseCommand?.command : undefined
-    if (policy.releaseCommand && release === undefined)
-      report("Leaving out the release command, because its network access cannot be blocked")
     report(
       isConfined
         ? "Starting it as a deployment would, and then a second instance"
@@ -161,13 +171,13 @@ class TrialRunner {
         app,
         digest: build.digest,
         run: { ...policy.run, env: { ...policy.run.env, ...node } },
-        release,
+        release: this.#mayMigrate(found) ? policy.releaseCommand?.command : undefined,
         variables,
         isConfined,
         paths: [...new Set([found.health ?? "/", ...usualPaths, ...routesOf(this.#source).slice(0, 10)])],
         engine: isImage(found) ? engine : undefined,
       },
-      isIsolated,
+      this.#isIsolated(found),
     )
     const manifest = isImage(found)
       ? []

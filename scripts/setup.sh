@@ -7,7 +7,7 @@
 #   scripts/setup.sh faults   also what the campaign of faults needs (PostgreSQL, HAProxy, Prometheus, libfaketime, a C
 #                             compiler, network tools)
 #   scripts/setup.sh tests    also what test:extended needs (Chromium, Prometheus, PostgreSQL, HAProxy, Helm,
-#                             PgBouncer, nginx, Podman, a registry, a certificate authority, Git LFS, Gitea)
+#                             PgBouncer, nginx, Apache, Podman, a registry, a certificate authority, Git LFS, Gitea)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus and Traefik, for test:analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of test:apps, Chromium and Podman
@@ -75,6 +75,7 @@ if [ "$what" = jvm ] || [ "$what" = apps ]; then
   [ -d /usr/share/tomcat10-examples ] || missing="$missing tomcat10-examples"
 fi
 if [ "$what" = tests ]; then
+  [ -x /usr/sbin/apache2 ] || missing="$missing apache2-bin"
   command -v pebble >/dev/null 2>&1 || missing="$missing pebble"
   command -v openssl >/dev/null 2>&1 || missing="$missing openssl"
   command -v ip >/dev/null 2>&1 || missing="$missing iproute2"

@@ -1,4 +1,4 @@
-import { deepEqual, match, ok, rejects } from "node:assert/strict"
+import { deepEqual, doesNotMatch, match, ok, rejects } from "node:assert/strict"
 import { until } from "../../src/testing/wait.ts"
 import type { Database } from "./database.ts"
 import type { Expected, Framework } from "./frameworks/framework.ts"
@@ -32,7 +32,8 @@ export class Operator {
     const { framework, project, machine, database } = this.#setup
     await framework.generate(project, machine)
     project.append(".gitignore", "\n.env\n.env.sandbox\n")
-    await project.init(window)
+    match(await project.init(window), /This file works|needs its database/)
+    doesNotMatch(project.read("immunity.yaml"), /One instance at a time/)
     // The first build needs the configuration, so immunity.yaml is committed last.
     await project.immunity("app", "add", ".")
     await this.#importSecrets(1)

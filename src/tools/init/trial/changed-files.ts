@@ -17,6 +17,8 @@ export async function changedFiles(
   const changed = new Map<string, boolean>()
   if (!existsSync(root)) return []
   await visitTree(root, (path, entry) => {
+    // A socket, such as the one that gunicorn creates in HOME, holds no state.
+    if (entry.isSocket() || entry.isFIFO()) return
     const modifiedAt = lstatSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
     if (modifiedAt > since && changed.size < maxWrites)
       changed.set(entry.isFile() ? path.replace(journal, "") : path, entry.isDirectory())

@@ -21,7 +21,7 @@ const code = /\.([cm]?[jt]sx?|py|rb|php|go|java|pl|sql|prisma)$/
 const uploads = /(^|\/)(uploads?|attachments)(\/|$)/i
 /** Caches, and the state of update checks and telemetry. */
 const toolState =
-  /^\.(cache|npm|yarn|pnpm-store|bun|bundle|java|m2|gradle|pki|config\/(configstore|astro|[\w-]+-nodejs))(\/|$)/
+  /^\.(cache|npm|yarn|pnpm-store|bun|bundle|java|m2|gradle|pki|matplotlib|local\/state|config\/(configstore|astro|matplotlib|[\w-]+-nodejs))(\/|$)/
 
 /**
  * Gives each write a place. Only what is named like a cache or a log, or regenerates build output, is discarded.

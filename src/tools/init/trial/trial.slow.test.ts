@@ -58,6 +58,8 @@ it("finds the port option, the health path, the folders and a variable of a prog
     "main.js": server(
       `const flag = "--" + "http-addr", at = process.argv.indexOf(flag)
 if (process.argv.includes("--help")) console.log("Options:\\n  " + flag + " ADDRESS  where to listen"), process.exit()
+fs.mkdirSync(process.env.HOME + "/.server")
+process.chdir(process.env.HOME + "/.server"), require("node:net").createServer().listen("control").unref(), process.chdir(__dirname)
 if (!process.env.SIGNING_KEY) throw new Error("SIGNING_KEY is not set")
 for (const name of ["attachments", "cache"]) fs.mkdirSync(name, { recursive: true }), fs.writeFileSync(name + "/" + process.pid, "")`,
       'at < 0 ? 0 : process.argv[at + 1].split(":")[1]',

@@ -14,8 +14,8 @@ export function nextSteps(
   const file = [".env.production", ".env", ".env.local", ".env.example"].find(
     (name) => project.read(name) !== undefined,
   )
-  const sandboxRunsJobs =
-    !worker && !data.includes(databaseFolder) && (release !== undefined || processes.length > 0)
+  const migratesSharedDatabase = release !== undefined && !data.includes(databaseFolder)
+  const sandboxRunsJobs = !worker && (migratesSharedDatabase || processes.length > 0)
   if (file === undefined && buildConfig.length === 0 && variables.length === 0 && !sandboxRunsJobs)
     return `Next: immunity validate, commit it, immunity serve, ${adding(app)}`
   const importing = (source: string): string =>

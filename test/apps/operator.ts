@@ -1,4 +1,4 @@
-import { deepEqual, doesNotMatch, match, ok, rejects } from "node:assert/strict"
+import { doesNotMatch, match, ok, rejects } from "node:assert/strict"
 import { until } from "../../src/testing/wait.ts"
 import type { Database } from "./database.ts"
 import type { Expected, Framework } from "./frameworks/framework.ts"
@@ -89,7 +89,7 @@ export class Operator {
         ({ region, kept }) => region === "production" && !kept,
       )
       const servers = running.filter((instance) => instance.process === undefined)
-      deepEqual([servers.length, running.length - servers.length], [web, framework.hasWorker ? workers : 0])
+      if (servers.length !== web || running.length !== web + (framework.hasWorker ? workers : 0)) return false
       return Promise.all(servers.map(({ address }) => request(`http://${address}${framework.paths[0]}`)))
     })
     return lastLine(output)

@@ -1,4 +1,4 @@
-import { deepEqual, equal } from "node:assert/strict"
+import { deepEqual } from "node:assert/strict"
 import { randomUUID } from "node:crypto"
 import { readdirSync, realpathSync } from "node:fs"
 import { basename, join } from "node:path"
@@ -59,8 +59,7 @@ export const django = (storage: "postgres" | "sqlite"): Framework => ({
           "the job",
           async () => (await request(`${url}/worker?note=${name}`)).text || false,
         )
-        equal(worker, `${expected.version} ${expected.secret}`)
-        return true
+        return worker === `${expected.version} ${expected.secret}`
       },
       60_000,
     )

@@ -122,7 +122,7 @@ function placeInRelease(found: Found, { path, isFolder, isDatabase }: Write, fil
 
 /** SQLite, and files that are appended to or written once. */
 const sharable =
-  /\.(sqlite3?|db3?|log|pid|pem|key|crt|png|jpe?g|webp|gif)$|(^|\/)\.(htaccess|gitignore|(git)?keep)$|sqlite|cache|session|secret|upload/i
+  /\.(sqlite3?|db3?|log|pid|pem|key|crt|png|jpe?g|webp|gif)$|(^|\/)\.(htaccess|gitignore|(git)?keep)$|sqlite|cache|session|secret|upload|attachment/i
 
 /** A file with the application's own state. Each process would keep a copy in memory, and overwrite the others'. */
 export const singleWriterFile = (dataFiles: readonly string[]): string | undefined =>

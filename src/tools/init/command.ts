@@ -56,7 +56,10 @@ async function init(options: Options): Promise<void> {
     const read = readPolicy(fileOf(found), { file: "immunity.yaml" })
     return "problems" in read ? (read.problems[0]?.message ?? "") : read.policy
   }
-  const withBuild = (found: Found): Found => ({ ...found, build: options.build ?? found.build })
+  const withBuild = (found: Found): Found => ({
+    ...found,
+    build: (options.build ?? found.build) || undefined,
+  })
   const [first, ...others] = (await guessesOf(project, options.start)).map(withBuild)
   const fallback = withBuild(withoutGuess(project))
   const invalid = policyOf(first ?? fallback)

@@ -20,14 +20,15 @@ type Lines = readonly (string | false | undefined)[]
 /** The text of a first immunity.yaml. */
 export function pipelineFile(described: Described): string {
   const { app, start, release, processes = [], buildConfig, test, browser, worker, drift } = described
-  const build = [described.build ?? [], described.afterBuild ?? []].flat().join(" && ")
+  const steps = [described.build ?? [], described.afterBuild ?? []].flat()
+  const build = steps.join(" && ")
   const dockerfile = typeof start === "object" && "dockerfile" in start ? start.dockerfile : undefined
   const command = (text: string): string => quoted(withExports(described, text))
   const lines: Lines = [
     "version: 1",
     `app: ${name(app)}`,
     ...section("build", [
-      build && `command: ${quoted(build)}`,
+      steps.length > 0 && `command: ${quoted(build)}`,
       dockerfile && `dockerfile: ${dockerfile}`,
       (dockerfile || needsNetwork(build)) && "network: allowed",
       described.buildEnv && `env: { ${entries(described.buildEnv)} }`,

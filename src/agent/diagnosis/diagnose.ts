@@ -1,3 +1,5 @@
+import { stripVTControlCharacters } from "node:util"
+
 /** A common reason why an application does not start, as far as its own output names it. */
 export type Cause =
   /** `path` is relative if it is inside the release; absent if the line names none. */
@@ -51,8 +53,7 @@ export const causesIn = (log: string): readonly Diagnosis[] => linesOf(log).flat
 const linesOf = (log: string): readonly string[] =>
   log
     .split(/[\r\n]/)
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: colours start with the escape character
-    .map((line) => line.slice(0, maxLineLength).replaceAll(/\u001b\[[\d;]*m/g, ""))
+    .map((line) => stripVTControlCharacters(line.slice(0, maxLineLength)))
     .filter((line) => line.trim() !== "")
 
 function explained(line: string): readonly Diagnosis[] {

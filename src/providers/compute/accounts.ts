@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process"
 import { realpathSync } from "node:fs"
-import { shellQuoted } from "../../core/model/shell.ts"
+import { shellPath } from "../../core/model/shell.ts"
 import { closedAbove } from "../../lib/closed-folders.ts"
 import { idsInUse } from "./machine-inspection.ts"
 
@@ -30,15 +30,13 @@ export function isolationIn(folder: string): Isolation {
     (error as NodeJS.ErrnoException | undefined)?.code === "ENOENT"
       ? "setpriv is not installed. Install util-linux"
       : closed.length > 0
-        ? `other users cannot enter ${closed.join(", ")}. Run \`chmod o+x ${closed.map(quoted).join(" ")}\``
+        ? `other users cannot enter ${closed.join(", ")}. Run \`chmod o+x ${closed.map(shellPath).join(" ")}\``
         : "setpriv could not run Node as another user. Give the agent CAP_SETUID, CAP_SETGID and CAP_SETPCAP"
   return {
     hasAccounts: false,
     warning: `Instances run as root because ${cause}, then restart the agent and deploy again.`,
   }
 }
-
-const quoted = (path: string): string => (/^[\w./-]+$/.test(path) ? path : shellQuoted(path))
 
 export const isInstanceAccount = (id: number): boolean => id >= first && id < first + count
 

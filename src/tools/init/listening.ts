@@ -11,8 +11,8 @@ const port = "$PORT"
 export const hostVariable = "$" + "{HOST:-127.0.0.1}"
 const host = hostVariable
 
-/** Matches a variable whose name ends in PORT or HOST, as JavaScript, Python, Go, Ruby and Rust read one. */
-const variable = (name: string) =>
+/** Matches a variable whose name ends in `name`, as JavaScript, Python, Go, Ruby and Rust read one. */
+export const variablePattern = (name: string): RegExp =>
   new RegExp(
     `(?:env(?:iron)?|getenv|LookupEnv)\\W{0,3}(?:(?:get|fetch|var)\\W{1,3})?((?:[A-Z][A-Z0-9]*_)*${name})\\b`,
     "gi",
@@ -21,7 +21,7 @@ const destructured = (name: string) =>
   new RegExp(`\\{[^{}]*\\b(${name})\\b[^{}]*\\}\\s*=\\s*process\\.env\\b`, "g")
 
 export function variablesOf(source: string, name: string): readonly string[] {
-  const found = [...source.matchAll(variable(name)), ...source.matchAll(destructured(name))]
+  const found = [...source.matchAll(variablePattern(name)), ...source.matchAll(destructured(name))]
   return [...new Set(found.map(([, word = ""]) => word).filter((word) => word === word.toUpperCase()))]
 }
 

@@ -1,4 +1,4 @@
-import { shellQuoted } from "../../core/model/shell.ts"
+import { shellPath } from "../../core/model/shell.ts"
 import { packagePrograms } from "./node-project.ts"
 import type { Project } from "./project.ts"
 
@@ -25,19 +25,18 @@ const interpreters: readonly (readonly [file: RegExp, command: string])[] = [
 
 /** Commands that may start a project that names none. Only a trial run can tell whether one does. */
 export function programsOf(project: Project): readonly string[] {
-  const word = (path: string): string => (/^[\w./+-]+$/.test(path) ? path : shellQuoted(path))
   const { files } = project
   return [
     ...files
       .filter(
         (file) => (startScript.test(file) || isLauncher(file, project)) && project.kindOf(file) !== "plain",
       )
-      .map((file) => word(`./${file}`)),
+      .map((file) => shellPath(`./${file}`)),
     ...files
       .filter((file) => /^(bin\/)?[^/]+$/.test(file) && project.kindOf(file) === "binary")
-      .map((file) => word(`./${file}`)),
+      .map((file) => shellPath(`./${file}`)),
     ...interpreters.flatMap(([pattern, command]) =>
-      files.filter((file) => pattern.test(file)).map((file) => `${command} ${word(file)}`),
+      files.filter((file) => pattern.test(file)).map((file) => `${command} ${shellPath(file)}`),
     ),
     ...packagePrograms(project),
   ]

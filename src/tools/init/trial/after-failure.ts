@@ -4,6 +4,7 @@ import { isReservedVariable } from "../../../core/releases/job-variables.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
 import { withFolder } from "../folders.ts"
 import { type Found, isImage } from "../found.ts"
+import { variablePattern } from "../listening.ts"
 import type { Observation } from "./observation.ts"
 import { otherStarts } from "./other-starts.ts"
 import { placeWrites } from "./place-writes.ts"
@@ -11,8 +12,6 @@ import { type Context, nextVariant, retry, type Step, type Stopped, type Trial }
 
 /** No stand-in can replace these variables. */
 export const connection = /DATABASE|(^|_)(DB|PG|DSN)(_|$)|POSTGRES|MYSQL|MARIADB|MONGO|REDIS|AMQP|BROKER/
-const readVariable =
-  /(?:\benv(?:iron)?|getenv|LookupEnv)\W{0,3}(?:(?:get|fetch|var)\W{1,3})?([A-Z][A-Z\d]*_[A-Z\d_]+)\b/gi
 const unsupportedNode = /EBADENGINE|Unsupported (engine|version of Node)|engine "node" is incompatible/
 const maxConnectionVariables = 6
 
@@ -73,9 +72,9 @@ const isWorthQuoting = (diagnosis: Diagnosis | undefined, { outcome }: Observati
   (diagnosis.isError || outcome.kind === "exited")
 
 function needsDatabase(found: Found, cause: Cause, { outcome, log }: Observation, source: string): Stopped {
-  const read = [...source.matchAll(readVariable)]
+  const read = [...source.matchAll(variablePattern("[A-Z\\d]+"))]
     .map(([, name = ""]) => name)
-    .filter((name) => connection.test(name) && name === name.toUpperCase())
+    .filter((name) => connection.test(name) && name.includes("_") && name === name.toUpperCase())
   const names =
     cause.kind === "missing-variable"
       ? [cause.name]

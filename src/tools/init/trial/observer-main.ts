@@ -14,11 +14,15 @@ const [line] = await once(input, "line")
 const request = JSON.parse(line) as RunRequest
 const { compute } = localProviders({ dir: request.dir, path: toolPath(), socket: request.engine })
 
+let isAbandoned = false
 const abandon = async (): Promise<void> => {
+  isAbandoned = true
   await new TrialInstances(compute, request).removeAll(0).catch(() => undefined)
   removeFolder(request.dir)
   process.exit(1)
 }
 input.once("close", abandon)
 
-process.stdout.write(JSON.stringify(await observe(compute, request)), () => process.exit(0))
+const observation = await observe(compute, request)
+// Removing the instances also ends the observation, which must not exit before the folder is gone.
+if (!isAbandoned) process.stdout.write(JSON.stringify(observation), () => process.exit(0))

@@ -1,7 +1,11 @@
-/** A commit to the shop. The labels are model-labelled. */
+/** A commit to one of the two applications. The labels are model-labelled. */
 export type Case = {
   readonly name: string
   readonly isBad: boolean
+  /** Its folder; absent: the shop. */
+  readonly app?: "storefront"
+  /** JavaScript that edits each request `q` before the storefront routes it. */
+  readonly before?: string
   /** JavaScript that edits the response `r` of each request. */
   readonly code: string
   /** The public incident whose symptom it imitates, as summarized in github.com/danluu/post-mortems. */
@@ -9,7 +13,7 @@ export type Case = {
   /** Lines that the commit adds to immunity.yaml. */
   readonly keys?: string
   /** Unusual traffic during the rollout. */
-  readonly traffic?: "crawler" | "heavy client" | "long polls"
+  readonly traffic?: "crawler" | "heavy client" | "long polls" | "campaign"
 }
 
 type More = Pick<Case, "after" | "keys" | "traffic">
@@ -39,7 +43,8 @@ export default (r, response) => {
 }
 `
 
-export const cases: readonly Case[] = [
+/** Releases of the shop that fail visibly: by status, latency, size, logs, memory or CPU. */
+export const errorCases: readonly Case[] = [
   bad("every request returns 500", "r.status = 500"),
   bad("5% of requests return 530", "if (chance(0.05)) r.status = 530", "Cloudflare, October 2022"),
   bad("every page returns 404", "if (r.kind === 'page') r.status = 404"),

@@ -1,6 +1,6 @@
 /**
- * Releases bad and harmless commits of a shop with default settings, and reports which ones were stopped. Usage:
- * node bench/incidents/main.ts [--rates 20,2] [--only REGEXP] [--size 2] [--window 60s] [--json FILE]
+ * Releases bad and harmless commits of two shops with default settings, and reports which were stopped. Usage:
+ * node bench/incidents/main.ts [--rates 20,2] [--sets errors,silent] [--only REGEXP] [--size 2] [--window 60s] [--json FILE]
  */
 import { writeFileSync } from "node:fs"
 import { parseArgs } from "node:util"
@@ -8,12 +8,13 @@ import { Semaphore } from "../../src/engine/semaphore.ts"
 import { sleep } from "../../src/testing/wait.ts"
 import { Cluster } from "../../test/support/cluster.ts"
 import { median } from "../router/figures.ts"
-import { type Case, cases } from "./cases.ts"
+import { cases, type SetCase, sets } from "./sets.ts"
 import { type Row, runTrial } from "./trial.ts"
 
 const { values } = parseArgs({
   options: {
     rates: { type: "string", default: "20,2" },
+    sets: { type: "string", default: Object.keys(sets).join(",") },
     only: { type: "string", default: "" },
     size: { type: "string", default: "2" },
     /** The duration of analysis and bake; absent: the default, five minutes each. */
@@ -24,14 +25,18 @@ const { values } = parseArgs({
 const rates = values.rates.split(",").map(Number)
 if (!rates.every((rate) => rate > 0 && rate <= 200))
   throw new Error(`--rates must list requests per second up to 200, such as 20,2, not "${values.rates}"`)
-const chosen = cases.filter(({ name }) => new RegExp(values.only).test(name))
-if (chosen.length === 0)
-  throw new Error(`--only "${values.only}" matches no case of bench/incidents/cases.ts`)
-const region = `, size: ${values.size}${values.window ? `, compare: { for: ${values.window} }, bake: ${values.window}` : ""}`
+const setNames = values.sets.split(",")
+if (!setNames.every((name) => Object.hasOwn(sets, name)))
+  throw new Error(`--sets must list some of ${Object.keys(sets).join(",")}, not "${values.sets}"`)
+const chosen = cases.filter(({ name, set }) => setNames.includes(set) && new RegExp(values.only).test(name))
+if (chosen.length === 0) throw new Error(`--only "${values.only}" matches no case of the sets ${values.sets}`)
+
+/** Harmless commits take longest, so they start first. */
+const queue = chosen.toSorted((a, b) => Number(a.isBad) - Number(b.isBad))
 
 /** Harmless commits have control planes of their own, because rollbacks slow down the other rollouts of one. */
 const perControlPlane = 20
-const groups = [...Map.groupBy(chosen, ({ isBad }) => isBad).values()].flatMap((same) => [
+const groups = [...Map.groupBy(chosen, ({ set, isBad }) => `${set} ${isBad}`).values()].flatMap((same) => [
   ...Map.groupBy(same, (_, i) => i % Math.ceil(same.length / perControlPlane)).values(),
 ])
 
@@ -47,19 +52,24 @@ for (const rate of rates) {
   const results = await Promise.all(groups.map((group) => runGroup(group, rate, slots)))
   const ofRate = chosen.flatMap(({ name }) => results.flat().filter((row) => row.name === name))
   rows.push(...ofRate)
-  if (!report(rate, ofRate) && rate >= 20) process.exitCode = 1
+  for (const [set, ofSet] of Map.groupBy(ofRate, (row) => row.set))
+    if (!report(set, rate, ofSet) && rate >= 20) process.exitCode = 1
   if (values.json) writeFileSync(values.json, `${JSON.stringify(rows, undefined, 2)}\n`)
 }
 
-async function runGroup(own: readonly Case[], rate: number, slots: Semaphore): Promise<readonly Row[]> {
+async function runGroup(own: readonly SetCase[], rate: number, slots: Semaphore): Promise<readonly Row[]> {
   const cluster = await Cluster.open(own.length, () => "version: 1\n")
-  try {
+  const start = (of: SetCase, number: number): Promise<Row> => {
+    // The control plane starts with its first trial, and uses no CPU while the group waits for a slot.
     cluster.serve()
+    return runTrial(cluster, number, of, { rate, size: values.size, window: values.window })
+  }
+  try {
     return await Promise.all(
       own.map(async (of, i) => {
-        await sleep(chosen.indexOf(of) * 300)
+        await sleep(queue.indexOf(of) * 300)
         const row = await slots
-          .through(() => runTrial(cluster, i + 1, of, { rate, region }))
+          .through(() => start(of, i + 1))
           .catch(
             (error: unknown): Row => ({
               ...of,
@@ -82,10 +92,10 @@ async function runGroup(own: readonly Case[], rate: number, slots: Semaphore): P
   }
 }
 
-/** Returns whether at least 95% of the bad releases were stopped and every harmless one was promoted. */
-function report(rate: number, all: readonly Row[]): boolean {
+/** Returns whether enough of the bad releases were stopped and every harmless one was promoted. */
+function report(set: string, rate: number, all: readonly Row[]): boolean {
   console.log(
-    `\n${rate} requests per second (measured: ${median(all.map((row) => row.rate))})\n\n| commit | outcome | seconds | affected requests | threshold |\n|---|---|---|---|---|`,
+    `\nSet "${set}" at ${rate} requests per second (measured: ${median(all.map((row) => row.rate))})\n\n| commit | outcome | seconds | affected requests | threshold |\n|---|---|---|---|---|`,
   )
   for (const { name, isBad, outcome, seconds, affected, threshold } of all)
     console.log(
@@ -104,5 +114,5 @@ function report(rate: number, all: readonly Row[]): boolean {
     `\nPromoted ${promoted.length} of ${harmless.length} harmless releases (median ${middle(promoted, "seconds")}s).`,
     `\nThe threshold stops ${byThreshold(bad)} bad and ${byThreshold(harmless)} harmless releases.`,
   )
-  return stopped.length >= 0.95 * bad.length && promoted.length === harmless.length
+  return stopped.length >= (sets[set]?.minStopped ?? 1) * bad.length && promoted.length === harmless.length
 }

@@ -1,6 +1,6 @@
 import { Agent, request } from "node:http"
-import { sleep } from "../../src/testing/wait.ts"
 import type { Case } from "./cases.ts"
+import { repeat } from "./chance.ts"
 
 /** A response of the canary, or a request that got none. */
 export type Outcome = {
@@ -63,7 +63,7 @@ export class Traffic {
   }
 
   /** Adds unusual traffic. A single client keeps starting over until it is on the canary, which is the worst case. */
-  add(kind: NonNullable<Case["traffic"]>): void {
+  add(kind: Exclude<Case["traffic"], "campaign" | undefined>): void {
     if (kind === "long polls") {
       void this.#repeat(0.2, () =>
         this.#send("GET /api/updates", undefined, Math.random() < 0.5 ? 6_000 : 30_000),
@@ -86,14 +86,8 @@ export class Traffic {
     this.#agent.destroy()
   }
 
-  /** Arrivals follow a schedule, so that late timers do not lower the rate. */
-  async #repeat(share: number, act: () => Promise<unknown>): Promise<void> {
-    for (let due = Date.now(); !this.#isStopped; ) {
-      void act()
-      due -= (1_000 * Math.log(1 - Math.random())) / (this.#rate * share)
-      const wait = due - Date.now()
-      if (wait > 0) await sleep(wait)
-    }
+  #repeat(share: number, act: () => Promise<unknown>): Promise<void> {
+    return repeat(this.#rate * share, () => this.#isStopped, act)
   }
 
   async #visit(route: string): Promise<void> {

@@ -1,11 +1,15 @@
 import type { RolloutView } from "../../src/api/contract/views.ts"
 import { sleep } from "../../src/testing/wait.ts"
 import type { Cluster } from "../../test/support/cluster.ts"
-import { type Case, sourceOf } from "./cases.ts"
+import { sourceOf } from "./cases.ts"
+import type { SetCase } from "./sets.ts"
+import { storefrontSourceOf } from "./storefront-case.ts"
+import { StorefrontTraffic } from "./storefront-traffic.ts"
 import { type Outcome, Traffic } from "./traffic.ts"
 
 export type Row = {
   readonly name: string
+  readonly set: string
   readonly isBad: boolean
   /** Requests per second that were really sent during the rollout. */
   readonly rate: number
@@ -19,33 +23,46 @@ export type Row = {
   readonly because: string
 }
 
-export type Settings = { readonly rate: number; readonly region: string }
+export type Settings = {
+  readonly rate: number
+  readonly size: string
+  /** The duration of analysis and bake; absent: the default. */
+  readonly window: string | undefined
+}
 
 /** Longer than every window with its extensions, and the bake. */
 const deadline = 30 * 60_000
 const finalPhases = ["succeeded", "rolled-back", "not-proven", "failed", "rollback-failed", "cancelled"]
 
-/** Deploys the shop, then the commit of a case, under traffic and with no operator. */
+/** Deploys the application, then the commit of a case, under traffic and with no operator. */
 export async function runTrial(
   cluster: Cluster,
   number: number,
-  of: Case,
-  { rate, region }: Settings,
+  of: SetCase,
+  { rate, size, window }: Settings,
 ): Promise<Row> {
   const [app, port] = [`shop${number}`, cluster.ports[number] ?? 0]
-  const file = `version: 1\napp: ${app}\nstart: node server.js\nregions: [{ name: production, listen: ${port}${region} }]\n`
-  const repository = cluster.repositoryOf(app, "bench/incidents/shop", file)
+  const fileWith = (keys: string): string =>
+    `version: 1\napp: ${app}\nstart: node server.js\nregions: [{ name: production, listen: ${port}, size: ${size}${keys} }]\n`
+  const file = fileWith(window ? `, compare: { for: ${window} }, bake: ${window}` : "")
+  // The first bake records the reference for cold starts, memory and CPU, on which only cases of the shop depend.
+  const firstFile = of.app && !window ? fileWith(", bake: 1m") : file
+  const repository = cluster.repositoryOf(app, `bench/incidents/${of.app ?? "shop"}`, firstFile)
   cluster.commit("Open the shop", "none", {}, repository)
   await cluster.add(cluster.plane, app, repository)
-  const traffic = new Traffic(port, rate)
+  const traffic = of.app ? new StorefrontTraffic(port, rate) : new Traffic(port, rate)
   try {
     const first = await outcomeOf(cluster, app, 1)
     if (first !== "succeeded") throw new Error(`the first release for "${of.name}" ended as ${first}`)
-    if (of.traffic) traffic.add(of.traffic)
+    if (traffic instanceof StorefrontTraffic && of.traffic === "campaign") traffic.addCampaign()
+    if (traffic instanceof Traffic && of.traffic && of.traffic !== "campaign") traffic.add(of.traffic)
     cluster.commit(
       of.name,
       "none",
-      { "change.js": sourceOf(of), "immunity.yaml": file + (of.keys ?? "") },
+      {
+        "change.js": of.app ? storefrontSourceOf(of) : sourceOf(of),
+        "immunity.yaml": file + (of.keys ?? ""),
+      },
       repository,
     )
     const before = { at: Date.now(), sent: traffic.sent }
@@ -59,6 +76,7 @@ export async function runTrial(
     const outcomes = traffic.outcomes.filter(({ at }) => at >= from)
     return {
       name: of.name,
+      set: of.set,
       isBad: of.isBad,
       rate: Math.round(10 * sentPerSecond) / 10,
       outcome,

@@ -1,0 +1,22 @@
+import { sleep } from "../../src/testing/wait.ts"
+
+export const chance = (share: number): boolean => Math.random() < share
+
+export const oneOf = <T>(items: readonly T[]): T | undefined =>
+  items[Math.floor(Math.random() * items.length)]
+
+export const someId = (): number => 1 + Math.floor(Math.random() * 900)
+
+/** Calls `act` at random times. Arrivals follow a schedule, so that late timers do not lower the rate. */
+export async function repeat(
+  perSecond: number,
+  isStopped: () => boolean,
+  act: () => Promise<unknown>,
+): Promise<void> {
+  for (let due = Date.now(); !isStopped(); ) {
+    void act()
+    due -= (1_000 * Math.log(1 - Math.random())) / perSecond
+    const wait = due - Date.now()
+    if (wait > 0) await sleep(wait)
+  }
+}

@@ -1,0 +1,16 @@
+import { type Case, errorCases } from "./cases.ts"
+import { silentCases } from "./silent-cases.ts"
+
+export type SetCase = Case & { readonly set: string }
+
+/** Each set is reported separately, and must stop its share of the bad releases. */
+export const sets: Readonly<
+  Record<string, { readonly cases: readonly Case[]; readonly minStopped: number }>
+> = {
+  errors: { cases: errorCases, minStopped: 0.95 },
+  silent: { cases: silentCases, minStopped: 0.9 },
+}
+
+export const cases: readonly SetCase[] = Object.entries(sets).flatMap(([set, { cases: own }]) =>
+  own.map((of) => ({ ...of, set })),
+)

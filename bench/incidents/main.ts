@@ -19,12 +19,19 @@ const { values } = parseArgs({
     size: { type: "string", default: "2" },
     /** The duration of analysis and bake; absent: the default, five minutes each. */
     window: { type: "string" },
+    /** The requests per second of all trials that run at once. The default occupies two cores. */
+    "total-rate": { type: "string", default: "520" },
     json: { type: "string" },
   },
 })
 const rates = values.rates.split(",").map(Number)
 if (!rates.every((rate) => rate > 0 && rate <= 200))
   throw new Error(`--rates must list requests per second up to 200, such as 20,2, not "${values.rates}"`)
+const maxTotalRate = Number(values["total-rate"])
+if (!rates.every((rate) => rate <= maxTotalRate))
+  throw new Error(
+    `--total-rate must be a number no lower than --rates, such as 400, not "${values["total-rate"]}"`,
+  )
 const setNames = values.sets.split(",")
 if (!setNames.every((name) => Object.hasOwn(sets, name)))
   throw new Error(`--sets must list some of ${Object.keys(sets).join(",")}, not "${values.sets}"`)
@@ -39,9 +46,6 @@ const perControlPlane = 20
 const groups = [...Map.groupBy(chosen, ({ set, isBad }) => `${set} ${isBad}`).values()].flatMap((same) => [
   ...Map.groupBy(same, (_, i) => i % Math.ceil(same.length / perControlPlane)).values(),
 ])
-
-/** The requests per second that two cores serve without delay. */
-const maxTotalRate = 520
 
 const isStopped = ({ outcome }: Row): boolean =>
   ["rolled-back", "rollback proposed", "halted", "not-proven", "failed"].includes(outcome)

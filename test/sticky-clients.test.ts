@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest"
-import { analyzeSplit, isAlarm, type Mode, type Recorded } from "../bench/false-alarms/split.ts"
+import type { Recorded } from "../bench/false-alarms/recorded.ts"
+import { analyzeSplit, isAlarm, type Mode } from "../bench/false-alarms/split.ts"
 
 const visit = (i: number): Recorded => ({
   client: `visitor${i >> 3}`,

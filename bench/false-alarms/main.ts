@@ -7,7 +7,8 @@ import { parseArgs } from "node:util"
 import { gunzipSync } from "node:zlib"
 import { parse } from "csv-parse/sync"
 import { leansTowardsWorse } from "../../src/core/analysis/undecided.ts"
-import { analyzeSplit, isAlarm, type Mode, type Recorded } from "./split.ts"
+import type { Recorded } from "./recorded.ts"
+import { analyzeSplit, isAlarm, type Mode } from "./split.ts"
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

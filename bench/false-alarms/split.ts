@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises"
 import { readPolicy } from "../../src/config/read-policy.ts"
 import type { Verdict } from "../../src/core/model/verdict.ts"
 import type { Application } from "../../src/core/state/application.ts"
@@ -6,20 +7,12 @@ import { AnalysisRun } from "../../src/engine/analysis/analysis-run.ts"
 import { defaultPace } from "../../src/engine/dependencies.ts"
 import { countersOf } from "../../src/providers/router/embedded.ts"
 import { CountedRequest } from "../../src/router/endpoints/counted-request.ts"
-import type { RequestHead } from "../../src/router/http/request-head.ts"
-import type { ResponseHead } from "../../src/router/http/response-head.ts"
 import { RouteCounters } from "../../src/router/proxy/counters.ts"
 import { pointOf } from "../../src/router/proxy/hash-point.ts"
 import { defaultLimits } from "../../src/router/proxy/limits.ts"
-
-export type Recorded = {
-  readonly client: string
-  readonly method: string
-  readonly target: string
-  readonly status: number
-  readonly bytes: number
-  readonly ms: number
-}
+import { inspect } from "../../src/router/samples/inspect.ts"
+import type { Inspector } from "../../src/router/samples/inspector.ts"
+import { exchangeOf, type Recorded } from "./recorded.ts"
 
 /** `uncorrected`: clients are sticky, but their requests are counted as if they were independent. */
 export type Mode = "per request" | "sticky" | "uncorrected"
@@ -65,7 +58,7 @@ export async function analyzeSplit(
     { pool: "r1", weight: 75, instances: [] },
     { pool: "r2", weight: 25, instances: [] },
   ]
-  route.endpoints.apply({ pools }, defaultLimits.maxEndpoints)
+  route.endpoints.apply({ pools, stable: "r1", inspect: signals?.inspected }, defaultLimits.maxEndpoints)
   const run = await AnalysisRun.open({ app: "a", epoch: 1 }, spec, {
     clock: { now: () => now, mono: () => now, sleep: () => new Promise(() => undefined) },
     evidence: {
@@ -83,6 +76,8 @@ export async function analyzeSplit(
     const isCanary = pointOf(String(seed), mode === "per request" ? String(i) : request.client) < 0.25
     count(route, isCanary ? "r2" : "r1", isCanary ? onCanary(request) : request, mode === "sticky", now)
     if (i % requestsPerCheck !== 0) continue
+    // Samples are examined after their responses.
+    await setImmediate()
     const counters = countersOf({
       boot: "",
       at: now,
@@ -97,24 +92,37 @@ export async function analyzeSplit(
 
 export const isAlarm = ({ kind }: Verdict): boolean => kind === "worse" || kind === "nodata"
 
-function count(route: RouteCounters, pool: string, request: Recorded, isSticky: boolean, now: number): void {
+/** Has time for every sample, so that more traits are tested than in a busy router. */
+const inspector: Inspector = {
+  accepts: () => true,
+  hold: () => true,
+  free: () => undefined,
+  inspect: async (sample) => inspect(sample),
+}
+
+function count(route: RouteCounters, pool: string, recorded: Recorded, isSticky: boolean, now: number): void {
   const { endpoints } = route
-  const { status, ms, target, client } = request
+  const { status, ms, client } = recorded
+  const { request, response, body } = exchangeOf(recorded)
   if (!endpoints.split) throw new Error("the route is not split")
   const counters = route.of(pool, pool)
   const unit = { client: isSticky ? client : undefined, randomized: true }
-  const head = request as unknown as RequestHead
+  const target = { pool, counters }
   const counted = new CountedRequest(
     endpoints.split,
-    endpoints.templateOf(target),
-    head,
-    { pool, counters },
+    endpoints.endpointsOf(request),
+    request,
+    target,
     unit,
     now,
   )
   counters.responded(status, ms)
-  counted.responded({ status, headers: [] } as unknown as ResponseHead, ms, false)
+  counted.responded(response, ms, false)
   endpoints.learn(request, status, false, now)
-  counted.bytes = request.bytes
+  counted.countVisit(status, true)
+  const capture = counted.sample(response, inspector)
+  capture?.add(body)
+  capture?.finish()
+  counted.bytes = recorded.bytes
   counted.succeeded(true)
 }

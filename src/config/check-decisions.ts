@@ -1,6 +1,7 @@
 import { checkTable, type DeadRow } from "../core/decision/check-table.ts"
 import { inWords, type Situation } from "../core/decision/decide-action.ts"
 import type { DecisionTable, MetricPolicy, Policy } from "../core/model/policy.ts"
+import { enabledSignals } from "../core/model/signals.ts"
 import type { Yaml } from "./document.ts"
 import { didYouMean } from "./problem.ts"
 import { decisionsOf } from "./resolve.ts"
@@ -10,7 +11,7 @@ import type { File } from "./schema.ts"
 export function checkDecisions(yaml: Yaml, file: File, policy: Policy): void {
   if (!file.decisions) return
   const named = new Set(file.decisions.rules.flatMap(({ when }) => Object.keys(when.metric ?? {})))
-  const signals = (policy.signals?.enabled ?? []).filter((name) => named.has(name))
+  const signals = enabledSignals(policy.signals).filter((name) => named.has(name))
   const metrics = [...policy.metrics, ...signals.map((name) => ({ name, critical: false }))]
   const table: DecisionTable = { fallback: "hold", rules: decisionsOf(file.decisions).rules }
   checkRows(yaml, table, metrics)

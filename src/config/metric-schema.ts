@@ -5,6 +5,7 @@ import { amount, maybe, strict } from "./values.ts"
 export const MetricSchema = Type.Object(
   {
     source: maybe(Type.String()),
+    endpoint: maybe(Type.String({ maxLength: 300 })),
     kind: maybe(
       Type.Union(
         ["error-proportion", "latency-quantile", "events", "gauge"].map((kind) => Type.Literal(kind)),

@@ -1,5 +1,6 @@
 import { httpMetrics } from "../core/model/http-metrics.ts"
 import type { MetricPolicy, Policy } from "../core/model/policy.ts"
+import { endpointMetric } from "./endpoint-metrics.ts"
 import type { MetricFile } from "./metric-schema.ts"
 import { kindOf, type SourceFile, sourcePolicy, sourcesOf } from "./metric-sources.ts"
 import { responsesMetric } from "./responses.ts"
@@ -43,7 +44,10 @@ function metricOf(
   metric: MetricFile,
   sources: Readonly<Record<string, SourceFile>>,
 ): MetricPolicy {
-  const known = httpMetrics.find((preset) => preset.name === name)
+  const known =
+    metric.endpoint === undefined
+      ? httpMetrics.find((preset) => preset.name === name)
+      : endpointMetric(name, metric.endpoint)
   const amounts = (
     Array.isArray(metric.tolerate) ? metric.tolerate : metric.tolerate ? [metric.tolerate] : []
   ).map(amountOf)

@@ -7,6 +7,7 @@ import { checkImage } from "./check-image.ts"
 import { checkIngress } from "./check-ingress.ts"
 import { checkRecreate, checkRuntime } from "./check-runtime.ts"
 import { Yaml } from "./document.ts"
+import { endpointMetricProblem, uncountedVisitors } from "./endpoint-metrics.ts"
 import { failureProblems } from "./failures.ts"
 import { freezeProblem } from "./freeze.ts"
 import { hookProblem } from "./hooks.ts"
@@ -17,7 +18,7 @@ import { delayWarnings } from "./metrics.ts"
 import { migrationWarnings } from "./migrations.ts"
 import { notifyProblem } from "./notify.ts"
 import { bypassedPins, missingPinTargets } from "./pin-problems.ts"
-import { applyPins, markPinnedSteps } from "./pins.ts"
+import { applyPins, longForm, markPinnedSteps } from "./pins.ts"
 import { podProblem, podWarnings } from "./pod.ts"
 import { didYouMean, type Problem } from "./problem.ts"
 import { resolvePolicy } from "./resolve.ts"
@@ -58,6 +59,7 @@ export function readPolicy(
   const effective = applyPins(file, pinned)
   references(yaml, file)
   metricReferences(yaml, effective)
+  visitorsAreCounted(yaml, effective)
   addressConflicts(yaml, effective)
   checkRuntime(yaml, file)
   checkImage(yaml, effective)
@@ -252,6 +254,11 @@ function metricReferences(yaml: Yaml, file: Pick<File, "metrics">): void {
   }
   const sources = sourcesOf(file.metrics.sources)
   for (const [name, metric] of Object.entries(file.metrics.list ?? {})) {
+    if (metric.endpoint !== undefined) {
+      const wrong = endpointMetricProblem(name, metric)
+      if (wrong) yaml.problem("C102", ["metrics", "list", name, wrong.key], wrong.message, "error", true)
+      continue
+    }
     if (metric.source === undefined || metric.source === "proxy") continue
     const source = sources[metric.source]
     if (!source) {
@@ -265,6 +272,13 @@ function metricReferences(yaml: Yaml, file: Pick<File, "metrics">): void {
     const wrong = metricProblem(name, metric, source)
     if (wrong) yaml.problem("C102", ["metrics", "list", name], wrong, "error", true)
   }
+}
+
+function visitorsAreCounted(yaml: Yaml, file: File): void {
+  const reason = uncountedVisitors(file)
+  for (const [name, { endpoint }] of Object.entries(longForm(file.metrics).list ?? {}))
+    if (reason && endpoint !== undefined)
+      yaml.problem("C102", ["metrics", "list", name, "endpoint"], `${name} names ${endpoint}, but ${reason}`)
 }
 
 function weights(

@@ -174,7 +174,18 @@ const ResponsesSchema = Type.Object(
 const onOff = maybe(Type.Boolean())
 const SignalsSchema = Type.Union([
   Type.Literal("none", { description: "none: judge releases by metrics only" }),
-  Type.Object({ endpoints: onOff, log_errors: onOff, memory_growth: onOff, cpu_usage: onOff }, strict),
+  Type.Object(
+    {
+      endpoints: onOff,
+      visitors: onOff,
+      content: onOff,
+      protection: onOff,
+      log_errors: onOff,
+      memory_growth: onOff,
+      cpu_usage: onOff,
+    },
+    strict,
+  ),
 ])
 
 const percent = Type.Number({ minimum: 0, maximum: 100 })

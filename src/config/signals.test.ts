@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { signalNames } from "../core/model/signals.ts"
+import { enabledSignals, signalNames } from "../core/model/signals.ts"
 import { readPolicy } from "./read-policy.ts"
 import { unavailableProtections } from "./signals.ts"
 
@@ -14,15 +14,19 @@ function policyWith(keys: string) {
 
 it.each([
   ["", signalNames],
-  ["signals: { log_errors: false, cpu_usage: false }", ["endpoints", "memory_growth"]],
-  ["signals: none", undefined],
-  ["metrics: none", undefined],
-  ["judge: kayenta", undefined],
+  [
+    "signals: { log_errors: false, cpu_usage: false }",
+    ["endpoints", "memory_growth", "visitors", "content", "protection"],
+  ],
+  ["signals: { endpoints: false, content: true }", ["log_errors", "memory_growth", "cpu_usage", "content"]],
+  ["signals: none", []],
+  ["metrics: none", []],
+  ["judge: kayenta", []],
   ["metrics: { http: false }\nsignals: { endpoints: true }", ["endpoints"]],
   ["router: haproxy", ["log_errors", "memory_growth", "cpu_usage"]],
   ["run: { health: none }", ["log_errors"]],
 ])("the signals with %j", (keys, enabled) => {
-  expect(policyWith(keys).signals?.enabled).toEqual(enabled)
+  expect(enabledSignals(policyWith(keys).signals)).toEqual(enabled)
 })
 
 it("intended changes can be declared without a mirror", () => {
@@ -43,4 +47,41 @@ it("other routers list what they cannot provide", () => {
   expect(unavailableProtections(policyWith(""))).toEqual([])
   expect(unavailableProtections(policyWith("router: haproxy")).join()).toContain("endpoints")
   expect(unavailableProtections(policyWith("router: gateway")).join()).toMatch(/endpoints.*memory_growth/)
+})
+
+it("keeps the names that released versions lack out of the list that they read", () => {
+  expect(policyWith("").signals?.enabled).toEqual(["endpoints", "log_errors", "memory_growth", "cpu_usage"])
+})
+
+const withMetric = (keys: string, more = "") =>
+  policyWith(`metrics: { list: { orders: { ${keys} } } }\n${more}`)
+
+it("a metric can name an endpoint", () => {
+  expect(withMetric("endpoint: POST /checkout").metrics.at(-1)).toMatchObject({
+    source: { type: "visitors", endpoint: "POST /checkout" },
+    worse: "down",
+    critical: false,
+    tolerateRatio: 0.2,
+  })
+  const own = withMetric("endpoint: POST /graphql#Cancel, worse: up, critical: true, tolerate: [10%, 1pp]")
+  expect(own.metrics.at(-1)).toMatchObject({
+    source: { endpoint: "POST /graphql#Cancel" },
+    worse: "up",
+    critical: true,
+    tolerateRatio: 0.1,
+    tolerateDelta: 0.01,
+  })
+})
+
+it.each([
+  ["endpoint: /checkout", "", '"/checkout" is not an endpoint; write a method and a path'],
+  ['endpoint: "POST /checkout?step=2"', "", "without a query"],
+  ["endpoint: GET /orders/17", "", "write :id instead of 17"],
+  ["endpoint: POST /checkout, min: 5", "", "does not support min"],
+  ["endpoint: POST /checkout, source: log", "", "does not support source"],
+  ["endpoint: POST /checkout, tolerate: 20ms", "", "cannot tolerate 20ms"],
+  ["endpoint: POST /checkout", "router: haproxy", "only the built-in router counts visitors"],
+  ["endpoint: POST /checkout", "run: { health: none }", "a worker has no visitors"],
+])("rejects the metric { %s } %s", (keys, more, message) => {
+  expect(() => withMetric(keys, more)).toThrow(message)
 })

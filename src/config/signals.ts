@@ -1,6 +1,6 @@
 import type { Policy } from "../core/model/policy.ts"
 import { featuresOf } from "../core/model/routers.ts"
-import { type SignalName, signalNames } from "../core/model/signals.ts"
+import { basicSignalNames, inspectedSignalNames, type SignalName } from "../core/model/signals.ts"
 import { usesAws } from "./aws.ts"
 import type { File } from "./schema.ts"
 
@@ -10,25 +10,35 @@ export function signalsPolicy(file: File): Pick<Policy, "signals"> {
   const own = typeof metrics === "object" ? metrics : undefined
   if (signals === "none" || usesAws(file)) return {}
   const byDefault = metrics !== "none" && own?.http !== false && judge === "sequential"
-  const enabled = signalNames.filter(
-    (name) => (signals?.[name] ?? byDefault) && !own?.list?.[name] && applies(name, file),
+  const isOn = (name: SignalName, isDefault: boolean): boolean =>
+    (signals?.[name] ?? isDefault) && !own?.list?.[name] && applies(name, file)
+  const enabled = basicSignalNames.filter((name) => isOn(name, byDefault))
+  // Turning off `endpoints` promises that no paths are stored.
+  const inspected = inspectedSignalNames.filter((name) =>
+    isOn(name, byDefault && signals?.endpoints !== false),
   )
-  return enabled.length > 0 ? { signals: { enabled, accept: file.responses?.accept ?? [] } } : {}
+  if (enabled.length + inspected.length === 0) return {}
+  return {
+    signals: { enabled, ...(inspected.length > 0 && { inspected }), accept: file.responses?.accept ?? [] },
+  }
 }
+
+const needsRouter = (name: SignalName): boolean =>
+  name === "endpoints" || inspectedSignalNames.some((inspected) => inspected === name)
 
 /** A worker's load is unknown, so only its logs can be compared. */
 const applies = (name: SignalName, { run, router }: File): boolean =>
-  run?.health === "none" ? name === "log_errors" : name !== "endpoints" || countsEndpoints(router)
+  run?.health === "none" ? name === "log_errors" : !needsRouter(name) || countsEndpoints(router)
 
 /** Beside a platform's router, the built-in one serves and counts the regions without a host name. */
-const countsEndpoints = (router: string | undefined): boolean =>
+export const countsEndpoints = (router: string | undefined): boolean =>
   featuresOf(router).endpointCounts || featuresOf(router).belongsToPlatform
 
 /** The default protections that this application's router or platform cannot provide, a message each. */
 export function unavailableProtections({ router, run }: Policy): readonly string[] {
   if (router === "alb")
     return [
-      "Unavailable on AWS: the default signals (endpoints, log_errors, memory_growth, cpu_usage), drift detection, " +
+      "Unavailable on AWS: the default signals (endpoints, visitors, content, protection, log_errors, memory_growth, cpu_usage), drift detection, " +
         "version-skew protection, instance logs, maintenance mode, immunity run, drills and previews. " +
         "Errors and latency come from CloudWatch, several minutes late.",
     ]
@@ -38,7 +48,7 @@ export function unavailableProtections({ router, run }: Policy): readonly string
     ...(featuresOf(router).endpointCounts
       ? []
       : [
-          `Unavailable with ${behind}: the endpoints signal (status, latency and content per endpoint), ` +
+          `Unavailable with ${behind}: the endpoints signal (status, latency and size per endpoint), the visitors, content and protection signals, ` +
             "version-skew protection, and counting each sticky client once. To get them, use router: embedded.",
         ]),
     ...(onKubernetes

@@ -17,10 +17,11 @@ import {
   targetWeights,
   trafficStep,
 } from "./instances/traffic.ts"
+import { isEndpointMetric } from "./model/endpoint-metrics.ts"
 import { freezeChanges } from "./model/freeze.ts"
 import type { JobId } from "./model/ids.ts"
 import { originOf } from "./model/origin.ts"
-import type { RunPolicy, TestPolicy } from "./model/policy.ts"
+import type { Policy, RunPolicy, TestPolicy } from "./model/policy.ts"
 import { defaultRouter, featuresOf, isPlatformRouter } from "./model/routers.ts"
 import type { Instant } from "./model/time.ts"
 import { maintenanceOptions } from "./operations/maintenance-page.ts"
@@ -239,6 +240,7 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
     first: first && { keys: first, pool: poolOfFirst(region, weights) },
     ...(featuresOf(router).skewProtection && skewOf(app, region, assigning)),
     ...(featuresOf(router).handover && handoverOf(app, region, rollout)),
+    ...(featuresOf(router).endpointCounts && assigning !== rollout && inspectionOf(assigning.policy)),
     ...(region.maintenance && maintenanceOptions(region.maintenance)),
     holdRequests: policy.holdRequests,
     ...(rollout.policy.timeouts ? { timeouts: rollout.policy.timeouts } : {}),
@@ -254,6 +256,12 @@ function assigningRollout(app: Application, region: Region, serving: Rollout): R
   const rollout = region.active === undefined ? undefined : app.rollouts[region.active]
   const routerOf = ({ policy }: Rollout) => policy.router ?? defaultRouter
   return rollout && underway(rollout.phase) && routerOf(rollout) === routerOf(serving) ? rollout : serving
+}
+
+function inspectionOf({ signals, metrics }: Policy): Pick<RouteSpec, "inspect"> {
+  const forMetrics = metrics.some(isEndpointMetric) ? ["visitors"] : []
+  const inspect = [...new Set([...(signals?.inspected ?? []), ...forMetrics])]
+  return inspect.length > 0 ? { inspect } : {}
 }
 
 /** Most load balancers give up on a request after a minute. */

@@ -1,5 +1,6 @@
 import { canonicalJson } from "../../core/model/canonical-json.ts"
 import type { Policy, RegionPolicy } from "../../core/model/policy.ts"
+import { enabledSignals } from "../../core/model/signals.ts"
 import { formatDuration, percent } from "../../core/status/text.ts"
 
 /** The safeguards that a policy change removes, as Markdown. */
@@ -15,7 +16,7 @@ export function lostProtection(before: Policy, after: Policy): readonly string[]
       after.metrics.filter(({ critical }) => critical),
     ).map((name) => `The metric ${code(name)} is no longer critical, or no longer compared.`),
     ...looserMetrics(before, after),
-    ...left(before.signals?.enabled ?? [], after.signals?.enabled ?? []).map(
+    ...left(enabledSignals(before.signals), enabledSignals(after.signals)).map(
       (name) => `The signal ${code(name)} is turned off.`,
     ),
     ...(before.skewProtection !== undefined && after.skewProtection === undefined

@@ -1,4 +1,5 @@
 import { holdsBack, isLeaving, routedInstances } from "../instances/traffic.ts"
+import { isEndpointMetric } from "../model/endpoint-metrics.ts"
 import type { InstanceId } from "../model/ids.ts"
 import { signalsOf, withAccepted } from "../releases/intended-changes.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
@@ -50,9 +51,9 @@ export function measurements(app: Application, rollout: Rollout): readonly Effec
 
 /** The settings by which a comparison is judged, also after it has ended. */
 export const judgedBy = (app: Application, rollout: Rollout, stage: Stage): JudgedBy => ({
-  // Responses can be compared only on mirrored requests.
-  metrics: withAccepted(app, rollout.release, rollout.policy.metrics).filter(
-    ({ kind }) => kind !== "answers" || stage === "mirroring",
+  metrics: withAccepted(app, rollout.release, rollout.policy.metrics).filter((metric) =>
+    // Responses can be compared only on mirrored requests, which have no visitors.
+    stage === "mirroring" ? !isEndpointMetric(metric) : metric.kind !== "answers",
   ),
   ...addedBy(app, rollout),
   // A mirror has other data and settings than production, so its logs and resources differ anyway.

@@ -1,5 +1,6 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
+import { enabledSignals } from "../model/signals.ts"
 import { type Decision, type Evaluation, requiredTime } from "../state/rollout.ts"
 import type { Check } from "./check.ts"
 import type { Outcome } from "./choose-action.ts"
@@ -49,7 +50,7 @@ function withGaps({ rollout: { policy }, fact: { stage }, verdicts }: Check, dec
   if (decision.action !== "advance") return decision
   const isCleanBake = stage === "baking" && verdicts.every(({ kind }) => kind !== "worse")
   const critical = policy.metrics.filter(({ critical, kind }) => critical && kind !== "answers")
-  const signals = stage === "shifting" ? (policy.signals?.enabled ?? []) : []
+  const signals = stage === "shifting" ? enabledSignals(policy.signals) : []
   const gaps = describeGaps(verdicts, isCleanBake ? critical.map(({ name }) => name) : signals)
   if (gaps === "") return decision
   return { ...decision, because: `${isCleanBake ? "no regression found" : decision.because}; ${gaps}` }

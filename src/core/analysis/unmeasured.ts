@@ -37,7 +37,11 @@ export function markUnmeasured(
         kind: "nodata",
         because: `baseline region ${other.name} has no traffic; check compare.to`,
       }
-    if (!metric || ["router", "agent"].includes(metric.source.type) || added.includes(metric.name))
+    if (
+      !metric ||
+      ["router", "agent", "visitors"].includes(metric.source.type) ||
+      added.includes(metric.name)
+    )
       return verdict
     const requests = traffic ? (traffic[canary ? "control" : "canary"]?.samples ?? 0) : undefined
     const isLopsided = (canary ? weight : 1 - weight) ** present.samples < chance

@@ -335,6 +335,8 @@ export type MetricPolicy = {
 export type MetricSourcePolicy =
   /** The router's counters. `delay`: it reports them this late, for periods of `every`. */
   | (Every & { readonly type: "router"; readonly delay?: Duration | undefined })
+  /** The visitors who reach an endpoint successfully, such as `POST /checkout`. */
+  | { readonly type: "visitors"; readonly endpoint: string }
   /** Crashes that agents count. */
   | { readonly type: "agent" }
   /** Compares canary and baseline responses to mirrored requests. */

@@ -19,6 +19,8 @@ export const routeOptions = {
   drainStreams: "duration",
   /** How long the traffic of a new instance ramps up; absent: it arrives at once. */
   slowStart: "duration",
+  /** The signals for which visits are followed and responses sampled while the traffic is split. */
+  inspect: "names",
   /** Every request gets a 503 response with this HTML page, in ASCII. */
   maintenance: "page",
   /** An operator's own page, which replaces that of `maintenance`. */

@@ -2,14 +2,26 @@ import type { InstanceId } from "./ids.ts"
 import type { Duration } from "./time.ts"
 
 /** Default signals need no configuration and look for gross regressions that overall metrics hide. */
-export const signalNames = ["endpoints", "log_errors", "memory_growth", "cpu_usage"] as const
+export const basicSignalNames = ["endpoints", "log_errors", "memory_growth", "cpu_usage"] as const
+
+/** The signals for which the router follows visits and samples responses. */
+export const inspectedSignalNames = ["visitors", "content", "protection"] as const
+
+export const signalNames = [...basicSignalNames, ...inspectedSignalNames] as const
 export type SignalName = (typeof signalNames)[number]
 
 export type SignalsPolicy = {
-  readonly enabled: readonly SignalName[]
+  readonly enabled: readonly (typeof basicSignalNames)[number][]
+  /** Stored apart, because after a downgrade an unknown name in `enabled` would break the judge. */
+  readonly inspected?: readonly (typeof inspectedSignalNames)[number][] | undefined
   /** Intended changes, in the syntax of `responses.accept`. */
   readonly accept: readonly string[]
 }
+
+export const enabledSignals = (signals: SignalsPolicy | undefined): readonly SignalName[] => [
+  ...(signals?.enabled ?? []),
+  ...(signals?.inspected ?? []),
+]
 
 export type Sides<T> = { readonly canary: T; readonly baseline: T }
 

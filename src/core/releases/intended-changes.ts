@@ -1,7 +1,7 @@
 import type { ReleaseId } from "../model/ids.ts"
 import type { MetricPolicy } from "../model/policy.ts"
 import { shellQuoted } from "../model/shell.ts"
-import type { SignalsPolicy } from "../model/signals.ts"
+import { enabledSignals, type SignalsPolicy } from "../model/signals.ts"
 import type { DifferingPath, Verdict } from "../model/verdict.ts"
 import { acceptEntry, isAccepted } from "../responses/accepted.ts"
 import type { Application } from "../state/application.ts"
@@ -16,7 +16,7 @@ export function signalsOf(
 }
 
 const isSignal = ({ policy }: Rollout, { metric }: Verdict): boolean =>
-  policy.signals?.enabled.some((name) => name === metric) === true
+  enabledSignals(policy.signals).some((name) => name === metric)
 
 /** Findings of default signals that are not accepted; undefined unless they alone halted the rollout. */
 export function haltingChanges(app: Application, rollout: Rollout): readonly DifferingPath[] | undefined {

@@ -8,15 +8,24 @@ export function isAccepted(accepted: readonly string[], endpoint: string, path: 
   })
 }
 
-/** A segment such as `:id` stands for any one segment, and a final `*` for the rest of the path. */
-function coversEndpoint(template: string, endpoint: string): boolean {
-  const [wanted, actual] = [template.split("/"), endpoint.split("/")]
+/**
+ * A segment such as `:id` stands for any one segment, and a final `*` for the rest of the path. A path without an
+ * operation covers all of its operations, and a language covers the locales that share `:locale`.
+ */
+export function coversEndpoint(template: string, endpoint: string): boolean {
+  const [wantedPath = "", wantedOperation] = template.split("#")
+  const [actualPath = "", operation] = endpoint.split("#")
+  if (wantedOperation !== undefined && wantedOperation !== operation) return false
+  const [wanted, actual] = [wantedPath.split("/"), actualPath.split("/")]
   const isPrefix = wanted.at(-1) === "*"
   if (isPrefix ? actual.length < wanted.length : actual.length !== wanted.length) return false
-  return wanted
-    .slice(0, isPrefix ? -1 : undefined)
-    .every((segment, i) => segment === actual[i] || (segment.startsWith(":") && actual[i] !== ""))
+  return wanted.slice(0, isPrefix ? -1 : undefined).every((segment, i) => coversSegment(segment, actual[i]))
 }
+
+const coversSegment = (wanted: string, actual: string | undefined): boolean =>
+  wanted === actual ||
+  (wanted.startsWith(":") && actual !== "") ||
+  (actual === ":locale" && /^[a-z]{2}([-_]\w+)?$/.test(wanted))
 
 /** Whether an entry switches a whole check off, instead of naming a path, a field or a message that changed. */
 export function isBlanket(pattern: string): boolean {
@@ -41,10 +50,12 @@ export const acceptEntry = ({
 export function pathProblem(path: string): string | undefined {
   const bare = path.replace(/^[A-Z-]+ \/\S* /, "")
   const isValid =
-    /^(status|errors|latency|disconnects|header [a-z-]+|body([.[].{1,300})?)$/.test(bare) ||
-    /^(memory|cpu|log \S.{2,300})$/.test(path)
+    /^(status|errors|latency|disconnects|visitors|html|access|robots|canonical|header [a-z-]+|body([.[].{1,300})?)$/.test(
+      bare,
+    ) || /^(memory|cpu|requests|log \S.{2,300})$/.test(path)
   return isValid
     ? undefined
-    : `"${path}" is not a change that can be accepted. Use status, errors, latency, disconnects, body, body.FIELD or ` +
-        `"header NAME", optionally after an endpoint ("GET /items/:id status"); or memory, cpu or "log TEXT"`
+    : `"${path}" is not a change that can be accepted. Use status, errors, latency, disconnects, visitors, body, ` +
+        `body.FIELD, html, access, robots, canonical or ` +
+        `"header NAME", optionally after an endpoint ("GET /items/:id status"); or requests, memory, cpu or "log TEXT"`
 }

@@ -92,7 +92,7 @@ function put(flat: Map<string, Leaf>, path: string, leaf: Leaf): void {
 const keyName = (key: string): string => (isName(key) ? "*" : key.slice(0, 60))
 
 /** Numbers, UUIDs, tokens and email addresses name one item, not a kind of item. */
-const isName = (text: string): boolean => isId(text) || looksSecret(text) || /@|%40/.test(text)
+export const isName = (text: string): boolean => isId(text) || looksSecret(text) || /@|%40/.test(text)
 
 const isId = (text: string): boolean => /^\d+$|^[0-9a-f-]{16,}$/i.test(text)
 

@@ -211,6 +211,8 @@ export class AnalysisRun {
       switch (metric.source.type) {
         case "router":
           return isDelayed ? [] : [fromRouter(metric, spec, last, current)]
+        case "visitors":
+          return []
         case "agent":
           return [fromAgents(metric, spec, last, current)]
         default:

@@ -1,6 +1,7 @@
 import { recordStarts, type StartRecord } from "../../core/judge/previous-start.ts"
 import { type ColdAllowance, coldAllowance } from "../../core/judge/signals/cold-endpoints.ts"
 import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
+import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
 import type { JudgedBy } from "../../core/state/effects.ts"
@@ -38,8 +39,10 @@ export class Comparison {
   readonly #judgedSince = new Map<number, Instant>()
 
   constructor(basis: Basis) {
-    this.#basis = basis
-    this.#judge = judgeFor({ ...basis, alpha: alphaOfMetrics(basis) })
+    const others = basis.metrics.filter((metric) => !isEndpointMetric(metric))
+    // Visitors are counted only beside a baseline.
+    this.#basis = basis.compared ? basis : { ...basis, metrics: others }
+    this.#judge = judgeFor({ ...basis, metrics: others, alpha: alphaOfMetrics(this.#basis) })
   }
 
   /**

@@ -148,7 +148,7 @@ function withZeros(side: Side, { instances }: Cohort, length: Duration): Side {
 
 /** Whether a metric is queried in the background, which delays its first result. */
 export const isExternal = ({ source }: MetricPolicy): boolean =>
-  source.type !== "router" && source.type !== "agent"
+  source.type !== "router" && source.type !== "agent" && source.type !== "visitors"
 
 export const everyOf = ({ source }: MetricPolicy): Duration =>
   "every" in source ? (source.every ?? usually) : usually

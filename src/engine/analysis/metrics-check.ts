@@ -174,6 +174,8 @@ async function readMetric(
       kind: "not-asked",
       because: "responses are compared only while a region receives mirrored requests",
     }
+  if (source.type === "visitors")
+    return { kind: "not-asked", because: "visitors are counted only while a rollout splits the traffic" }
   if (!running) return { kind: "not-asked", because: "the region has no running instances yet" }
   const { cohort } = running
   switch (source.type) {

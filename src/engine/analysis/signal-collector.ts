@@ -1,5 +1,13 @@
+import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
-import type { EndpointCounts, LogCounts, SignalData, SignalName } from "../../core/model/signals.ts"
+import {
+  type EndpointCounts,
+  enabledSignals,
+  inspectedSignalNames,
+  type LogCounts,
+  type SignalData,
+  type SignalName,
+} from "../../core/model/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
@@ -46,7 +54,11 @@ export class SignalCollector {
   collect(state: Application, spec: MeasureSpec, current: Reading, signal: AbortSignal): void {
     if (current.at < spec.judgeFrom || this.#last?.counters.boot !== current.counters.boot)
       this.#last = undefined
-    if (!spec.signals || current.at < spec.judgeFrom) return
+    const enabled = [
+      ...enabledSignals(spec.signals),
+      ...(spec.metrics.some(isEndpointMetric) ? ["visitors"] : []),
+    ]
+    if (enabled.length === 0 || current.at < spec.judgeFrom) return
     if (this.#last && current.at - this.#last.at < intervalOf(spec)) return
     const last = this.#last ?? current
     this.#last = current
@@ -55,7 +67,7 @@ export class SignalCollector {
       names: readonly SignalName[],
       read: () => Promise<SignalData | undefined>,
     ) => {
-      if (this.#pending.has(kind) || !names.some((name) => spec.signals?.enabled.includes(name))) return
+      if (this.#pending.has(kind) || !names.some((name) => enabled.includes(name))) return
       this.#pending.add(kind)
       void read()
         .then(
@@ -68,7 +80,9 @@ export class SignalCollector {
         .finally(() => this.#pending.delete(kind))
     }
     const { clock, pace } = this.#parts
-    start("endpoints", ["endpoints"], async () => endpointsBetween(spec, last, current))
+    start("endpoints", ["endpoints", ...inspectedSignalNames], async () =>
+      endpointsBetween(spec, last, current),
+    )
     start("logs", ["log_errors"], () =>
       withTimeout(clock, pace.call, signal, (limit) => this.#readLogs(spec, last, current, limit)),
     )

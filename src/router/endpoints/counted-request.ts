@@ -1,7 +1,11 @@
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import type { Counters } from "../proxy/counters.ts"
+import type { BodyCapture } from "../samples/body-capture.ts"
+import type { Inspector } from "../samples/inspector.ts"
+import { type FeatureCounts, increment } from "./feature-counts.ts"
 import type { Template } from "./path-templates.ts"
+import type { RequestEndpoints } from "./request-endpoints.ts"
 import {
   isRedirectLoop,
   latencyFeature,
@@ -11,7 +15,7 @@ import {
   typeFeature,
 } from "./response-features.ts"
 import { hashOf } from "./sightings.ts"
-import { type FeatureCounts, increment, type SplitCounters } from "./split-counters.ts"
+import type { SplitCounters } from "./split-counters.ts"
 
 type Target = { readonly pool: string; readonly counters: Counters }
 
@@ -20,6 +24,8 @@ type Unit = { readonly client: string | undefined; readonly randomized: boolean 
 
 /** Per endpoint, a sticky client counts once in each of these. */
 const outcomes = { success: 0, slow: 1, redirect: 2, rejected: 3, failed: 4, abandoned: 5, hanging: 6 }
+/** The same for the samples of `content` and `protection`. */
+const samples = { response: 7, access: 8 }
 const slowMs = 1_024
 
 /** Counts one attempt of a request for the comparison of releases: by endpoint, and once per sticky client. */
@@ -31,22 +37,22 @@ export class CountedRequest {
   readonly #client: number | undefined
   readonly #isRandomized: boolean
   readonly #startedAt: number
-  /** Undefined once its outcome is counted, and for requests that are not counted by endpoint. */
-  #template: Template | undefined
+  readonly #endpoints: RequestEndpoints
+  #isCounted = false
   #response: ResponseHead | undefined
   #ms = 0
   #isHanging = false
 
   constructor(
     split: SplitCounters,
-    template: Template | undefined,
+    endpoints: RequestEndpoints,
     request: RequestHead,
     target: Target,
     unit: Unit,
     now: number,
   ) {
     this.#split = split
-    this.#template = unit.randomized ? template : undefined
+    this.#endpoints = endpoints
     this.#request = request
     this.#target = target
     this.#client = unit.client === undefined ? undefined : hashOf(unit.client)
@@ -93,6 +99,41 @@ export class CountedRequest {
     if (this.bytes > 0) increment(counts, typeFeature(response))
   }
 
+  /** `mayBegin`: whether this request may be the first of a visit. */
+  countVisit(status: number, mayBegin: boolean): void {
+    const client = this.#client
+    if (client === undefined || !this.#isRandomized) return
+    const seen = { client, pool: this.#target.pool, request: this.#request, status, at: this.#startedAt }
+    this.#split.visits?.observe(seen, this.#endpoints.calls, mayBegin)
+  }
+
+  /** Undefined unless the response is sampled. */
+  sample(response: ResponseHead, inspector: Inspector): BodyCapture | undefined {
+    const split = this.#split
+    const { template, calls, isGraphql, isTrpcBatch } = this.#endpoints
+    const request = this.#request
+    if (!split.sampler || !template || !this.#isRandomized) return undefined
+    const endpoint = split.countsByPool(template, request.method)
+    if (!endpoint || !split.sampler.isDue(endpoint, this.#startedAt)) return undefined
+    return split.sampler.sample(
+      {
+        request,
+        response,
+        pool: split.indexOf(this.#target.pool),
+        at: this.#startedAt,
+        endpoint,
+        isGraphql,
+        isTrpcBatch,
+        results: () =>
+          isTrpcBatch
+            ? calls.map((call) => call.template && split.countsByPool(call.template, request.method))
+            : [endpoint],
+        isIndependent: (sample) => this.#isFirst(template, samples[sample]),
+      },
+      inspector,
+    )
+  }
+
   /** The instance's counters recorded a failure: a timeout, or a connection that broke. */
   failed(): void {
     if (!this.#response) this.#discountRepeats(502, undefined)
@@ -114,7 +155,7 @@ export class CountedRequest {
 
   #count(outcome: number, feature: string | number): FeatureCounts | undefined {
     const counts = this.#countsFor(outcome)
-    this.#template = undefined
+    this.#isCounted = true
     if (!counts) return undefined
     increment(counts, typeof feature === "number" ? statusFeature(feature) : feature)
     if (!this.#isHanging) increment(counts, "prompt")
@@ -123,17 +164,21 @@ export class CountedRequest {
 
   #countsFor(outcome: number): FeatureCounts | undefined {
     const template = this.#template
-    if (!template) return undefined
-    const { method } = this.#request
-    const isRepeat =
-      this.#client !== undefined &&
-      !this.#split.clients.isFirstOutcome(
-        this.#client,
-        hashOf(method, template.hash),
-        outcome,
-        this.#startedAt,
-      )
-    return isRepeat ? undefined : this.#split.countsOf(template, method, this.#target.pool)
+    return template && this.#isFirst(template, outcome)
+      ? this.#split.countsOf(template, this.#request.method, this.#target.pool)
+      : undefined
+  }
+
+  /** False if a sticky client has had this outcome at the endpoint before. */
+  #isFirst(template: Template, outcome: number): boolean {
+    if (this.#client === undefined) return true
+    const endpoint = hashOf(this.#request.method, template.hash)
+    return this.#split.clients.isFirstOutcome(this.#client, endpoint, outcome, this.#startedAt)
+  }
+
+  /** Undefined once its outcome is counted, and for requests that are not counted by endpoint. */
+  get #template(): Template | undefined {
+    return this.#isRandomized && !this.#isCounted ? this.#endpoints.template : undefined
   }
 
   get #isSticky(): boolean {

@@ -1,6 +1,7 @@
 import type { RouteTable } from "../../protocol/route-table.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import { PathTemplates, type Template } from "./path-templates.ts"
+import { RequestEndpoints } from "./request-endpoints.ts"
 import { SplitCounters } from "./split-counters.ts"
 
 /** Responses per second from which templates are learned; the others cost nothing outside of a rollout. */
@@ -23,17 +24,24 @@ export class EndpointTracker {
     return this.#split
   }
 
-  apply({ pools }: Pick<RouteTable, "pools">, maxEndpoints: number): void {
+  apply(
+    { pools, stable, inspect = [] }: Pick<RouteTable, "pools" | "stable" | "inspect">,
+    maxEndpoints: number,
+  ): void {
     const serving = pools.filter(({ weight }) => weight > 0)
     if (serving.length < 2 || maxEndpoints === 0) this.#split = undefined
     else {
       if (!this.#split?.covers(serving)) this.#split = new SplitCounters(serving, maxEndpoints)
-      this.#split.setWeights(serving)
+      this.#split.configure(serving, stable, inspect)
     }
   }
 
   templateOf(target: string): Template | undefined {
     return this.#templates.find(target)
+  }
+
+  endpointsOf(request: RequestHead): RequestEndpoints {
+    return new RequestEndpoints(this.#templates, request)
   }
 
   /** `isLate`: the response took longer than a client can be expected to wait. */

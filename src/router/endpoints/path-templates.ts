@@ -1,44 +1,67 @@
+import { namesTelemetry } from "../../core/model/visits.ts"
+import { namesRead } from "./operations.ts"
+import * as segments from "./path-segments.ts"
 import { hashOf } from "./sightings.ts"
 
-/** A path with its variable parts replaced: `/products/:id`, `/assets/*.js`. */
+/** A path with its variable parts replaced: `/products/:id`, `/assets/*.js`, `/graphql#AddToCart`. */
 export class Template {
   readonly name: string
   readonly hash: number
   readonly depth: number
+  readonly parent: Template | undefined
   readonly children = new Map<string, Template>()
   /** Segments that followed this one and are not frequent enough for a template yet. */
   readonly candidates = new Map<string, number>()
-  /** The root and prefixes such as `/api/v1` have many fixed routes below them. */
-  readonly isPrefix: boolean
   /** Segments below it identify users or contain secrets. */
   readonly isSensitive: boolean
+  /** Segments below it are tRPC procedures. */
+  readonly isTrpc: boolean
+  readonly isFile: boolean
+  readonly isTelemetry: boolean
+  /** Its name says that a POST only reads. */
+  readonly namesRead: boolean
+  /** The root and prefixes such as `/api/v1` or `/en` have many fixed routes below them. */
+  isPrefix: boolean
+  /** Its own segment is a locale or a tenant, of which only the first few keep their names. */
+  variant: ":locale" | ":id" | undefined
   /** So many different words followed it that they are values. */
   isVariable = false
+  /** Its requests name GraphQL or JSON-RPC operations. */
+  hasOperations: boolean
+  /** POST requests during rollouts, of which a few are searched for operations. */
+  posts = 0
   /** Prompt responses in a row; see `EndpointTracker`. */
   promptResponses = 0
   /** A GET request for exactly this name, without a query, has succeeded. */
   worksAsWritten = false
 
   constructor(parent: Template | undefined, segment: string) {
-    this.name = parent ? `${parent.name}/${segment}` : ""
+    const isOperation = segment.startsWith("#")
+    this.name = parent ? `${parent.name}${isOperation ? "" : "/"}${segment}` : ""
     this.hash = hashOf(this.name)
     this.depth = parent ? parent.depth + 1 : 0
-    this.isPrefix = !parent || prefix.test(segment)
-    this.isSensitive = sensitive.test(segment)
+    this.parent = parent
+    this.isSensitive = segments.sensitive.test(segment)
+    this.isTrpc = segment === "trpc"
+    this.isFile = segments.staticFile.test(segment)
+    this.isTelemetry = namesTelemetry(this.name)
+    this.namesRead = namesRead(`/${segment}`)
+    this.variant = parent?.isPrefix && segments.isLocale(segment) ? ":locale" : undefined
+    this.isPrefix =
+      !parent || this.variant !== undefined || segment === ":locale" || segments.prefix.test(segment)
+    this.hasOperations = !isOperation && /graphql|gql/i.test(segment)
   }
 }
 
-const limits = { templates: 1_000, depth: 8, candidates: 200, wordsBelowPrefix: 100, words: 20, sightings: 3 }
-
-const prefix = /^(api|rest|rpc|trpc|admin|v\d{1,2})$/
-const sensitive =
-  /^(u|people|staff|(user|profile|member|author|customer|patient|employee|org|team|tenant|key|secret|share)s?|(account|person|contact|client|owner|student|teacher|doctor|candidate|speaker|friend|follower)s)$|token|reset|invit|verif|confirm|unsubscribe|activat/i
-const action = /^(|me|new|edit|list|search|settings|password|register|(log|sign)[-_]?(in|out|up))$/i
-/** Up to three words in kebab, snake or camel case, or a version. Slugs, hashes and tokens look different. */
-const words = /^(?:[._]?[A-Za-z][a-z]{0,15}(?:[-_][a-z]{1,15}|[A-Z][a-z]{1,15}){0,2}|v\d{1,2}|oauth2|2fa|)$/
-const page = /\.(?:html?|php|aspx?|jsp|json|xml|txt)$/
-const file =
-  /\.(m?js|css|map|wasm|png|jpe?g|gif|svg|webp|avif|ico|woff2?|[ot]tf|mp[34]|webm|pdf|zip|gz|csv|html?|json|xml|txt)$/
+const limits = {
+  templates: 1_000,
+  depth: 8,
+  candidates: 200,
+  wordsBelowPrefix: 100,
+  words: 20,
+  sightings: 3,
+  variants: 4,
+}
 
 /**
  * Learns path templates from traffic, in bounded memory. A word becomes part of a template only after several
@@ -73,6 +96,14 @@ export class PathTemplates {
     return node
   }
 
+  /** Records a call of an operation at this path. Undefined until it has been called several times. */
+  learnOperation(path: Template, name: string): Template | undefined {
+    const key = `#${name}`
+    const known = path.children.get(key)
+    if (known || this.#size >= limits.templates || path.children.size >= limits.wordsBelowPrefix) return known
+    return sight(path, key) < limits.sightings ? undefined : this.#insert(path, copyOf(key))
+  }
+
   #walk(target: string, learns: boolean): Template | undefined {
     const query = target.indexOf("?")
     const end = query === -1 ? target.length : query
@@ -95,18 +126,16 @@ export class PathTemplates {
 
   #add(parent: Template, key: string): Template | undefined {
     if (this.#size >= limits.templates) return undefined
-    const { candidates, children } = parent
-    // A copy, because a slice would keep the whole request head in memory.
-    const segment = Buffer.from(key, "latin1").toString("latin1")
-    if (!isPlaceholder(segment)) {
-      if (candidates.size >= limits.candidates) candidates.clear()
-      const sightings = (candidates.get(segment) ?? 0) + 1
-      candidates.set(segment, sightings)
-      if (!parent.isPrefix && !action.test(segment) && candidates.size > limits.words)
-        return this.#makeVariable(parent)
-      if (sightings < limits.sightings || children.size >= limits.wordsBelowPrefix) return undefined
+    const segment = copyOf(key)
+    if (isPlaceholder(segment)) return this.#insert(parent, segment)
+    const sightings = sight(parent, segment)
+    if (!parent.isPrefix && !segments.action.test(segment) && parent.candidates.size > limits.words) {
+      if (hasRoutes(parent)) this.#makePrefix(parent)
+      else this.#makeVariable(parent)
+      return undefined
     }
-    return this.#insert(parent, segment)
+    if (sightings < limits.sightings || parent.children.size >= limits.wordsBelowPrefix) return undefined
+    return this.#shareIfNumerous(this.#insert(parent, segment))
   }
 
   #insert(parent: Template, segment: string): Template {
@@ -116,26 +145,81 @@ export class PathTemplates {
     return template
   }
 
-  #makeVariable(parent: Template): undefined {
+  #makePrefix(template: Template): void {
+    template.isPrefix = true
+    if (!hasTwin(template)) return
+    template.variant = ":id"
+    this.#shareIfNumerous(template)
+  }
+
+  /** Lets further locales or tenants share one placeholder, so that their copies of each route crowd out nothing. */
+  #shareIfNumerous(template: Template): Template {
+    const { parent, variant, name } = template
+    if (!parent || variant === undefined) return template
+    const alike = [...new Set(parent.children.values())].filter((sibling) => sibling.variant === variant)
+    const shared = parent.children.get(variant)
+    if (alike.length <= limits.variants || shared === template) return template
+    const placeholder = shared ?? this.#insert(parent, variant)
+    placeholder.isPrefix = true
+    placeholder.isVariable = false
+    parent.children.set(name.slice(parent.name.length + 1), placeholder)
+    this.#size -= sizeOf(template)
+    return placeholder
+  }
+
+  #makeVariable(parent: Template): void {
     parent.isVariable = true
     parent.candidates.clear()
     for (const [segment, child] of parent.children)
-      if (!isPlaceholder(segment) && !action.test(segment)) {
+      if (!isPlaceholder(segment) && !segments.action.test(segment) && !segment.startsWith("#")) {
         parent.children.delete(segment)
         this.#size -= sizeOf(child)
       }
   }
 }
 
+/** Returns how often this word has followed the template. */
+function sight({ candidates }: Template, word: string): number {
+  if (candidates.size >= limits.candidates) candidates.clear()
+  const sightings = (candidates.get(word) ?? 0) + 1
+  candidates.set(sightings === 1 ? copyOf(word) : word, sightings)
+  return sightings
+}
+
+/** A slice would keep the whole request head in memory. */
+const copyOf = (text: string): string => Buffer.from(text, "latin1").toString("latin1")
+
+/** Whether the many words below a template are routes, as below a tenant or a base path, instead of values. */
+const hasRoutes = (template: Template): boolean =>
+  [...template.candidates.keys()].filter((word) => word !== "" && segments.action.test(word)).length >= 4 ||
+  hasTwin(template)
+
+/** Whether a sibling is followed by mostly the same words, as two tenants are. */
+function hasTwin(template: Template): boolean {
+  const words = [...template.candidates.keys()]
+  return [...(template.parent?.children.values() ?? [])].some(
+    (sibling) =>
+      sibling !== template && 2 * words.filter((word) => sibling.candidates.has(word)).length >= words.length,
+  )
+}
+
 const sizeOf = ({ children }: Template): number =>
-  [...children.values()].reduce((sum, child) => sum + sizeOf(child), 1)
+  [...new Set(children.values())].reduce((sum, child) => sum + sizeOf(child), 1)
 
 const isPlaceholder = (key: string): boolean => key === "" || key === ":id" || key.startsWith("*")
 
 function keyOf(parent: Template, segment: string): string {
   const hasDot = segment.includes(".")
-  const isFixed = parent.isVariable || parent.isSensitive ? action : words
-  if (isFixed.test(hasDot ? segment.replace(page, "") : segment)) return segment
-  const extension = hasDot ? file.exec(segment)?.[1] : undefined
+  const word = hasDot ? segment.replace(segments.page, "") : segment
+  if (parent.isVariable || parent.isSensitive ? segments.action.test(word) : isFixed(parent, word, segment))
+    return segment
+  const extension = hasDot ? segments.file.exec(segment)?.[1] : undefined
   return extension === undefined ? ":id" : `*.${extension}`
 }
+
+/** A prefix without capacity for more words treats further ones as values, such as tenants beyond the first. */
+const isFixed = ({ isPrefix, isTrpc, children }: Template, word: string, segment: string): boolean =>
+  children.size < limits.wordsBelowPrefix &&
+  (segments.words.test(word) ||
+    (isPrefix && (segments.version.test(segment) || segments.isLocale(segment))) ||
+    (isTrpc && segments.procedure.test(segment)))

@@ -1,10 +1,13 @@
+import { wholeRoute } from "../../core/model/visits.ts"
 import type { PoolTable } from "../../protocol/route-table.ts"
 import type { EndpointStats } from "../../protocol/router.ts"
+import { Sampler } from "../samples/sampler.ts"
+import { type FeatureCounts, increment } from "./feature-counts.ts"
 import type { Template } from "./path-templates.ts"
 import { hashOf } from "./sightings.ts"
 import { StickyClients } from "./sticky-clients.ts"
+import { Visits } from "./visits.ts"
 
-export type FeatureCounts = Record<string, number>
 type Weights = readonly Pick<PoolTable, "pool" | "weight">[]
 
 const maxRedirects = 1_000
@@ -12,15 +15,21 @@ const maxRedirects = 1_000
 /** The counters of one route for as long as the same pools share its traffic. */
 export class SplitCounters {
   readonly clients: StickyClients
+  /** Undefined while their signals are off. */
+  visits: Visits | undefined
+  sampler: Sampler | undefined
   readonly #pools: readonly string[]
+  /** The counts of the whole route, by the index of the pool. */
+  readonly #totals: readonly FeatureCounts[]
   /** By template, method and index of the pool. */
   readonly #endpoints = new Map<Template, Map<string, readonly FeatureCounts[]>>()
   readonly #redirects = new Map<number, { readonly pool: string; readonly from: FeatureCounts }>()
   #capacity: number
-  #weights = ""
+  #step = ""
 
   constructor(pools: Weights, maxEndpoints: number) {
     this.#pools = pools.map(({ pool }) => pool)
+    this.#totals = pools.map(() => ({}))
     this.#capacity = maxEndpoints
     this.clients = new StickyClients()
   }
@@ -29,14 +38,32 @@ export class SplitCounters {
     return pools.every(({ pool }) => this.#pools.includes(pool))
   }
 
-  setWeights(pools: Weights): void {
-    const weights = pools.map(({ weight }) => weight).join()
-    if (weights !== this.#weights) this.clients.startStep()
-    this.#weights = weights
+  /** `inspect`: the signals for which visits are followed and responses sampled. */
+  configure(pools: Weights, stable: string | null, inspect: readonly string[]): void {
+    const weights = this.#pools.map((name) => pools.find(({ pool }) => pool === name)?.weight ?? 0)
+    const step = JSON.stringify([weights, inspect])
+    if (step === this.#step) return
+    this.#step = step
+    this.clients.startStep()
+    // Visitors change sides when the weights change, so only visits that begin afterwards are comparable.
+    this.visits = inspect.includes("visitors") ? new Visits(this.#countsOfVisitor) : undefined
+    const signals = { content: inspect.includes("content"), protection: inspect.includes("protection") }
+    const settings = { signals, weights, baseline: this.indexOf(stable ?? "") }
+    if (!signals.content && !signals.protection) this.sampler = undefined
+    else if (this.sampler) this.sampler.startStep(settings)
+    else this.sampler = new Sampler(this.#totals, settings)
+  }
+
+  indexOf(pool: string): number {
+    return this.#pools.indexOf(pool)
   }
 
   /** Undefined for a pool outside of the split, and for endpoints beyond the limit. */
   countsOf(template: Template, method: string, pool: string): FeatureCounts | undefined {
+    return this.countsByPool(template, method)?.[this.indexOf(pool)]
+  }
+
+  countsByPool(template: Template, method: string): readonly FeatureCounts[] | undefined {
     const methods = this.#endpoints.get(template)
     let counts = methods?.get(method)
     if (!counts && this.#capacity > 0) {
@@ -44,8 +71,11 @@ export class SplitCounters {
       counts = this.#pools.map(() => ({}))
       this.#endpoints.set(template, (methods ?? new Map()).set(method, counts))
     }
-    return counts?.[this.#pools.indexOf(pool)]
+    return counts
   }
+
+  readonly #countsOfVisitor = (pool: string, template?: Template, method = ""): FeatureCounts | undefined =>
+    (template && this.countsOf(template, method, pool)) ?? this.#totals[this.indexOf(pool)]
 
   addRedirect(pool: string, target: string, from: FeatureCounts): void {
     if (this.#redirects.size >= maxRedirects) this.#redirects.clear()
@@ -71,6 +101,7 @@ export class SplitCounters {
     const named = [...this.#endpoints].flatMap(([{ name }, methods]) =>
       [...methods].map(([method, counts]) => ({ name: `${method} ${name}`, counts })),
     )
+    if (this.visits || this.sampler) named.push({ name: wholeRoute, counts: this.#totals })
     return Object.fromEntries(
       this.#pools.map((pool, i) => [
         pool,
@@ -78,8 +109,4 @@ export class SplitCounters {
       ]),
     )
   }
-}
-
-export function increment(counts: FeatureCounts, feature: string): void {
-  counts[feature] = (counts[feature] ?? 0) + 1
 }

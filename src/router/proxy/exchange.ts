@@ -150,12 +150,14 @@ export class Exchange implements Receiver, Ticking {
 
   requestContent(content: Buffer): void {
     this.#recorded?.record(content)
+    this.#record.endpoints?.requestContent(content)
     this.#upstream?.request.content(content)
   }
 
   requestEnded(trailers: readonly Header[]): void {
     this.#bodyDone = true
     this.#requestTrailers = trailers
+    this.#record.endpoints?.requestEnded()
     this.#upstream?.request.end(trailers)
   }
 
@@ -233,7 +235,7 @@ export class Exchange implements Receiver, Ticking {
   }
 
   content(content: Buffer): void {
-    this.#record.bytes += content.length
+    this.#record.content(content)
     if (this.#member && this.#record.bytes === content.length)
       this.#assignment.session?.observeContent(content, this.#member)
     this.#client.content(content)

@@ -1,6 +1,7 @@
 import type { RequestHead } from "../http/request-head.ts"
 import type { Origin } from "../http/write-head.ts"
 import type { Log } from "../log.ts"
+import type { Inspector } from "../samples/inspector.ts"
 import type { AccessLog } from "./access-log.ts"
 import type { DenseSet } from "./dense-set.ts"
 import type { InFlight } from "./instance.ts"
@@ -18,6 +19,7 @@ export type ProxyContext = {
   readonly limits: Limits
   readonly log: Log
   readonly accessLog: AccessLog | undefined
+  readonly inspector: Inspector
   /** Milliseconds on a monotonic clock, for durations. */
   readonly now: () => number
   /** The same at the last tick, for checks that run once a tick. */

@@ -13,6 +13,11 @@ export class RecordedBody {
     return this.#bytes !== undefined
   }
 
+  /** In Latin-1; undefined beyond the limit. */
+  get text(): string | undefined {
+    return this.#bytes
+  }
+
   record(content: Buffer): void {
     if (this.#bytes === undefined) return
     const fits = this.#bytes.length + content.length <= this.#limit

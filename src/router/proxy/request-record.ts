@@ -1,10 +1,12 @@
 import { CountedRequest } from "../endpoints/counted-request.ts"
 import type { Template } from "../endpoints/path-templates.ts"
+import type { RequestEndpoints } from "../endpoints/request-endpoints.ts"
 import { type Header, headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import type { Origin } from "../http/write-head.ts"
 import { type GrpcStatus, grpcStatus, isGrpc } from "../http2/grpc.ts"
+import type { BodyCapture } from "../samples/body-capture.ts"
 import type { AccessEntry } from "./access-log.ts"
 import type { Assignment } from "./assignment.ts"
 import type { Failure } from "./counters.ts"
@@ -22,7 +24,8 @@ export class RequestRecord implements AccessEntry {
   readonly startedAt: number
   readonly isGrpc: boolean
   member: Member | undefined
-  template: Template | undefined
+  /** Undefined unless the traffic is split. */
+  endpoints: RequestEndpoints | undefined
   /** Until there is a response: the conventional status for a client that left. */
   status = 499
   grpc: GrpcStatus | undefined
@@ -34,6 +37,8 @@ export class RequestRecord implements AccessEntry {
   #counted: CountedRequest | undefined
   /** A gRPC response, which is counted once its status arrives. */
   #deferred: ResponseHead | undefined
+  /** Undefined unless the response is sampled. */
+  #capture: BodyCapture | undefined
   #attemptAt = 0
   #latency = 0
 
@@ -46,6 +51,10 @@ export class RequestRecord implements AccessEntry {
     this.isGrpc = request.isHttp2 === true && isGrpc(request.headers)
   }
 
+  get template(): Template | undefined {
+    return this.endpoints?.template
+  }
+
   attempt(member: Member, unit: Unit, now: number): void {
     this.member = member
     this.#attemptAt = now
@@ -55,8 +64,8 @@ export class RequestRecord implements AccessEntry {
   #countOn(member: Member, unit: Unit): CountedRequest | undefined {
     const { endpoints } = this.route.counters
     if (!endpoints.split) return undefined
-    this.template ??= endpoints.templateOf(this.request.target)
-    return new CountedRequest(endpoints.split, this.template, this.request, member, unit, this.#attemptAt)
+    this.endpoints ??= endpoints.endpointsOf(this.request)
+    return new CountedRequest(endpoints.split, this.endpoints, this.request, member, unit, this.#attemptAt)
   }
 
   /** Returns whether the response has no defined end, in which case it is counted now. */
@@ -67,7 +76,19 @@ export class RequestRecord implements AccessEntry {
     else this.#count(head)
     const isEndless = head.status === 101 || isEventStream(head)
     if (isEndless) this.#counted?.succeeded(false)
+    if (this.#counted && !this.isGrpc) this.#inspect(this.#counted, head, isEndless)
     return isEndless
+  }
+
+  #inspect(counted: CountedRequest, head: ResponseHead, isEndless: boolean): void {
+    const isRamping = this.route.isRamping(this.#context.coarse())
+    counted.countVisit(head.status, !isRamping)
+    if (!isRamping && !isEndless) this.#capture = counted.sample(head, this.#context.inspector)
+  }
+
+  content(content: Buffer): void {
+    this.bytes += content.length
+    this.#capture?.add(content)
   }
 
   #count(head: ResponseHead): void {
@@ -96,6 +117,8 @@ export class RequestRecord implements AccessEntry {
     if (!this.#counted) return
     this.#counted.bytes = this.bytes
     this.#counted.succeeded(true)
+    this.#capture?.finish()
+    this.#capture = undefined
   }
 
   /** The attempt failed before the head of a response. */
@@ -153,6 +176,7 @@ export class RequestRecord implements AccessEntry {
 
   close(now: number): void {
     this.#countDeferred()
+    this.#capture?.discard()
     this.#context.accessLog?.add(this, now)
   }
 }

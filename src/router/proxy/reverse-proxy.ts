@@ -9,6 +9,7 @@ import { reachableUntil, weightOf } from "../control/table.ts"
 import { writeErrorResponse } from "../http/error-response.ts"
 import { ClientSession } from "../http2/client-session.ts"
 import type { Log } from "../log.ts"
+import { ThreadInspector } from "../samples/inspector.ts"
 import type { AccessLog } from "./access-log.ts"
 import { ClientConnection } from "./client-connection.ts"
 import type { Client } from "./client-side.ts"
@@ -51,6 +52,7 @@ export class ReverseProxy {
   readonly #mirrors = new Map<string, Mirroring>()
   readonly #clients = new Set<Client>()
   readonly #underWay = new DenseSet<Ticking>()
+  readonly #inspector: ThreadInspector
   readonly #context: ProxyContext
   readonly #timer: NodeJS.Timeout
   readonly #boot = randomUUID()
@@ -69,10 +71,12 @@ export class ReverseProxy {
     this.#time = new RunningClock(limits.tick)
     let requests = 0
     const prefix = randomBytes(6).toString("hex")
+    this.#inspector = new ThreadInspector(log)
     this.#context = {
       limits,
       log,
       accessLog,
+      inspector: this.#inspector,
       now: () => performance.now(),
       coarse: () => this.#time.ticked,
       lived: () => this.#time.lived,
@@ -281,6 +285,7 @@ export class ReverseProxy {
     for (const one of this.#underWay) one.cut("the router is shutting down")
     for (const client of [...this.#clients]) client.socket.destroy()
     for (const instance of this.#instances.values()) instance.close()
+    this.#inspector.close()
   }
 
   #route(table: RouteTable): Route {

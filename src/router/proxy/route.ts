@@ -197,6 +197,11 @@ export class Route {
     return { kind: "nobody", full }
   }
 
+  /** Whether new instances, and with them perhaps a pool, still get less than their share of the traffic. */
+  isRamping(now: number): boolean {
+    return this.#slowStart.isActive(now)
+  }
+
   /** The stable pool comes last, so it takes what a starting canary leaves. A full switch is not ramped. */
   #weighted(now: number): readonly Pool[] {
     const isRamping = this.#slowStart.isActive(now) && this.#stable !== undefined && this.#stable.weight > 0

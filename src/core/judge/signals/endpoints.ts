@@ -1,8 +1,8 @@
-import type { Counts, Sides, SignalData } from "../../model/signals.ts"
+import { isGross, type Proportion, rateOf } from "../../model/proportion.ts"
+import type { Counts, Sides } from "../../model/signals.ts"
 import type { Instant } from "../../model/time.ts"
 import type { Summary } from "../../model/verdict.ts"
 import { isAccepted } from "../../responses/accepted.ts"
-import { formatCount } from "../format-numbers.ts"
 import {
   type ColdAllowance,
   type Excused,
@@ -23,8 +23,10 @@ import {
   successes,
   type Tolerances,
 } from "./endpoint-checks.ts"
-import { alphaShareOf, type Regression, type SignalResult } from "./regression.ts"
-import { excessLogE, type Proportion, rateOf } from "./two-proportions.ts"
+import { type EndpointData, endpointsIn } from "./features.ts"
+import { alphaShareOf, outOf, type Regression, type SignalResult, suspicious } from "./regression.ts"
+import { addToTally, emptyTally, type Tally } from "./tally.ts"
+import { excessLogE } from "./two-proportions.ts"
 
 export type EndpointsState = {
   readonly checks?: readonly Check[]
@@ -38,12 +40,9 @@ export type EndpointOptions = Tolerances & {
   readonly cold?: ColdAllowance | undefined
 }
 
-type Endpoint = {
+type Endpoint = Tally & {
   readonly name: string
   readonly alphaShare: number
-  /** Counts by the canary's weight at the time. */
-  readonly strata: Readonly<Record<number, Sides<Counts>>>
-  readonly total: Sides<Counts>
   /** By feature, the last intervals in which the canary showed it. */
   readonly seenIn: Readonly<Record<string, readonly number[]>>
   readonly regressions: readonly Regression[]
@@ -53,32 +52,26 @@ type Endpoint = {
 export const noEndpoints: EndpointsState = { intervals: 0, endpoints: new Map() }
 
 const maxEndpoints = 1_000
-const nothing: Sides<Counts> = { canary: {}, baseline: {} }
-
-/** The evidence of a single check that makes it worth waiting for more requests. */
-const suspicious = Math.log(30)
 
 /** The state after one more interval. */
 export function observeEndpoints(
   past: EndpointsState,
-  { canary, baseline, weight }: Extract<SignalData, { kind: "endpoints" }>,
+  data: EndpointData,
   options: EndpointOptions,
 ): EndpointsState {
   const endpoints = new Map(past.endpoints)
   const checks = past.checks ?? checksFor(options)
-  // Sorted, because storing an interval reorders its keys and a replay must assign the same shares.
-  for (const name of Object.keys({ ...baseline, ...canary }).sort()) {
+  for (const name of endpointsIn(data)) {
     const known = endpoints.get(name)
     if (!known && endpoints.size >= maxEndpoints) continue
-    const counts = { canary: canary[name] ?? {}, baseline: baseline[name] ?? {} }
+    const counts = { canary: data.canary[name] ?? {}, baseline: data.baseline[name] ?? {} }
     const seenIn = { ...known?.seenIn }
     for (const feature of Object.keys(counts.canary))
       seenIn[feature] = [...(seenIn[feature] ?? []), past.intervals].slice(-maxIntervals)
     const endpoint = {
       name,
       alphaShare: known?.alphaShare ?? alphaShareOf(endpoints.size),
-      strata: { ...known?.strata, [weight]: addSides(known?.strata[weight] ?? nothing, counts) },
-      total: addSides(known?.total ?? nothing, counts),
+      ...addToTally(known ?? emptyTally, data.weight, counts),
       seenIn,
       excused: known?.excused,
     }
@@ -190,24 +183,7 @@ function runCheck(check: Check, endpoint: Observed, alpha: number): Regression |
   }
 }
 
-/** Twice the failures or half the successes. With much traffic, far smaller differences would be significant. */
-const isGross = (canary: number, baseline: number, margin: number): boolean =>
-  canary > baseline + margin && (canary >= 2 * baseline || 1 - canary <= (1 - baseline) / 2)
-
-const outOf = ({ k, n }: Proportion): string => `${formatCount(k)} of ${formatCount(n)}`
-
 function proportion(counts: Counts, matches: Features, among: Features): Proportion {
   const n = count(counts, among)
   return { k: Math.min(n, count(counts, matches)), n }
-}
-
-const addSides = (a: Sides<Counts>, b: Sides<Counts>): Sides<Counts> => ({
-  canary: add(a.canary, b.canary),
-  baseline: add(a.baseline, b.baseline),
-})
-
-function add(a: Counts, b: Counts): Counts {
-  const sum = { ...a }
-  for (const [feature, n] of Object.entries(b)) sum[feature] = (sum[feature] ?? 0) + n
-  return sum
 }

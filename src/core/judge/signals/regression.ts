@@ -1,6 +1,8 @@
+import type { Proportion } from "../../model/proportion.ts"
 import type { Sides, SignalName } from "../../model/signals.ts"
 import type { DifferingPath, Summary, Verdict } from "../../model/verdict.ts"
 import { isAccepted } from "../../responses/accepted.ts"
+import { formatCount } from "../format-numbers.ts"
 
 /** Something that is worse on the canary than on the baseline. */
 export type Regression = {
@@ -75,5 +77,13 @@ const listed = (
   because,
 })
 
-/** The part of a signal's alpha for the n-th endpoint or error that it finds, from 0. The parts sum to 1. */
-export const alphaShareOf = (n: number): number => 32 / ((n + 32) * (n + 33))
+/**
+ * The part of a signal's alpha for the n-th endpoint or error that it finds, from 0. The parts sum to 1, and the
+ * first `usual` ones get half of it.
+ */
+export const alphaShareOf = (n: number, usual = 32): number => usual / ((n + usual) * (n + usual + 1))
+
+/** The evidence of a single check that makes it worth waiting for more requests. */
+export const suspicious: number = Math.log(30)
+
+export const outOf = ({ k, n }: Proportion): string => `${formatCount(k)} of ${formatCount(n)}`

@@ -1,12 +1,12 @@
 import fc from "fast-check"
 import { describe, expect, it } from "vitest"
-import { type Counts, type ResourceSample, type SignalData, signalNames } from "../../model/signals.ts"
+import { basicSignalNames, type Counts, type ResourceSample, type SignalData } from "../../model/signals.ts"
 import { checksFor } from "./endpoint-checks.ts"
 import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "./signals.ts"
 import { excessLogE } from "./two-proportions.ts"
 
 function judged(metric: string, intervals: number, data: (i: number) => SignalData, accept: string[] = []) {
-  const settings = { metrics: [], signals: { enabled: signalNames, accept } }
+  const settings = { metrics: [], signals: { enabled: basicSignalNames, accept } }
   let state = noSignals
   for (let i = 0; i < intervals; i++) state = observeSignal(state, data(i), settings)
   return signalVerdicts(state, settings).find((verdict) => verdict.metric === metric)
@@ -104,7 +104,9 @@ describe("the false-alarm budget", () => {
     const shares = checksFor({ errorRate: 0, latencyMs: 0 }).map(({ share }) => share)
     expect(shares.reduce((a, b) => a + b)).toBeLessThanOrEqual(1)
     expect(alphaOfMetrics({ metrics: [] })).toBe(0.005)
-    expect(alphaOfMetrics({ metrics: [], signals: { enabled: signalNames, accept: [] } })).toBeLessThan(0.005)
+    expect(alphaOfMetrics({ metrics: [], signals: { enabled: basicSignalNames, accept: [] } })).toBeLessThan(
+      0.005,
+    )
   })
 
   it("rests on evidence whose expected value is at most 1 within the margin", () => {
@@ -209,7 +211,11 @@ describe("the resource signals", () => {
 
   describe("with a cold start allowed", () => {
     const verdictsOver = (seconds: number, curve: Curve) => {
-      const settings = { metrics: [], signals: { enabled: signalNames, accept: [] }, allowsColdStart: true }
+      const settings = {
+        metrics: [],
+        signals: { enabled: basicSignalNames, accept: [] },
+        allowsColdStart: true,
+      }
       let state = noSignals
       const seen = []
       for (let i = 0; i <= seconds / 5; i++) {

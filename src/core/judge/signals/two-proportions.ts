@@ -1,8 +1,6 @@
+import { type Proportion, rateOf } from "../../model/proportion.ts"
 import type { Sides } from "../../model/signals.ts"
 import { logSum } from "../bets.ts"
-
-/** `k` of `n` requests or clients. */
-export type Proportion = { readonly k: number; readonly n: number }
 
 type Prior = readonly (readonly [rate: number, weight: number])[]
 
@@ -36,8 +34,6 @@ function pooled(strata: readonly Sides<Proportion>[]): Sides<Proportion> {
     strata.reduce(({ k, n }, stratum) => ({ k: k + stratum[side].k, n: n + stratum[side].n }), { k: 0, n: 0 })
   return { canary: sum("canary"), baseline: sum("baseline") }
 }
-
-export const rateOf = ({ k, n }: Proportion): number => (n === 0 ? 0 : k / n)
 
 const logLikelihood = ({ k, n }: Proportion, rate: number): number =>
   (k === 0 ? 0 : k * Math.log(rate)) + (k === n ? 0 : (n - k) * Math.log(1 - rate))

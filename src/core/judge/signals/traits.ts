@@ -1,0 +1,133 @@
+import type { Counts, Sides } from "../../model/signals.ts"
+import { wholeRoute } from "../../model/visits.ts"
+import { isAccepted } from "../../responses/accepted.ts"
+import { looksChanged, maxRulesPerTrait, proportionsOf, rulesFor } from "../../responses/trait-rules.ts"
+import { examined, maxTraits, signalOf, type TraitId, traitOf } from "../../responses/traits.ts"
+import { formatCount } from "../format-numbers.ts"
+import { type EndpointData, endpointsIn } from "./features.ts"
+import { outOf, type Regression, type SignalResult } from "./regression.ts"
+import { addToTally, emptyTally, type Tally } from "./tally.ts"
+import { excessLogE } from "./two-proportions.ts"
+
+/** The evidence of `content` and `protection`. The router reports only the traits that look changed. */
+export type TraitsState = {
+  /** The features of `examined`. */
+  readonly examined: Tally
+  readonly traits: ReadonlyMap<string, TraitEvidence>
+}
+
+/** Its tally counts responses by state. */
+type TraitEvidence = TraitId &
+  Tally & {
+    readonly endpoint: string
+    /** By state, the intervals in which the canary showed it. */
+    readonly intervals: Counts
+  }
+
+export const noTraits: TraitsState = { examined: emptyTally, traits: new Map() }
+
+const maxReported = 1_000
+/** Requests of one moment fail together. */
+const minIntervals = 3
+/** Stricter than for endpoints, because a service has far more optional fields than endpoints. */
+const suspicious = Math.log(1_000)
+
+export function observeTraits(past: TraitsState, data: EndpointData): TraitsState {
+  const traits = new Map(past.traits)
+  for (const endpoint of endpointsIn(data))
+    for (const side of ["baseline", "canary"] as const)
+      for (const [feature, count] of Object.entries(data[side][endpoint] ?? {}).sort()) {
+        const trait = traitOf(feature)
+        if (!trait) continue
+        const { kind, name, state } = trait
+        const key = `${endpoint} ${kind} ${name}`
+        if (!traits.has(key) && traits.size >= maxReported) continue
+        const known = traits.get(key) ?? { kind, name, endpoint, ...emptyTally, intervals: {} }
+        const intervals = (known.intervals[state] ?? 0) + Number(side === "canary")
+        traits.set(key, {
+          ...known,
+          ...addToTally(known, data.weight, { canary: {}, baseline: {}, [side]: { [state]: count } }),
+          intervals: { ...known.intervals, [state]: intervals },
+        })
+      }
+  const totals = { canary: data.canary[wholeRoute] ?? {}, baseline: data.baseline[wholeRoute] ?? {} }
+  return { examined: addToTally(past.examined, data.weight, totals), traits }
+}
+
+/** Undefined until responses of both releases have been examined. */
+export function traitsResult(
+  state: TraitsState,
+  signal: keyof typeof examined,
+  alpha: number,
+  accept: readonly string[],
+): SignalResult | undefined {
+  const { canary = 0, baseline = 0 } = samplesOf(state.examined.total, examined[signal])
+  if (canary === 0 || baseline === 0) return undefined
+  const regressions = [...state.traits.values()]
+    .filter(({ kind }) => signalOf(kind) === signal)
+    .flatMap((trait) => regressionsOf(trait, alpha))
+  const subject = signal === "content" ? "no broken content" : "no lost protection"
+  return {
+    unit: "1",
+    canary: { value: regressions.length, samples: canary },
+    baseline: { value: 0, samples: baseline },
+    regressions: grouped(regressions, accept),
+    summary: `${subject} found in ${formatCount(canary)} sampled responses (baseline ${formatCount(baseline)})`,
+  }
+}
+
+const samplesOf = ({ canary, baseline }: Sides<Counts>, feature: string): Sides<number | undefined> => ({
+  canary: canary[feature],
+  baseline: baseline[feature],
+})
+
+function regressionsOf(trait: TraitEvidence, alpha: number): readonly Regression[] {
+  const { endpoint, strata, total } = trait
+  return rulesFor(trait).flatMap((rule): readonly Regression[] => {
+    if (!looksChanged(rule, total)) return []
+    const logE = excessLogE(
+      Object.values(strata).map((counts) => proportionsOf(rule, counts)),
+      rule.margin,
+    )
+    if (logE < suspicious) return []
+    const logEvidence = logE - Math.log(maxTraits * maxRulesPerTrait)
+    const [typical = ""] = Object.keys(total.canary)
+      .filter((state) => rule.among(state) && rule.onCanary(state))
+      .sort((a, b) => (total.canary[b] ?? 0) - (total.canary[a] ?? 0))
+    const isLasting = (trait.intervals[typical] ?? 0) >= minIntervals
+    const { canary, baseline } = proportionsOf(rule, total)
+    return [
+      {
+        endpoint,
+        path: rule.path,
+        because: `${endpoint}: ${outOf(canary)} ${rule.describe(typical)} (baseline ${outOf(baseline)})`,
+        counts: { canary: canary.k, baseline: baseline.k },
+        isProven: isLasting && logEvidence >= -Math.log(alpha),
+        isClear: false,
+        logEvidence: isLasting ? logEvidence : Math.min(0, logEvidence),
+      },
+    ]
+  })
+}
+
+const widespread = 3
+
+/**
+ * The strongest regression of each endpoint and path. A field or header that changed at several endpoints is one
+ * change, so that accepting it also covers the endpoints with too few requests so far.
+ */
+function grouped(all: readonly Regression[], accept: readonly string[]): readonly Regression[] {
+  const ranked = all.toSorted(
+    (a, b) => Number(a.isProven) - Number(b.isProven) || a.logEvidence - b.logEvidence,
+  )
+  const distinct = [...new Map(ranked.map((one) => [`${one.endpoint} ${one.path}`, one])).values()]
+  const byPath = Map.groupBy(distinct, (one) =>
+    /^(header |body[.[])/.test(one.path) && !isAccepted(accept, one.endpoint, one.path) ? one.path : one,
+  )
+  return [...byPath.values()].flatMap((same) => {
+    const strongest = ranked.findLast((one) => same.includes(one))
+    if (!strongest || same.length < widespread) return same
+    const because = `${strongest.because}; likewise at ${same.length - 1} other endpoints`
+    return [{ ...strongest, endpoint: "", because }]
+  })
+}

@@ -1,0 +1,44 @@
+/** The features of `EndpointCounts` that describe visits. Except for `requests`, a visitor counts once in each. */
+export const visit = {
+  /** Under `wholeRoute`. */
+  began: "visit:began",
+  /** The visit began here. */
+  landed: "visit:landed",
+  /** Later in the visit, the visitor was shown this page. */
+  page: "visit:page",
+  /** The same for a call that only reads. */
+  read: "visit:read",
+  /** The visitor sent this write, whatever its response. */
+  write: "visit:write",
+  /** The visitor got a status below 400 here. */
+  succeeded: "visit:succeeded",
+  /** The page or read came after an attempt to sign in. */
+  signedIn: "visit:signed-in",
+  /** The write was repeated, or a sign-in led back to its form. */
+  again: "visit:again",
+  /** Another write followed this one. */
+  continued: "visit:continued",
+  /** The write came so soon after the landing page that the page may have sent it by itself. */
+  atOnce: "visit:at-once",
+  /** It was requested at regular intervals. */
+  polled: "visit:polled",
+  requests: "visit:requests",
+} as const
+
+/** Under `wholeRoute`: the visitor has sent 2^bits requests, not counting static files. */
+export const visitLength = (bits: number): string => `visit:length:${bits}`
+
+export const isVisitFeature = (feature: string): boolean => feature.startsWith("visit:")
+
+/** In place of an endpoint: totals of the route, and requests to endpoints that have no name yet. */
+export const wholeRoute = "*"
+
+/** Whether an endpoint receives reports about a visit, which are no part of it. A broken page may send more. */
+export const namesTelemetry = (endpoint: string): boolean =>
+  /[/#._-](analytics?|beacons?|track(ing)?|telemetry|metrics|rum|vitals|collect|logs?|errors?|sentry|monitoring|csp|ping|heartbeat|keep-?alive|pixel|impressions?)($|[/#._-](?!in|out|on))/i.test(
+    endpoint,
+  )
+
+/** Whether a path or an endpoint is a sign-in form, or the write that submits one. */
+export const namesSignIn = (path: string): boolean =>
+  /(?:^|[/#._-])(?:log|sign)[-_]?(?:in|on)(?![a-z])|\/sessions?(?:\/new)?$/i.test(path)

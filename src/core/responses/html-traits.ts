@@ -1,0 +1,68 @@
+import type { Page } from "./html-page.ts"
+import { garbledValue, maxGarbledLength } from "./json-traits.ts"
+import { present, type Trait, type Traits } from "./traits.ts"
+
+type Sign = {
+  /** Completes "9 of 9 responses ...". */
+  readonly description: string
+  readonly isIn: (page: Page) => boolean
+}
+
+const inText =
+  (pattern: RegExp, maxLength: number) =>
+  ({ texts }: Page): boolean =>
+    texts.some((text) => text.length <= maxLength && pattern.test(text))
+
+const errorMessage =
+  /something went wrong|application error|internal server error|an? (unexpected )?error (has )?occurred|critical error on/i
+const serverError =
+  /^(PHP )?(Fatal error|Parse error)|Traceback \(most recent call last\)|\b(Type|Reference|Syntax|NoMethod)Error: |\bat \S{1,100} \(\S{1,200}:\d+(:\d+)?\)|template: \S{1,100}:\d+|Liquid error|SQLSTATE\[|\.php on line \d|^on line$/
+
+/** Signs of failed rendering, by the name under which they are stored. */
+export const htmlSigns: Readonly<Record<string, Sign>> = {
+  value: {
+    description: "showed a value such as NaN, undefined or [object Object]",
+    isIn: (page) =>
+      inText(garbledValue, maxGarbledLength)(page) ||
+      inText(/^[$€£]?null$|&lt;no value&gt;|%!\w\(/, 200)(page),
+  },
+  url: {
+    description: "linked to a URL with undefined, null or NaN in it",
+    isIn: ({ urls }) => urls.some((url) => /(^|\/)(undefined|null|NaN|\[object)($|[/.?])/.test(url)),
+  },
+  template: {
+    description: "showed template syntax such as {{ name }}",
+    isIn: inText(/\{\{\s?[\w.$]{1,60}\s?\}\}|\{%\s?\w|(<|&lt;)%=|\$\{[\w.]{1,60}\}/, 300),
+  },
+  translation: {
+    description: "showed a missing translation",
+    isIn: inText(/translation[ _]missing|missing[ _](translation|message)/i, 300),
+  },
+  message: { description: "showed an error message", isIn: inText(errorMessage, 200) },
+  trace: { description: "showed a stack trace or a server's error", isIn: inText(serverError, 5_000) },
+  encoding: {
+    description: "showed text in the wrong character encoding",
+    isIn: inText(/\u00c3[\u00a0-\u00bf]|\u00e2(\u20ac|\u0080|\u201a\u00ac)|\ufffd/, 5_000),
+  },
+  // Minifiers omit optional end tags, and then also that of the head.
+  incomplete: {
+    description: "ended in the middle of the page",
+    isIn: ({ tags }) => tags.has("/head") && !tags.has("/body") && !tags.has("/html"),
+  },
+  blank: {
+    description: "were blank pages",
+    isIn: ({ texts, tags }) =>
+      texts.length <= Number(tags.has("title")) &&
+      (tags.has("body") || tags.has("title")) &&
+      !["script", "img", "iframe", "svg", "input", "pre"].some((name) => tags.has(name)),
+  },
+}
+
+const scope = "page"
+
+export const htmlTraits = (page: Page): Traits => ({
+  traits: Object.entries(htmlSigns).flatMap(([name, { isIn }]): readonly Trait[] =>
+    isIn(page) ? [{ kind: "html", name, state: present, scope }] : [],
+  ),
+  scopes: [scope],
+})

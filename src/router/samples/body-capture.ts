@@ -1,0 +1,50 @@
+import type { Inspector } from "./inspector.ts"
+import { type Findings, maxBodyBytes, type Sample } from "./sample.ts"
+
+/** Copies one response while it passes, and hands it to the inspector once the client has all of it. */
+export class BodyCapture {
+  readonly #inspector: Inspector
+  readonly #sample: Omit<Sample, "body">
+  readonly #onFindings: (findings: Findings) => void
+  /** Undefined if the body is not examined. */
+  #chunks: Uint8Array[] | undefined
+  #bytes = 0
+
+  constructor(
+    inspector: Inspector,
+    sample: Omit<Sample, "body">,
+    readsBody: boolean,
+    onFindings: (findings: Findings) => void,
+  ) {
+    this.#inspector = inspector
+    this.#sample = sample
+    this.#chunks = readsBody ? [] : undefined
+    this.#onFindings = onFindings
+  }
+
+  add(content: Buffer): void {
+    if (!this.#chunks) return
+    const fits = this.#bytes + content.length <= maxBodyBytes && this.#chunks.length < maxChunks
+    if (!fits || !this.#inspector.hold(content.length)) return this.discard()
+    this.#bytes += content.length
+    // A copy, because connections share their read buffer.
+    this.#chunks.push(new Uint8Array(content))
+  }
+
+  finish(): void {
+    setImmediate(async () => {
+      const body = this.#chunks && Buffer.concat(this.#chunks)
+      const findings = await this.#inspector.inspect({ ...this.#sample, body })
+      this.discard()
+      if (findings) this.#onFindings(findings)
+    })
+  }
+
+  discard(): void {
+    this.#inspector.free(this.#bytes)
+    this.#chunks = undefined
+    this.#bytes = 0
+  }
+}
+
+const maxChunks = 4_096

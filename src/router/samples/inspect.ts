@@ -1,0 +1,67 @@
+import { brotliDecompressSync, constants, inflateSync, unzipSync, zstdDecompressSync } from "node:zlib"
+import { readPage } from "../../core/responses/html-page.ts"
+import { htmlTraits } from "../../core/responses/html-traits.ts"
+import { jsonTraits } from "../../core/responses/json-traits.ts"
+import type { Traits } from "../../core/responses/traits.ts"
+import { maxBatch } from "../endpoints/operations.ts"
+import { headerValue } from "../http/headers.ts"
+import { isHtml } from "../skew/request-kind.ts"
+import { protectionTraits } from "./protection-traits.ts"
+import { type Findings, maxBodyBytes, type Sample } from "./sample.ts"
+
+/** The traits of one response. Time and memory are linear in the size of its body. */
+export function inspect(sample: Sample): Findings {
+  const { request, response, signals } = sample
+  const text = textOf(sample)
+  const page = text !== undefined && isHtml(response) ? readPage(text) : undefined
+  const isJson = /json/i.test(headerValue(response.headers, "content-type") ?? "")
+  const content = (): readonly Traits[] =>
+    page ? [htmlTraits(page)] : text !== undefined && isJson ? traitsOfJson(text, sample) : []
+  return {
+    content: signals.content ? content() : [],
+    protection: signals.protection ? protectionTraits(request, response, page, text) : undefined,
+  }
+}
+
+const validJson = { kind: "garbled", name: "body" } as const
+
+function traitsOfJson(text: string, { isGraphql, isTrpcBatch }: Sample): readonly Traits[] {
+  let document: unknown
+  try {
+    document = JSON.parse(text)
+  } catch {
+    return [{ traits: [{ ...validJson, state: "invalid" }], scopes: [] }]
+  }
+  const results = isTrpcBatch && Array.isArray(document) ? document.slice(0, maxBatch) : [document]
+  return results.map((result) => {
+    const { traits, scopes } = jsonTraits(result, isGraphql)
+    return {
+      traits: typeof result === "string" ? traits : [...traits, { ...validJson, state: "intact" }],
+      scopes,
+    }
+  })
+}
+
+const limit = { maxOutputLength: maxBodyBytes }
+
+const decoders: Readonly<Record<string, (body: Uint8Array) => Uint8Array>> = {
+  identity: (body) => body,
+  gzip: (body) => unzipSync(body, limit),
+  deflate: (body) => inflateSync(body, limit),
+  br: (body) => brotliDecompressSync(body, limit),
+  // HTTP allows a window of 8 MB.
+  zstd: (body) => zstdDecompressSync(body, { ...limit, params: { [constants.ZSTD_d_windowLogMax]: 23 } }),
+}
+
+/** Undefined for a body that is missing, too large or not decodable. */
+function textOf({ response, body }: Sample): string | undefined {
+  const encoding = headerValue(response.headers, "content-encoding")?.toLowerCase() ?? "identity"
+  const decode = Object.hasOwn(decoders, encoding) ? decoders[encoding] : undefined
+  if (!body || body.length === 0 || !decode) return undefined
+  const charset = /charset="?([\w-]+)/i.exec(headerValue(response.headers, "content-type") ?? "")?.[1]
+  try {
+    return new TextDecoder(charset).decode(decode(body))
+  } catch {
+    return undefined
+  }
+}

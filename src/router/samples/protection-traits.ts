@@ -1,0 +1,142 @@
+import type { Page } from "../../core/responses/html-page.ts"
+import { isFieldName } from "../../core/responses/json-traits.ts"
+import type { Trait, Traits } from "../../core/responses/traits.ts"
+import { headerValue } from "../http/headers.ts"
+import type { RequestHead } from "../http/request-head.ts"
+import type { ResponseHead } from "../http/response-head.ts"
+import { isAsset, pathOf } from "../skew/assets.ts"
+import { isFreshInSharedCache, isUnshareable } from "../skew/caching.ts"
+
+type States = Readonly<Record<string, string>>
+
+/** The headers and tags that security, caching, cross-origin calls and search engines depend on. */
+export function protectionTraits(
+  request: RequestHead,
+  response: ResponseHead,
+  page: Page | undefined,
+  text: string | undefined,
+): Traits {
+  const isSuccess = response.status < 300
+  const isDocument = page?.tags.has("body") || page?.tags.has("title") || page?.tags.has("html")
+  const states: States = {
+    ...cookies(response),
+    ...(isSuccess && { ...transport(response), ...crossOrigin(request, response) }),
+    ...(isSuccess && request.method === "GET" && caching(request, response)),
+    ...(page && isDocument && { ...pageSecurity(response, page), ...indexing(request, response, page) }),
+    ...(text !== undefined && pathOf(request) === "/robots.txt" && { robots: robotsFile(text) }),
+  }
+  const traits = Object.entries(states).map(([name, state]): Trait => ({ kind: "header", name, state }))
+  return { traits, scopes: [] }
+}
+
+const valuesOf = ({ headers }: ResponseHead, name: string): string =>
+  headers.flatMap(({ lower, value }) => (lower === name ? value.toLowerCase() : [])).join()
+
+const setIf = (isSet: boolean): string => (isSet ? "set" : "none")
+
+const transport = (response: ResponseHead): States => ({
+  "strict-transport-security": setIf(
+    /max-age="?0*[1-9]/.test(valuesOf(response, "strict-transport-security")),
+  ),
+  "x-content-type-options": setIf(valuesOf(response, "x-content-type-options").includes("nosniff")),
+})
+
+function pageSecurity(response: ResponseHead, { head }: Page): States {
+  const policy = valuesOf(response, "content-security-policy")
+  const hasTag = head.some((tag) => tag["http-equiv"] === "content-security-policy")
+  // The directive replaces the older header.
+  const limitsFraming =
+    /deny|sameorigin/.test(valuesOf(response, "x-frame-options")) ||
+    /frame-ancestors (?!\*(\s|;|$))/.test(policy)
+  return {
+    "content-security-policy": setIf(policy !== "" || hasTag),
+    "x-frame-options": setIf(limitsFraming),
+    "cross-origin-opener-policy": setIf(valuesOf(response, "cross-origin-opener-policy").includes("origin")),
+  }
+}
+
+function cookies({ headers }: ResponseHead): States {
+  const lines = headers.filter(({ lower }) => lower === "set-cookie").slice(0, 10)
+  return Object.fromEntries(
+    lines.flatMap(({ value: line }) => {
+      const [, written = "", attributes = ""] = /^([^=]{1,100})=[^;]+(.*)$/.exec(line) ?? []
+      const name = written.replace(/[_-]?[\da-f]{16,}$/, "").replaceAll(".", "_")
+      if (!isFieldName(name) || /max-age=(0|-)|1970/i.test(attributes)) return []
+      return [
+        [`set-cookie ${name} HttpOnly`, setIf(/;\s*httponly/i.test(attributes))],
+        [`set-cookie ${name} Secure`, setIf(/;\s*secure/i.test(attributes))],
+        [`set-cookie ${name} SameSite`, setIf(!/samesite=none/i.test(attributes))],
+      ]
+    }),
+  )
+}
+
+function caching(request: RequestHead, response: ResponseHead): States {
+  const directives = valuesOf(response, "cache-control")
+  if (isUnshareable(response)) return { "cache-control": isAsset(request) ? "revalidated" : "private" }
+  const isShared = isFreshInSharedCache(response) || /public/.test(directives)
+  if (!isShared || (/no-cache|max-age=0/.test(directives) && !/s-maxage=0*[1-9]/.test(directives)))
+    return { "cache-control": directives === "" ? "none" : "revalidated" }
+  const vary = valuesOf(response, "vary")
+  const isForAnyOrigin = valuesOf(response, "access-control-allow-origin") === "*"
+  return {
+    "cache-control": "shared",
+    ...(!isAsset(request) && {
+      "vary Cookie": setIf(vary.includes("cookie")),
+      "vary Authorization": setIf(vary.includes("authorization")),
+      "vary Accept-Language": setIf(vary.includes("accept-language")),
+    }),
+    ...(!isForAnyOrigin && { "vary Origin": setIf(vary.includes("origin")) }),
+  }
+}
+
+function crossOrigin({ headers, host }: RequestHead, response: ResponseHead): States {
+  const origin = headerValue(headers, "origin")?.toLowerCase()
+  const isOwn = headerValue(headers, "sec-fetch-site") === "same-origin" || origin?.endsWith(`//${host}`)
+  if (origin === undefined || isOwn) return {}
+  const allowed = valuesOf(response, "access-control-allow-origin")
+  const hasCredentials =
+    allowed === origin && valuesOf(response, "access-control-allow-credentials") === "true"
+  const state = hasCredentials ? "credentials" : allowed === origin || allowed === "*" ? "allowed" : "refused"
+  return { "access-control-allow-origin": state }
+}
+
+/** Pages that sites often keep out of search engines on purpose. */
+const unlisted =
+  /search|cart|basket|checkout|order|thank|account|admin|settings|dashboard|(log|sign)[-_]?(in|up)/i
+
+function indexing(request: RequestHead, response: ResponseHead, { head }: Page): States {
+  const rules = [
+    valuesOf(response, "x-robots-tag"),
+    ...head.flatMap(({ name, content = "" }) => (name === "robots" || name === "googlebot" ? content : [])),
+  ]
+  const isExcluded = rules.some((rule) => /noindex|(^|,)\s*none/.test(rule))
+  const canonical =
+    head.find(({ rel }) => rel === "canonical")?.href ??
+    /<([^>]{0,500})>;\s*rel="?canonical/.exec(valuesOf(response, "link"))?.[1]
+  return {
+    robots: isExcluded ? "noindex" : unlisted.test(pathOf(request)) ? "optional" : "index",
+    ...(!isExcluded && { canonical: canonicalState(canonical, request.host) }),
+  }
+}
+
+function canonicalState(url: string | undefined, ownHost: string | undefined): string {
+  if (url === undefined) return "none"
+  const host = /^(?:https?:)?\/\/([^/]*)/.exec(url)?.[1]
+  if (host === undefined || host === ownHost) return "own"
+  return /^127\.|(^|[.-])(localhost|staging|stage|preview|dev|test)[.:-]|^localhost$/.test(host)
+    ? "internal"
+    : "foreign"
+}
+
+/** Whether the group of rules for all crawlers excludes the whole site. */
+function robotsFile(text: string): string {
+  let [isForAll, isInRules] = [false, false]
+  for (const line of text.toLowerCase().split("\n", 1_000)) {
+    const [, field, value] = /^\s{0,9}([a-z-]{1,20})\s?:\s{0,9}([^\s#]*)/.exec(line) ?? []
+    if (field === "user-agent") isForAll = (isForAll && !isInRules) || value === "*"
+    else if (isForAll && field === "disallow" && value === "/") return "noindex"
+    if (field !== undefined) isInRules = field !== "user-agent"
+  }
+  return "index"
+}

@@ -35,6 +35,8 @@ export function pageProps(state: Application, now = 1): Props {
     rollout: rolloutView(state, rollout, [], [], [], now),
     progress: progressOf(state, rollout, []),
     signals: signalTable(rollout, []),
+    funnel: undefined,
+    suggestedMetrics: [],
     changes: { commits: [], files: undefined, keys: [] },
   }
 }

@@ -9,15 +9,18 @@ import { subjectsOf } from "../subjects.ts"
 import { formatDuration } from "../words.ts"
 import { ChangeList, ErrorList } from "./rollout/causes.tsx"
 import { Checks, Details, Migration, ResponseChanges } from "./rollout/details.tsx"
+import { Funnel } from "./rollout/funnel.tsx"
 import { Incident } from "./rollout/incident.tsx"
 import { Progress } from "./rollout/progress.tsx"
 import { Signals } from "./rollout/signals.tsx"
+import { SuggestedMetrics } from "./rollout/suggested-metrics.tsx"
 
 /** The state and the next action first, then the incident summary or the progress, then the evidence. */
 export function RolloutPage(props: PageProps<"rollout">): VNode {
   const { rollout, now } = props
   const { summary } = rollout
   const hasFailed = summary.tone === "bad"
+  const isFunnelFirst = props.funnel?.steps.some(({ finding }) => finding && finding.state !== "accepted")
   return (
     <Layout
       {...props}
@@ -41,7 +44,9 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
       {hasFailed && <Incident {...props} />}
       <Progress {...props} />
       <Migration {...props} />
+      {isFunnelFirst && <Funnel {...props} />}
       {summary.startedAt !== undefined && <Signals {...props} />}
+      {!isFunnelFirst && <Funnel {...props} />}
       <ResponseChanges {...props} />
       <Checks {...props} />
       {!hasFailed && (
@@ -64,6 +69,7 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
           limit={4}
         />
       </Card>
+      <SuggestedMetrics {...props} />
       <Details {...props} />
     </Layout>
   )

@@ -39,7 +39,13 @@ export type SignalRow = Pick<VerdictView, "unit" | "canary" | "control" | "becau
   readonly name: string
   readonly detail: string
   /** The thing that `samples` counts, in the plural. */
-  readonly sampleUnit: "requests" | "independent requests" | "events" | "readings"
+  readonly sampleUnit:
+    | "requests"
+    | "independent requests"
+    | "events"
+    | "readings"
+    | "visitors"
+    | "sampled responses"
   readonly tone: Tone
   readonly status: string
   readonly charts: readonly Chart[]
@@ -48,6 +54,30 @@ export type SignalRow = Pick<VerdictView, "unit" | "canary" | "control" | "becau
 }
 
 export type SignalTable = { readonly rows: readonly SignalRow[]; readonly omittedEndpoints: number }
+
+type Sides = { readonly canary: number; readonly baseline: number }
+
+export type FunnelStep = {
+  readonly endpoint: string
+  /** `private`: only visitors who signed in count. */
+  readonly kind: "write" | "private" | "public"
+  readonly reached: Sides
+  /** `reached` as a fraction of the visitors. */
+  readonly share: Sides
+  /** `lost`: at most half as many visitors get there. `regression`: any other proven finding. */
+  readonly finding:
+    | { readonly state: "lost" | "regression" | "suspected" | "accepted"; readonly because: string }
+    | undefined
+}
+
+export type Funnel = {
+  readonly isBake: boolean
+  readonly visitors: Sides
+  readonly requestsPerVisitor: Sides
+  /** The widest first. */
+  readonly steps: readonly FunnelStep[]
+  readonly omittedSteps: number
+}
 
 export type Changes = {
   readonly commits: readonly { readonly commit: string; readonly subject: string; readonly author: string }[]

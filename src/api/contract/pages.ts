@@ -1,6 +1,6 @@
 import type { ConfigurationView } from "./configuration.ts"
-import type { Changes, Chart, LogsView, Progress, ReleaseRow, SignalTable } from "./dashboard.ts"
-import type { LoggedErrorView, RecordView, ReplayView } from "./record-view.ts"
+import type { Changes, Chart, Funnel, LogsView, Progress, ReleaseRow, SignalTable } from "./dashboard.ts"
+import type { LoggedErrorView, RecordView, ReplayView, SuggestedMetric } from "./record-view.ts"
 import type { AppSummary, AppView, InstanceView, RolloutView, ServerView, TimelineEntry } from "./views.ts"
 
 /** The data of the layout that all pages share. */
@@ -29,6 +29,8 @@ export type PageData = {
     rollout: RolloutView
     progress: Progress
     signals: SignalTable
+    funnel: Funnel | undefined
+    suggestedMetrics: readonly SuggestedMetric[]
     changes: Changes
     errors: readonly LoggedErrorView[]
     log: { instance: string; lines: readonly string[] } | undefined

@@ -86,6 +86,16 @@ export const ReplayView = Type.Object({
 export type ReplayView = Static<typeof ReplayView>
 
 /** Series that distinguished bad releases from good ones. */
+/** A business metric for an endpoint at which `reached` of `visitors` succeeded. */
+const SuggestedMetric = Type.Object({
+  endpoint: Type.String(),
+  reached: Type.Number(),
+  visitors: Type.Number(),
+  /** For `metrics.list` in immunity.yaml. */
+  line: Type.String(),
+})
+export type SuggestedMetric = Static<typeof SuggestedMetric>
+
 export const MinedView = Type.Object({
   bad: Type.Number(),
   good: Type.Number(),
@@ -104,6 +114,8 @@ export const MinedView = Type.Object({
       line: Type.String(),
     }),
   ),
+  /** From the visits of a recent rollout. Older servers do not send it. */
+  endpoints: maybe(Type.Array(SuggestedMetric)),
 })
 export type MinedView = Static<typeof MinedView>
 

@@ -78,9 +78,10 @@ it("points to a failing endpoint that the judge has not flagged, however many bu
     baseline: { ...healthy, "POST /pay": { "status:200": 10 } },
   } as const
   const measurements = [{ metric: "endpoints", from: 0, to: 1, signal }]
-  const table = signalTable(atProd3().rollout(), [
-    { stage: "shifting", step: 0, from: 0, to: 1, judged: true, measurements },
-  ])
+  const table = signalTable(
+    atProd3(papiPolicy({ signals: { enabled: ["endpoints"], accept: [] } })).rollout(),
+    [{ stage: "shifting", step: 0, from: 0, to: 1, judged: true, measurements }],
+  )
   expect(table.rows[0]).toMatchObject({ name: "POST /pay", status: "Suspected", canary: { value: 0.4 } })
   expect(table.omittedEndpoints).toBe(16)
 })

@@ -5,11 +5,16 @@ import {
   serverErrors,
 } from "../../core/judge/signals/endpoint-checks.ts"
 import { toleratedBy } from "../../core/judge/signals/signals.ts"
+import { type Visits, visitorsOf } from "../../core/judge/signals/visits.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
-import type { DifferingPath } from "../../core/model/verdict.ts"
+import type { Sides } from "../../core/model/signals.ts"
+import { wholeRoute } from "../../core/model/visits.ts"
 import type { Rollout } from "../../core/state/rollout.ts"
 import type { SignalRow, SignalTable } from "../contract/dashboard.ts"
 import { comparisonChart, type Periods, type Side, sumOf } from "./comparison-charts.ts"
+import { type EndpointFinding, findingsByEndpoint } from "./findings.ts"
+import { stepsByEndpoint } from "./funnel.ts"
+import { shareOfVisitors, visitsIn } from "./visits.ts"
 
 type FeatureCounts = readonly (readonly [feature: string, count: number])[]
 
@@ -18,12 +23,19 @@ const maxRows = 25
 const minRequests = 10
 const minFailures = 3
 
-/** Endpoints with findings or errors, then the busiest ones. */
-export function endpointTable({ lastEvaluation, policy }: Rollout, periods: Periods): SignalTable {
-  const verdict = lastEvaluation?.verdicts.find(({ metric }) => metric === "endpoints")
-  const findings = Map.groupBy(verdict?.paths ?? [], ({ endpoint }) => endpoint)
+/** Endpoints with findings or errors, then the busiest ones. `checked`: the measurements of the newest check. */
+export function endpointTable(
+  rollout: Rollout,
+  periods: Periods,
+  checked: readonly Measurement[],
+): SignalTable {
+  const { policy } = rollout
+  const visits = visitsIn(checked)
+  const findings = findingsByEndpoint(rollout, checked, visits)
   const all = periods.measurements.flat()
-  const names = [...new Set([...findings.keys(), ...byImportance(all)])]
+  // Other signals store these counts too, but then nothing has compared them.
+  const compared = policy.signals?.enabled.includes("endpoints") ? byImportance(all) : []
+  const names = [...new Set([...findings.keys(), ...compared])]
   const checks = checksFor({ errorRate: toleratedBy(policy.metrics, "error-proportion"), latencyMs: 0 })
   const rows = names.slice(0, maxRows).flatMap((name): readonly SignalRow[] => {
     const found = findings.get(name) ?? []
@@ -44,6 +56,7 @@ export function endpointTable({ lastEvaluation, policy }: Rollout, periods: Peri
     const charts = [errors, latency].flatMap(({ chart, read }) =>
       comparisonChart(periods, chart, (period, side) => read(countsOf(period, name, side))),
     )
+    const requests = { canary: count(onCanary, responses), baseline: count(onBaseline, responses) }
     const isElevated = count(onCanary, check.onCanary) >= minFailures && rate(onCanary) > tolerated.high
     const status = statusOf(found, isElevated, Math.min(canary?.samples ?? 0, baseline?.samples ?? 0))
     return [
@@ -56,14 +69,34 @@ export function endpointTable({ lastEvaluation, policy }: Rollout, periods: Peri
         control: baseline,
         charts,
         ...status,
+        ...(found[0] && figuresOf(found[0], visits, requests)),
       },
     ]
   })
   return { rows, omittedEndpoints: names.length - rows.length }
 }
 
+/** A finding of another signal is not about errors or latency, so the row shows what was found. */
+function figuresOf(
+  { signal, endpoint, path, responses: affected }: EndpointFinding,
+  visits: Visits,
+  requests: Sides<number>,
+): Partial<SignalRow> {
+  const summaries = (values: Sides<number>, samples: Sides<number>): Partial<SignalRow> => ({
+    canary: { value: values.canary, samples: samples.canary },
+    control: { value: values.baseline, samples: samples.baseline },
+    charts: [],
+  })
+  if (affected)
+    return { detail: `samples with a change in ${path}`, unit: "1", ...summaries(affected, requests) }
+  const step = signal === "visitors" ? stepsByEndpoint(visits).get(endpoint) : undefined
+  if (!step) return {}
+  const shares = summaries(shareOfVisitors(visits, step.reached), visitorsOf(visits))
+  return { detail: "share of visitors", unit: "%", sampleUnit: "visitors", ...shares }
+}
+
 function statusOf(
-  found: readonly DifferingPath[],
+  found: readonly EndpointFinding[],
   isElevated: boolean,
   requests: number,
 ): Pick<SignalRow, "tone" | "status" | "because"> {
@@ -101,7 +134,7 @@ function byImportance(measurements: readonly Measurement[]): readonly string[] {
     }
   return [...totals]
     .sort(([, a], [, b]) => b.failed - a.failed || b.requests - a.requests)
-    .map(([name]) => name)
+    .flatMap(([name]) => (name === wholeRoute ? [] : name))
 }
 
 const countsOf = (measurements: readonly Measurement[], endpoint: string, side: Side): FeatureCounts =>

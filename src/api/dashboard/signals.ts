@@ -1,5 +1,13 @@
+import { noVisits, type Visits } from "../../core/judge/signals/visits.ts"
+import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
-import type { ResourceSample } from "../../core/model/signals.ts"
+import type { MetricPolicy } from "../../core/model/policy.ts"
+import {
+  inspectedSignalNames,
+  type ResourceSample,
+  type Sides,
+  type SignalName,
+} from "../../core/model/signals.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
 import { type Rollout, regionPolicy } from "../../core/state/rollout.ts"
 import { rolloutState } from "../../core/status/rollout-state.ts"
@@ -9,15 +17,32 @@ import type { Tone } from "../contract/views.ts"
 import { numberOf, toleratedBy } from "../views/series.ts"
 import { comparisonChart, type Periods, periodsOf, type Side, sumOf } from "./comparison-charts.ts"
 import { endpointTable } from "./endpoints.ts"
+import { checkedIntervals, measurementsIn, requestsPerVisitor, successRate, visitsIn } from "./visits.ts"
 
 /** A failing endpoint says more than the overall metric that it moves; an unused one says least. */
 const endpointRanks: Readonly<Record<Tone, number>> = { bad: 0, wait: 2, busy: 4, ok: 7, none: 8 }
 const signalRanks: Readonly<Record<Tone, number>> = { bad: 1, wait: 3, busy: 4, none: 5, ok: 6 }
 
+type Labels = Pick<SignalRow, "detail" | "sampleUnit">
+
+/** The meaning of a signal's value and samples, where its name does not give it. */
+const signalLabels: ReadonlyMap<string, Labels> = new Map<SignalName, Labels>([
+  ["visitors", { detail: "requests per visitor", sampleUnit: "visitors" }],
+  ["content", { detail: "findings", sampleUnit: "sampled responses" }],
+  ["protection", { detail: "findings", sampleUnit: "sampled responses" }],
+  ["memory_growth", { detail: "", sampleUnit: "readings" }],
+  ["cpu_usage", { detail: "", sampleUnit: "readings" }],
+])
+
+/** With fewer visitors or sampled responses on either release, the absence of a finding means little. */
+const minSamples = 10
+
 /** Metrics, default signals and endpoints in one table, worst first. */
 export function signalTable(rollout: Rollout, intervals: readonly Interval[]): SignalTable {
   const periods = periodsOf(rollout, intervals)
-  const endpoints = endpointTable(rollout, periods)
+  const checked = checkedIntervals(rollout, intervals)
+  const checkedPeriods = periodsOf(rollout, checked)
+  const endpoints = endpointTable(rollout, periods, measurementsIn(checked))
   const signals = (rollout.lastEvaluation?.verdicts ?? [])
     .filter(({ metric }) => metric !== "endpoints" || endpoints.rows.length === 0)
     .map(
@@ -25,9 +50,8 @@ export function signalTable(rollout: Rollout, intervals: readonly Interval[]): S
         ...verdict,
         ...statusOf(rollout, verdict),
         name: verdict.metric,
-        detail: verdict.advisory ? "advisory" : verdict.critical ? "critical" : "",
-        sampleUnit: sampleUnitOf(rollout, verdict),
-        charts: chartsOf(rollout, verdict, periods),
+        ...labelsOf(rollout, verdict),
+        charts: visitChartsOf(rollout, verdict, checkedPeriods) ?? chartsOf(rollout, verdict, periods),
         verdict,
       }),
     )
@@ -35,13 +59,28 @@ export function signalTable(rollout: Rollout, intervals: readonly Interval[]): S
   return { ...endpoints, rows: [...signals, ...endpoints.rows].sort((a, b) => rank(a) - rank(b)) }
 }
 
+const metricOf = ({ policy }: Rollout, name: string): MetricPolicy | undefined =>
+  policy.metrics.find((one) => one.name === name)
+
+function labelsOf(rollout: Rollout, verdict: Verdict): Labels {
+  const metric = metricOf(rollout, verdict.metric)
+  const { detail, sampleUnit }: Labels = metric
+    ? {
+        detail: isEndpointMetric(metric) ? `share of visitors at ${metric.source.endpoint}` : "",
+        sampleUnit: sampleUnitOf(rollout, metric, verdict),
+      }
+    : (signalLabels.get(verdict.metric) ?? { detail: "", sampleUnit: "requests" })
+  const severity = verdict.advisory ? "advisory" : verdict.critical ? "critical" : ""
+  return { detail: [detail, severity].filter(Boolean).join(", "), sampleUnit }
+}
+
 /** The thing that a verdict's `samples` counts. */
 function sampleUnitOf(
   rollout: Rollout,
-  { metric: name, assignedPerRequest }: Verdict,
+  metric: MetricPolicy,
+  { assignedPerRequest }: Verdict,
 ): SignalRow["sampleUnit"] {
-  const metric = rollout.policy.metrics.find((one) => one.name === name)
-  if (!metric) return name === "memory_growth" || name === "cpu_usage" ? "readings" : "requests"
+  if (isEndpointMetric(metric)) return "visitors"
   if (metric.kind === "events") return "events"
   if (metric.kind === "gauge") return "readings"
   // A sticky client's requests are not independent, so a comparison counts only some of them.
@@ -57,7 +96,9 @@ function statusOf(
   const { phase } = rollout
   if (kind === "worse") return { tone: "bad", status: "Regression" }
   // These signals are `ok` until they prove a regression, which must not look like proof of health.
+  const isSampled = inspectedSignalNames.some((name) => name === metric && !metricOf(rollout, name))
   const isUnproven =
+    (isSampled && Math.min(canary?.samples ?? 0, baseline?.samples ?? 0) < minSamples) ||
     (metric === "endpoints" && !canary?.samples) ||
     (metric === "log_errors" && (canary?.value ?? 0) > 0 && baseline?.value === 0)
   if (kind === "ok" && !isUnproven) return { tone: "ok", status: "OK" }
@@ -68,9 +109,33 @@ function statusOf(
   return { tone: isCause ? "wait" : "none", status: "Inconclusive" }
 }
 
-function chartsOf({ policy }: Rollout, verdict: Verdict, periods: Periods): readonly Chart[] {
+/** Visits span periods, so each point covers the comparison so far. Undefined for a verdict not about visits. */
+function visitChartsOf(rollout: Rollout, verdict: Verdict, periods: Periods): readonly Chart[] | undefined {
   const { metric: name, unit } = verdict
-  const metric = policy.metrics.find((one) => one.name === name)
+  const metric = metricOf(rollout, name)
+  if (!metric && name === "visitors")
+    return comparisonChart(periods, { title: "Requests per visitor so far", unit }, soFar(requestsPerVisitor))
+  if (!metric || !isEndpointMetric(metric)) return undefined
+  return comparisonChart(
+    periods,
+    { title: "Share of visitors so far", unit, tolerated: toleratedBy(metric, verdict) },
+    soFar((visits) => successRate(visits, metric.source.endpoint)),
+  )
+}
+
+function soFar(read: (visits: Visits) => Sides<number>): Reader {
+  let visits = noVisits
+  let newest: readonly Measurement[] | undefined
+  return (period, side) => {
+    if (period !== newest) visits = visitsIn(period, visits)
+    newest = period
+    return read(visits)[side]
+  }
+}
+
+function chartsOf(rollout: Rollout, verdict: Verdict, periods: Periods): readonly Chart[] {
+  const { metric: name, unit } = verdict
+  const metric = metricOf(rollout, name)
   if (metric)
     return comparisonChart(
       periods,

@@ -1,19 +1,23 @@
 import { metricLine } from "../../core/learning/metric-line.ts"
 import { type Candidate, mine } from "../../core/learning/mining.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
+import type { Application } from "../../core/state/application.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
+import { regionPolicy } from "../../core/state/rollout.ts"
 import { episodesOf } from "../../engine/learning/episodes.ts"
 import type { Api } from "../api.ts"
 import { commands } from "../contract/commands.ts"
-import type { MinedView } from "../contract/record-view.ts"
+import type { MinedView, SuggestedMetric } from "../contract/record-view.ts"
 import { ApiError, type ApiParts } from "../parts.ts"
+import { suggestedMetrics } from "../views/suggested-metrics.ts"
 import { presentState } from "./reads.ts"
 import { routeOf } from "./route.ts"
 
 const maxShown = 20
+const recentRollouts = 10
 const patience = 5 * 60_000
 
-/** Queries each metrics system for all series of past rollouts with a known outcome. */
+/** Queries each metrics system for all series of past rollouts with a known outcome, and reads stored visits. */
 export function mineMetricsRoute(api: Api, parts: ApiParts): void {
   api.route({
     ...routeOf(commands["mine-metrics"]),
@@ -27,10 +31,11 @@ export function mineMetricsRoute(api: Api, parts: ApiParts): void {
           sources[metric.source.type]?.series && "url" in metric.source ? [[metric.source.url, metric]] : [],
         ),
       )
-      if (systems.size === 0)
+      const endpoints = await recentSuggestions(parts, state)
+      if (systems.size === 0 && endpoints.length === 0)
         throw new ApiError(
           "wrong-phase",
-          `${app} has no metrics source that can list series; add one of type prometheus`,
+          `${app} has no metrics source that can list series, and its recent rollouts saw no visitors make a write that lacks a metric; add a source of type prometheus`,
         )
       const history = await parts.histories.of(app)
       const events = await parts.journal.read(app, 0)
@@ -58,9 +63,23 @@ export function mineMetricsRoute(api: Api, parts: ApiParts): void {
           )
           .sort((a, b) => b.evidence - a.evidence)
           .slice(0, maxShown),
+        endpoints: [...endpoints],
       }
     },
   })
+}
+
+/** The suggestions of the newest rollout that has any. */
+async function recentSuggestions(
+  { evidence }: ApiParts,
+  app: Application,
+): Promise<readonly SuggestedMetric[]> {
+  const compared = Object.values(app.rollouts).filter((rollout) => regionPolicy(rollout).compare)
+  for (const rollout of compared.slice(-recentRollouts).reverse()) {
+    const suggested = suggestedMetrics(app, rollout, await evidence.intervals(app.app, rollout.number))
+    if (suggested.length > 0) return suggested
+  }
+  return []
 }
 
 const viewOf = (

@@ -6,6 +6,7 @@ import { check } from "../check.ts"
 import type { PathParameters } from "../contract/definition.ts"
 import type { PageData, PageName } from "../contract/pages.ts"
 import { changesReader } from "../dashboard/changes.ts"
+import { funnelView } from "../dashboard/funnel.ts"
 import { readLogsView } from "../dashboard/logs.ts"
 import { progressOf } from "../dashboard/progress.ts"
 import { releaseHistory } from "../dashboard/releases.ts"
@@ -17,6 +18,7 @@ import { maySee } from "../private-reading.ts"
 import { problems } from "../problems.ts"
 import { showPage } from "../show-page.ts"
 import { configurationView } from "../views/configuration-view.ts"
+import { suggestedMetrics } from "../views/suggested-metrics.ts"
 import { readErrors } from "./errors.ts"
 import { readLastLines } from "./log-end.ts"
 import {
@@ -83,6 +85,8 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
       app: current,
       rollout: view,
       signals: signalTable(rollout, intervals),
+      funnel: funnelView(rollout, intervals),
+      suggestedMetrics: suggestedMetrics(stateOf(parts, app), rollout, intervals),
       progress,
       errors,
       log,

@@ -29,14 +29,25 @@ export function addMetrics(program: Command): void {
   base(
     metrics,
     "mine [app]",
-    "Find series that distinguished bad releases from good ones in the past",
+    "Suggest metrics from the endpoints that visitors reach and from past bad releases",
   ).action(async (name: string | undefined, options: Common) => {
     const mined = await send<MinedView>(options, "mine-metrics", { app: appName(name) })
     print(options, mined, () => printMined(mined))
   })
 }
 
-function printMined({ bad, good, looked, candidates }: MinedView): void {
+function printMined(mined: MinedView): void {
+  const { endpoints = [], looked, bad, good } = mined
+  for (const { endpoint, reached, visitors, line: text } of endpoints) {
+    line(`  ${endpoint} succeeded for ${reached} of ${visitors} visitors`)
+    line(`    ${text}`)
+    line()
+  }
+  if (endpoints.length > 0) line("Add the lines that matter to your business to metrics.list.")
+  if (endpoints.length === 0 || looked + bad + good > 0) printSeries(mined)
+}
+
+function printSeries({ bad, good, looked, candidates }: MinedView): void {
   line(`${looked} series over ${bad} bad and ${good} good releases`)
   if (bad === 0) line("Mark the bad releases first: immunity incident add shop#7 --reason …")
   for (const { found, minute, wrong, line: text } of candidates) {

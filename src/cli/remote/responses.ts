@@ -28,7 +28,7 @@ export function addResponses(program: Command): void {
         line(`accepted  ${path}${withdrawable.has(path) ? "" : "  by its commit"}`)
       if (!found)
         line(
-          "No changes were found. Response bodies are not compared: that needs a mirrored region and responses: in immunity.yaml.",
+          "No changes were found. Values in response bodies are not compared: that needs a mirrored region and responses: in immunity.yaml.",
         )
       else if (found.paths.length + found.accepted.length === 0)
         line("No response changed in the new release.")

@@ -57,7 +57,10 @@ export function ResponseChanges({
     </li>
   ))
   return (
-    <Card title="Changed behaviour" aside={`${plural(answers.compared, "request")} compared`}>
+    <Card
+      title="Changed behaviour"
+      aside={answers.compared > 0 && `${plural(answers.compared, "request")} compared`}
+    >
       {rows.length > 0 ? <Rows rows={rows} limit={5} /> : <p class="muted">No differences were found.</p>}
       {answers.accepted.length > 0 && (
         <div class="spread">

@@ -13,16 +13,25 @@ export function impactOf({ rollout, signals }: Data): readonly (readonly [string
     [worst ? (worst.verdict ? "Failing signal" : "Failing endpoint") : "Failing check"]: worst?.name ?? job,
     "Suspected endpoint":
       worst?.verdict && signals.rows.find(({ tone, verdict }) => tone === "wait" && !verdict)?.name,
-    "Requests affected": affectedRequests(rollout),
+    "Requests affected": affectedRequests(rollout, signals),
     "Time with traffic": harm.milliseconds > 0 && formatDuration(harm.milliseconds),
     "Rollback took": back && formatDuration(back.milliseconds),
   }
   return Object.entries(facts).flatMap(([label, value]) => (value ? [[label, value] as const] : []))
 }
 
-function affectedRequests({ harm, answers, look: evaluation, timeline }: Data["rollout"]): string {
+function affectedRequests(
+  { harm, answers, look: evaluation, timeline }: Data["rollout"],
+  { rows }: Data["signals"],
+): string {
   if (!timeline.some(({ type }) => type === "step-started")) return "None"
   if (harm.requests === 0) return "Not measured"
+  // Visitors and samples do not say how many requests a change affected.
+  const isUncounted = rows.some(
+    ({ tone, sampleUnit }) =>
+      tone === "bad" && (sampleUnit === "visitors" || sampleUnit === "sampled responses"),
+  )
+  if (isUncounted) return `Up to ${formatCount(harm.requests)}`
   // A 404, an empty body or a slow response affects a user too, but is not part of the error rate.
   const findings = evaluation?.stage === "mirroring" ? [] : (answers?.paths ?? [])
   const byEndpoint = Map.groupBy(
@@ -52,10 +61,9 @@ export function incidentReport(data: Data): string {
       "Impact",
       impactOf(data).map(([label, value]) => `${label}: ${code(value)}`),
     ),
-    ...section(
-      "Regressions",
-      signals.rows.filter(({ tone }) => tone === "bad").map(({ because }) => code(because)),
-    ),
+    ...section("Regressions", [
+      ...new Set(signals.rows.filter(({ tone }) => tone === "bad").map(({ because }) => code(because))),
+    ]),
     ...section(
       "New errors",
       errors

@@ -103,7 +103,12 @@ export const rolloutCommands = {
     cli: { usage: "responses accept <rollout> <paths...>" },
     label: "Accept this change",
     consequences: ({ paths, commit }) => [
-      ...[paths ?? []].flat().map((path) => `${path} and everything nested in it may differ in ${commit}`),
+      ...[paths ?? []]
+        .flat()
+        .map(
+          (path) =>
+            `${path}${/(^| )body\b/.test(String(path)) ? " and everything nested in it" : ""} may differ in ${commit}`,
+        ),
       `this applies to ${commit} in every region, and to no other commit`,
       "if default signals halted the rollout for these changes alone, it is unlocked and resumes",
     ],

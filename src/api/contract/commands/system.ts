@@ -65,7 +65,7 @@ export const systemCommands = {
     method: "post",
     role: "release",
     path: "/v1/apps/{app}/metrics/mine",
-    summary: "Find series that distinguished bad releases from good ones in the past",
+    summary: "Suggest metrics from the endpoints that visitors reach and from past bad releases",
     body: Type.Object({}, strict),
     response: MinedView,
   }),

@@ -73,6 +73,8 @@ async function captureStates(): Promise<void> {
   await capture({ empty: "/", login: "/login", "not-found": "/a/unknown", "error-codes": "/docs/problems" })
   const [paused] = await Promise.all([scenario.withoutData(), captureGoodRelease()])
   await capture({ "no-data": `/a/billing/r/${paused.number}`, "app-no-data": "/a/billing" })
+  const funnel = `/a/lamps/r/${(await scenario.withDeadButton()).number}`
+  await capture({ funnel, "suggested-metrics": funnel })
   const commit = scenario.breakCheckout()
   await scenario.approve(commit)
   const { number } = await scenario.rollout(commit, "rolled-back")
@@ -119,6 +121,7 @@ async function takeScreenshots(): Promise<readonly string[]> {
     await page.route(`${cluster.url}/`, (route) => route.fulfill({ body, contentType: "text/html" }))
     await page.goto(cluster.url)
     if (name === "unlock-form") await page.locator("summary", { hasText: "Unlock" }).click()
+    if (name === "suggested-metrics") await page.locator("summary", { hasText: "suggested" }).click()
     if (name === "canary") await page.locator("summary", { hasText: "latency" }).first().click()
     for (const { variant, colorScheme, ...viewport } of variants) {
       await page.setViewportSize(viewport)

@@ -7,12 +7,35 @@ const release = process.env.IMMUNITY_RELEASE ?? "none"
 const hoard = []
 let dying = false
 
+const button = (label, path, body) => `<button>${label}</button>
+<script>
+  const cart = { items: [{ id: 1, price: 42 }] }
+  const button = document.querySelector("button")
+  button.onclick = async () => {
+    await fetch("${path}", { method: "POST", body: JSON.stringify(${body}) })
+    button.textContent = "Done"
+  }
+</script>`
+const pages = new Map([
+  ["/shop", '<h1>Shop</h1> <a href="/shop/1">A lamp</a>'],
+  ["/shop/1", `<h1>A lamp</h1> ${button("Add to cart", "/cart", "{ id: 1 }")} <a href="/cart">Cart</a>`],
+  // A cart has no `lines`, so this handler throws before it sends anything.
+  [
+    "/cart",
+    `<h1>Cart</h1> ${button("Buy", "/checkout", flaw === "button" ? "cart.lines[0]" : "cart.items")}`,
+  ],
+])
+
 const server = createServer((request, response) => {
   const answer = (status, body) => {
     response.writeHead(status, { "content-type": "application/json", "x-release": release })
     response.end(JSON.stringify(body))
   }
   if (request.url === "/healthz") return answer(200, { ok: true })
+  if (request.method === "GET" && pages.has(request.url)) {
+    response.writeHead(200, { "content-type": "text/html; charset=utf-8", "x-release": release })
+    return response.end(`<!doctype html><html lang="en"><title>Papi</title>${pages.get(request.url)}</html>`)
+  }
   const write = request.method === "POST"
   request.resume()
   request.on("end", () => {

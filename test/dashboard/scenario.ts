@@ -2,6 +2,8 @@ import { appendFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { AppView, RolloutSummary } from "../../src/api/contract/views.ts"
 import { slowMinute } from "../../src/testing/wait.ts"
+import { Traffic } from "../../src/tools/demo/traffic.ts"
+import { Visitors } from "../../src/tools/demo/visitors.ts"
 import { Cluster, git } from "../support/cluster.ts"
 
 const source = "test/dashboard/app"
@@ -35,7 +37,7 @@ export class Scenario {
   - { name: production, listen: ${production}, size: 2, gate: button, canary: [25%, 50%, 100%], bake: 2s,
       compare: { for: ${stepSeconds}s, warmup: 0s, minSamples: 30, extensions: 20, undecided: { harm: 300/min } } }`,
       )
-    const cluster = await Cluster.open(3, shop, { app: source })
+    const cluster = await Cluster.open(4, shop, { app: source })
     cluster.serve()
     await cluster.until("the server", () => cluster.call("GET", "/healthz"), slowMinute)
     return new Scenario(cluster)
@@ -74,6 +76,31 @@ export class Scenario {
       "metrics: { sources: { app: { type: scrape, every: 1s } }, list: { queue_depth: { source: app, query: queue_depth } } }"
     const files = { "immunity.yaml": pipeline("billing", `${regions.replace("3s", "5m")}\n${metrics}`) }
     return this.rollout(this.commit("Monitor the invoice queue", files, repository), "holding", "billing")
+  }
+
+  /** Adds the demo's shop as `lamps`, and returns a rollout that is halted because its Buy button does nothing. */
+  async withDeadButton(): Promise<RolloutSummary> {
+    const { cluster } = this
+    const regions = `regions:\n  - { name: production, listen: ${cluster.ports[4]}, bake: 0s, compare: { for: 1m, warmup: 0s } }`
+    const file = pipeline("lamps", regions).replace("checkout.js", "server.js")
+    const repository = cluster.repositoryOf("lamps", "examples/papi", file)
+    const first = this.commit("Sell lamps", {}, repository)
+    await cluster.add(cluster.plane, "lamps", repository)
+    await this.rollout(first, "succeeded", "lamps")
+    const traffic = new Traffic()
+    const visitors = new Visitors(traffic)
+    visitors.start(`127.0.0.1:${cluster.ports[4]}`, 20)
+    try {
+      const files = { "papi.json": '{ "flaw": "button", "speed": 4 }\n' }
+      return await this.rollout(
+        this.commit("Rename the cart's fields", files, repository),
+        "holding",
+        "lamps",
+      )
+    } finally {
+      await visitors.stop()
+      await traffic.stop()
+    }
   }
 
   commit(

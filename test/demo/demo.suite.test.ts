@@ -19,6 +19,13 @@ it("rolls back incorrect responses before they reach a user", () =>
     ends: { outcome: "rolled-back", region: "sandbox2", metric: "answers", harmedRequests: 0 },
   }))
 
+it("halts a release whose Buy button does nothing", () =>
+  expectDemo({
+    args: ["--bad", "button"],
+    ends: { outcome: "halted", region: "prod3", metric: "visitors", locked: true },
+    prints: /\b0 of \d+ canary visitors reached POST \/checkout \(baseline \d+ of \d+\)/,
+  }))
+
 it.skipIf(!hasEngine)("replaces a container that has drifted", () =>
   expectDemo({
     args: ["--bad", "drift", "--compute", "docker"],

@@ -6,10 +6,14 @@ import { progress } from "../support/steps.ts"
 export type Kind = {
   readonly args: readonly string[]
   readonly ends: Readonly<Record<string, string | number | boolean>>
+  readonly prints?: RegExp
 }
 
 /** Runs the demo with a good commit and this kind of bad one, and checks the result of both. */
-export async function expectDemo({ args, ends }: Kind, moreArgs: readonly string[] = []): Promise<void> {
+export async function expectDemo(
+  { args, ends, prints }: Kind,
+  moreArgs: readonly string[] = [],
+): Promise<void> {
   const { code, stdout, stderr } = await immunity(["demo", "--json", "--port", "0", ...args, ...moreArgs])
   const last = stdout.trim().split("\n").at(-1) ?? ""
   const result: Result = last.startsWith("{") ? JSON.parse(last) : {}
@@ -21,6 +25,7 @@ export async function expectDemo({ args, ends }: Kind, moreArgs: readonly string
     traffic: { failedBySwitching: 0 },
     leftovers: 0,
   })
+  if (prints) expect(stderr).toMatch(prints)
   expect(code, stderr).toBe(0)
   progress(`${args.join(" ")}: ${summary(result)}`)
 }

@@ -2,7 +2,7 @@ import { chmodSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { RolloutView, TimelineEntry } from "../../api/contract/views.ts"
 import type { Display } from "./display.ts"
-import { follow } from "./follow.ts"
+import { follow, hasEnded } from "./follow.ts"
 import type { Kind } from "./repository.ts"
 import type { Stage } from "./stage.ts"
 
@@ -31,6 +31,7 @@ const subjects: Readonly<Record<Kind, string>> = {
   crash: "new allocator",
   leak: "cache everything",
   wrong: "new price list",
+  button: "rename the cart's fields",
   drift: "",
   blind: "tidy up",
 }
@@ -42,6 +43,8 @@ export function runBadRelease(stage: Stage, kind: Kind, display: Display): Promi
       return editFiles(stage, display)
     case "blind":
       return breakMetrics(stage, display)
+    case "button":
+      return breakButton(stage, display)
     default:
       return badCommit(stage, kind, display)
   }
@@ -90,6 +93,47 @@ function isBad(request: { readonly ok: boolean; readonly ms: number }, kind: Kin
 function secondsSince(first: number | undefined, view: RolloutView, type: string): number | undefined {
   const at = view.timeline.find((entry) => entry.type === type)?.at
   return first === undefined || at === undefined ? undefined : Math.round((at - first) / 100) / 10
+}
+
+const visitorsPerSecond = 40
+
+/** Deploys a Buy button whose handler throws. No request fails, so only the visitors' behaviour shows it. */
+async function breakButton(stage: Stage, display: Display): Promise<BadReleaseResult> {
+  const { repository, visitors } = stage
+  repository.enableSignal("visitors")
+  const commit = repository.commit(subjects.button, "Tom", "button", 3)
+  display.line(`Pushed a bad commit (button): ${commit.slice(0, 7)} "${subjects.button}"`)
+  // Mirrored to sandbox2, the visitors' requests would reveal the changed page before production.
+  await follow(stage, commit, display, (known) => known.region === "prod3" || hasEnded(known))
+  visitors.start(stage.address("prod3"), visitorsPerSecond)
+  display.line(`Sending ${visitorsPerSecond} visitors per second to http://${stage.address("prod3")}/shop.`)
+  const rollout = await follow(
+    stage,
+    commit,
+    display,
+    (known) => (known.phase === "holding" && known.asks) || hasEnded(known),
+  )
+  await visitors.stop()
+  display.line(`${visitors.deadClicks.length} visitors pressed Buy, and nothing happened.`)
+  const view = await stage.rollout(rollout.number)
+  const app = await stage.app()
+  const metric = view.look?.verdicts.find(({ kind }) => kind === "worse")?.metric
+  const isHalted = rollout.phase === "holding" && view.look?.decision.action === "halt"
+  return {
+    kind: "button",
+    outcome: isHalted ? "halted" : rollout.phase,
+    region: rollout.region,
+    locked: app.locks.length > 0,
+    quarantined: app.quarantined.some((known) => commit.startsWith(known.commit)),
+    metric,
+    harmedRequests: 0,
+    secondsToDetect: secondsSince(visitors.deadClicks[0], view, "held"),
+    secondsToZeroWeight: undefined,
+    asExpected: isHalted && metric === "visitors",
+    rollout: rollout.number,
+    pool: undefined,
+    crashes: [],
+  }
 }
 
 /** Edits a file on a running production server. */

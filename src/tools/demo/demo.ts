@@ -34,6 +34,12 @@ export async function demo(options: DemoOptions): Promise<void> {
       exit.usage,
       "--bad drift edits a local file, so it does not work with --compute kubernetes; choose another fault",
     )
+  const countsVisitors = routerOf(options.router) === "embedded"
+  if (requested === "button" && !countsVisitors)
+    throw new Stop(
+      exit.usage,
+      "--bad button needs a router that counts visitors, which HAProxy does not; use --router embedded",
+    )
   const port = portOf(options.port)
   const display = new Display(options.json ? process.stderr : process.stdout)
   display.line("Immunity demo, with shortened waiting times. Ctrl-C removes everything.")
@@ -50,7 +56,7 @@ export async function demo(options: DemoOptions): Promise<void> {
   try {
     display.line(`Dashboard: ${stage.served.url}/a/papi`)
     const good = await promoteGoodRelease(stage, display)
-    const kind = requested ?? (interactive ? await choose() : "errors")
+    const kind = requested ?? (interactive ? await choose(countsVisitors) : "errors")
     const bad = await runBadRelease(stage, kind, display)
     const ramp = bad.rollout === undefined ? undefined : rampStepsOf(await stage.rollout(bad.rollout))
     if (bad.rollout !== undefined) await why(stage, bad.rollout, display)
@@ -116,7 +122,7 @@ function strategyOf(given: string | undefined): DemoStrategy {
   )
 }
 
-async function choose(): Promise<Kind> {
+async function choose(countsVisitors: boolean): Promise<Kind> {
   const chosen = await select({
     message: "Choose a fault to inject",
     options: [
@@ -125,6 +131,7 @@ async function choose(): Promise<Kind> {
       { value: "crash", label: "a crash loop" },
       { value: "leak", label: "a memory leak" },
       { value: "wrong", label: "incorrect responses" },
+      ...(countsVisitors ? [{ value: "button", label: "a Buy button that does nothing" }] : []),
       { value: "drift", label: "someone edits a server" },
       { value: "blind", label: "the metrics become unreadable" },
     ],

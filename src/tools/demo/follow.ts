@@ -2,7 +2,7 @@ import type { RolloutSummary } from "../../api/contract/views.ts"
 import type { Display } from "./display.ts"
 import type { Stage } from "./stage.ts"
 
-const hasEnded = ({ phase, region }: RolloutSummary): boolean =>
+export const hasEnded = ({ phase, region }: RolloutSummary): boolean =>
   ["rolled-back", "failed", "rollback-failed"].includes(phase) ||
   (region === "prod4" && phase === "succeeded")
 

@@ -1,9 +1,10 @@
 import { execFileSync } from "node:child_process"
-import { cpSync, mkdirSync, writeFileSync } from "node:fs"
+import { appendFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
+import type { SignalName } from "../../core/model/signals.ts"
 
-export const kinds = ["errors", "slow", "crash", "leak", "wrong", "drift", "blind"] as const
+export const kinds = ["errors", "slow", "crash", "leak", "wrong", "button", "drift", "blind"] as const
 export type Kind = (typeof kinds)[number]
 
 /**
@@ -36,6 +37,11 @@ export class Repository {
     writeFileSync(join(path, "immunity.yaml"), pipeline(ports, router, strategy))
     if (base !== undefined) writeFileSync(join(path, "Dockerfile"), dockerfile(base))
     this.#git("init", "--quiet", "--initial-branch=main")
+  }
+
+  /** The demo's pipeline has no default signals. The next commit turns this one on. */
+  enableSignal(name: SignalName): void {
+    appendFileSync(join(this.path, "immunity.yaml"), `signals: { ${name}: true }\n`)
   }
 
   /** Commits papi.json with a flaw and a speed; returns the commit's id. */

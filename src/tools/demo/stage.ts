@@ -12,6 +12,7 @@ import { pollWhileChanging } from "./poll-while-changing.ts"
 import { type DemoStrategy, Repository } from "./repository.ts"
 import type { DemoRuntime } from "./runtime.ts"
 import { Traffic } from "./traffic.ts"
+import { Visitors } from "./visitors.ts"
 
 /** The longest wait for an expected change, in milliseconds. */
 const timeout = 240_000
@@ -24,6 +25,7 @@ export class Stage {
   readonly repository: Repository
   readonly served: Served
   readonly traffic = new Traffic()
+  readonly visitors = new Visitors(this.traffic)
   readonly ports: readonly number[]
   readonly #runtime: DemoRuntime
   #closing: Promise<readonly string[]> | undefined
@@ -130,6 +132,7 @@ export class Stage {
   }
 
   async #close(): Promise<readonly string[]> {
+    await this.visitors.stop()
     await this.traffic.stop()
     await shutdownAgent(socketPath(join(this.dir, "server", "agent")), AbortSignal.timeout(20_000)).catch(
       () => undefined,

@@ -12,6 +12,24 @@ export type Seen = {
   readonly pool: string | undefined
 }
 
+export type Outgoing = {
+  readonly method: string
+  readonly path: string
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: string
+}
+
+/** `cookies`: the Set-Cookie lines. */
+type Received = { readonly body: string; readonly cookies: readonly string[] }
+
+const read: Outgoing = { method: "GET", path: "/items" }
+const write: Outgoing = {
+  method: "POST",
+  path: "/items",
+  headers: { "content-type": "application/json" },
+  body: '{"items":[1,2,3]}',
+}
+
 /** Sends real requests at a steady rate, some of them writes, without waiting for earlier responses. */
 export class Traffic {
   readonly seen: Seen[] = []
@@ -28,7 +46,7 @@ export class Traffic {
       while (sent < due) {
         sent++
         const address = addresses[this.#turn++ % addresses.length]
-        if (address) this.#send(address, Math.random() < 0.3 ? "POST" : "GET")
+        if (address) void this.send(address, Math.random() < 0.3 ? write : read)
       }
     }, 5)
   }
@@ -41,7 +59,9 @@ export class Traffic {
     this.#agent.destroy()
   }
 
-  #send(address: string, method: "GET" | "POST"): void {
+  /** Sends one request and records its result. Undefined if it failed. */
+  send(address: string, { method, path, headers, body }: Outgoing): Promise<Received | undefined> {
+    const { promise, resolve } = Promise.withResolvers<Received | undefined>()
     const [host, port] = address.split(":")
     const at = Date.now()
     const began = performance.now()
@@ -57,27 +77,31 @@ export class Traffic {
       done = true
       this.#open--
       this.seen.push({ at, ms: performance.now() - began, ok, release, router, pool })
+      if (!ok) resolve(undefined)
     }
-    const body = method === "POST" ? '{"items":[1,2,3]}' : undefined
-    const headers =
-      body === undefined ? {} : { "content-type": "application/json", "content-length": String(body.length) }
     const outgoing = request(
-      { host, port, method, path: "/items", agent: this.#agent, headers, timeout: 10_000 },
+      { host, port, method, path, agent: this.#agent, headers, timeout: 10_000 },
       (response) => {
-        response.resume()
+        const chunks: Buffer[] = []
+        response.on("data", (chunk: Buffer) => chunks.push(chunk))
         const {
           "x-release": release,
           "x-immunity-router": router,
           "x-immunity-pool": pool,
         } = response.headers
         const good = response.statusCode === 200
-        response.on("end", () => end(good, text(release), text(router), text(pool)))
+        response.on("end", () => {
+          end(good, text(release), text(router), text(pool))
+          if (good)
+            resolve({ body: Buffer.concat(chunks).toString(), cookies: response.headers["set-cookie"] ?? [] })
+        })
         response.on("error", () => end(false, text(release), text(router) ?? "broken", text(pool)))
       },
     )
     outgoing.on("timeout", () => outgoing.destroy())
     outgoing.on("error", (error) => end(false, undefined, error.message, undefined))
     outgoing.end(body)
+    return promise
   }
 }
 

@@ -22,11 +22,23 @@ export const visit = {
   atOnce: "visit:at-once",
   /** It was requested at regular intervals. */
   polled: "visit:polled",
+  /** The same URL was fetched many times without a pause; also under `wholeRoute`. */
+  looped: "visit:looped",
   requests: "visit:requests",
 } as const
 
 /** Under `wholeRoute`: the visitor has sent 2^bits requests, not counting static files. */
 export const visitLength = (bits: number): string => `visit:length:${bits}`
+
+/** Browser engines, by their best-known browser. A script can fail in one of them alone. */
+export const browsers = ["Chrome", "Firefox", "Safari"] as const
+export type Browser = (typeof browsers)[number]
+
+/** `began` and `write` are counted for each browser as well. */
+export const inBrowser = (
+  feature: typeof visit.began | typeof visit.write,
+  browser: Browser | undefined,
+): string => (browser === undefined ? feature : `${feature}:${browser}`)
 
 export const isVisitFeature = (feature: string): boolean => feature.startsWith("visit:")
 

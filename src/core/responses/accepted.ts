@@ -10,7 +10,7 @@ export function isAccepted(accepted: readonly string[], endpoint: string, path: 
 
 /**
  * A segment such as `:id` stands for any one segment, and a final `*` for the rest of the path. A path without an
- * operation covers all of its operations, and a language covers the locales that share `:locale`.
+ * operation covers all of its operations, and a locale or tenant covers the others that share its placeholder.
  */
 export function coversEndpoint(template: string, endpoint: string): boolean {
   const [wantedPath = "", wantedOperation] = template.split("#")
@@ -25,6 +25,7 @@ export function coversEndpoint(template: string, endpoint: string): boolean {
 const coversSegment = (wanted: string, actual: string | undefined): boolean =>
   wanted === actual ||
   (wanted.startsWith(":") && actual !== "") ||
+  actual === ":tenant" ||
   (actual === ":locale" && /^[a-z]{2}([-_]\w+)?$/.test(wanted))
 
 /** Whether an entry switches a whole check off, instead of naming a path, a field or a message that changed. */

@@ -2,6 +2,8 @@
 export type Page = {
   /** Its text between tags, without scripts, code samples and hidden elements. */
   readonly texts: readonly string[]
+  /** The text of `pre` elements, unless it is marked as code. */
+  readonly preformatted: readonly string[]
   /** The attributes of its visible elements that refer to a URL. */
   readonly urls: readonly string[]
   /** The attributes of each `meta` and `link` element. */
@@ -13,7 +15,7 @@ export type Page = {
 export type Attributes = Readonly<Record<string, string | undefined>>
 
 const rawText = new Set(["script", "style", "textarea"])
-const notShown = new Set(["code", "pre", "samp", "template", "noscript", "dialog", "svg"])
+const notShown = new Set(["code", "samp", "template", "noscript", "dialog", "svg"])
 const withoutEnd = /^(area|base|br|col|embed|hr|img|input|link|meta|source|track|wbr|p|li|option|t[dhr])$/
 const hidden = /\s(hidden|x-cloak|v-cloak)\b|display:\s?none|["'\s](hidden|d-none)["'\s]/
 const url = /\s(?:href|src|action)=["']?([^"'\s]{1,300})/
@@ -23,17 +25,21 @@ const maxAttributes = 2_000
 export function readPage(html: string): Page {
   const page = {
     texts: [] as string[],
+    preformatted: [] as string[],
     urls: [] as string[],
     head: [] as Attributes[],
     tags: new Set<string>(),
   }
   const markup = /<!--|<(\/?)([a-z][a-z\d-]{0,40})(?![a-z\d-])([^<>]*)>/gi
   let skipped: { readonly name: string; depth: number } | undefined
+  let isPreformatted = false
   let from = 0
   const addText = (to: number): void => {
     const text = skipped ? "" : html.slice(from, to).trim()
+    if (text === "") return
+    if (isPreformatted) page.preformatted.push(text)
     // A bracket shows the rest of an attribute that contained one, or a declaration.
-    if (text !== "" && (!text.includes(">") || text.includes("<%"))) page.texts.push(text)
+    else if (!text.includes(">") || text.includes("<%")) page.texts.push(text)
   }
   for (let found = markup.exec(html); found; found = markup.exec(html)) {
     addText(found.index)
@@ -41,6 +47,7 @@ export function readPage(html: string): Page {
     const name = written?.toLowerCase()
     const attributes = allAttributes.slice(0, maxAttributes)
     if (name !== undefined) page.tags.add(`${slash}${name}`)
+    if (name === "pre") isPreformatted = !slash
     if (name === undefined || (!slash && rawText.has(name)))
       markup.lastIndex = endOf(html, name === undefined ? "-->" : `</${name}\\s*>`, markup.lastIndex)
     else if (skipped) {

@@ -39,7 +39,11 @@ export const htmlSigns: Readonly<Record<string, Sign>> = {
     isIn: inText(/translation[ _]missing|missing[ _](translation|message)/i, 300),
   },
   message: { description: "showed an error message", isIn: inText(errorMessage, 200) },
-  trace: { description: "showed a stack trace or a server's error", isIn: inText(serverError, 5_000) },
+  trace: {
+    description: "showed a stack trace or a server's error",
+    isIn: ({ texts, preformatted }) =>
+      [...texts, ...preformatted].some((text) => serverError.test(text.slice(0, 2_000))),
+  },
   encoding: {
     description: "showed text in the wrong character encoding",
     isIn: inText(/\u00c3[\u00a0-\u00bf]|\u00e2(\u20ac|\u0080|\u201a\u00ac)|\ufffd/, 5_000),

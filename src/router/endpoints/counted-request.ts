@@ -3,6 +3,7 @@ import type { ResponseHead } from "../http/response-head.ts"
 import type { Counters } from "../proxy/counters.ts"
 import type { BodyCapture } from "../samples/body-capture.ts"
 import type { Inspector } from "../samples/inspector.ts"
+import { requestKind } from "../skew/request-kind.ts"
 import { type FeatureCounts, increment } from "./feature-counts.ts"
 import type { Template } from "./path-templates.ts"
 import type { RequestEndpoints } from "./request-endpoints.ts"
@@ -77,14 +78,23 @@ export class CountedRequest {
   }
 
   #countRedirect(response: ResponseHead, to: string | undefined): void {
-    const counts = this.#count(
-      outcomes.redirect,
-      isRedirectLoop(this.#request, response, to) ? "loop" : response.status,
-    )
+    const isLoop = isRedirectLoop(this.#request, response, to)
+    const feature = isLoop ? "loop" : this.#isMove(response, to) ? "moved" : response.status
+    const counts = this.#count(outcomes.redirect, feature)
     if (!counts) return
     if (to !== undefined) this.#split.addRedirect(this.#target.pool, to, counts)
     // Form posts succeed with a redirect.
     if (this.#request.method !== "GET") increment(counts, latencyFeature(this.#ms))
+  }
+
+  /** A page that now has another address. Programs may not follow a redirect, so only browsers count. */
+  #isMove({ status }: ResponseHead, to: string | undefined): boolean {
+    const from = this.#template
+    if (!from || to === undefined || (status !== 301 && status !== 308)) return false
+    return (
+      requestKind(this.#request) === "navigation" &&
+      this.#split.isNewAddress(from, this.#endpoints.templateOf(to))
+    )
   }
 
   /** `hasBody`: false for streams and tunnels, which count when they open. */

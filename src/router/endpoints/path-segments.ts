@@ -3,14 +3,20 @@
 /** `v2`, `v1.1`, `v1beta1` or `2.0`. */
 export const version = /^(?:v\d{1,2}(?:\.\d{1,2})?(?:(?:alpha|beta)\d?)?|\d\.\d)$/
 
-export const prefix: RegExp = new RegExp(`^(?:api|rest|rpc|trpc|admin)$|${version.source}`)
+export const prefix: RegExp = new RegExp(`^(?:api|rest|rpc|trpc|admin|:locale|:tenant)$|${version.source}`)
 
 export const sensitive =
   /^(u|people|staff|(user|profile|member|author|customer|patient|employee|org|team|tenant|key|secret|share)s?|(account|person|contact|client|owner|student|teacher|doctor|candidate|speaker|friend|follower)s)$|token|reset|invit|verif|confirm|unsubscribe|activat/i
 
-/** Routes that most applications have, which are fixed wherever they appear. */
-export const action =
-  /^(|me|new|edit|list|search|settings|password|register|(log|sign)[-_]?(in|out|up)|cart|basket|checkout|orders|payment|billing|account|dashboard|pricing|about|contact|help|faq|privacy|terms)$/i
+/** Routes that most sites have. Several of them below one segment show that it is a base path. */
+export const siteRoute =
+  /^(register|(log|sign)[-_]?(in|out|up)|cart|basket|checkout|orders|payment|billing|account|dashboard|pricing|about|contact|help|faq|privacy|terms)$/i
+
+/** The words that are fixed wherever they appear. */
+export const action: RegExp = new RegExp(
+  `^(|me|new|edit|list|search|settings|password)$|${siteRoute.source}`,
+  "i",
+)
 
 /** Up to three words in kebab, snake or camel case. Slugs, hashes and tokens look different. */
 export const words =
@@ -37,3 +43,6 @@ const languages: ReadonlySet<string> = new Set(
 /** `en`, `pt-BR`, `en_gb`, `zh-Hans` or `es-419`. */
 export const isLocale = (segment: string): boolean =>
   languages.has(segment.slice(0, 2)) && /^..(?:[-_](?:[A-Za-z]{2}|Han[st]|419))?$/.test(segment)
+
+/** A slice would keep the whole request head in memory. */
+export const copyOf = (text: string): string => Buffer.from(text, "latin1").toString("latin1")

@@ -27,6 +27,10 @@ describe("path templates", () => {
     ["/assets/index-BxK3q9ab.js", "/assets/*.js"],
     ["/files/alice-smith.pdf", "/files/*.pdf"],
     ["/checkout.php", "/checkout.php"],
+    ["/pt-BR/checkout", "/pt-BR/checkout"],
+    ["/api/v1beta1/orders", "/api/v1beta1/orders"],
+    ["/api/2.0/orders", "/api/2.0/orders"],
+    ["/api/trpc/post.byId?batch=1", "/api/trpc/post.byId"],
     ["/'$(id)'/<b>", "/:id/:id"],
   ])("groups %s as %s", (target, name) => {
     expect(learned(target)).toBe(name)
@@ -43,6 +47,49 @@ describe("path templates", () => {
     expect(learned("/tags/red", templates)).toBe("/tags/red")
     for (let i = 0; i < 30; i++) templates.learn(`/tags/${word(i)}`)
     expect(templates.find("/tags/red")?.name).toBe("/tags/:id")
+  })
+
+  function withPages(prefixes: readonly string[], routes: readonly string[] = []) {
+    const templates = new PathTemplates()
+    const pages = [...routes, ...Array.from({ length: 30 }, (_, i) => `page-${word(i)}`), "buy-now"]
+    for (let round = 0; round < 8; round++)
+      for (const prefix of prefixes) for (const page of pages) templates.learn(`${prefix}/${page}`)
+    return (target: string) => templates.find(target)?.name
+  }
+
+  it.each(["/en", "/en-GB", "/zh-Hans", "/api/v1.1", "/admin/de"])(
+    "keeps 30 pages below %s apart",
+    (prefix) => {
+      expect(withPages([prefix])(`${prefix}/buy-now`)).toBe(`${prefix}/buy-now`)
+    },
+  )
+
+  it("keeps the pages below a base path, and below each of a few tenants, apart", () => {
+    expect(withPages(["/shop"], ["cart", "login", "about", "help"])("/shop/buy-now")).toBe("/shop/buy-now")
+    expect(withPages(["/acme", "/globex"])("/globex/buy-now")).toBe("/globex/buy-now")
+  })
+
+  it("lets many locales share their endpoints", () => {
+    const nameOf = withPages(["/en", "/de", "/fr", "/es", "/it", "/nl"])
+    expect(["/en/buy-now", "/it/buy-now", "/nl/buy-now"].map(nameOf)).toEqual([
+      "/en/buy-now",
+      "/:locale/buy-now",
+      "/:locale/buy-now",
+    ])
+  })
+
+  it("lets many tenants share their endpoints, including one that is new", () => {
+    const nameOf = withPages(Array.from({ length: 12 }, (_, i) => `/shop-${word(i)}`))
+    expect(["/shop-a/buy-now", "/newcomer/buy-now"].map(nameOf)).toEqual([
+      "/:tenant/buy-now",
+      "/:tenant/buy-now",
+    ])
+  })
+
+  it("does not take resources with the same actions for tenants", () => {
+    const templates = new PathTemplates()
+    for (let i = 0; i < 12; i++) learned(`/${word(i + 100)}/create`, templates)
+    expect(learned("/orders/create", templates)).toBe("/orders/create")
   })
 
   it("keeps known endpoints and a bounded number of templates under a flood of paths", () => {

@@ -2,6 +2,7 @@ import { namesTelemetry } from "../../core/model/visits.ts"
 import { namesRead } from "./operations.ts"
 import * as segments from "./path-segments.ts"
 import { hashOf } from "./sightings.ts"
+import { TenantSections } from "./tenant-sections.ts"
 
 /** A path with its variable parts replaced: `/products/:id`, `/assets/*.js`, `/graphql#AddToCart`. */
 export class Template {
@@ -22,8 +23,6 @@ export class Template {
   readonly namesRead: boolean
   /** The root and prefixes such as `/api/v1` or `/en` have many fixed routes below them. */
   isPrefix: boolean
-  /** Its own segment is a locale or a tenant, of which only the first few keep their names. */
-  variant: ":locale" | ":id" | undefined
   /** So many different words followed it that they are values. */
   isVariable = false
   /** Its requests name GraphQL or JSON-RPC operations. */
@@ -46,9 +45,8 @@ export class Template {
     this.isFile = segments.staticFile.test(segment)
     this.isTelemetry = namesTelemetry(this.name)
     this.namesRead = namesRead(`/${segment}`)
-    this.variant = parent?.isPrefix && segments.isLocale(segment) ? ":locale" : undefined
     this.isPrefix =
-      !parent || this.variant !== undefined || segment === ":locale" || segments.prefix.test(segment)
+      !parent || segments.prefix.test(segment) || (parent.isPrefix && segments.isLocale(segment))
     this.hasOperations = !isOperation && /graphql|gql/i.test(segment)
   }
 }
@@ -60,7 +58,8 @@ const limits = {
   wordsBelowPrefix: 100,
   words: 20,
   sightings: 3,
-  variants: 4,
+  locales: 4,
+  siteRoutes: 4,
 }
 
 /**
@@ -69,6 +68,7 @@ const limits = {
  */
 export class PathTemplates {
   readonly #root = new Template(undefined, "")
+  readonly #tenants = new TenantSections()
   #size = 0
 
   get isFull(): boolean {
@@ -101,7 +101,7 @@ export class PathTemplates {
     const key = `#${name}`
     const known = path.children.get(key)
     if (known || this.#size >= limits.templates || path.children.size >= limits.wordsBelowPrefix) return known
-    return sight(path, key) < limits.sightings ? undefined : this.#insert(path, copyOf(key))
+    return sight(path, key) < limits.sightings ? undefined : this.#insert(path, segments.copyOf(key))
   }
 
   #walk(target: string, learns: boolean): Template | undefined {
@@ -112,7 +112,10 @@ export class PathTemplates {
       const slash = target.indexOf("/", from)
       const to = slash === -1 || slash > end ? end : slash
       const segment = target.slice(from, to)
-      let next = node.children.get(segment)
+      let next =
+        from === 1 && to < end && (learns || !this.#tenants.isEmpty)
+          ? this.#belowRoot(segment, target.slice(to + 1, end), learns)
+          : node.children.get(segment)
       if (!next) {
         const key = keyOf(node, segment)
         next = node.children.get(key) ?? (learns ? this.#add(node, key) : undefined)
@@ -124,18 +127,32 @@ export class PathTemplates {
     return node
   }
 
+  #belowRoot(first: string, rest: string, learns: boolean): Template | undefined {
+    const { children } = this.#root
+    const slash = rest.indexOf("/")
+    const second = slash === -1 ? rest : rest.slice(0, slash)
+    if (learns) this.#tenants.learn(first, second)
+    if (!this.#tenants.has(first, second)) return children.get(first)
+    return children.get(":tenant") ?? this.#insert(this.#root, ":tenant")
+  }
+
   #add(parent: Template, key: string): Template | undefined {
     if (this.#size >= limits.templates) return undefined
-    const segment = copyOf(key)
+    const segment = segments.copyOf(key)
     if (isPlaceholder(segment)) return this.#insert(parent, segment)
     const sightings = sight(parent, segment)
-    if (!parent.isPrefix && !segments.action.test(segment) && parent.candidates.size > limits.words) {
-      if (hasRoutes(parent)) this.#makePrefix(parent)
+    if (!parent.isPrefix && isBasePath(parent, segment)) {
+      parent.isPrefix = true
+      parent.isVariable = false
+    } else if (!parent.isPrefix && !segments.action.test(segment) && parent.candidates.size > limits.words) {
+      if (hasTwin(parent)) parent.isPrefix = true
       else this.#makeVariable(parent)
       return undefined
     }
     if (sightings < limits.sightings || parent.children.size >= limits.wordsBelowPrefix) return undefined
-    return this.#shareIfNumerous(this.#insert(parent, segment))
+    return parent.isPrefix && segments.isLocale(segment)
+      ? this.#addLocale(parent, segment)
+      : this.#insert(parent, segment)
   }
 
   #insert(parent: Template, segment: string): Template {
@@ -145,26 +162,13 @@ export class PathTemplates {
     return template
   }
 
-  #makePrefix(template: Template): void {
-    template.isPrefix = true
-    if (!hasTwin(template)) return
-    template.variant = ":id"
-    this.#shareIfNumerous(template)
-  }
-
-  /** Lets further locales or tenants share one placeholder, so that their copies of each route crowd out nothing. */
-  #shareIfNumerous(template: Template): Template {
-    const { parent, variant, name } = template
-    if (!parent || variant === undefined) return template
-    const alike = [...new Set(parent.children.values())].filter((sibling) => sibling.variant === variant)
-    const shared = parent.children.get(variant)
-    if (alike.length <= limits.variants || shared === template) return template
-    const placeholder = shared ?? this.#insert(parent, variant)
-    placeholder.isPrefix = true
-    placeholder.isVariable = false
-    parent.children.set(name.slice(parent.name.length + 1), placeholder)
-    this.#size -= sizeOf(template)
-    return placeholder
+  /** Further locales share one placeholder, so that their copies of each route crowd out nothing. */
+  #addLocale(parent: Template, locale: string): Template {
+    if ([...parent.children.keys()].filter(segments.isLocale).length < limits.locales)
+      return this.#insert(parent, locale)
+    const shared = parent.children.get(":locale") ?? this.#insert(parent, ":locale")
+    parent.children.set(locale, shared)
+    return shared
   }
 
   #makeVariable(parent: Template): void {
@@ -182,17 +186,15 @@ export class PathTemplates {
 function sight({ candidates }: Template, word: string): number {
   if (candidates.size >= limits.candidates) candidates.clear()
   const sightings = (candidates.get(word) ?? 0) + 1
-  candidates.set(sightings === 1 ? copyOf(word) : word, sightings)
+  candidates.set(sightings === 1 ? segments.copyOf(word) : word, sightings)
   return sightings
 }
 
-/** A slice would keep the whole request head in memory. */
-const copyOf = (text: string): string => Buffer.from(text, "latin1").toString("latin1")
-
-/** Whether the many words below a template are routes, as below a tenant or a base path, instead of values. */
-const hasRoutes = (template: Template): boolean =>
-  [...template.candidates.keys()].filter((word) => word !== "" && segments.action.test(word)).length >= 4 ||
-  hasTwin(template)
+/** `latest`: the word that has just followed the template. */
+const isBasePath = ({ candidates, isSensitive }: Template, latest: string): boolean =>
+  !isSensitive &&
+  segments.siteRoute.test(latest) &&
+  [...candidates.keys()].filter((word) => segments.siteRoute.test(word)).length >= limits.siteRoutes
 
 /** Whether a sibling is followed by mostly the same words, as two tenants are. */
 function hasTwin(template: Template): boolean {

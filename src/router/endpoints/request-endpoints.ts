@@ -39,6 +39,10 @@ export class RequestEndpoints {
       this.#body = new RecordedBody(maxOperationBytes)
   }
 
+  templateOf(target: string): Template | undefined {
+    return this.#templates.find(target)
+  }
+
   requestContent(content: Buffer): void {
     this.#body?.record(content)
   }

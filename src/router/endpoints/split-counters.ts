@@ -4,6 +4,7 @@ import type { EndpointStats } from "../../protocol/router.ts"
 import { Sampler } from "../samples/sampler.ts"
 import { type FeatureCounts, increment } from "./feature-counts.ts"
 import type { Template } from "./path-templates.ts"
+import { statusFeature } from "./response-features.ts"
 import { hashOf } from "./sightings.ts"
 import { StickyClients } from "./sticky-clients.ts"
 import { Visits } from "./visits.ts"
@@ -25,6 +26,9 @@ export class SplitCounters {
   readonly #endpoints = new Map<Template, Map<string, readonly FeatureCounts[]>>()
   readonly #redirects = new Map<number, { readonly pool: string; readonly from: FeatureCounts }>()
   #capacity: number
+  /** By new page, the first page that redirected to it. */
+  readonly #movedFrom = new Map<Template, Template>()
+  #baseline = -1
   #step = ""
 
   constructor(pools: Weights, maxEndpoints: number) {
@@ -48,7 +52,8 @@ export class SplitCounters {
     // Visitors change sides when the weights change, so only visits that begin afterwards are comparable.
     this.visits = inspect.includes("visitors") ? new Visits(this.#countsOfVisitor) : undefined
     const signals = { content: inspect.includes("content"), protection: inspect.includes("protection") }
-    const settings = { signals, weights, baseline: this.indexOf(stable ?? "") }
+    this.#baseline = this.indexOf(stable ?? "")
+    const settings = { signals, weights, baseline: this.#baseline }
     if (!signals.content && !signals.protection) this.sampler = undefined
     else if (this.sampler) this.sampler.startStep(settings)
     else this.sampler = new Sampler(this.#totals, settings)
@@ -76,6 +81,14 @@ export class SplitCounters {
 
   readonly #countsOfVisitor = (pool: string, template?: Template, method = ""): FeatureCounts | undefined =>
     (template && this.countsOf(template, method, pool)) ?? this.#totals[this.indexOf(pool)]
+
+  /** Whether the baseline lacks the page `to`, and no page other than `from` leads there. */
+  isNewAddress(from: Template, to: Template | undefined): boolean {
+    if (!to) return true
+    if (this.#endpoints.get(to)?.get("GET")?.[this.#baseline]?.[statusFeature(200)]) return false
+    if (!this.#movedFrom.has(to)) this.#movedFrom.set(to, from)
+    return this.#movedFrom.get(to) === from
+  }
 
   addRedirect(pool: string, target: string, from: FeatureCounts): void {
     if (this.#redirects.size >= maxRedirects) this.#redirects.clear()

@@ -1,4 +1,10 @@
-import { visit as feature, namesSignIn, visitLength } from "../../core/model/visits.ts"
+import {
+  type Browser,
+  visit as feature,
+  inBrowser,
+  namesSignIn,
+  visitLength,
+} from "../../core/model/visits.ts"
 import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import { isAsset } from "../skew/assets.ts"
@@ -26,6 +32,8 @@ type CountsOf = (pool: string, template?: Template, method?: string) => FeatureC
 type Visit = {
   readonly pool: string
   readonly beganAt: number
+  readonly browser: Browser | undefined
+  hasLooped: boolean
   requests: number
   pages: number
   hasSignedIn: boolean
@@ -42,6 +50,9 @@ type Trace = {
   requests: number
   lastAt: number
   lastGapMs: number
+  /** The hash of the last URL that was fetched without a pause, and how often in a row. */
+  lastUrl: number
+  repeats: number
 }
 
 type Feature = (typeof feature)[keyof typeof feature]
@@ -50,6 +61,7 @@ const bits = new Map<Feature, number>(Object.values(feature).map((name, index) =
 const limits = { visits: 20_000, traces: 50_000 }
 const atOnceMs = 3_000
 const minPollingMs = 400
+const loopRepeats = 10
 
 /**
  * Follows the visits that begin at one weight, and counts each visitor once for each endpoint that they reach.
@@ -79,6 +91,10 @@ export class Visits {
     for (const call of calls) {
       const trace = this.#traceOf(visit, seen, call)
       if (!trace) continue
+      if (isLoop(trace, seen) && countOnce(trace, feature.looped) && !visit.hasLooped) {
+        visit.hasLooped = true
+        this.#countOnRoute(visit, feature.looped)
+      }
       countRequest(trace, seen)
       if (call.isWrite) countWrite(visit, trace, call, seen)
       else if (!known) countOnce(trace, feature.landed)
@@ -86,10 +102,12 @@ export class Visits {
     }
   }
 
-  #begin({ client, pool, at }: VisitorRequest): Visit {
+  #begin({ client, pool, request, at }: VisitorRequest): Visit {
     const visit = {
       pool,
       beganAt: at,
+      browser: browserOf(request),
+      hasLooped: false,
       requests: 0,
       pages: 1,
       hasSignedIn: false,
@@ -97,6 +115,7 @@ export class Visits {
       signIn: undefined,
     }
     this.#countOnRoute(visit, feature.began)
+    if (visit.browser) this.#countOnRoute(visit, inBrowser(feature.began, visit.browser))
     return this.#visits.set(client, visit)
   }
 
@@ -115,7 +134,18 @@ export class Visits {
     const known = this.#traces.get(key)
     if (known) return known
     const counts = this.#countsOf(visit.pool, template, request.method)
-    return counts && this.#traces.set(key, { counts, counted: 0, requests: 0, lastAt: 0, lastGapMs: 0 })
+    return (
+      counts &&
+      this.#traces.set(key, {
+        counts,
+        counted: 0,
+        requests: 0,
+        lastAt: 0,
+        lastGapMs: 0,
+        lastUrl: 0,
+        repeats: 0,
+      })
+    )
   }
 }
 
@@ -136,6 +166,21 @@ const isBackground = (request: RequestHead, [call]: readonly Call[]): boolean =>
   request.method === "OPTIONS" ||
   (call?.template === undefined && isAsset(request)) ||
   request.headers.some(({ lower }) => lower === "sec-purpose" || lower === "next-router-prefetch")
+
+function browserOf({ headers }: RequestHead): Browser | undefined {
+  const agent = headerValue(headers, "user-agent") ?? ""
+  if (agent.includes("Chrome/")) return "Chrome"
+  if (agent.includes("Firefox/")) return "Firefox"
+  return agent.includes("AppleWebKit/") ? "Safari" : undefined
+}
+
+/** Faster than any polling. Typing and uploads are as fast, but change the URL or use another method. */
+function isLoop(trace: Trace, { request, at }: VisitorRequest): boolean {
+  const url = request.method === "GET" && at - trace.lastAt < minPollingMs ? hashOf(request.target) : 0
+  trace.repeats = url !== 0 && url === trace.lastUrl ? trace.repeats + 1 : 2
+  trace.lastUrl = url
+  return trace.repeats >= loopRepeats
+}
 
 function countOnce(trace: Trace, name: Feature): boolean {
   const bit = bits.get(name) ?? 0
@@ -161,11 +206,12 @@ function countWrite(visit: Visit, trace: Trace, { template }: Call, { at }: Visi
     visit.hasSignedIn = true
     visit.signIn = trace
   }
-  if (!countOnce(trace, feature.write)) countOnce(trace, feature.again)
-  else if (visit.pages === 1 && at - visit.beganAt < atOnceMs) countOnce(trace, feature.atOnce)
-  if (template?.isTelemetry || trace.counted & (bits.get(feature.polled) ?? 0)) return
-  if (visit.lastWrite && trace.requests === 1) countOnce(visit.lastWrite, feature.continued)
-  if (trace.requests === 1) visit.lastWrite = trace
+  if (!countOnce(trace, feature.write)) return void countOnce(trace, feature.again)
+  if (visit.browser) increment(trace.counts, inBrowser(feature.write, visit.browser))
+  if (visit.pages === 1 && at - visit.beganAt < atOnceMs) countOnce(trace, feature.atOnce)
+  if (template?.isTelemetry) return
+  if (visit.lastWrite) countOnce(visit.lastWrite, feature.continued)
+  visit.lastWrite = trace
 }
 
 function countRead(visit: Visit, trace: Trace, { template }: Call, isPage: boolean): void {

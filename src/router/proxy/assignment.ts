@@ -141,10 +141,19 @@ export class Assignment {
       const isAdopted = !this.#pin && pool === this.pinnedPool
       return isAdopted && Date.now() - this.#at < maxAdoptionMs && !isFingerprinted(this.request, response)
     }
+    // The target of a redirect may exist in this release only.
+    if (this.#isRedirectedWithoutId(response)) return true
     if (this.kind !== "service-worker" && !this.#showsPage(response)) return false
     if (pins.marksPages) return true
     const held = pins.read(this.request)
     return held?.isProof === true && held.pool !== pool && pins.isReachable(held.pool, this.#at)
+  }
+
+  #isRedirectedWithoutId({ status, headers }: ResponseHead): boolean {
+    if (this.#id === undefined || this.#pin?.id !== undefined || status < 300 || status >= 400) return false
+    const location = headerValue(headers, "location")
+    const host = location && /^(?:https?:)?\/\/([^/?]*)/.exec(location)?.[1]
+    return location !== undefined && (host === undefined || host === this.request.host)
   }
 
   #showsPage(response: ResponseHead): boolean {

@@ -20,7 +20,8 @@ export function protectionTraits(
   const isDocument = page?.tags.has("body") || page?.tags.has("title") || page?.tags.has("html")
   const states: States = {
     ...cookies(response),
-    ...(isSuccess && { ...transport(response), ...crossOrigin(request, response) }),
+    ...(isSuccess && !isAsset(request) && transport(response)),
+    ...(isSuccess && crossOrigin(request, response)),
     ...(isSuccess && request.method === "GET" && caching(request, response)),
     ...(page && isDocument && { ...pageSecurity(response, page), ...indexing(request, response, page) }),
     ...(text !== undefined && pathOf(request) === "/robots.txt" && { robots: robotsFile(text) }),

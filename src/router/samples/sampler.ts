@@ -36,7 +36,8 @@ export type SamplerSettings = {
 type Endpoint = { readonly table: TraitTable; samples: number; nextAt: number }
 
 /** The time between two samples of an endpoint grows with their number. */
-const gapMs = { perSample: 5, max: 1_000, access: 5 }
+const gapMs = { perSample: 5, max: 1_000 }
+const accessChecksPerSecond = 200
 const rareSamples = 100
 /** With a small weight, most samples of the other side would be wasted. */
 const maxOdds = 3
@@ -47,7 +48,7 @@ export class Sampler {
   readonly #capacity = fullCapacity()
   readonly #endpoints = new Map<EndpointCounts, Endpoint>()
   #settings: SamplerSettings
-  #nextAccessAt = 0
+  #accessChecks = { second: 0, count: 0 }
 
   /** `totals`: the counts of the whole route. */
   constructor(totals: EndpointCounts, settings: SamplerSettings) {
@@ -65,7 +66,7 @@ export class Sampler {
 
   /** A quick test that spares most responses of a busy route any further work. */
   isDue(endpoint: EndpointCounts, at: number): boolean {
-    return at >= this.#nextAccessAt || at >= (this.#endpoints.get(endpoint)?.nextAt ?? 0)
+    return this.#mayCheckAccess(at) || at >= (this.#endpoints.get(endpoint)?.nextAt ?? 0)
   }
 
   /** Undefined unless the response is sampled. The choice depends on neither its content nor the other pools' state. */
@@ -99,12 +100,18 @@ export class Sampler {
     )
   }
 
-  /** Needs no body, so it has a shorter gap of its own: anonymous requests may be few among many. */
+  /** Needs no body, so it has a larger budget of its own: anonymous requests may be few among many. */
   #countAccess({ request, response, pool, at, isIndependent }: Candidate, endpoint: Endpoint): void {
-    if (at < this.#nextAccessAt) return
-    this.#nextAccessAt = at + gapMs.access
+    if (!this.#mayCheckAccess(at)) return
+    this.#accessChecks.count += 1
     const access = this.#settings.signals.protection && anonymousAccess(request, response)
     if (access && isIndependent("access")) this.#add(endpoint, access, pool, "protection")
+  }
+
+  #mayCheckAccess(at: number): boolean {
+    const second = Math.floor(at / 1_000)
+    if (second > this.#accessChecks.second) this.#accessChecks = { second, count: 0 }
+    return this.#accessChecks.count < accessChecksPerSecond
   }
 
   #add({ table }: Endpoint, traits: Traits, pool: number, signal: keyof typeof examined): void {

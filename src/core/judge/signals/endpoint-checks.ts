@@ -45,7 +45,8 @@ const statusIn = (from: number, below: number): Features => statuses(range(from,
 
 const grpc = (...names: readonly string[]): Features => is(...names.map((name) => `grpc:${name}`))
 
-export const successes: Features = statusIn(100, 400)
+const moved = is("moved")
+export const successes: Features = anyOf(statusIn(100, 400), moved)
 export const serverErrors: Features = anyOf(
   statusIn(500, 1_000),
   is("failed"),
@@ -102,7 +103,13 @@ function statusChecks({ errorRate }: Tolerances): readonly Check[] {
       describe: () => "redirected to a URL that returns 404",
     },
     { ...status, onCanary: rejections, share: 0.15 },
-    { ...status, onCanary: redirects, onBaseline: anyOf(redirects, failures), margin: 0.1, share: 0.05 },
+    {
+      ...status,
+      onCanary: redirects,
+      onBaseline: anyOf(redirects, moved, failures),
+      margin: 0.1,
+      share: 0.05,
+    },
   ]
 }
 

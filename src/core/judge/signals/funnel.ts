@@ -1,5 +1,12 @@
 import type { Sides } from "../../model/signals.ts"
-import { namesSignIn, namesTelemetry, visit, wholeRoute } from "../../model/visits.ts"
+import {
+  type Browser,
+  inBrowser,
+  namesSignIn,
+  namesTelemetry,
+  visit,
+  wholeRoute,
+} from "../../model/visits.ts"
 import { expectation, fewerLogE, type Reach, reachOf } from "./reach.ts"
 import type { Tally } from "./tally.ts"
 import { countOf, type Visits, visitorsOf } from "./visits.ts"
@@ -19,8 +26,11 @@ export type Step = {
 /** The reach that a loss is tested against, so that a small decline never adds up to evidence. */
 const toleratedRatio = 0.8
 
-/** The steps of all visits. Endpoints without a name yet form one write and one public step, `wholeRoute`. */
-export function funnelOf(visits: Visits): readonly Step[] {
+/**
+ * The steps of all visits. Endpoints without a name yet form one write and one public step, `wholeRoute`.
+ * With a `browser`, only its visitors count for writes.
+ */
+export function funnelOf(visits: Visits, browser?: Browser): readonly Step[] {
   const signIns = [...visits].flatMap(([name, tally]) =>
     namesSignIn(name) ? countOf(tally, visit.write).baseline : [],
   )
@@ -36,7 +46,7 @@ export function funnelOf(visits: Visits): readonly Step[] {
       return [{ endpoint, kind, tally, reached, reach, logE }]
     }
     return [
-      ...step("write", visit.write),
+      ...step("write", inBrowser(visit.write, browser)),
       ...(isPrivate(endpoint, tally, signInRate)
         ? step("private", visit.signedIn)
         : step("public", visit.page, visit.read)),

@@ -48,9 +48,9 @@ function isReplaced(step: Step, funnel: readonly Step[]): boolean {
 }
 
 /** The visitors beyond chance that a step has on the canary. A write that fails replaces nothing. */
-function gainOf({ reach, tally, reached }: Step): number {
-  const { observed, expected, deviation } = expectation(reach)
-  const successRate = Math.min(1, countOf(tally, visit.succeeded).canary / Math.max(1, reached.canary))
+function gainOf(step: Step): number {
+  const { observed, expected, deviation } = expectation(step.reach)
+  const successRate = Math.min(1, shareOf(step, visit.succeeded, "canary"))
   const gain = observed * successRate - expected
   return gain > 2 * deviation ? gain : 0
 }
@@ -73,6 +73,8 @@ function survives({ reach }: Step, fraction: number): boolean {
   return observed >= Math.max(2, fraction * expected)
 }
 
-/** The fraction of a step's baseline visitors that has this feature. */
-const shareOf = ({ tally, reached }: Step, feature: string): number =>
-  countOf(tally, feature).baseline / Math.max(1, reached.baseline)
+/** The fraction of a step's visitors, in all browsers, that has this feature. */
+function shareOf({ tally, kind }: Step, feature: string, side: "canary" | "baseline" = "baseline"): number {
+  const all = kind === "write" ? countOf(tally, visit.write) : countOf(tally, visit.page, visit.read)
+  return countOf(tally, feature)[side] / Math.max(1, all[side])
+}

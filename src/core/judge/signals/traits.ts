@@ -5,7 +5,7 @@ import { looksChanged, maxRulesPerTrait, proportionsOf, rulesFor } from "../../r
 import { examined, maxTraits, signalOf, type TraitId, traitOf } from "../../responses/traits.ts"
 import { formatCount } from "../format-numbers.ts"
 import { type EndpointData, endpointsIn } from "./features.ts"
-import { outOf, type Regression, type SignalResult } from "./regression.ts"
+import { outOf, type Regression, type SignalResult, suspicious } from "./regression.ts"
 import { addToTally, emptyTally, type Tally } from "./tally.ts"
 import { excessLogE } from "./two-proportions.ts"
 
@@ -29,8 +29,13 @@ export const noTraits: TraitsState = { examined: emptyTally, traits: new Map() }
 const maxReported = 1_000
 /** Requests of one moment fail together. */
 const minIntervals = 3
-/** Stricter than for endpoints, because a service has far more optional fields than endpoints. */
-const suspicious = Math.log(1_000)
+
+/** Anonymous access has one trait for each of a router's 300 endpoints, and often few requests. */
+const standards = {
+  access: { alphaShare: 0.5 / 300, suspicious },
+  // A service has far more optional fields than endpoints, so more of them look suspicious by chance.
+  others: { alphaShare: 0.5 / (maxTraits * maxRulesPerTrait), suspicious: Math.log(1_000) },
+}
 
 export function observeTraits(past: TraitsState, data: EndpointData): TraitsState {
   const traits = new Map(past.traits)
@@ -83,14 +88,15 @@ const samplesOf = ({ canary, baseline }: Sides<Counts>, feature: string): Sides<
 
 function regressionsOf(trait: TraitEvidence, alpha: number): readonly Regression[] {
   const { endpoint, strata, total } = trait
+  const standard = trait.kind === "access" ? standards.access : standards.others
   return rulesFor(trait).flatMap((rule): readonly Regression[] => {
     if (!looksChanged(rule, total)) return []
     const logE = excessLogE(
       Object.values(strata).map((counts) => proportionsOf(rule, counts)),
       rule.margin,
     )
-    if (logE < suspicious) return []
-    const logEvidence = logE - Math.log(maxTraits * maxRulesPerTrait)
+    if (logE < standard.suspicious) return []
+    const logEvidence = logE + Math.log(standard.alphaShare)
     const [typical = ""] = Object.keys(total.canary)
       .filter((state) => rule.among(state) && rule.onCanary(state))
       .sort((a, b) => (total.canary[b] ?? 0) - (total.canary[a] ?? 0))

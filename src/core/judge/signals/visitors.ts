@@ -1,7 +1,15 @@
 import { isGross, type Proportion, rateOf } from "../../model/proportion.ts"
 import type { Counts, Sides } from "../../model/signals.ts"
-import { namesSignIn, visit, visitLength, wholeRoute } from "../../model/visits.ts"
-import { isAccepted } from "../../responses/accepted.ts"
+import {
+  type Browser,
+  browsers,
+  inBrowser,
+  namesSignIn,
+  visit,
+  visitLength,
+  wholeRoute,
+} from "../../model/visits.ts"
+import { acceptEntry, isAccepted } from "../../responses/accepted.ts"
 import { formatCount, formatNumber } from "../format-numbers.ts"
 import { funnelOf, type Step } from "./funnel.ts"
 import { lostSteps, signsIn, vanishedSteps } from "./lost-steps.ts"
@@ -11,7 +19,15 @@ import { excessLogE } from "./two-proportions.ts"
 import { countOf, routeOf, type Visits, visitorsOf } from "./visits.ts"
 
 /** Parts of the signal's alpha. A page or read is tested as private or as public, so it has a part of both. */
-const shares = { write: 0.6, private: 0.1, public: 0.1, repeats: 0.1, requests: 0.1 }
+const shares = {
+  write: 0.5,
+  browsers: 0.15,
+  private: 0.1,
+  public: 0.1,
+  repeats: 0.1,
+  loop: 0.025,
+  flood: 0.025,
+}
 
 /** A service has few writes, so the first ones get more of their part. */
 const usualWrites = 4
@@ -28,12 +44,14 @@ export function visitorsResult(
   const visitors = visitorsOf(visits)
   if (visitors.canary === 0 || visitors.baseline === 0) return undefined
   const funnel = funnelOf(visits)
+  const losses = lostSteps(funnel).map((step) => lossOf(step, funnel, visits))
   const findings = [
     // An endpoint that was retired on purpose is no longer reached either.
-    ...lostSteps(funnel)
-      .filter(({ endpoint }) => !isAccepted(accept, endpoint, "status"))
-      .map((step) => lossOf(step, funnel, visitors)),
+    ...[...losses, ...lossesInOneBrowser(visits)].filter(
+      ({ endpoint }) => !isAccepted(accept, endpoint, "status"),
+    ),
     ...repeatedWrites(funnel),
+    ...loopOf(visits),
     ...floodOf(visits),
   ]
   const requests = requestsPerVisitor(visits)
@@ -41,7 +59,7 @@ export function visitorsResult(
     unit: "1",
     canary: { value: requests.canary, samples: visitors.canary },
     baseline: { value: requests.baseline, samples: visitors.baseline },
-    regressions: findings.map((finding) => ({
+    regressions: strongestOfEach(findings).map((finding) => ({
       ...finding,
       isProven: finding.logEvidence >= -Math.log(alpha),
       isClear: false,
@@ -51,6 +69,12 @@ export function visitorsResult(
       `(baseline ${formatCount(visitors.baseline)} with ${formatNumber(requests.baseline)})`,
   }
 }
+
+const strongestOfEach = (findings: readonly Finding[]): readonly Finding[] => [
+  ...new Map(
+    findings.toSorted((a, b) => a.logEvidence - b.logEvidence).map((one) => [acceptEntry(one), one]),
+  ).values(),
+]
 
 /** For instance `0 of 212 canary visitors reached POST /checkout (baseline 81 of 640)`. */
 export function describeReach(action: string, reached: Sides<number>, visitors: Sides<number>): string {
@@ -66,17 +90,26 @@ function alphaShareOfStep(step: Step, funnel: readonly Step[]): number {
   return isWrite ? alphaShareOf(rank, usualWrites) : alphaShareOf(rank)
 }
 
-const lossOf = (step: Step, funnel: readonly Step[], visitors: Sides<number>): Finding => ({
-  endpoint: step.endpoint,
-  path: "visitors",
-  because: describeReach(
-    `reached ${step.endpoint}${step.kind === "private" ? " after signing in" : ""}`,
-    step.reached,
-    visitors,
-  ),
-  counts: step.reached,
-  logEvidence: step.logE + Math.log(shares[step.kind] * alphaShareOfStep(step, funnel)),
-})
+function lossOf(step: Step, funnel: readonly Step[], visits: Visits, browser?: Browser): Finding {
+  const action = `reached ${step.endpoint}${step.kind === "private" ? " after signing in" : ""}`
+  const visitors = countOf(routeOf(visits), inBrowser(visit.began, browser))
+  const share = browser ? shares.browsers / browsers.length : shares[step.kind]
+  return {
+    endpoint: step.endpoint,
+    path: "visitors",
+    because: describeReach(browser ? `with ${browser} ${action}` : action, step.reached, visitors),
+    counts: step.reached,
+    logEvidence: step.logE + Math.log(share * alphaShareOfStep(step, funnel)),
+  }
+}
+
+const lossesInOneBrowser = (visits: Visits): readonly Finding[] =>
+  browsers.flatMap((browser) => {
+    const funnel = funnelOf(visits, browser)
+    return lostSteps(funnel)
+      .filter(({ kind }) => kind === "write")
+      .map((step) => lossOf(step, funnel, visits, browser))
+  })
 
 /** Visitors try a write again, and no longer get to where it led. A form with more steps only does the former. */
 function repeatedWrites(funnel: readonly Step[]): readonly Finding[] {
@@ -102,28 +135,46 @@ function repeatedWrites(funnel: readonly Step[]): readonly Finding[] {
 /** Visits of 64 to 1,024 requests, each compared with the baseline's visits of an eighth of that. */
 const floodBits = [6, 7, 8, 9, 10]
 
-/** A loop in the front end. */
 function floodOf(visits: Visits): readonly Finding[] {
-  const found = floodBits.flatMap((bits): readonly Finding[] => {
+  return floodBits.flatMap((bits) => {
     const lengths = { canary: visitLength(bits), baseline: visitLength(bits - 3) }
     const excess = excessOf(routeOf(visits), visit.began, lengths, 0.05)
     if (!excess) return []
-    const requestsTo = ([, tally]: readonly [string, Tally]): number => countOf(tally, visit.requests).canary
-    const [busiest] = [...visits].reduce((most, one) => (requestsTo(one) > requestsTo(most) ? one : most))
-    return [
-      {
-        endpoint: "",
-        path: "requests",
-        because:
-          `${outOf(excess.canary)} canary visitors sent at least ${formatCount(2 ** bits)} requests, most often ${busiest} ` +
-          `(baseline: ${outOf(excess.baseline)} sent at least ${2 ** (bits - 3)})`,
-        counts: { canary: excess.canary.k, baseline: excess.baseline.k },
-        logEvidence: excess.logE + Math.log(shares.requests / floodBits.length),
-      },
-    ]
+    const because =
+      `${outOf(excess.canary)} canary visitors sent at least ${formatCount(2 ** bits)} requests, ` +
+      `most often ${mostFrequent(visits, visit.requests)} (baseline: ${outOf(excess.baseline)} sent at least ${2 ** (bits - 3)})`
+    return tooManyRequests(excess, because, shares.flood / floodBits.length)
   })
-  return found.toSorted((a, b) => b.logEvidence - a.logEvidence).slice(0, 1)
 }
+
+function loopOf(visits: Visits): readonly Finding[] {
+  const excess = excessOf(
+    routeOf(visits),
+    visit.began,
+    { canary: visit.looped, baseline: visit.looped },
+    0.02,
+  )
+  if (!excess) return []
+  const because = `${outOf(excess.canary)} canary visitors requested ${mostFrequent(visits, visit.looped)} in a loop (baseline ${outOf(excess.baseline)})`
+  return [tooManyRequests(excess, because, shares.loop)]
+}
+
+const tooManyRequests = ({ canary, baseline, logE }: Excess, because: string, share: number): Finding => ({
+  endpoint: "",
+  path: "requests",
+  because,
+  counts: { canary: canary.k, baseline: baseline.k },
+  logEvidence: logE + Math.log(share),
+})
+
+/** The endpoint that has a feature most often on the canary. */
+function mostFrequent(visits: Visits, feature: string): string {
+  const named = [...visits].filter(([endpoint]) => endpoint !== wholeRoute)
+  const [first] = named.toSorted(([, a], [, b]) => countOf(b, feature).canary - countOf(a, feature).canary)
+  return first?.[0] ?? "a new endpoint"
+}
+
+type Excess = Sides<Proportion> & { readonly logE: number }
 
 /** Undefined unless the visitors with a feature are suspiciously more frequent on the canary. */
 function excessOf(
@@ -131,7 +182,7 @@ function excessOf(
   among: string,
   features: Sides<string>,
   margin: number,
-): (Sides<Proportion> & { readonly logE: number }) | undefined {
+): Excess | undefined {
   const proportions = (counts: Sides<Counts>): Sides<Proportion> => {
     const side = (name: keyof Sides<Counts>): Proportion => {
       const n = counts[name][among] ?? 0

@@ -1,0 +1,35 @@
+import { copyOf, isLocale, prefix, words } from "./path-segments.ts"
+import { hashOf } from "./sightings.ts"
+
+const limits = { tenants: 8, words: 200 }
+
+/** Many resources of one application share these words, without being tenants. */
+const verb =
+  /^(|index|show|view|details?|list|all|get|search|count|new|create|add|edit|update|save|delete|remove|export|import|page|feed|settings|api)$/i
+
+/** Recognizes paths such as `/acme/invoices`, in which the same word follows many different first segments. */
+export class TenantSections {
+  readonly #sections = new Set<string>()
+  /** By second segment, the hashes of the first segments that it has followed. */
+  readonly #candidates = new Map<string, Set<number>>()
+
+  get isEmpty(): boolean {
+    return this.#sections.size === 0
+  }
+
+  has(first: string, second: string): boolean {
+    return this.#sections.has(second) && mayBeTenant(first)
+  }
+
+  learn(first: string, second: string): void {
+    if (this.#sections.has(second) || this.#sections.size >= limits.words) return
+    if (!words.test(second) || verb.test(second) || !mayBeTenant(first)) return
+    if (this.#candidates.size >= limits.words) this.#candidates.clear()
+    const firsts = this.#candidates.get(second) ?? new Set()
+    if (firsts.size === 0) this.#candidates.set(copyOf(second), firsts)
+    if (firsts.add(hashOf(first)).size >= limits.tenants) this.#sections.add(copyOf(second))
+  }
+}
+
+const mayBeTenant = (segment: string): boolean =>
+  segment !== "" && !isLocale(segment) && !prefix.test(segment)

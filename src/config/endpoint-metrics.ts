@@ -1,4 +1,6 @@
+import { httpMetrics } from "../core/model/http-metrics.ts"
 import type { MetricPolicy } from "../core/model/policy.ts"
+import { signalNames } from "../core/model/signals.ts"
 import { usesAws } from "./aws.ts"
 import type { MetricFile } from "./metric-schema.ts"
 import type { File } from "./schema.ts"
@@ -25,6 +27,11 @@ export function endpointMetricProblem(
   metric: MetricFile,
 ): { readonly key: string; readonly message: string } | undefined {
   const { endpoint = "", tolerate = [] } = metric
+  if ([...httpMetrics.map((known) => known.name), ...signalNames].includes(name))
+    return {
+      key: "endpoint",
+      message: `${name} names an endpoint, but would replace the default of that name; call it something else, such as orders`,
+    }
   if (!endpointForm.test(endpoint))
     return {
       key: "endpoint",

@@ -85,3 +85,9 @@ it.each([
 ])("rejects the metric { %s } %s", (keys, more, message) => {
   expect(() => withMetric(keys, more)).toThrow(message)
 })
+
+it("a metric that names an endpoint cannot replace a default", () => {
+  expect(() => policyWith("metrics: { list: { crashes: { endpoint: POST /a } } }")).toThrow(
+    "would replace the default",
+  )
+})

@@ -53,7 +53,7 @@ describe("path templates", () => {
     const templates = new PathTemplates()
     const pages = [...routes, ...Array.from({ length: 30 }, (_, i) => `page-${word(i)}`), "buy-now"]
     for (let round = 0; round < 8; round++)
-      for (const prefix of prefixes) for (const page of pages) templates.learn(`${prefix}/${page}`)
+      for (const page of pages) for (const prefix of prefixes) templates.learn(`${prefix}/${page}`)
     return (target: string) => templates.find(target)?.name
   }
 

@@ -45,7 +45,7 @@ export function endpointMetricVerdict(
     kind: logEvidence >= -Math.log(alpha) ? "worse" : isWithin ? "ok" : "unsure",
     because: isUnseen
       ? `${numbers}; if visitors do get there, compare its spelling with the endpoints on the rollout's page`
-      : `${numbers}; at ${worse === "down" ? "least" : "most"} ${formatPercent(limit)} is tolerated`,
+      : `${numbers}; the ${worse === "down" ? "minimum" : "maximum"} is ${formatPercent(limit)}`,
     canary: { value: Math.min(1, reached.canary / visitors.canary), samples: visitors.canary },
     control: { value: Math.min(1, reached.baseline / visitors.baseline), samples: visitors.baseline },
     limit: Math.abs(limit - usual),

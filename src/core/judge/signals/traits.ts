@@ -71,12 +71,14 @@ export function traitsResult(
   const regressions = [...state.traits.values()]
     .filter(({ kind }) => signalOf(kind) === signal)
     .flatMap((trait) => regressionsOf(trait, alpha))
+  const changes = grouped(regressions, accept)
+  const open = changes.filter(({ endpoint, path }) => !isAccepted(accept, endpoint, path))
   const subject = signal === "content" ? "no broken content" : "no lost protection"
   return {
     unit: "1",
-    canary: { value: regressions.length, samples: canary },
+    canary: { value: open.length, samples: canary },
     baseline: { value: 0, samples: baseline },
-    regressions: grouped(regressions, accept),
+    regressions: changes,
     summary: `${subject} found in ${formatCount(canary)} sampled responses (baseline ${formatCount(baseline)})`,
   }
 }

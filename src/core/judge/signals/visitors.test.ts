@@ -222,7 +222,7 @@ describe("a metric that names an endpoint", () => {
     expect(judged(failing, { metrics: orders(), accept: ["visitors"] })).toMatchObject({
       kind: "worse",
       because:
-        "0 of 2,000 canary visitors reached POST /checkout successfully (baseline 720 of 6,000); at least 10% is tolerated",
+        "0 of 2,000 canary visitors reached POST /checkout successfully (baseline 720 of 6,000); the minimum is 10%",
     })
   })
 

@@ -1,4 +1,5 @@
 import { type Case, errorCases } from "./cases.ts"
+import { heldOutCases } from "./held-out-cases.ts"
 import { silentCases } from "./silent-cases.ts"
 
 export type SetCase = Case & { readonly set: string }
@@ -9,6 +10,7 @@ export const sets: Readonly<
 > = {
   errors: { cases: errorCases, minStopped: 0.95 },
   silent: { cases: silentCases, minStopped: 0.9 },
+  "held-out": { cases: heldOutCases, minStopped: 0.9 },
 }
 
 export const cases: readonly SetCase[] = Object.entries(sets).flatMap(([set, { cases: own }]) =>

@@ -1,18 +1,29 @@
 /**
- * Measures what counting by endpoint costs the router while traffic is split, and its memory under distinct paths:
- * node bench/endpoints/main.ts [--rounds 15] [--paths 1000000]
+ * Measures what counting by endpoint, visits and samples cost the router in a rollout, and its memory under distinct paths:
+ * node bench/endpoints/main.ts [--rounds 15] [--paths 1000000] [--only samples]
  */
 import { execFile } from "node:child_process"
+import { once } from "node:events"
 import { readFile, rm } from "node:fs/promises"
+import { type IncomingMessage, request } from "node:http"
+import { join } from "node:path"
+import { json, text } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
 import { parseArgs, promisify } from "node:util"
+import { inspectedSignalNames } from "../../src/core/model/signals.ts"
+import type { TableUpdate } from "../../src/protocol/route-table.ts"
 import { temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { median, ratios, rounded } from "../router/figures.ts"
 import { install } from "../router/install.ts"
 import { type Contestant, Stage } from "../router/stage.ts"
+import { reportBodies } from "./bodies.ts"
 
 const { values } = parseArgs({
-  options: { rounds: { type: "string", default: "15" }, paths: { type: "string", default: "1000000" } },
+  options: {
+    rounds: { type: "string", default: "15" },
+    paths: { type: "string", default: "1000000" },
+    only: { type: "string", default: "" },
+  },
 })
 const [rounds, paths] = [Number(values.rounds), Number(values.paths)]
 if (!(rounds > 0 && paths >= 0))
@@ -20,25 +31,39 @@ if (!(rounds > 0 && paths >= 0))
 const script = fileURLToPath(new URL("paths.lua", import.meta.url))
 
 /** Returns the number of requests. */
-async function load({ url }: Contestant, seconds: number, distinct: number): Promise<number> {
-  const flags = ["-t1", "-c64", `-d${seconds}s`, "-s", script, url, "--", String(distinct)]
+async function load({ url }: Contestant, seconds: number, distinct: number, workload = ""): Promise<number> {
+  const flags = ["-t1", "-c64", `-d${seconds}s`, "-s", script, url, "--", String(distinct), workload]
   const { stdout } = await promisify(execFile)("wrk", flags)
   const requests = /^RESULT ([1-9]\d*) 0$/m.exec(stdout)?.[1]
   if (requests === undefined) throw new Error(`requests failed: ${stdout}`)
   return Number(requests)
 }
 
-async function throughput(on: Contestant, off: Contestant): Promise<string> {
+async function throughput(on: Contestant, off: Contestant, workload = ""): Promise<string> {
   const counts = new Map<Contestant, number[]>([
     [on, []],
     [off, []],
   ])
-  for (const router of [on, off]) await load(router, 4, 5_000)
+  for (const router of [on, off]) await load(router, 4, 5_000, workload)
   for (let round = 0; round < rounds; round++)
     for (const router of round % 2 ? [on, off] : [off, on])
-      counts.get(router)?.push(await load(router, 1, 5_000))
+      counts.get(router)?.push(await load(router, 1, 5_000, workload))
   const all = ratios(counts.get(on) ?? [], counts.get(off) ?? [])
-  return `${rounded(median(all))} of the throughput without counting (rounds: ${rounded(Math.min(...all))} to ${rounded(Math.max(...all))})`
+  return `${rounded(median(all))} of the throughput without (rounds: ${rounded(Math.min(...all))} to ${rounded(Math.max(...all))})`
+}
+
+/** Turns on the signals that a control plane asks for during a rollout. */
+async function inspectTraffic(folder: string): Promise<void> {
+  const socket = join(folder, "control.sock")
+  const call = async (method: string, path: string, body?: object): Promise<unknown> => {
+    const sent = request({ socketPath: socket, method, path }).end(JSON.stringify(body))
+    const [response] = (await once(sent, "response")) as [IncomingMessage]
+    if (response.statusCode !== 200) throw new Error(`${method} ${path}: ${await text(response)}`)
+    return json(response)
+  }
+  const { router: table } = ((await call("GET", "/state")) as { apps: { router: TableUpdate } }).apps
+  const routes = table.routes.map((route) => ({ ...route, inspect: inspectedSignalNames }))
+  await call("PUT", "/table", { app: "router", epoch: table.epoch, generation: table.generation + 1, routes })
 }
 
 await install(console.error)
@@ -47,9 +72,26 @@ const stage = new Stage(dir)
 try {
   const start = await stage.openForFlags()
   const sticky = "--sticky=cookie=user"
-  console.log(`split per request: ${await throughput(await start(), await start("--max-endpoints=0"))}`)
-  const router = await start(sticky)
-  console.log(`sticky clients: ${await throughput(router, await start(sticky, "--max-endpoints=0"))}`)
+  const withFolder = async (
+    name: string,
+    isInspected: boolean,
+    ...flags: readonly string[]
+  ): Promise<Contestant> => {
+    const router = await start(`--dir=${join(dir, name)}`, ...flags)
+    if (isInspected) await inspectTraffic(join(dir, name))
+    return router
+  }
+  const [plain, counting] = [await withFolder("a", false), await withFolder("b", false, sticky)]
+  const router = await withFolder("c", true, sticky)
+  const comparisons = {
+    "samples, split per request": [await withFolder("d", true), plain],
+    "visits and samples, sticky clients": [router, counting],
+    "visits and samples, GraphQL": [router, counting, "graphql"],
+    "counting, split per request": [plain, await withFolder("e", false, "--max-endpoints=0")],
+    "counting, sticky clients": [counting, await withFolder("f", false, sticky, "--max-endpoints=0")],
+  } satisfies Record<string, Parameters<typeof throughput>>
+  for (const [name, [on, off, workload]] of Object.entries<Parameters<typeof throughput>>(comparisons))
+    if (name.includes(values.only)) console.log(`${name}: ${await throughput(on, off, workload)}`)
   for (let sent = 0; sent < paths; ) {
     sent += await load(router, 5, 0)
     const kilobytes = /VmRSS:\s+(\d+)/.exec(await readFile(`/proc/${router.pid}/status`, "utf8"))?.[1]
@@ -59,3 +101,4 @@ try {
   await stage.close()
   await rm(dir, { recursive: true, force: true })
 }
+reportBodies()

@@ -1,14 +1,19 @@
--- The first argument is the number of distinct paths; 0 makes every path new.
+-- The first argument is the number of distinct paths; 0 makes every path new. A second one, "graphql",
+-- sends GraphQL operations instead.
 local requests, at, distinct = {}, 0, 0
 local shapes = { "/", "/products/%d?ref=home", "/api/v1/orders/%d/items", "/assets/index-%dAbC.js", "/cart" }
 
+local operation = '{"operationName":"Items%d","query":"query Items%d($id: ID) { items(id: $id) { id name price } }","variables":{"id":%d}}'
+local isGraphql = false
+
 local function format(path, n)
-  return wrk.format("GET", path, {
+  local body = isGraphql and string.format(operation, n % 5, n % 5, n) or nil
+  return wrk.format(body and "POST" or "GET", body and "/graphql" or path, {
     ["Host"] = "shop.test",
     ["Cookie"] = "user=u" .. n .. "x; theme=dark",
     ["User-Agent"] = "Mozilla/5.0 (X11; Linux x86_64) bench",
     ["Accept-Encoding"] = "gzip, br",
-  })
+  }, body)
 end
 
 local function word(length)
@@ -19,6 +24,7 @@ end
 
 function init(args)
   distinct = tonumber(args[1])
+  isGraphql = args[2] == "graphql"
   math.randomseed(os.time())
   for n = 1, distinct do requests[n] = format(string.format(shapes[n % #shapes + 1], n), n % 1009) end
 end

@@ -24,11 +24,20 @@ http {
   scgi_temp_path ${join(dir, "tmp", `${name}-scgi`)};
 `
 
+const items = JSON.stringify({
+  items: Array.from({ length: 25 }, (_, id) => ({ id, name: "A product", price: 1999 })),
+})
+
+/** Bodies of about 1 KB that the default signals examine. */
+const documents =
+  `location ~ ^/(api/v1/|graphql) { default_type application/json; return 200 '${items}'; } ` +
+  `location /products/ { default_type text/html; return 200 "<title>A</title>${"<p>A product</p>".repeat(64)}"; }`
+
 /** The backend: 1 KB, or the file `large`, from a server so cheap that the cost of the router shows. */
 export const backend = (dir: string, { stable, canary }: Pools): string =>
   `${nginxHead(dir, "backend")}
-  server { listen 127.0.0.1:${stable}; location = /large { root ${dir}; } location / { default_type text/plain; return 200 "${"s".repeat(1_024)}"; } }
-  server { listen 127.0.0.1:${canary}; location = /large { root ${dir}; } location / { default_type text/plain; return 200 "${"c".repeat(1_024)}"; } }
+  server { listen 127.0.0.1:${stable}; location = /large { root ${dir}; } ${documents} location / { default_type text/plain; return 200 "${"s".repeat(1_024)}"; } }
+  server { listen 127.0.0.1:${canary}; location = /large { root ${dir}; } ${documents} location / { default_type text/plain; return 200 "${"c".repeat(1_024)}"; } }
 }
 `
 

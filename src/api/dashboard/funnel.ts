@@ -1,12 +1,12 @@
 import { funnelOf, type Step } from "../../core/judge/signals/funnel.ts"
-import { countOf, type Visits, visitorsOf } from "../../core/judge/signals/visits.ts"
+import { countOf, requestsPerVisitor, type Visits, visitorsOf } from "../../core/judge/signals/visits.ts"
 import type { Sides } from "../../core/model/signals.ts"
 import { visit, wholeRoute } from "../../core/model/visits.ts"
 import type { Rollout } from "../../core/state/rollout.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { Funnel, FunnelStep } from "../contract/dashboard.ts"
 import { type Finding, findingsByEndpoint } from "./findings.ts"
-import { checkedIntervals, measurementsIn, requestsPerVisitor, shareOfVisitors, visitsIn } from "./visits.ts"
+import { checkedIntervals, measurementsIn, shareOfVisitors, visitsIn } from "./visits.ts"
 
 const maxSteps = 10
 

@@ -1,4 +1,4 @@
-import { noVisits, type Visits } from "../../core/judge/signals/visits.ts"
+import { noVisits, requestsPerVisitor, type Visits } from "../../core/judge/signals/visits.ts"
 import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
@@ -17,7 +17,7 @@ import type { Tone } from "../contract/views.ts"
 import { numberOf, toleratedBy } from "../views/series.ts"
 import { comparisonChart, type Periods, periodsOf, type Side, sumOf } from "./comparison-charts.ts"
 import { endpointTable } from "./endpoints.ts"
-import { checkedIntervals, measurementsIn, requestsPerVisitor, successRate, visitsIn } from "./visits.ts"
+import { checkedIntervals, measurementsIn, successRate, visitsIn } from "./visits.ts"
 
 /** A failing endpoint says more than the overall metric that it moves; an unused one says least. */
 const endpointRanks: Readonly<Record<Tone, number>> = { bad: 0, wait: 2, busy: 4, ok: 7, none: 8 }

@@ -1,12 +1,10 @@
 import type { EndpointMetric } from "../../model/endpoint-metrics.ts"
 import type { Verdict } from "../../model/verdict.ts"
-import { visit, wholeRoute } from "../../model/visits.ts"
-import { coversEndpoint } from "../../responses/accepted.ts"
+import { visit } from "../../model/visits.ts"
 import { formatPercent } from "../format-numbers.ts"
 import { expectation, fewerLogE, reachOf, withSidesSwapped } from "./reach.ts"
-import { sumOfTallies } from "./tally.ts"
 import { describeReach } from "./visitors.ts"
-import { countOf, type Visits, visitorsOf } from "./visits.ts"
+import { countOf, tallyOf, type Visits, visitorsOf } from "./visits.ts"
 
 /** The verdict of a metric that counts the visitors who reach an endpoint successfully. */
 export function endpointMetricVerdict(
@@ -20,11 +18,7 @@ export function endpointMetricVerdict(
     const because = `no visit has begun on the ${visitors.canary === 0 ? "canary" : "baseline"}`
     return { ...verdict, kind: "unsure", because, logEvidence: 0 }
   }
-  const tally = sumOfTallies(
-    [...visits].flatMap(([known, one]) =>
-      known !== wholeRoute && coversEndpoint(endpoint, known) ? one : [],
-    ),
-  )
+  const tally = tallyOf(visits, endpoint)
   const reached = countOf(tally, visit.succeeded)
   const usual = Math.min(1, Math.max(1, reached.baseline) / visitors.baseline)
   const limit =

@@ -16,7 +16,7 @@ import { lostSteps, signsIn, vanishedSteps } from "./lost-steps.ts"
 import { alphaShareOf, outOf, type Regression, type SignalResult, suspicious } from "./regression.ts"
 import type { Tally } from "./tally.ts"
 import { excessLogE } from "./two-proportions.ts"
-import { countOf, routeOf, type Visits, visitorsOf } from "./visits.ts"
+import { countOf, requestsPerVisitor, routeOf, type Visits, visitorsOf } from "./visits.ts"
 
 /** Parts of the signal's alpha. A page or read is tested as private or as public, so it has a part of both. */
 const shares = {
@@ -194,11 +194,4 @@ function excessOf(
   if (!isGross(rateOf(canary), rateOf(baseline), margin)) return undefined
   const logE = excessLogE(Object.values(strata).map(proportions), margin)
   return logE < suspicious ? undefined : { canary, baseline, logE }
-}
-
-function requestsPerVisitor(visits: Visits): Sides<number> {
-  const side = (name: keyof Sides<number>): number =>
-    [...visits.values()].reduce((sum, tally) => sum + countOf(tally, visit.requests)[name], 0) /
-    visitorsOf(visits)[name]
-  return { canary: side("canary"), baseline: side("baseline") }
 }

@@ -1,7 +1,8 @@
 import type { Sides } from "../../model/signals.ts"
 import { visit, wholeRoute } from "../../model/visits.ts"
+import { coversEndpoint } from "../../responses/accepted.ts"
 import { type EndpointData, endpointsIn } from "./features.ts"
-import { addToTally, emptyTally, type Tally } from "./tally.ts"
+import { addToTally, emptyTally, sumOfTallies, type Tally } from "./tally.ts"
 
 /** The features of `visit` by endpoint, in the order in which visitors first reached them. */
 export type Visits = ReadonlyMap<string, Tally>
@@ -32,3 +33,18 @@ export function countOf({ total }: Pick<Tally, "total">, ...features: readonly s
 }
 
 export const visitorsOf = (visits: Visits): Sides<number> => countOf(routeOf(visits), visit.began)
+
+/** Not finite for a side without visitors. */
+export function requestsPerVisitor(visits: Visits): Sides<number> {
+  const { canary, baseline } = countOf(sumOfTallies([...visits.values()]), visit.requests)
+  const visitors = visitorsOf(visits)
+  return { canary: canary / visitors.canary, baseline: baseline / visitors.baseline }
+}
+
+/** The sum over the endpoints that a template such as `POST /:locale/checkout` covers. */
+export const tallyOf = (visits: Visits, template: string): Tally =>
+  sumOfTallies(
+    [...visits].flatMap(([endpoint, tally]) =>
+      endpoint !== wholeRoute && coversEndpoint(template, endpoint) ? tally : [],
+    ),
+  )

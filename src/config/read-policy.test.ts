@@ -543,12 +543,14 @@ describe("metrics from outside", () => {
 describe("the guides", () => {
   it("show metrics that are valid as they stand", () => {
     const guide = readFileSync("docs/guides/metrics.md", "utf8")
-    const shown = /```yaml\n(metrics:[\s\S]*?)```/.exec(guide)?.[1]
-    const policy = policyOf(read(short.replace("metrics: http\n", shown ?? "")))
-    expect(policy.metrics.map(({ source }) => source.type)).toEqual(
+    const [business, policy] = [...guide.matchAll(/```yaml\n(metrics:[\s\S]*?)```/g)]
+      .slice(0, 2)
+      .map(([, shown = ""]) => policyOf(read(short.replace("metrics: http\n", shown))))
+    expect(business?.metrics.filter(({ source }) => source.type === "visitors")).toHaveLength(2)
+    expect(policy?.metrics.map(({ source }) => source.type)).toEqual(
       expect.arrayContaining(["router", "agent", "scrape", "prometheus", "json", "push"]),
     )
-    expect(policy.metrics.find(({ name }) => name === "memory")?.max).toBe(900)
+    expect(policy?.metrics.find(({ name }) => name === "memory")?.max).toBe(900)
   })
 
   it("show a choice of Kayenta's judge that is valid as it stands", () => {

@@ -29,7 +29,8 @@ const seen = (upTo: number, perMinute: number, more: Partial<Verdict> = {}): rea
 
 it("a sandbox keeps comparing responses while extensions remain", () => {
   const policy = papiPolicy()
-  const responses = { ...policy.metrics[0], name: "answers", kind: "answers" } as Policy["metrics"][number]
+  const source = { type: "answers", ask: [], accept: [] }
+  const responses = { name: "answers", kind: "answers", source } as unknown as Policy["metrics"][number]
   const comparing = { ...policy, metrics: [...policy.metrics, responses] }
   const world = served(comparing)
   world.push("b2", comparing)

@@ -85,7 +85,10 @@ export const api = {
       data: null,
       errors: [{ message: "The request timed out", extensions: { code: "TIMEOUT" } }],
     }
-    return { ...gzipped(json(q.random() < 0.02 ? failure : { data: queries[operation](q) })), operation }
+    return {
+      ...gzipped(json(q.random() < 0.02 || !queries[operation] ? failure : { data: queries[operation](q) })),
+      operation,
+    }
   },
   "POST /rpc": (q) => {
     const { id, method } = q.body

@@ -162,6 +162,7 @@ const transitions: Readonly<Record<string, readonly Transition[]>> = {
   ],
   canonical: [
     [["own", "foreign"], ["none"], "lacked their canonical link"],
+    [["own", "foreign"], ["home"], "had a canonical link to the home page"],
     [["own"], ["foreign"], "had a canonical link to another host"],
     [["own", "foreign"], ["internal"], "had a canonical link to a local or staging host"],
   ],

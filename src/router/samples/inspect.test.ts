@@ -204,6 +204,12 @@ describe("sampled responses", () => {
       "canonical",
       "local or staging",
     ],
+    [
+      { target: "/a/b", html: '<link rel="canonical" href="/a/b">' },
+      { target: "/a/b", html: '<link rel="canonical" href="/">' },
+      "canonical",
+      "to the home page",
+    ],
   ])("%#: a change is reported until it is accepted", (baseline, canary, path, words) => {
     expect(compare(baseline, canary).findings).toEqual([
       { kind: "worse", path, because: expect.stringContaining(words) },

@@ -117,14 +117,16 @@ function indexing(request: RequestHead, response: ResponseHead, { head }: Page):
     /<([^>]{0,500})>;\s*rel="?canonical/.exec(valuesOf(response, "link"))?.[1]
   return {
     robots: isExcluded ? "noindex" : unlisted.test(pathOf(request)) ? "optional" : "index",
-    ...(!isExcluded && { canonical: canonicalState(canonical, request.host) }),
+    ...(!isExcluded && { canonical: canonicalState(canonical, request) }),
   }
 }
 
-function canonicalState(url: string | undefined, ownHost: string | undefined): string {
+function canonicalState(url: string | undefined, request: RequestHead): string {
   if (url === undefined) return "none"
-  const host = /^(?:https?:)?\/\/([^/]*)/.exec(url)?.[1]
-  if (host === undefined || host === ownHost) return "own"
+  const [, host, path] = /^(?:(?:https?:)?\/\/([^/]*))?(.*)$/s.exec(url) ?? []
+  const isInnerPage = pathOf(request).split("/").filter(Boolean).length > 1
+  if (isInnerPage && (path === "/" || (host !== undefined && path === ""))) return "home"
+  if (host === undefined || host === request.host) return "own"
   return /^127\.|(^|[.-])(localhost|staging|stage|preview|dev|test)[.:-]|^localhost$/.test(host)
     ? "internal"
     : "foreign"

@@ -52,7 +52,8 @@ function gainOf(step: Step): number {
   const { observed, expected, deviation } = expectation(step.reach)
   const successRate = Math.min(1, shareOf(step, visit.succeeded, "canary"))
   const gain = observed * successRate - expected
-  return gain > 2 * deviation ? gain : 0
+  // Several existing steps fluctuate at every check, and any one of them would excuse a loss.
+  return gain > (expected < 1 ? 2 : 3) * deviation ? gain : 0
 }
 
 const isOnTheWay = (step: Step): boolean => shareOf(step, visit.continued) >= 0.4

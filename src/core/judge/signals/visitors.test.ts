@@ -63,6 +63,21 @@ describe("the visitors signal", () => {
     expect(judged(deadButton, { accept: [entry] })?.kind).toBe("ok")
   })
 
+  it("does not take a fluctuation of another write for a replacement", () => {
+    const baseline: Site = { "POST /cart": [15, "write succeeded"] }
+    const canary: Site = { ...deadButton, "POST /cart": [26, "write succeeded"] }
+    expect(judged(canary, { baseline, intervals: 1 })?.kind).toBe("unsure")
+  })
+
+  it("passes a renamed write that no visitor of one browser happened to reach", () => {
+    const baseline: Site = {
+      "*": [100, "began began:Firefox"],
+      "POST /checkout": [12, "write write:Firefox succeeded"],
+    }
+    const canary: Site = { ...deadButton, "POST /orders": [12, "write succeeded"] }
+    expect(judged(canary, { baseline })?.kind).toBe("ok")
+  })
+
   it("has no verdict without visitors", () => {
     expect(judged({ "*": [0, "began"] })).toBeUndefined()
   })

@@ -44,12 +44,18 @@ export function visitorsResult(
   const visitors = visitorsOf(visits)
   if (visitors.canary === 0 || visitors.baseline === 0) return undefined
   const funnel = funnelOf(visits)
-  const losses = lostSteps(funnel).map((step) => lossOf(step, funnel, visits))
+  const lost = lostSteps(funnel)
+  // The few visitors of one browser may miss the replacement that explains a loss in all of them.
+  const explained = funnel.filter((step) => step.logE >= suspicious && !lost.includes(step))
+  const losses = [
+    ...lost.map((step) => lossOf(step, funnel, visits)),
+    ...lossesInOneBrowser(visits).filter(
+      (loss) => !explained.some(({ endpoint }) => endpoint === loss.endpoint),
+    ),
+  ]
   const findings = [
     // An endpoint that was retired on purpose is no longer reached either.
-    ...[...losses, ...lossesInOneBrowser(visits)].filter(
-      ({ endpoint }) => !isAccepted(accept, endpoint, "status"),
-    ),
+    ...losses.filter(({ endpoint }) => !isAccepted(accept, endpoint, "status")),
     ...repeatedWrites(funnel),
     ...loopOf(visits),
     ...floodOf(visits),

@@ -20,7 +20,7 @@ const { values } = parseArgs({
     /** The duration of analysis and bake; absent: the default, five minutes each. */
     window: { type: "string" },
     /** The requests per second of all trials that run at once. The default occupies two cores. */
-    "total-rate": { type: "string", default: "520" },
+    "total-rate": { type: "string", default: "400" },
     json: { type: "string" },
   },
 })

@@ -1,3 +1,4 @@
+import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import type { Counters } from "../proxy/counters.ts"
@@ -71,6 +72,8 @@ export class CountedRequest {
     this.#ms = ms
     this.#discountRepeats(status, ms)
     this.#split.countRedirectTarget(this.#target.pool, this.#request.target, status)
+    if (status === 200 && this.#client !== undefined && loadsDocument(this.#request))
+      this.#split.clients.loadedPage(this.#client, this.#target.pool, this.#request.target, this.#startedAt)
     if (status >= 500) this.#count(outcomes.failed, grpcFeature ?? status)
     else if (status >= 400) this.#count(outcomes.rejected, grpcFeature ?? status)
     else if (status >= 300 && status !== 304)
@@ -95,6 +98,17 @@ export class CountedRequest {
       requestKind(this.#request) === "navigation" &&
       this.#split.isNewAddress(from, this.#endpoints.templateOf(to))
     )
+  }
+
+  /**
+   * The release lacks this build output, and another one may serve it. That is expected of an older tab's request,
+   * but if the release's own page needs the file, the page will break once the other release is gone.
+   */
+  missedBuildOutput(): void {
+    const page = /^https?:\/\/[^/]+(.*)$/.exec(headerValue(this.#request.headers, "referer") ?? "")?.[1]
+    if (page === undefined || this.#client === undefined) return
+    if (this.#split.clients.isLoadingPage(this.#client, this.#target.pool, page, this.#startedAt))
+      this.#count(outcomes.rejected, "missing-file")
   }
 
   /** `hasBody`: false for streams and tunnels, which count when they open. */
@@ -222,3 +236,7 @@ export class CountedRequest {
     )
   }
 }
+
+/** A service worker that forwards a navigation may show an older page from its cache instead. */
+const loadsDocument = (request: RequestHead): boolean =>
+  requestKind(request) === "navigation" && headerValue(request.headers, "sec-fetch-dest") !== "empty"

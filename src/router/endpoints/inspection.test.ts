@@ -15,6 +15,9 @@ const release = (name: string) =>
     if (url === "/old" && name === "r2") return void response.writeHead(301, { location: "/new" }).end()
     if (url === "/gone" && name === "r2") return void response.writeHead(301, { location: "/" }).end()
     if (url === "/new" && name === "r1") return void response.writeHead(404).end()
+    if (url.endsWith(".js") && name === "r2") return void response.writeHead(404).end()
+    if (url.endsWith(".js"))
+      return void response.writeHead(200, { "content-type": "text/javascript" }).end("run()")
     if (request.headers.accept === "text/html")
       return void response.writeHead(200, { "content-type": "text/html" }).end("<p>Shop")
     const item = { customer: "Ana", price: name === "r1" ? 5 : undefined }
@@ -53,6 +56,11 @@ async function openShop(more: Partial<RouteTable> = {}) {
     return {
       arrive: (path = "/") => send("GET", path, page),
       follow: (path: string) => send("GET", path, { ...page, ...inner }),
+      loadScript: (from: string) =>
+        send("GET", "/assets/app-BxK3q9ab.js", {
+          "sec-fetch-dest": "script",
+          referer: `http://${address}${from}`,
+        }),
       post: (path: string, body = "") => send("POST", path, inner, body),
     }
   }
@@ -61,6 +69,30 @@ async function openShop(more: Partial<RouteTable> = {}) {
       await fetchFrom(address, { path })
   return { address, shift, stats, total, browser }
 }
+
+describe("build output that only the previous release has", () => {
+  const missesAfter = async (from: string) => {
+    const { browser, stats } = await openShop()
+    for (let i = 0; i < 30; i++) {
+      const visitor = browser()
+      await visitor.arrive("/item?id=1")
+      expect((await visitor.loadScript(from)).status).toBe(200)
+    }
+    const { r2 = {} } = await stats()
+    return { misses: r2["GET /assets/*.js"]?.["missing-file"] ?? 0, pages: r2["*"]?.["visit:began"] }
+  }
+
+  it("counts against the release whose own page uses it", async () => {
+    const { misses, pages } = await missesAfter("/item?id=1")
+    expect(misses).toBeGreaterThan(0)
+    // The first requests only teach the router the endpoint's name.
+    expect(pages).toBeLessThanOrEqual(misses + 3)
+  })
+
+  it("does not count for another tab's page", async () => {
+    expect((await missesAfter("/checkout")).misses).toBe(0)
+  })
+})
 
 describe("visits", () => {
   it("count each visitor once for each endpoint", async () => {

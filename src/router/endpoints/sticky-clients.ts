@@ -5,6 +5,9 @@ const perClient = 2
 /** Slightly more than the default warm-up, during which a client's first responses are not analyzed. */
 const warmUp = 12_000
 
+/** A page counts as loading for one to two such periods. */
+const pageLoadMs = 5_000
+
 const tags = { assigned: 1, failed: 2, rejected: 3, works: 4, latency: 5 }
 
 /**
@@ -63,8 +66,20 @@ export class StickyClients {
     return seen.add(combine(client, tags.failed)) <= perClient
   }
 
+  loadedPage(client: number, pool: string, target: string, now: number): void {
+    this.#seen.add(pageKey(client, pool, target, now))
+  }
+
+  /** Whether the pool served this page to the client a moment ago, so that the page is not an older release's. */
+  isLoadingPage(client: number, pool: string, target: string, now: number): boolean {
+    return [now, now - pageLoadMs].some((at) => this.#seen.count(pageKey(client, pool, target, at)) > 0)
+  }
+
   #inPeriod(client: number, now: number): number {
     this.#stepAt ??= now
     return combine(client, -2 * this.#step + (now - this.#stepAt < warmUp ? 0 : 1))
   }
 }
+
+const pageKey = (client: number, pool: string, target: string, at: number): number =>
+  combine(hashOf(pool, hashOf(target, client)), Math.floor(at / pageLoadMs))

@@ -206,6 +206,7 @@ export class Exchange implements Receiver, Ticking {
     const assignment = this.#assignment
     if (!this.#fallback) {
       this.#fallback = this.#member && Fallback.after(head, this.#member, assignment, this.#route)
+      if (this.#fallback?.kind === "asset") this.#record.missedBuildOutput()
       return this.#tryNextRelease()
     }
     return assignment.isFallback && !this.#fallback.accepts(head, assignment) && this.#tryNextRelease()

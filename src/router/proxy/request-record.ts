@@ -137,6 +137,10 @@ export class RequestRecord implements AccessEntry {
     this.#counted?.failed()
   }
 
+  missedBuildOutput(): void {
+    this.#counted?.missedBuildOutput()
+  }
+
   hanging(): void {
     this.#counted?.hanging()
   }

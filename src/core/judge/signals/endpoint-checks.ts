@@ -54,6 +54,7 @@ export const serverErrors: Features = anyOf(
 )
 const rejections = anyOf(
   statusIn(400, 500),
+  is("missing-file"),
   grpc("CANCELLED", "INVALID_ARGUMENT", "NOT_FOUND", "ALREADY_EXISTS", "PERMISSION_DENIED", "ABORTED"),
   grpc("RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "OUT_OF_RANGE", "UNIMPLEMENTED", "UNAUTHENTICATED"),
 )
@@ -73,9 +74,14 @@ export const checksFor = (tolerances: Tolerances): readonly Check[] => [
 export const maxIntervals = 6
 const [sudden, lasting] = [{ intervals: 3 }, { intervals: maxIntervals }]
 
+const descriptions: Readonly<Record<string, string>> = {
+  failed: "got no complete response",
+  "missing-file": "were for a file that the release lacks, although its own page uses it",
+}
+
 function statusChecks({ errorRate }: Tolerances): readonly Check[] {
   const describe = (feature: string): string =>
-    feature === "failed" ? "got no complete response" : `returned ${feature.replace(/^(status|grpc):/, "")}`
+    descriptions[feature] ?? `returned ${feature.replace(/^(status|grpc):/, "")}`
   const status = {
     ...sudden,
     path: "status",

@@ -37,7 +37,7 @@ export function endpointMetricProblem(
       key: "endpoint",
       message: `${name}: "${endpoint}" is not an endpoint; write a method and a path without a query, such as "POST /checkout", "GET /orders/:id" or "POST /graphql#PlaceOrder"`,
     }
-  const value = endpoint.split(/[/#]/).find((segment) => /^\d+$|^\{.*\}$/.test(segment))
+  const value = endpoint.split(/[/#]/).find((segment) => /^\d+$|^[{<[].*[}>\]]$/.test(segment))
   if (value !== undefined)
     return {
       key: "endpoint",

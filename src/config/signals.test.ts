@@ -77,6 +77,8 @@ it.each([
   ["endpoint: /checkout", "", '"/checkout" is not an endpoint; write a method and a path'],
   ['endpoint: "POST /checkout?step=2"', "", "without a query"],
   ["endpoint: GET /orders/17", "", "write :id instead of 17"],
+  ['endpoint: "GET /orders/<int:pk>/"', "", "write :id instead of <int:pk>"],
+  ['endpoint: "GET /orders/[id]"', "", "write :id instead of [id]"],
   ["endpoint: POST /checkout, min: 5", "", "does not support min"],
   ["endpoint: POST /checkout, source: log", "", "does not support source"],
   ["endpoint: POST /checkout, tolerate: 20ms", "", "cannot tolerate 20ms"],

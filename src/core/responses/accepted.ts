@@ -16,8 +16,11 @@ export function coversEndpoint(template: string, endpoint: string): boolean {
   const [wantedPath = "", wantedOperation] = template.split("#")
   const [actualPath = "", operation] = endpoint.split("#")
   if (wantedOperation !== undefined && wantedOperation !== operation) return false
-  const [wanted, actual] = [wantedPath.split("/"), actualPath.split("/")]
-  const isPrefix = wanted.at(-1) === "*"
+  const isPrefix = wantedPath.endsWith("/*")
+  // Frameworks disagree about a trailing slash, and operators rarely type it.
+  const segmentsOf = (path: string): readonly string[] =>
+    (isPrefix ? path : path.replace(/(?<=\S)\/$/, "")).split("/")
+  const [wanted, actual] = [segmentsOf(wantedPath), segmentsOf(actualPath)]
   if (isPrefix ? actual.length < wanted.length : actual.length !== wanted.length) return false
   return wanted.slice(0, isPrefix ? -1 : undefined).every((segment, i) => coversSegment(segment, actual[i]))
 }

@@ -232,6 +232,11 @@ describe("a metric that names an endpoint", () => {
     })
   })
 
+  it("matches with or without a trailing slash", () => {
+    const metrics = orders({}, "POST /checkout/")
+    expect(judged(buyers(0), { metrics, intervals: 200 })).toMatchObject({ metric: "orders", kind: "worse" })
+  })
+
   it("counts only successes, and cannot be accepted away", () => {
     const failing: Site = { "POST /checkout": [12, "write"] }
     expect(judged(failing, { metrics: orders(), accept: ["visitors"] })).toMatchObject({

@@ -1,5 +1,5 @@
 import { isName, maxPaths } from "./flatten.ts"
-import { present, type Trait, type Traits } from "./traits.ts"
+import { optional, present, type Trait, type Traits } from "./traits.ts"
 
 const limits = { depth: 12, values: 3_000, itemsPerList: 20, keysPerObject: 100, outcomeDepth: 4 }
 
@@ -27,16 +27,21 @@ export function jsonTraits(document: unknown, isSelected = false): Traits {
   const types = [...fields].flatMap(([path, field]): readonly Trait[] => {
     if (isFailure || diagnostics.test(path)) return []
     const scope = isSelected || field.parent === undefined ? undefined : `fields ${field.parent}`
-    return [{ kind: "field", name: path, state: typesOf(field), scope }]
+    const state = typesOf(field, field.parent === undefined ? 0 : (objects.get(field.parent) ?? 0))
+    return [{ kind: "field", name: path, state, scope }]
   })
-  const scopes = [...objects].flatMap((path) => (isFailure ? [path] : [path, `fields ${path}`]))
+  const scopes = [...objects.keys()].flatMap((path) => (isFailure ? [path] : [path, `fields ${path}`]))
   return { traits: [...outcomes, ...types], scopes }
 }
 
 /** An object is expanded with all of its keys or not at all, so that a limit never makes a field look absent. */
-function fieldsOf(document: unknown): { fields: ReadonlyMap<string, Field>; objects: ReadonlySet<string> } {
+function fieldsOf(document: unknown): {
+  fields: ReadonlyMap<string, Field>
+  /** By path, the number of objects that were expanded. */
+  objects: ReadonlyMap<string, number>
+} {
   const fields = new Map<string, Field>()
-  const objects = new Set<string>()
+  const objects = new Map<string, number>()
   let visited = 0
   const walk = (path: string, value: unknown, place: Omit<Field, "values">): void => {
     const field = fields.get(path) ?? { ...place, values: [] }
@@ -54,7 +59,7 @@ function fieldsOf(document: unknown): { fields: ReadonlyMap<string, Field>; obje
         walk(itemPath, item, { key: place.key, parent: undefined, depth })
       return
     }
-    objects.add(path)
+    objects.set(path, (objects.get(path) ?? 0) + 1)
     for (const key of keys.filter(isFieldName))
       walk(`${path}.${key}`, (value as JsonObject)[key], { key, parent: path, depth })
   }
@@ -97,8 +102,12 @@ function typeOf(value: unknown, key: string): string {
   return value === 0 && amount.test(key) ? "zero" : typeof value
 }
 
-const typesOf = ({ key, values }: Field): string =>
-  [...new Set(values.map((value) => typeOf(value, key)))].sort().join("|")
+/** `parents`: the objects that could have the field. It is optional if more than a tenth of them lack a value. */
+function typesOf({ key, values }: Field, parents: number): string {
+  const withValue = values.filter((value) => value !== null).length
+  const types = [...new Set(values.map((value) => typeOf(value, key)))].sort()
+  return (withValue > 0 && withValue < 0.9 * parents ? [...types, optional] : types).join("|")
+}
 
 const errorKey = /^(errors?|userErrors|exception|error_?(message|code))$/i
 const flagKey =

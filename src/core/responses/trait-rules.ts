@@ -2,7 +2,7 @@ import { isGross, type Proportion, rateOf } from "../model/proportion.ts"
 import type { Counts, Sides } from "../model/signals.ts"
 import { unreachable } from "../model/unreachable.ts"
 import { htmlSigns } from "./html-traits.ts"
-import { absent, present, type TraitId } from "./traits.ts"
+import { absent, optional, present, type TraitId } from "./traits.ts"
 
 type States = (state: string) => boolean
 
@@ -111,7 +111,8 @@ const emptyValues: Readonly<Record<string, string>> = {
 const typesIn = (state: string): readonly string[] => state.split("|").map((one) => emptyValues[one] ?? one)
 const hasNoValue = is(absent, "null")
 const hasValue: States = (state) => !hasNoValue(state)
-const isEmpty: States = (state) => state.split("|").every((one) => one in emptyValues || one === "null")
+const isEmpty: States = (state) =>
+  state.split("|").every((one) => one in emptyValues || one === "null" || one === optional)
 const withArticle = (type: string): string =>
   type === "zero" ? type : `${/^[aeiou]/.test(type) ? "an" : "a"} ${type}`
 
@@ -126,11 +127,14 @@ function fieldRules(path: string): readonly TraitRule[] {
   const had = (state: string): string =>
     `responses had ${withArticle(state.split("|").find((one) => one !== "null") ?? state)} at ${path}`
   return [
-    unlikeEver(
-      () => true,
-      hasNoValue,
-      (state) => (state === absent ? `responses lacked ${path}` : `responses had null at ${path}`),
-    ),
+    {
+      ...unlikeEver(
+        () => true,
+        hasNoValue,
+        (state) => (state === absent ? `responses lacked ${path}` : `responses had null at ${path}`),
+      ),
+      onBaseline: (state) => hasNoValue(state) || state.endsWith(optional),
+    },
     unlikeEver(hasValue, isEmpty, had),
     ...["object", "list", "string", "number", "boolean"].map((type) =>
       unlikeEver(

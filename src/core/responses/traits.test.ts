@@ -65,8 +65,8 @@ describe("the traits of JSON", () => {
       body: "object",
       "body.items": "list",
       "body.items[]": "object",
-      "body.items[].price": "zero",
-      "body.items[].tag": "null|string",
+      "body.items[].price": "zero|optional",
+      "body.items[].tag": "null|string|optional",
       "body.next": "empty list",
     })
   })

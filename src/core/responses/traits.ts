@@ -21,6 +21,9 @@ export type TraitId = Pick<Trait, "kind" | "name">
 
 export const [present, absent] = ["present", "absent"]
 
+/** Ends the state of a field that only some items of a list have. */
+export const optional = "optional"
+
 /** The traits that one comparison follows at most; its false-alarm budget is divided among them. */
 export const maxTraits = 10_000
 

@@ -224,6 +224,11 @@ describe("sampled responses", () => {
       (i) => ({ json: { ...product, discount: i % 4 ? 1 : undefined } }),
       { json: product },
     ],
+    [
+      "a field that only some items of each list had",
+      { json: [product, { ...product, discount: 1 }] },
+      { json: [product, product] },
+    ],
     ["omitted nulls", { json: { ...product, note: null } }, { json: product }],
     ["a new kind of item in a list", { json: [product] }, { json: [{ advert: "a" }, product] }],
     [

@@ -83,7 +83,7 @@ export async function runTrial(
       seconds: Math.round((until - from) / 1_000),
       affected: outcomes.filter(({ isChanged }) => isChanged).length,
       threshold: exceedsThreshold(outcomes),
-      because: view.look?.decision.because ?? view.summary.sentence,
+      because: (outcome !== "stuck" && view.look?.decision.because) || view.summary.sentence,
     }
   } finally {
     traffic.stop()

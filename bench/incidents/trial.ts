@@ -87,6 +87,10 @@ export async function runTrial(
     }
   } finally {
     traffic.stop()
+    // The instances of fifty finished trials would starve the remaining ones.
+    await cluster.plane
+      .call("DELETE", `/v1/apps/${app}`, { reason: "the trial is over" })
+      .catch(() => undefined)
   }
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { oneRegion, release, served, setKey, unlockAll } from "../../testing/core-scenarios.ts"
+import { atGate, oneRegion, release, served, setKey, unlockAll } from "../../testing/core-scenarios.ts"
 import { type CoreWorld, verdict } from "../../testing/core-world.ts"
 import { metricOf } from "../../testing/metric.ts"
 import type { Condition } from "../conditions/condition.ts"
@@ -15,6 +15,12 @@ const failing = (region: string, message: string): Condition => ({
   kind: "requests-failing",
   region,
   message,
+})
+
+it("names a release that waits for approval while production fails", () => {
+  expect(status(atGate().world, failing("prod3", "7 failed"))).toMatch(
+    /If it is the fix, run: immunity approve papi#/,
+  )
 })
 
 it("leads with production when a sandbox fails too", () => {

@@ -1,6 +1,7 @@
 import { isProblem, ofKind } from "../conditions/condition.ts"
 import { isRecreating } from "../instances/pool-sizes.ts"
 import { shortCommit } from "../model/ids.ts"
+import type { Instant } from "../model/time.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
 import { awaitsRollbackBudget } from "../rollout/hold.ts"
 import type { Application, Region } from "../state/application.ts"
@@ -102,10 +103,26 @@ function blameServingRelease({ app, at }: Situation, region: Region, summary: st
   return {
     sentence: `${summary}${release === undefined ? "" : `; ${shortCommit(release)} is live there`}.`,
     action:
-      `Check the instance logs (immunity servers ${app.app}, immunity logs), then push a fix.` +
-      (command ? ` If that release is the cause, run: ${commandLine(app.app, command)}` : ""),
+      (approvalOfFix(app, region, at) ??
+        `Check the instance logs (immunity servers ${app.app}, immunity logs), then push a fix.`) +
+      (command ? ` If the live release is the cause, run: ${commandLine(app.app, command)}` : ""),
     rollout: serving,
   }
+}
+
+/** A release that waits at the region's gate during an incident is likely to be its fix. */
+function approvalOfFix(app: Application, region: Region, at: Instant): string | undefined {
+  const waiting = activeIn(app, region)
+  if (waiting?.phase.name !== "queued") return undefined
+  const [approve] = acceptable(
+    app,
+    [{ type: "approve", rollout: waiting.number, reason: "WHY", bound: {} }],
+    at,
+  )
+  return (
+    approve &&
+    `${shortCommit(waiting.release)} is waiting for approval. If it is the fix, run: ${commandLine(app.app, approve)}.`
+  )
 }
 
 /** A migration can lock the data of the release that is serving. */

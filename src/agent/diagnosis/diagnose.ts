@@ -118,7 +118,7 @@ const rules: readonly (readonly [pattern: RegExp, cause: (text: string, line: st
     () => ({ kind: "connections-exhausted" }),
   ],
   [
-    /(ECONNREFUSED|ENETUNREACH|refused|unreachable).{0,80}\b(5432|3306|6379|27017)\b|\b(5432|3306|6379|27017)\b.{0,80}(refused|unreachable)|connection to server (at|on socket) .* failed|could not translate host name|Can't (connect to (local )?(MySQL |MariaDB )?server|reach database server)|mysqli?_(real_)?connect\(\)|SQLSTATE\[\w+\] \[2002\]|Error establishing a database connection|Communications link failure|Mongo\w*(ServerSelection|Network)Error/i,
+    /(ECONNREFUSED|ENETUNREACH|refused|unreachable).{0,80}\b(5432|3306|6379|27017)\b|\b(5432|3306|6379|27017)\b.{0,80}(refused|unreachable)|connection to server (at|on socket) .* failed|could not translate host name|Can't (connect to (local )?(MySQL |MariaDB )?server|reach database server)|mysqli?_(real_)?connect\(\)|SQLSTATE\[\w+\] \[2002\]|Error establishing a database connection|settings\.DATABASES is improperly configured|Communications link failure|Mongo\w*(ServerSelection|Network)Error/i,
     () => ({ kind: "database-unreachable" }),
   ],
   [

@@ -60,6 +60,7 @@ it.each([
   ["Error: listen EADDRINUSE: address already in use :::3000", "listen on $PORT"],
   ["error: unknown option '--port'", "Remove the option port"],
   ["Error: connect ECONNREFUSED 127.0.0.1:5432", "cannot reach its database"],
+  ["ImproperlyConfigured: settings.DATABASES is improperly configured.", "cannot reach its database"],
   ["FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory", "Raise run.memory"],
 ])("gives the change to make for %s", async (line, remedy) => {
   const reason = await exitReason(`starting\n${line}\n${"    at frame (a.js:1)\n".repeat(200)}done\n`)

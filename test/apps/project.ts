@@ -20,6 +20,8 @@ export class Project {
   url = ""
   /** The socket of the only container engine that its commands may use. */
   engine: string | undefined
+  /** The PATH of its commands, which the trial run of `init` also builds with. */
+  path = process.env.PATH
   readonly #isVerbose: boolean
 
   constructor(name: string, cluster: Cluster, isVerbose: boolean = false) {
@@ -126,6 +128,7 @@ export class Project {
   async run(program: string, ...args: readonly string[]): Promise<string> {
     const env = {
       ...process.env,
+      PATH: this.path,
       CI: "true",
       DOCKER_HOST: `unix://${this.engine ?? "/missing"}`,
       NEXT_TELEMETRY_DISABLED: "1",

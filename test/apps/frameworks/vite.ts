@@ -11,7 +11,8 @@ export const vite: Framework = {
   async generate(project, { tools }) {
     await project.run("npx", ...viteGenerator)
     await project.run("npm", "install", "--global", "--prefix", tools, "pnpm")
-    await project.run(join(tools, "bin/pnpm"), "install", "--lockfile-only")
+    project.path = `${join(tools, "bin")}:${project.path}`
+    await project.run("pnpm", "install", "--lockfile-only")
     project.write({ "public/robots.txt": "User-agent: *\n" })
     project.append(
       "src/main.jsx",

@@ -1,6 +1,6 @@
 /**
  * Measures what counting by endpoint, visits and samples cost the router in a rollout, and its memory under distinct paths:
- * node bench/endpoints/main.ts [--rounds 15] [--paths 1000000] [--only samples]
+ * node bench/endpoints/main.ts [--rounds 15] [--paths 1000000] [--only samples] [--earlier BUILT_CHECKOUT]
  */
 import { execFile } from "node:child_process"
 import { once } from "node:events"
@@ -23,6 +23,7 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "15" },
     paths: { type: "string", default: "1000000" },
     only: { type: "string", default: "" },
+    earlier: { type: "string" },
   },
 })
 const [rounds, paths] = [Number(values.rounds), Number(values.paths)]
@@ -49,8 +50,13 @@ async function throughput(on: Contestant, off: Contestant, workload = ""): Promi
     for (const router of round % 2 ? [on, off] : [off, on])
       counts.get(router)?.push(await load(router, 1, 5_000, workload))
   const all = ratios(counts.get(on) ?? [], counts.get(off) ?? [])
-  return `${rounded(median(all))} of the throughput without (rounds: ${rounded(Math.min(...all))} to ${rounded(Math.max(...all))})`
+  // The ranks between which the true median lies with a probability of 95%.
+  const outside = Math.max(0, Math.floor(rounds / 2 - Math.sqrt(rounds)))
+  const [low = 0, ...higher] = all.toSorted((a, b) => a - b).slice(outside, rounds - outside)
+  return `${rounded(median(all))} of the other's throughput (95% interval: ${rounded(low)} to ${rounded(higher.at(-1) ?? low)})`
 }
+
+type Comparisons = Readonly<Record<string, Parameters<typeof throughput>>>
 
 /** Turns on the signals that a control plane asks for during a rollout. */
 async function inspectTraffic(folder: string): Promise<void> {
@@ -77,7 +83,7 @@ try {
     isInspected: boolean,
     ...flags: readonly string[]
   ): Promise<Contestant> => {
-    const router = await start(`--dir=${join(dir, name)}`, ...flags)
+    const router = await start([`--dir=${join(dir, name)}`, ...flags])
     if (isInspected) await inspectTraffic(join(dir, name))
     return router
   }
@@ -89,8 +95,23 @@ try {
     "visits and samples, GraphQL": [router, counting, "graphql"],
     "counting, split per request": [plain, await withFolder("e", false, "--max-endpoints=0")],
     "counting, sticky clients": [counting, await withFolder("f", false, sticky, "--max-endpoints=0")],
-  } satisfies Record<string, Parameters<typeof throughput>>
-  for (const [name, [on, off, workload]] of Object.entries<Parameters<typeof throughput>>(comparisons))
+  } satisfies Comparisons
+  const withEarlier = async (checkout: string): Promise<Comparisons> => {
+    const program = join(checkout, "bin/immunity")
+    const [api, browsers] = [await start([], { program }), await start([sticky], { program })]
+    const atRest = [
+      await start([], { isAtRest: true }),
+      await start([], { program, isAtRest: true }),
+    ] as const
+    return {
+      "earlier version, split per request": [comparisons["samples, split per request"][0], api],
+      "earlier version, sticky clients": [router, browsers],
+      "earlier version, GraphQL": [router, browsers, "graphql"],
+      "earlier version, outside a rollout": [...atRest],
+    }
+  }
+  const all: Comparisons = { ...comparisons, ...(values.earlier && (await withEarlier(values.earlier))) }
+  for (const [name, [on, off, workload]] of Object.entries(all))
     if (name.includes(values.only)) console.log(`${name}: ${await throughput(on, off, workload)}`)
   for (let sent = 0; sent < paths; ) {
     sent += await load(router, 5, 0)

@@ -26,6 +26,8 @@ export type ProxyName = (typeof proxyNames)[number]
 /** A router in the comparison. */
 export type Contestant = { readonly name: string; readonly url: string; readonly pid: number }
 
+type RouterOptions = { readonly program?: string; readonly isAtRest?: boolean }
+
 const immunity = fileURLToPath(new URL("../../bin/immunity", import.meta.url))
 
 /** The backends and all contestants, each in one process with one thread for traffic. */
@@ -90,13 +92,14 @@ export class Stage {
     }
   }
 
-  /** Starts the backends alone. The result starts an embedded router with a 75/25 split and the given flags. */
-  async openForFlags(): Promise<(...flags: readonly string[]) => Promise<Contestant>> {
+  /** Starts the backends alone. The result starts an embedded router, by default this checkout's with a 75/25 split. */
+  async openForFlags(): Promise<(flags: readonly string[], options?: RouterOptions) => Promise<Contestant>> {
     const { stable, canary } = await this.#backends()
-    return async (...flags) => {
+    return async (flags, { program = immunity, isAtRest = false } = {}) => {
       const address = `127.0.0.1:${await freePort()}`
-      const split = [`--to=127.0.0.1:${stable}=75`, `--to=127.0.0.1:${canary}=25`]
-      const pid = this.#spawn(immunity, ["router", `--listen=${address}`, ...split, ...flags])
+      const pools = isAtRest ? [`${stable}=100`] : [`${stable}=75`, `${canary}=25`]
+      const to = pools.map((pool) => `--to=127.0.0.1:${pool}`)
+      const pid = this.#spawn(program, ["router", `--listen=${address}`, ...to, ...flags])
       await untilResponding(`http://${address}/`)
       return { name: flags.join(" "), url: `http://${address}/`, pid }
     }

@@ -7,9 +7,14 @@ export const maxBatch = 10
 
 /** The operations in a request body; none if it is neither GraphQL nor JSON-RPC. */
 export function operationsInBody(body: string): readonly Operation[] {
+  // Common clients put the name first, which spares parsing the query and its variables.
+  const name = /^\{"operationName":"(\w{1,64})"/.exec(body)?.[1]
+  if (name !== undefined && !body.includes('"persistedQuery"') && body.includes('"query":"'))
+    return named(name, body.includes(`mutation ${name}`), true)
   if (!/"(?:query|operationName|jsonrpc)"/.test(body)) return []
   try {
-    return [JSON.parse(body) as unknown].flat().slice(0, maxBatch).flatMap(operationOf)
+    const parsed: unknown = JSON.parse(body)
+    return Array.isArray(parsed) ? parsed.slice(0, maxBatch).flatMap(operationOf) : operationOf(parsed)
   } catch {
     return []
   }

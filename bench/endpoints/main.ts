@@ -98,7 +98,9 @@ try {
   } satisfies Comparisons
   const withEarlier = async (checkout: string): Promise<Comparisons> => {
     const program = join(checkout, "bin/immunity")
-    const [api, browsers] = [await start([], { program }), await start([sticky], { program })]
+    // A folder changes a router's defaults, so both sides of a comparison need one.
+    const api = await start([`--dir=${join(dir, "g")}`], { program })
+    const browsers = await start([`--dir=${join(dir, "h")}`, sticky], { program })
     const atRest = [
       await start([], { isAtRest: true }),
       await start([], { program, isAtRest: true }),

@@ -193,6 +193,8 @@ it.each([
   [{ query: " { products { id } }" }, "products", false],
   [{ query: "fragment F on A { a } mutation { addItem { ...F } }" }, "addItem", true],
   [{ operationName: "GetCart", extensions: {} }, "GetCart", false],
+  [{ operationName: "Pay", query: "mutation Pay { a }" }, "Pay", true],
+  [{ operationName: "Save", variables: { query: "a" }, extensions: { persistedQuery: {} } }, "Save", true],
   [{ params: { method: "card" }, jsonrpc: "2.0", method: "orders/place" }, "orders.place", true],
   [[{ jsonrpc: "2.0", method: "stock.get" }], "stock.get", false],
 ])("the operation of %j is %s", (body, name, isWrite) => {

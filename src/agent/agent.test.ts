@@ -367,6 +367,30 @@ describe("the agent", () => {
     })
   })
 
+  it("reports descriptors and the end of the log, whose growth is no change", async () => {
+    await start("prod-1")
+    await until("a sample", async () => (await see("prod-1"))?.openFiles)
+    await until("readiness", async () => (await see("prod-1"))?.state === "ready")
+    expect((await see("prod-1"))?.connections).toBe(0)
+    const before = await agent.news?.(undefined, signal)
+
+    const file = join(dir, "logs", "prod-1.log")
+    const size = statSync(file).size + 6 * 1024 ** 2
+    writeFileSync(file, Buffer.alloc(6 * 1024 ** 2, "x"), { flag: "a" })
+    await until("the rotation", async () => (await see("prod-1"))?.logSize === size)
+    writeFileSync(file, "more\n", { flag: "a" })
+    await until("the new line", async () => (await see("prod-1"))?.logSize === size + 5)
+    expect(await agent.log({ instance: "prod-1" }, size, 100, signal)).toMatchObject({
+      text: "more\n",
+      next: size + 5,
+    })
+    expect((await agent.news?.(before?.mark, signal))?.changed).toEqual([])
+
+    await agent.close()
+    await open()
+    await until("the same offset", async () => (await see("prod-1"))?.logSize === size + 5)
+  })
+
   it("kills an instance that exceeds its memory limit and reports the reason", async () => {
     await start("prod-1", { memory: 150 * 1024 * 1024 })
     const { address } = await becomes("prod-1", "ready")

@@ -60,6 +60,10 @@ export class InstanceMonitor {
       startedAt: instance.startedAt,
       memory: instance.memory,
       cpuSeconds: instance.cpuSeconds,
+      openFiles: instance.openFiles,
+      connections: instance.connections,
+      // Elsewhere the log is a copy, whose size says nothing while copying is interrupted.
+      logSize: this.#context.compute.runsLocally && this.#logs.endOf(instance.id),
       differences: instance.differences,
       ...warningsField([...(instance.warnings ?? []), ...this.#explanations.warningsOf(instance.id)]),
       ...(this.#explanations.lacksConnections(instance.id) && { lacksConnections: true }),

@@ -22,9 +22,12 @@ const half = maxInstanceLogBytes / 2
 const atOnce = 256 * 1024
 
 /** The kept parts of a log before the file at `path`, oldest first. */
-export function generationsOf(path: string): readonly Generation[] {
+export function generationsOf(
+  path: string,
+  names: readonly string[] = readdirSync(dirname(path)),
+): readonly Generation[] {
   const prefix = `${basename(path)}.`
-  return readdirSync(dirname(path))
+  return names
     .flatMap((name): readonly Generation[] => {
       const [, start, end] = name.startsWith(prefix)
         ? (/^(\d+)-(\d+)$/.exec(name.slice(prefix.length)) ?? [])
@@ -42,7 +45,7 @@ export function generationsOf(path: string): readonly Generation[] {
  */
 function shorten(path: string): void {
   const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0
-  if (size <= half) return
+  if (!needsShortening(size)) return
   const known = generationsOf(path)
   const base = known.at(-1)?.end ?? 0
   const begun = `${path}.begun`
@@ -64,6 +67,8 @@ function shorten(path: string): void {
   truncateSync(path)
   for (const old of known) rmSync(old.path, { force: true })
 }
+
+export const needsShortening = (size: number): boolean => size > half
 
 /** Ignores disk errors; the next call retries. */
 export function shortenQuietly(path: string): void {

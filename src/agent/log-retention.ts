@@ -2,7 +2,8 @@ import { readdirSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path"
 import type { InstanceId } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
-import { forgetGenerations, shortenQuietly } from "./log-generations.ts"
+import { LogEnds } from "./log-ends.ts"
+import { forgetGenerations, needsShortening, shortenQuietly } from "./log-generations.ts"
 
 /** How long the log of an instance is kept after its last line. */
 export const instanceLogsKept: Duration = 7 * 86_400_000
@@ -15,6 +16,7 @@ export class LogRetention {
   readonly #folder: string
   /** Whether a log belongs to a job, which has its own limits. */
   readonly #ofJob: (id: string) => boolean
+  readonly #ends = new LogEnds()
   #forgotAt = Number.NEGATIVE_INFINITY
 
   constructor(folder: string, ofJob: (id: string) => boolean) {
@@ -24,10 +26,35 @@ export class LogRetention {
 
   /** Running instances keep their newest output; logs of instances that ended long ago are removed. */
   apply(running: readonly InstanceId[], now: Instant): void {
-    for (const id of running) shortenQuietly(join(this.#folder, `${id}.log`))
+    quietly(() => this.#shorten(running))
     if (now - this.#forgotAt < forgetEvery) return
     this.#forgotAt = now
     quietly(() => this.#forget(new Set(running), now - instanceLogsKept))
+  }
+
+  /** The offset at which the log of a running instance ended at the last `apply`. */
+  endOf(id: InstanceId): number | undefined {
+    return this.#ends.of(this.#pathOf(id))
+  }
+
+  #shorten(running: readonly InstanceId[]): void {
+    const sizes = new Map<string, number>()
+    const shortened = new Set<string>()
+    for (const id of running) {
+      const path = this.#pathOf(id)
+      let size = sizeOf(path)
+      if (size !== undefined && needsShortening(size)) {
+        shortenQuietly(path)
+        shortened.add(path)
+        size = sizeOf(path)
+      }
+      if (size !== undefined) sizes.set(path, size)
+    }
+    this.#ends.update(sizes, shortened)
+  }
+
+  #pathOf(id: InstanceId): string {
+    return `${this.#folder}/${id}.log`
   }
 
   #forget(running: ReadonlySet<InstanceId>, before: Instant): void {
@@ -40,6 +67,14 @@ export class LogRetention {
       forgetGenerations(path)
       rmSync(path, { force: true })
     }
+  }
+}
+
+function sizeOf(path: string): number | undefined {
+  try {
+    return statSync(path, { throwIfNoEntry: false })?.size
+  } catch {
+    return undefined
   }
 }
 

@@ -28,6 +28,12 @@ export type AgentInstance = Pick<InstanceFacts, "group" | "crashes" | "leaving">
   readonly exit: Exit | undefined
   readonly memory: number | undefined
   readonly cpuSeconds?: number | undefined
+  /** Open descriptors other than sockets, in all of its processes. */
+  readonly openFiles?: number | undefined
+  /** Outgoing connections, such as to a database; accepted connections do not count. */
+  readonly connections?: number | undefined
+  /** The offset at which its log ended, up to half a second ago. Absent once the instance has ended. */
+  readonly logSize?: number | undefined
   readonly differences: readonly Difference[]
   /** The text of the last failed probe. */
   readonly probe: string | undefined

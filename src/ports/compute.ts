@@ -20,6 +20,10 @@ export type RunningInstance = {
   readonly memory: number | undefined
   /** CPU time of all its processes since it started; absent when it cannot be read. */
   readonly cpuSeconds?: number | undefined
+  /** Open descriptors other than sockets, in all of its processes. */
+  readonly openFiles?: number | undefined
+  /** Outgoing connections, such as to a database; accepted connections do not count. */
+  readonly connections?: number | undefined
   /** Differences between the instance and its artifact. */
   readonly differences: readonly Difference[]
   /** Problems that do not stop it, each with its fix. */

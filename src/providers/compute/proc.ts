@@ -25,7 +25,7 @@ function startByPs(pid: number): string | undefined {
   }
 }
 
-export type Usage = { readonly memory: number; readonly cpuSeconds: number }
+export type Usage = { readonly memory: number; readonly cpuSeconds: number; readonly pids: readonly number[] }
 
 /** Linux reports CPU time in hundredths of a second, whatever its timer frequency. */
 const ticksPerSecond = 100
@@ -47,6 +47,7 @@ export function usageByGroup(leaders: ReadonlySet<number>, meter: MemoryMeter): 
       {
         memory: meter.bytesOf(processes),
         cpuSeconds: processes.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0),
+        pids: processes.map(({ pid }) => pid),
       },
     ]),
   )

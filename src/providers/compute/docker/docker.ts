@@ -25,6 +25,7 @@ import { wordsOf } from "../container-command.ts"
 import { containerEnvironment } from "../container-environment.ts"
 import { ContainerLogs } from "../container-logs.ts"
 import { DataFolders } from "../data-folders.ts"
+import { DescriptorMeter, type MeteredInstance } from "../descriptor-meter.ts"
 import { writableFolders } from "../instance-folders.ts"
 import { listenersInNamespaceOf } from "../machine-inspection.ts"
 import { MemoryMeter } from "../memory-meter.ts"
@@ -82,6 +83,7 @@ class DockerCompute implements Compute {
   readonly #requested = new Set<string>()
   readonly #containerList: ContainerListCache
   readonly #memory: MemoryMeter
+  readonly #descriptors: DescriptorMeter
   readonly #healthCommands: HealthCommands
   readonly #layouts = new Map<Digest, Promise<ImageLayout>>()
   readonly #warnings = new Map<string, readonly string[]>()
@@ -97,6 +99,7 @@ class DockerCompute implements Compute {
     this.#logs = new ContainerLogs(parts.dir, parts.containers)
     this.#containerList = new ContainerListCache(parts.containers, parts.clock)
     this.#healthCommands = new HealthCommands(parts.containers, parts.clock)
+    this.#descriptors = new DescriptorMeter(parts.clock)
     this.#memory = new MemoryMeter(parts.clock, (pid) => proportionalBytes(pid, ["Pss_Anon", "Pss_Shmem"]))
   }
 
@@ -225,12 +228,22 @@ class DockerCompute implements Compute {
 
   async list(signal: AbortSignal): Promise<readonly RunningInstance[]> {
     const [containers, processes] = await this.#currentContainers(signal)
+    void this.#descriptors.refresh(() => containers.flatMap((one) => this.#metered(one, processes)))
     return containers.flatMap((container) => {
       const id = this.#instanceOf(container)
       // A created container that never started does not count: the command is repeated and starts it.
       if (id === undefined || container.state === "created") return []
       return [this.#describe(id, container, processes.of(container.pid))]
     })
+  }
+
+  #metered(container: Container, namespaces: Namespaces): readonly MeteredInstance[] {
+    const id = this.#instanceOf(container)
+    if (id === undefined || container.state !== "running") return []
+    // A health command or an operator's shell is no part of the application.
+    const own = namespaces.of(container.pid).filter(({ entered }) => !entered)
+    const cpuSeconds = own.reduce((sum, one) => sum + one.cpuSeconds, 0)
+    return [{ id, pids: own.map(({ pid }) => pid), cpuSeconds }]
   }
 
   /**
@@ -272,6 +285,7 @@ class DockerCompute implements Compute {
     if (!isAttached) this.#logs.follow(id, container.id)
     // An engine reports the exit of an attached container only after its output has been read.
     const running = container.state === "running" && (isAttached || !this.#died(id, container, processes))
+    const descriptors = running ? this.#descriptors.countsOf(id) : undefined
     return {
       id,
       state: running ? "running" : "ended",
@@ -281,6 +295,8 @@ class DockerCompute implements Compute {
       // A single process shares nothing.
       memory: processes.length > 1 ? this.#memory.bytesOf(processes) : processes[0]?.resident,
       cpuSeconds: processes.length > 0 ? processes.reduce((sum, one) => sum + one.cpuSeconds, 0) : undefined,
+      openFiles: descriptors?.openFiles,
+      connections: descriptors?.connections,
       differences: running && !isAttached ? this.#differences(id, container, processes) : [],
       warnings: this.#warnings.get(id),
     }

@@ -21,6 +21,7 @@ import type { NodeRuntimes } from "../../../ports/node-runtimes.ts"
 import type { Fence } from "../../../ports/router.ts"
 import { type Account, become, freeAccountId, type Isolation, isolationIn } from "../accounts.ts"
 import { DataFolders } from "../data-folders.ts"
+import { DescriptorMeter } from "../descriptor-meter.ts"
 import { makeWritable, writableFolders } from "../instance-folders.ts"
 import { inspectMachine, listenersOf, type MachineInspection } from "../machine-inspection.ts"
 import { MemoryMeter } from "../memory-meter.ts"
@@ -92,6 +93,7 @@ class ProcessCompute implements Compute {
   readonly #machine: CachedScan<MachineInspection>
   readonly #usage: CachedScan<ReadonlyMap<number, Usage>>
   readonly #memory: MemoryMeter
+  readonly #descriptors: DescriptorMeter
   /** The ends of instances that are child processes of this one. */
   readonly #exits = new Map<string, Promise<Exit>>()
   /** The processes of instances that are being stopped. */
@@ -108,6 +110,7 @@ class ProcessCompute implements Compute {
     this.#machine = new CachedScan(parts.clock, driftEvery)
     this.#usage = new CachedScan(parts.clock, usageEvery)
     this.#memory = new MemoryMeter(parts.clock, (pid) => proportionalBytes(pid, ["Pss"]))
+    this.#descriptors = new DescriptorMeter(parts.clock)
     this.#files = new FileChecks(parts.clock)
     this.#data = new DataFolders(join(parts.dir, "data"))
   }
@@ -260,6 +263,12 @@ class ProcessCompute implements Compute {
     const usage = this.#usage.get(() =>
       usageByGroup(new Set([...this.#known.values()].map(({ pid }) => pid)), this.#memory),
     )
+    void this.#descriptors.refresh(() =>
+      [...this.#known.values()].flatMap(({ spec, pid, exit }) => {
+        const used = exit || spec.task ? undefined : usage.get(pid)
+        return used ? [{ id: spec.id, pids: used.pids, cpuSeconds: used.cpuSeconds }] : []
+      }),
+    )
     return Promise.all(
       [...this.#known.values()].map((record) => this.#describe(record, usage.get(record.pid))),
     )
@@ -288,6 +297,7 @@ class ProcessCompute implements Compute {
       await Promise.race([this.#exits.get(spec.id), this.#parts.clock.sleep(1_000)])
       await this.#ended(spec.id, await this.#recordedExit(spec.id))
     }
+    const descriptors = running ? this.#descriptors.countsOf(spec.id) : undefined
     return {
       id: spec.id,
       state: running ? "running" : "ended",
@@ -296,6 +306,8 @@ class ProcessCompute implements Compute {
       exit: this.#known.get(spec.id)?.exit,
       memory: running ? usage?.memory : undefined,
       cpuSeconds: running ? usage?.cpuSeconds : undefined,
+      openFiles: descriptors?.openFiles,
+      connections: descriptors?.connections,
       differences: running && !spec.task ? await this.#differences(record) : [],
       warnings: record.warnings,
     }

@@ -60,6 +60,8 @@ export type RouterCounters = {
         readonly mirror: MirrorCounters | undefined
         /** By pool, while traffic is split; absent where the router does not count endpoints. */
         readonly endpoints?: Readonly<Record<string, EndpointCounts>> | undefined
+        /** Failed live requests by endpoint, at all times. An evicted endpoint vanishes, so a count can fall. */
+        readonly failedAt?: Readonly<Record<string, number>> | undefined
         /** With `sticky: address`: the address from which all recent requests came. */
         readonly onlyClient?: string | undefined
         /** All requests, where pools lack those that the router itself refused. */

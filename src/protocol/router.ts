@@ -120,6 +120,8 @@ export type RouteStats = {
   readonly onlyClient?: string | undefined
   /** Present while traffic is split. */
   readonly endpoints?: EndpointStats | undefined
+  /** Failed requests by endpoint, ordered by recent failures; absent before the first one. */
+  readonly failedAt?: Readonly<Record<string, number>> | undefined
 }
 
 /** `recent` is a sample of recently mirrored requests, if the table enables it. */

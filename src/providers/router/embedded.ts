@@ -127,9 +127,10 @@ export function countersOf({ boot, at, routes }: Stats): RouterCounters {
   return {
     boot,
     at,
-    routes: mapValues(routes, ({ pools, mirror, endpoints, onlyClient }) => ({
+    routes: mapValues(routes, ({ pools, mirror, endpoints, failedAt, onlyClient }) => ({
       ...(onlyClient !== undefined && { onlyClient }),
       ...(endpoints && { endpoints }),
+      ...(failedAt && { failedAt }),
       pools: mapValues(pools, (instances) => mapValues(instances, ofInstance)),
       mirror: mirror && {
         to: mirror.to,

@@ -5,12 +5,28 @@ import type {
   SideJson,
   SparseHistogram,
 } from "../../protocol/router.ts"
+import { maxFailedEndpoints } from "../endpoints/failed-endpoints.ts"
 
 /** Adds up the counters of several workers. */
 export function mergeRoutes(
   all: readonly Readonly<Record<string, RouteStats>>[],
 ): Readonly<Record<string, RouteStats>> {
-  return all.reduce((sum, one) => mergeBy(sum, one, mergeRoute), {})
+  const merged = all.reduce((sum, one) => mergeBy(sum, one, mergeRoute), {})
+  return Object.fromEntries(
+    Object.entries(merged).map(([name, route]) => {
+      const failures = all.map((one) => one[name]?.failedAt).filter((one) => one !== undefined)
+      return [name, failures.length === 0 ? route : { ...route, failedAt: mergeFailures(failures) }]
+    }),
+  )
+}
+
+/** Keeps the endpoints that rank highest in any worker, since the largest counts may be of old incidents. */
+function mergeFailures(all: readonly Readonly<Record<string, number>>[]): Readonly<Record<string, number>> {
+  const ranked = all
+    .flatMap((one) => Object.keys(one).map((name, rank) => ({ name, rank })))
+    .sort((a, b) => a.rank - b.rank)
+  const kept = [...new Set(ranked.map(({ name }) => name))].slice(0, maxFailedEndpoints)
+  return Object.fromEntries(kept.map((name) => [name, all.reduce((sum, one) => sum + (one[name] ?? 0), 0)]))
 }
 
 function mergeRoute(a: RouteStats, b: RouteStats): RouteStats {

@@ -1,5 +1,6 @@
 import type { RouteTable } from "../../protocol/route-table.ts"
 import type { RequestHead } from "../http/request-head.ts"
+import { FailedEndpoints } from "./failed-endpoints.ts"
 import { PathTemplates, type Template } from "./path-templates.ts"
 import { RequestEndpoints } from "./request-endpoints.ts"
 import { SplitCounters } from "./split-counters.ts"
@@ -12,6 +13,8 @@ const hour = 3_600_000
 
 /** Learns the endpoints of one route at all times, and counts them while its traffic is split. */
 export class EndpointTracker {
+  readonly failures = new FailedEndpoints()
+  #isEnabled = true
   #templates = new PathTemplates()
   #split: SplitCounters | undefined
   #budget = learnedPerSecond
@@ -28,6 +31,7 @@ export class EndpointTracker {
     { pools, stable, inspect = [] }: Pick<RouteTable, "pools" | "stable" | "inspect">,
     maxEndpoints: number,
   ): void {
+    this.#isEnabled = maxEndpoints > 0
     const serving = pools.filter(({ weight }) => weight > 0)
     if (serving.length < 2 || maxEndpoints === 0) this.#split = undefined
     else {
@@ -42,6 +46,13 @@ export class EndpointTracker {
 
   endpointsOf(request: RequestHead): RequestEndpoints {
     return new RequestEndpoints(this.#templates, request)
+  }
+
+  /** Ignores a path without a template, so that invented paths get no name. */
+  failed({ method, target }: Pick<RequestHead, "method" | "target">, known: Template | undefined): void {
+    if (!this.#isEnabled) return
+    const template = known ?? this.templateOf(target)
+    if (template) this.failures.add(`${method} ${template.name}`)
   }
 
   /** `isLate`: the response took longer than a client can be expected to wait. */

@@ -123,12 +123,14 @@ export class RouteCounters {
           Object.fromEntries([...instances].map(([id, entry]) => [id, entry.counters.toJSON()])),
         ] as const,
     )
+    const failedAt = this.endpoints.failures.toJSON()
     return {
       pools: Object.fromEntries(pools),
       own: Object.fromEntries(this.own),
       fellBack: Object.fromEntries(this.#fellBack),
       ...(this.#sameAddress >= suspiciousRun && { onlyClient: this.#lastAddress }),
       ...(this.endpoints.split && { endpoints: this.endpoints.split.toJSON() }),
+      ...(failedAt && { failedAt }),
     }
   }
 }

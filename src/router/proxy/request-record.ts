@@ -101,6 +101,11 @@ export class RequestRecord implements AccessEntry {
     this.#counted?.responded(head, ms, this.origin.isSecure === true, this.grpc?.feature)
     this.mirrored?.primary({ bad: status >= 500, ms })
     endpoints.learn(this.request, status, ms > limits.patience, this.#attemptAt, this.isGrpc)
+    if (status >= 500) this.#countFailure()
+  }
+
+  #countFailure(): void {
+    if (this.member) this.route.counters.endpoints.failed(this.request, this.template)
   }
 
   /** Without trailers, the call ended early and counts like an HTTP response that did. */
@@ -124,6 +129,7 @@ export class RequestRecord implements AccessEntry {
   /** The attempt failed before the head of a response. */
   failed(failure: Failure): void {
     this.member?.counters.failed(failure)
+    this.#countFailure()
     // A refused connection depends on neither the endpoint nor the client.
     if (failure !== "connect") this.#counted?.failed()
   }
@@ -134,6 +140,7 @@ export class RequestRecord implements AccessEntry {
     this.#countDeferred()
     if (this.status >= 500) return
     this.member?.counters.broke(failure)
+    this.#countFailure()
     this.#counted?.failed()
   }
 

@@ -7,13 +7,15 @@
 #   scripts/setup.sh faults   also what the campaign of faults needs (PostgreSQL, HAProxy, Prometheus, libfaketime, a C
 #                             compiler, network tools)
 #   scripts/setup.sh tests    also what test:extended needs (Chromium, Prometheus, PostgreSQL, HAProxy, Helm,
-#                             PgBouncer, nginx, Apache, Podman, a registry, a certificate authority, Git LFS, Gitea)
+#                             PgBouncer, nginx, Apache, Podman, a registry, a certificate authority, Git LFS, Gitea,
+#                             Redis)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus and Traefik, for test:analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of test:apps, Chromium and Podman
 #   scripts/setup.sh aws      also moto, an emulator of AWS, for test:aws
 #   scripts/setup.sh browsers  also Chromium and nginx, for test:frontends
 #   scripts/setup.sh jvm      also Java and Tomcat, for test:cold-start
+#   scripts/setup.sh incidents  also PostgreSQL and Redis, for bench:incidents
 #   scripts/setup.sh docker   also Docker, to run the tests with containers on it (IMMUNITY_OWN_ENGINE=docker)
 set -eu
 cd "$(dirname "$0")/.."
@@ -36,7 +38,7 @@ if [ ! -f dist/.built ] || [ -n "$newer" ]; then
 fi
 
 what=${1:-}
-case $what in tests | analyze | apps | aws | browsers | jvm | routers | containers | faults | docker | kubernetes) ;; *) exit 0 ;; esac
+case $what in tests | analyze | apps | aws | browsers | jvm | routers | containers | faults | docker | kubernetes | incidents) ;; *) exit 0 ;; esac
 missing=
 if [ "$what" = tests ] || [ "$what" = routers ] || [ "$what" = faults ]; then
   [ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || missing="$missing haproxy"
@@ -59,6 +61,12 @@ if [ "$what" = tests ] || [ "$what" = faults ] || [ "$what" = analyze ] || [ "$w
 fi
 if [ "$what" = tests ] || [ "$what" = faults ] || [ "$what" = apps ] || [ "$what" = kubernetes ]; then
   [ -d /usr/lib/postgresql ] || missing="$missing postgresql"
+fi
+if [ "$what" = incidents ]; then
+  [ -d /usr/lib/postgresql ] || missing="$missing postgresql"
+fi
+if [ "$what" = tests ] || [ "$what" = incidents ]; then
+  command -v redis-server >/dev/null 2>&1 || missing="$missing redis-server"
 fi
 if [ "$what" = apps ]; then
   /usr/bin/python3 -c "import pip" 2>/dev/null || missing="$missing python3-pip"

@@ -1,30 +1,37 @@
 /**
- * Releases bad and harmless commits of two shops with default settings, and reports which were stopped. Usage:
+ * Releases bad and harmless commits of three shops with default settings, and reports which were stopped. Usage:
  * node bench/incidents/main.ts [--rates 20,2] [--sets errors,silent] [--only REGEXP] [--size 2] [--window 60s] [--json FILE]
  */
 import { writeFileSync } from "node:fs"
 import { parseArgs } from "node:util"
+import { durationOf, durationPattern } from "../../src/core/model/durations.ts"
 import { Semaphore } from "../../src/engine/semaphore.ts"
 import { sleep } from "../../src/testing/wait.ts"
 import { Cluster } from "../../test/support/cluster.ts"
 import { median } from "../router/figures.ts"
-import { cases, type SetCase, sets } from "./sets.ts"
+import { type AnyCase, allCases, sets } from "./sets.ts"
+import { runSharedTrial, stoppedOutcomes } from "./shared/trial.ts"
 import { type Row, runTrial } from "./trial.ts"
 
 const { values } = parseArgs({
   options: {
-    rates: { type: "string", default: "20,2" },
+    /** Absent: 20 and 2, but only 20 for the set `shared`. */
+    rates: { type: "string" },
     sets: { type: "string", default: Object.keys(sets).join(",") },
     only: { type: "string", default: "" },
     size: { type: "string", default: "2" },
     /** The duration of analysis and bake; absent: the default, five minutes each. */
     window: { type: "string" },
+    /** For the set `shared`: how long the first release serves; absent: the window, or else three minutes. */
+    history: { type: "string" },
+    /** For the set `shared`: the longest wait for a change after a success, a hold or a disturbance. */
+    watch: { type: "string", default: "15m" },
     /** The requests per second of all trials that run at once. The default occupies two cores. */
     "total-rate": { type: "string", default: "400" },
     json: { type: "string" },
   },
 })
-const rates = values.rates.split(",").map(Number)
+const rates = (values.rates ?? "20,2").split(",").map(Number)
 if (!rates.every((rate) => rate > 0 && rate <= 200))
   throw new Error(`--rates must list requests per second up to 200, such as 20,2, not "${values.rates}"`)
 const maxTotalRate = Number(values["total-rate"])
@@ -35,25 +42,39 @@ if (!rates.every((rate) => rate <= maxTotalRate))
 const setNames = values.sets.split(",")
 if (!setNames.every((name) => Object.hasOwn(sets, name)))
   throw new Error(`--sets must list some of ${Object.keys(sets).join(",")}, not "${values.sets}"`)
-const chosen = cases.filter(({ name, set }) => setNames.includes(set) && new RegExp(values.only).test(name))
+const chosen = allCases.filter(
+  ({ name, set }) => setNames.includes(set) && new RegExp(values.only).test(name),
+)
 if (chosen.length === 0) throw new Error(`--only "${values.only}" matches no case of the sets ${values.sets}`)
+const sharedTimes = {
+  windowMs: values.window === undefined ? undefined : millisecondsOf("window", values.window),
+  historyMs: millisecondsOf("history", values.history ?? values.window ?? "3m"),
+  maxWatchMs: millisecondsOf("watch", values.watch),
+}
 
 /** Harmless commits take longest, so they start first. */
 const queue = chosen.toSorted((a, b) => Number(a.isBad) - Number(b.isBad))
 
 /** Harmless commits have control planes of their own, because rollbacks slow down the other rollouts of one. */
 const perControlPlane = 20
-const groups = [...Map.groupBy(chosen, ({ set, isBad }) => `${set} ${isBad}`).values()].flatMap((same) => [
-  ...Map.groupBy(same, (_, i) => i % Math.ceil(same.length / perControlPlane)).values(),
-])
+/** A control plane rolls back three releases in ten minutes, and `shared` does not count proposed ones. */
+const badSharedPerControlPlane = 3
+const groups = [...Map.groupBy(chosen, ({ set, isBad }) => `${set} ${isBad}`).values()].flatMap((same) => {
+  const size = same[0]?.set === "shared" && same[0].isBad ? badSharedPerControlPlane : perControlPlane
+  return [...Map.groupBy(same, (_, i) => i % Math.ceil(same.length / size)).values()]
+})
 
-const isStopped = ({ outcome }: Row): boolean =>
-  ["rolled-back", "rollback proposed", "halted", "not-proven", "failed"].includes(outcome)
+const isStopped = ({ set, outcome }: Row): boolean =>
+  (set === "shared"
+    ? stoppedOutcomes
+    : ["rolled-back", "rollback proposed", "halted", "not-proven", "failed"]
+  ).includes(outcome)
 
 const rows: Row[] = []
 for (const rate of rates) {
   const slots = new Semaphore(Math.floor(maxTotalRate / rate))
-  const results = await Promise.all(groups.map((group) => runGroup(group, rate, slots)))
+  const due = groups.filter(([of]) => of?.set !== "shared" || values.rates !== undefined || rate === 20)
+  const results = await Promise.all(due.map((group) => runGroup(group, rate, slots)))
   const ofRate = chosen.flatMap(({ name }) => results.flat().filter((row) => row.name === name))
   rows.push(...ofRate)
   for (const [set, ofSet] of Map.groupBy(ofRate, (row) => row.set))
@@ -61,12 +82,15 @@ for (const rate of rates) {
   if (values.json) writeFileSync(values.json, `${JSON.stringify(rows, undefined, 2)}\n`)
 }
 
-async function runGroup(own: readonly SetCase[], rate: number, slots: Semaphore): Promise<readonly Row[]> {
+async function runGroup(own: readonly AnyCase[], rate: number, slots: Semaphore): Promise<readonly Row[]> {
   const cluster = await Cluster.open(own.length, () => "version: 1\n")
-  const start = (of: SetCase, number: number): Promise<Row> => {
+  const start = (of: AnyCase, number: number): Promise<Row> => {
     // The control plane starts with its first trial, and uses no CPU while the group waits for a slot.
     cluster.serve()
-    return runTrial(cluster, number, of, { rate, size: values.size, window: values.window })
+    const settings = { rate, size: values.size, window: values.window }
+    return "code" in of
+      ? runTrial(cluster, number, of, settings)
+      : runSharedTrial(cluster, number, of, { ...settings, ...sharedTimes })
   }
   try {
     return await Promise.all(
@@ -85,8 +109,10 @@ async function runGroup(own: readonly SetCase[], rate: number, slots: Semaphore)
               because: String(error),
             }),
           )
+        const cause = row.namesCause === undefined ? "" : `, cause ${row.namesCause ? "named" : "not named"}`
+        const experiments = row.experiments === undefined ? "" : `, ${row.experiments} experiments`
         console.error(
-          `${row.name}: ${row.outcome} after ${row.seconds}s, ${row.affected} affected, threshold ${row.threshold ? "stops" : "passes"}: ${row.because}`,
+          `${row.name}: ${row.outcome} after ${row.seconds}s, ${row.affected} affected, threshold ${row.threshold ? "stops" : "passes"}${cause}${experiments}: ${row.because}`,
         )
         return row
       }),
@@ -98,13 +124,16 @@ async function runGroup(own: readonly SetCase[], rate: number, slots: Semaphore)
 
 /** Returns whether enough of the bad releases were stopped and every harmless one was promoted. */
 function report(set: string, rate: number, all: readonly Row[]): boolean {
+  const isShared = set === "shared"
   console.log(
-    `\nSet "${set}" at ${rate} requests per second (measured: ${median(all.map((row) => row.rate))})\n\n| commit | outcome | seconds | affected requests | threshold |\n|---|---|---|---|---|`,
+    `\nSet "${set}" at ${rate} requests per second (measured: ${median(all.map((row) => row.rate))})\n\n| commit | outcome | seconds | affected requests | threshold |${isShared ? " names the right cause | experiments |" : ""}\n|${"---|".repeat(isShared ? 7 : 5)}`,
   )
-  for (const { name, isBad, outcome, seconds, affected, threshold } of all)
+  for (const { name, isBad, outcome, seconds, affected, threshold, namesCause, experiments } of all) {
+    const more = isShared ? ` ${isBad ? (namesCause ? "yes" : "no") : ""} | ${experiments ?? ""} |` : ""
     console.log(
-      `| ${name} | ${outcome} | ${seconds} | ${isBad ? affected : ""} | ${threshold ? "stops" : "passes"} |`,
+      `| ${name} | ${outcome} | ${seconds} | ${isBad ? affected : ""} | ${threshold ? "stops" : "passes"} |${more}`,
     )
+  }
   const [bad, harmless] = [all.filter(({ isBad }) => isBad), all.filter(({ isBad }) => !isBad)]
   const [stopped, promoted] = [
     bad.filter(isStopped),
@@ -118,5 +147,14 @@ function report(set: string, rate: number, all: readonly Row[]): boolean {
     `\nPromoted ${promoted.length} of ${harmless.length} harmless releases (median ${middle(promoted, "seconds")}s).`,
     `\nThe threshold stops ${byThreshold(bad)} bad and ${byThreshold(harmless)} harmless releases.`,
   )
-  return stopped.length >= (sets[set]?.minStopped ?? 1) * bad.length && promoted.length === harmless.length
+  const explained = stopped.filter(({ namesCause }) => namesCause !== false)
+  if (isShared)
+    console.log(`Named the right cause for ${explained.length} of ${stopped.length} stopped releases.`)
+  return explained.length >= (sets[set]?.minStopped ?? 1) * bad.length && promoted.length === harmless.length
+}
+
+function millisecondsOf(flag: string, text: string): number {
+  if (!new RegExp(durationPattern).test(text))
+    throw new Error(`--${flag} must be a duration such as 30s or 3m, not "${text}"`)
+  return durationOf(text)
 }

@@ -1,18 +1,24 @@
 import { type Case, errorCases } from "./cases.ts"
 import { heldOutCases } from "./held-out-cases.ts"
+import { type SharedCase, sharedCases } from "./shared/cases.ts"
 import { silentCases } from "./silent-cases.ts"
 
 export type SetCase = Case & { readonly set: string }
+export type AnyCase = SetCase | (SharedCase & { readonly set: string })
 
 /** Each set is reported separately, and must stop its share of the bad releases. */
 export const sets: Readonly<
-  Record<string, { readonly cases: readonly Case[]; readonly minStopped: number }>
+  Record<string, { readonly cases: readonly (Case | SharedCase)[]; readonly minStopped: number }>
 > = {
   errors: { cases: errorCases, minStopped: 0.95 },
   silent: { cases: silentCases, minStopped: 0.9 },
   "held-out": { cases: heldOutCases, minStopped: 0.9 },
+  shared: { cases: sharedCases, minStopped: 1 },
 }
 
-export const cases: readonly SetCase[] = Object.entries(sets).flatMap(([set, { cases: own }]) =>
+export const allCases: readonly AnyCase[] = Object.entries(sets).flatMap(([set, { cases: own }]) =>
   own.map((of) => ({ ...of, set })),
 )
+
+/** The cases that patch the responses of the shop or the storefront. */
+export const cases: readonly SetCase[] = allCases.filter((of) => "code" in of)

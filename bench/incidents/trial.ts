@@ -21,6 +21,10 @@ export type Row = {
   /** Whether the same requests exceed a fixed threshold on 5xx responses and latency. */
   readonly threshold: boolean
   readonly because: string
+  /** Whether `because` names the right cause. Only bad cases of the set `shared` have one. */
+  readonly namesCause?: boolean
+  /** The application's `experiment-started` events, in the set `shared`. */
+  readonly experiments?: number
 }
 
 export type Settings = {
@@ -32,7 +36,14 @@ export type Settings = {
 
 /** Longer than every window with its extensions, and the bake. */
 const deadline = 30 * 60_000
-const finalPhases = ["succeeded", "rolled-back", "not-proven", "failed", "rollback-failed", "cancelled"]
+export const finalPhases = [
+  "succeeded",
+  "rolled-back",
+  "not-proven",
+  "failed",
+  "rollback-failed",
+  "cancelled",
+]
 
 /** Deploys the application, then the commit of a case, under traffic and with no operator. */
 export async function runTrial(
@@ -94,10 +105,10 @@ export async function runTrial(
   }
 }
 
-const timeOf = ({ timeline }: RolloutView, type: string): number | undefined =>
+export const timeOf = ({ timeline }: RolloutView, type: string): number | undefined =>
   timeline.find((entry) => entry.type === type)?.at
 
-async function outcomeOf({ plane }: Cluster, app: string, number: number): Promise<string> {
+export async function outcomeOf({ plane }: Cluster, app: string, number: number): Promise<string> {
   for (const end = Date.now() + deadline; Date.now() < end; await sleep(5_000)) {
     const { rollouts, locks } = await plane.app(app)
     const { phase = "", asks } = rollouts.find((rollout) => rollout.number === number) ?? {}
@@ -111,7 +122,7 @@ async function outcomeOf({ plane }: Cluster, app: string, number: number): Promi
 }
 
 /** More than 1% errors, or a 99th percentile above one second. Single requests are forgiven. */
-function exceedsThreshold(outcomes: readonly Outcome[]): boolean {
+export function exceedsThreshold(outcomes: readonly Outcome[]): boolean {
   const allowed = Math.max(2, outcomes.length / 100)
   return (
     outcomes.filter(({ isError }) => isError).length > allowed ||

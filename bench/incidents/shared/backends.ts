@@ -1,0 +1,104 @@
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { createServer } from "node:http"
+import pg from "pg"
+import { unreachable } from "../../../src/core/model/unreachable.ts"
+import { sleep, until } from "../../../src/testing/wait.ts"
+import { freePorts } from "../../../src/tools/demo/free-ports.ts"
+import { removeFolder, temporaryFolder } from "../../../src/tools/demo/leftovers.ts"
+import type { PostgresServer } from "../../../test/support/postgres.ts"
+import type { Disturbance } from "./cases.ts"
+import { Redis } from "./service/redis.ts"
+import type { SharedTraffic } from "./traffic.ts"
+
+/** The PostgreSQL, the Redis and the carrier's API of one trial, which both of its releases use. */
+export interface Backends extends AsyncDisposable {
+  /** The environment of the service. */
+  readonly env: Readonly<Record<string, string>>
+  readonly database: PostgresServer
+  expireToken(inMs: number): Promise<void>
+  /** Resolves when the disturbance is over, which is early if the signal aborts. */
+  disturb(kind: Disturbance, durationMs: number, traffic: SharedTraffic, signal?: AbortSignal): Promise<void>
+}
+
+export async function startBackends(): Promise<Backends> {
+  // Loaded here, because the module reports a missing PostgreSQL, which the other sets do not need.
+  const { PostgresServer, postgresBin } = await import("../../../test/support/postgres.ts")
+  if (!postgresBin) throw new Error("PostgreSQL is not installed. Run scripts/setup.sh incidents")
+  const [databasePort = 0, redisPort = 0, carrierPort = 0] = await freePorts(3)
+  await using started = new AsyncDisposableStack()
+
+  const database = new PostgresServer(postgresBin, { host: "127.0.0.1", port: databasePort })
+  started.defer(() => database.close())
+  await database.start()
+  // Trials share a disk, and leaked connections must not reach the limit before the trial ends.
+  await database.set("fsync", "off")
+  await database.set("max_connections", "300")
+  await database.kill()
+  await database.start()
+  const databaseUrl = `postgres://immunity@127.0.0.1:${databasePort}/postgres`
+
+  const cwd = temporaryFolder("immunity-redis")
+  started.defer(() => removeFolder(cwd))
+  const args = ["--bind", "127.0.0.1", "--port", String(redisPort), "--save", "", "--hz", "1"]
+  await once(spawn("redis-server", args, { cwd, stdio: "ignore" }), "spawn")
+  const redis = new Redis(redisPort)
+  started.defer(() => redis.close())
+  await until("Redis to start", () => redis.send("SET", "token", "valid"))
+
+  const usualCarrierMs = 20
+  let carrierMs = usualCarrierMs
+  const carrier = createServer((_, response) => setTimeout(() => response.end('{"cents":490}'), carrierMs))
+  // A connection that closes while the service reuses it would add errors that no case intends.
+  carrier.keepAliveTimeout = 0
+  await once(carrier.listen(carrierPort, "127.0.0.1"), "listening")
+  started.defer(() => carrier.close().closeAllConnections())
+
+  const all = started.move()
+  return {
+    env: {
+      DATABASE_URL: databaseUrl,
+      REDIS_PORT: String(redisPort),
+      CARRIER_URL: `http://127.0.0.1:${carrierPort}/`,
+    },
+    database,
+    async expireToken(inMs) {
+      await redis.send("PEXPIRE", "token", inMs)
+    },
+    async disturb(kind, durationMs, traffic, signal) {
+      const elapse = (): Promise<void> => sleep(durationMs, undefined, { signal }).catch(() => undefined)
+      switch (kind) {
+        case "database-restart":
+          await database.kill()
+          await elapse()
+          return database.start()
+        case "slow-dependency":
+          carrierMs = 1_500
+          await elapse()
+          carrierMs = usualCarrierMs
+          return
+        case "traffic-spike":
+          return traffic.multiplyUntil(5, elapse())
+        case "batch-job":
+          return runBatchJob(databaseUrl, Date.now() + durationMs, signal)
+        default:
+          return unreachable(kind)
+      }
+    },
+    [Symbol.asyncDispose]: () => all.disposeAsync(),
+  }
+}
+
+/** Each lock is shorter than the service's lock timeout, so requests are slow but succeed. */
+async function runBatchJob(url: string, endsAt: number, signal: AbortSignal | undefined): Promise<void> {
+  const client = new pg.Client(url)
+  await client.connect()
+  try {
+    while (Date.now() < endsAt && !signal?.aborted) {
+      await client.query("lock table products; select pg_sleep(0.5)")
+      await sleep(100)
+    }
+  } finally {
+    await client.end()
+  }
+}

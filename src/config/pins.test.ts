@@ -69,6 +69,7 @@ const regional: Values = {
   ramp: ["adaptive", { harm: "900/min" }],
   pause: ["1m", "0s"],
   bake: ["1h", "0s"],
+  watch: ["1h", "0s"],
   holdback: ["none", undefined],
   deadline: ["1m", "9h"],
   sticky: ["address", "none"],

@@ -153,6 +153,7 @@ function references(yaml: Yaml, file: File): void {
     })
     weights(yaml, at, region)
     holding(yaml, at, region)
+    watching(yaml, at, region)
   })
   for (const name of Object.keys(file.autonomy?.regions ?? {})) {
     if (!names.includes(name))
@@ -326,6 +327,14 @@ function holding(
 ): void {
   if (holdRequests !== undefined && durationOf(holdRequests) > longestHold)
     yaml.problem("C208", [...at, "holdRequests"], "holdRequests is too long; use 3s or less")
+}
+
+/** The reference for a release is kept for a day. */
+const longestWatch = "23h"
+
+function watching(yaml: Yaml, at: readonly (string | number)[], { watch }: File["regions"][number]): void {
+  if (watch !== undefined && durationOf(watch) > durationOf(longestWatch))
+    yaml.problem("C208", [...at, "watch"], `watch is ${watch}; use ${longestWatch} or less`)
 }
 
 /**

@@ -231,6 +231,7 @@ function regionOf(
   const chosen = region.ramp || region.canary ? "canary" : production ? "one-at-a-time" : "blue-green"
   const strategy = (region.strategy ?? chosen) as RegionPolicy["strategy"]
   const ramp = strategy === "canary" ? rampOf(region.ramp) : undefined
+  const watch = duration(region.watch, production ? "12h" : "0s")
   const deadline = duration(region.deadline, region.aws ? "10m" : "5m")
   return {
     name: region.name,
@@ -255,6 +256,7 @@ function regionOf(
     },
     compare: compared && region.compare !== "none" ? compareOf(region.compare, control) : undefined,
     bake: duration(region.bake, production ? "5m" : "0s"),
+    ...(watch > 0 && { watch }),
     deadline,
     ...awsPlatform(region.aws, deadline),
     sticky: stickyOf(region.sticky),

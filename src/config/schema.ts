@@ -120,6 +120,7 @@ const RegionSchema = Type.Object(
     ramp: maybe(Ramp),
     pause: maybe(duration),
     bake: maybe(duration),
+    watch: maybe(duration),
     holdback: maybe(
       Type.Literal("none", {
         description: "none: keep no baseline instance in service while a release bakes",
@@ -183,6 +184,7 @@ const SignalsSchema = Type.Union([
       log_errors: onOff,
       memory_growth: onOff,
       cpu_usage: onOff,
+      history: onOff,
     },
     strict,
   ),

@@ -17,9 +17,15 @@ export function signalsPolicy(file: File): Pick<Policy, "signals"> {
   const inspected = inspectedSignalNames.filter((name) =>
     isOn(name, byDefault && signals?.endpoints !== false),
   )
-  if (enabled.length + inspected.length === 0) return {}
+  const history = signals?.history ?? byDefault
+  if (enabled.length + inspected.length === 0 && !history) return {}
   return {
-    signals: { enabled, ...(inspected.length > 0 && { inspected }), accept: file.responses?.accept ?? [] },
+    signals: {
+      enabled,
+      ...(inspected.length > 0 && { inspected }),
+      ...(history && { history }),
+      accept: file.responses?.accept ?? [],
+    },
   }
 }
 
@@ -38,7 +44,7 @@ export const countsEndpoints = (router: string | undefined): boolean =>
 export function unavailableProtections({ router, run }: Policy): readonly string[] {
   if (router === "alb")
     return [
-      "Unavailable on AWS: the default signals (endpoints, visitors, content, protection, log_errors, memory_growth, cpu_usage), drift detection, " +
+      "Unavailable on AWS: the default signals (endpoints, visitors, content, protection, log_errors, memory_growth, cpu_usage, history), drift detection, " +
         "version-skew protection, instance logs, maintenance mode, immunity run, drills and previews. " +
         "Errors and latency come from CloudWatch, several minutes late.",
     ]

@@ -33,6 +33,7 @@ const facts: ReadonlySet<string> = new Set<Fact["type"]>([
   "job-ended",
   "observed",
   "evaluated",
+  "assessed",
   "analyzed",
   "tick",
 ])

@@ -25,9 +25,10 @@ import { evolveRollout } from "./evolve/evolve-rollout.ts"
 import { runEnded } from "./evolve/evolve-runs.ts"
 import { evolveSchedules } from "./evolve/evolve-schedules.ts"
 import { carriedOn } from "./evolve/evolve-stale-journal.ts"
+import { evolveSuspicion } from "./evolve/evolve-suspicion.ts"
 import { forgetOld } from "./evolve/forget.ts"
 import { failuresAfter } from "./evolve/rehearsed.ts"
-import { inInstance, inRegion, inRelease } from "./evolve/update.ts"
+import { inInstance, inPool, inRegion, inRelease } from "./evolve/update.ts"
 import { spend } from "./model/false-alarms.ts"
 import type { RolloutNumber } from "./model/ids.ts"
 import type { Instant } from "./model/time.ts"
@@ -238,6 +239,10 @@ function happened(app: Application, recorded: Recorded): Application {
     case "bake-started":
     case "weight-returned":
       return inRollout(app, event.rollout, recorded)
+    case "experiment-started":
+    case "harm-reported":
+    case "suspicion-ended":
+      return inPool(app, event.rollout, (rollout) => evolveSuspicion(rollout, event, recorded))
     case "rollout-started":
       return started(inRollout(app, event.rollout, recorded), event.rollout, at)
     case "abort-started":

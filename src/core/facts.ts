@@ -1,4 +1,6 @@
+import { handleAssessment } from "./analysis/follow-watch.ts"
 import { handleAnalysis } from "./analysis/handle-analysis.ts"
+import { handleComparison } from "./analysis/late-faults.ts"
 import { drillTestEnded } from "./drills/drill.ts"
 import { orderBetween } from "./evolve/bisection.ts"
 import type { Draft } from "./evolve/draft.ts"
@@ -60,7 +62,11 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       followSchedules(draft, fact.servers)
       return undefined
     case "evaluated":
-      handleAnalysis(draft, fact)
+      if (fact.stage === "watching") handleComparison(draft, fact)
+      else handleAnalysis(draft, fact)
+      return undefined
+    case "assessed":
+      handleAssessment(draft, fact)
       return undefined
     case "tick":
       return undefined

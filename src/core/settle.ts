@@ -1,3 +1,4 @@
+import { limitSuspicions } from "./analysis/follow-watch.ts"
 import { blockerOf } from "./conditions/blockers.ts"
 import { rehearse } from "./drills/drill.ts"
 import { planFailures } from "./drills/planned-failures.ts"
@@ -37,6 +38,7 @@ const onActive =
 
 const regionRules: readonly RegionRule[] = [
   beginRestore,
+  limitSuspicions,
   ...[gates, followMaintenance, watchWorkers, cancelBlockedRecreate, progress].map(onActive),
   endCostlyPools,
   expireKeptPools,

@@ -1,4 +1,5 @@
-import { measurements } from "./analysis/measurements.ts"
+import { suspicionTimes } from "./analysis/follow-watch.ts"
+import { lateMeasurements, measurements } from "./analysis/measurements.ts"
 import { drillDeadline } from "./drills/drill.ts"
 import { hookEffects } from "./hooks/hook-effects.ts"
 import { hookTimes } from "./hooks/hooks.ts"
@@ -73,6 +74,7 @@ const effectsOfAll = (app: Application): readonly Effect[] => [
   ...releaseCommandEffects(app),
   ...runEffects(app),
   ...active(app).flatMap((rollout) => [...tests(app, rollout), ...measurements(app, rollout)]),
+  ...app.regions.flatMap((region) => lateMeasurements(app, region)),
 ]
 
 const active = (app: Application): readonly Rollout[] =>
@@ -519,6 +521,7 @@ function wakeTimes(app: Application, now: Instant): readonly Instant[] {
     times.push(
       ...[spentAt(app, region, now), keptUntil(app, region), ...restarts].filter((at) => at !== undefined),
     )
+    times.push(...suspicionTimes(app, region))
     for (const instance of Object.values(region.instances)) {
       if (instance.retired || instance.condemned) times.push(instance.requestedAt + replacementPause)
       else if (instance.state === "starting") times.push(instance.requestedAt + region.policy.deadline)

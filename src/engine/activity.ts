@@ -1,5 +1,6 @@
 import { runningAnalysis } from "../core/external/analyses.ts"
 import { lockedAnalysis } from "../core/external/rollback.ts"
+import { comparedPool } from "../core/instances/experiment-traffic.ts"
 import type { Instant } from "../core/model/time.ts"
 import { activeRuns } from "../core/operations/runs.ts"
 import type { Application } from "../core/state/application.ts"
@@ -31,6 +32,7 @@ const isUnderWay = (state: Application): boolean =>
     state.regions.some(
       (region) =>
         (region.active !== undefined && !awaitsOperator(state, region.active)) ||
+        comparedPool(state, region) !== undefined ||
         Object.values(region.instances).some((instance) => instance.retired || instance.state === "starting"),
     ))
 

@@ -4,7 +4,6 @@ import type { Duration } from "../core/model/time.ts"
 import type { Agent } from "../ports/agent.ts"
 import type { Clock } from "../ports/clock.ts"
 import type { CommandQueue } from "../ports/command-queue.ts"
-import type { RouterCounters } from "../ports/counters.ts"
 import type { Evidence } from "../ports/evidence.ts"
 import type { Hooks } from "../ports/hooks.ts"
 import type { Journal } from "../ports/journal.ts"
@@ -17,7 +16,9 @@ import type { RequestMetrics } from "../ports/request-metrics.ts"
 import type { Sealer } from "../ports/sealer.ts"
 import type { Snapshots } from "../ports/snapshots.ts"
 import type { CommitSource } from "../ports/source.ts"
+import type { TrafficHistory } from "../ports/traffic-history.ts"
 import type { FalseAlarmBudget } from "./false-alarm-budget.ts"
+import type { TrafficRecorder } from "./history/traffic-recorder.ts"
 import type { JournalRewound } from "./journal/journal-rewound.ts"
 
 /** Everything outside the engine that it uses; main.ts chooses the implementations. */
@@ -54,8 +55,8 @@ export type Dependencies = {
   /** Absent: each comparison has the usual probability of a false alarm. */
   readonly falseAlarms?: FalseAlarmBudget | undefined
   readonly pace: Pace
-  /** Receives each periodic reading of the routers. It must not throw or wait. */
-  readonly onCounters?: ((routers: readonly RouterCounters[]) => void) | undefined
+  /** Absent: nothing is recorded, and no release is compared with the time before it. */
+  readonly history?: { readonly traffic: TrafficRecorder; readonly store: TrafficHistory } | undefined
 }
 
 export type ReadPolicy = (

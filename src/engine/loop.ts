@@ -22,6 +22,7 @@ import type { CoalescedTimer } from "./coalesced-timer.ts"
 import { CommitReader } from "./commit-reader.ts"
 import { ConditionSet } from "./condition-set.ts"
 import { changesKey, type Dependencies } from "./dependencies.ts"
+import { Watcher } from "./history/watcher.ts"
 import { HookCaller } from "./hook-caller.ts"
 import type { SnapshotKeeper } from "./journal/keep-snapshots.ts"
 import { killSwitchSet, Ledger } from "./journal/ledger.ts"
@@ -77,6 +78,7 @@ export class ApplicationLoop implements Holding {
   #follows = false
   #measures: readonly MeasureSpec[] = []
   #isMeasuring = false
+  #watcher: Watcher | undefined
   #refusedForCapacity: ReadonlyMap<InstanceId, string> = new Map()
   /** The effects of the last state, reused while it is the same. */
   #cachedEffects: { readonly state: Application; readonly effects: readonly Effect[] } | undefined
@@ -201,6 +203,7 @@ export class ApplicationLoop implements Holding {
     // The conditions end with the term: another control plane does the work now.
     this.conditions.forget()
     this.#measures = []
+    this.#watcher = undefined
     this.#shared.setActive(this.ledger.app, false)
   }
 
@@ -289,6 +292,8 @@ export class ApplicationLoop implements Holding {
     const { state } = this.ledger
     const effects = this.#wantedEffects(state)
     if (this.#measures.length > 0 || runningAnalysis(state)) void this.#measure(until)
+    this.#watcher ??= Watcher.of(this.ledger, this.conditions, this.#parts)
+    this.#watcher?.observe(state, cluster, until)
     if (killed()) return false
     this.conditions.set({ kind: "disk-full" }, this.#parts.diskProblem())
     this.#hooks.call(effects, until)
@@ -322,6 +327,7 @@ export class ApplicationLoop implements Holding {
         conditions: this.conditions,
         cluster: () => this.cluster,
         wanted: () => this.#measures,
+        assessmentOf: (rollout) => this.#watcher?.assessmentOf(rollout),
         onFenced: () => this.#shared.leases.lost(this.ledger.app),
       },
       until,

@@ -118,6 +118,13 @@ function topicOf(event: Event): Topic | undefined {
       return event.hold.why === "halted" ? "halt" : "hold"
     case "abort-started":
       return "rollback"
+    // A withdrawal is announced by its hold.
+    case "experiment-started":
+      return event.experiment === "withdrawal" ? undefined : "hold"
+    case "harm-reported":
+      return event.cause === "external" ? "hold" : "halt"
+    case "suspicion-ended":
+      return "hold"
     case "maintenance-started":
     case "maintenance-ended":
       return "hold"

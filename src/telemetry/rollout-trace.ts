@@ -144,6 +144,9 @@ function noteOf({ event, at, by, because }: StoredEvent): Span["events"] {
     case "gate-approved":
     case "gate-rejected":
     case "window-extended":
+    case "experiment-started":
+    case "harm-reported":
+    case "suspicion-ended":
       return [{ name: event.type, at, attributes: { by, because } }]
     default:
       return []

@@ -93,7 +93,7 @@ export const reads = {
     method: "get",
     path: "/v1/apps/{app}/rollouts/{n}/comparison",
     summary: "Export a stage's measurements in the input format of immunity judge --stream",
-    query: { stage: "mirroring, shifting (the default) or baking" },
+    query: { stage: "mirroring, shifting (the default), baking or watching" },
   },
   errors: {
     method: "get",

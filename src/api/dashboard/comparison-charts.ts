@@ -1,5 +1,5 @@
 import type { Measurement } from "../../core/model/measurement.ts"
-import type { Rollout } from "../../core/state/rollout.ts"
+import type { Rollout, Stage } from "../../core/state/rollout.ts"
 import { percent } from "../../core/status/text.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { Chart } from "../contract/dashboard.ts"
@@ -13,10 +13,16 @@ export type Periods = Pick<Chart, "times" | "markers"> & {
 
 const maxPoints = 48
 
-export function periodsOf({ schedule, lastEvaluation }: Rollout, all: readonly Interval[]): Periods {
-  // Mirrored and live requests are not comparable.
+export function periodsOf(
+  { schedule, lastEvaluation, recomparedAt = 0 }: Rollout,
+  all: readonly Interval[],
+): Periods {
+  // Mirrored and live requests are not comparable, and an experiment may be hours after the rollout.
+  const partOf = (stage: Stage | undefined): Stage =>
+    stage === undefined || stage === "baking" ? "shifting" : stage
   const intervals = all.filter(
-    ({ stage }) => (stage === "mirroring") === (lastEvaluation?.stage === "mirroring"),
+    ({ stage, from }) =>
+      partOf(stage) === partOf(lastEvaluation?.stage) && (stage !== "watching" || from >= recomparedAt),
   )
   const size = Math.max(1, Math.ceil(intervals.length / maxPoints))
   const groups = [...Map.groupBy(intervals, (_, i) => Math.floor(i / size)).values()]
@@ -26,6 +32,7 @@ export function periodsOf({ schedule, lastEvaluation }: Rollout, all: readonly I
       mirroring: "Mirror",
       shifting: `${percent(schedule[step]?.weight ?? 1)} traffic`,
       baking: "Bake",
+      watching: "Experiment",
     }[stage],
   }))
   return {
@@ -62,6 +69,3 @@ export function comparisonChart(
 
 export const rounded = (value: number | undefined): number | null =>
   value !== undefined && Number.isFinite(value) ? Number(value.toPrecision(4)) : null
-
-export const sumOf = <T>(items: readonly T[], read: (item: T) => number): number =>
-  items.reduce((sum, item) => sum + read(item), 0)

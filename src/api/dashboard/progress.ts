@@ -1,4 +1,5 @@
 import { type Condition, ofKind } from "../../core/conditions/condition.ts"
+import { comparedPool } from "../../core/instances/experiment-traffic.ts"
 import { lastWeight } from "../../core/instances/schedule.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Application, Region } from "../../core/state/application.ts"
@@ -86,6 +87,7 @@ function poolsOf(app: Application, region: Region): readonly PoolView[] {
   const pools = Map.groupBy(Object.values(region.instances), ({ pool }) => pool)
   const roleOf = (pool: number): PoolView["role"] => {
     if (pool === region.active) return "Canary"
+    if (pool === comparedPool(app, region)) return "Baseline"
     if (pool === region.stable) return pools.has(region.active ?? -1) ? "Baseline" : "Live"
     return region.kept.includes(pool) ? "Standby" : "Stopping"
   }

@@ -1,4 +1,5 @@
 import { noVisits, requestsPerVisitor, type Visits } from "../../core/judge/signals/visits.ts"
+import { sumOf } from "../../core/model/counts.ts"
 import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
@@ -15,7 +16,7 @@ import type { Interval } from "../../ports/evidence.ts"
 import type { Chart, SignalRow, SignalTable } from "../contract/dashboard.ts"
 import type { Tone } from "../contract/views.ts"
 import { numberOf, toleratedBy } from "../views/series.ts"
-import { comparisonChart, type Periods, periodsOf, type Side, sumOf } from "./comparison-charts.ts"
+import { comparisonChart, type Periods, periodsOf, type Side } from "./comparison-charts.ts"
 import { endpointTable } from "./endpoints.ts"
 import { checkedIntervals, measurementsIn, successRate, visitsIn } from "./visits.ts"
 
@@ -26,7 +27,8 @@ const signalRanks: Readonly<Record<Tone, number>> = { bad: 1, wait: 3, busy: 4, 
 type Labels = Pick<SignalRow, "detail" | "sampleUnit">
 
 /** The meaning of a signal's value and samples, where its name does not give it. */
-const signalLabels: ReadonlyMap<string, Labels> = new Map<SignalName, Labels>([
+const signalLabels: ReadonlyMap<string, Labels> = new Map<SignalName | "history", Labels>([
+  ["history", { detail: "compared with the time before the release", sampleUnit: "requests" }],
   ["visitors", { detail: "requests per visitor", sampleUnit: "visitors" }],
   ["content", { detail: "findings", sampleUnit: "sampled responses" }],
   ["protection", { detail: "findings", sampleUnit: "sampled responses" }],

@@ -1,10 +1,12 @@
+import { sumOf } from "../../core/model/counts.ts"
+import type { TrafficPoint } from "../../core/model/history.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Application } from "../../core/state/application.ts"
 import { productionRegions } from "../../core/state/places.ts"
-import { type TrafficPoint, trafficResolution } from "../../ports/traffic-history.ts"
+import { trafficResolution } from "../../ports/traffic-history.ts"
 import type { Chart } from "../contract/dashboard.ts"
 import type { PageData } from "../contract/pages.ts"
-import { rounded, sumOf } from "./comparison-charts.ts"
+import { rounded } from "./comparison-charts.ts"
 
 const maxPoints = 288
 
@@ -24,11 +26,13 @@ export function trafficView(
     { ...first, at: first.at - first.duration },
     ...merge(points, Math.max(1, (last.at - first.at) / maxPoints)),
   ]
-  const markers = Object.values(app.rollouts).flatMap(({ startedAt: at = 0, ...rollout }) =>
-    rollout.region === region && rollout.hadTraffic && at >= first.at - first.duration
-      ? [{ at, label: shortCommit(rollout.release) }]
-      : [],
-  )
+  const markers = Object.values(app.rollouts)
+    .filter((rollout) => rollout.region === region && rollout.hadTraffic)
+    .flatMap(({ startedAt = 0, release, experiments = [] }) => [
+      { at: startedAt, label: shortCommit(release) },
+      ...experiments.map((at) => ({ at, label: "Experiment" })),
+    ])
+    .filter(({ at }) => at >= first.at - first.duration)
   const chart = (title: string, unit: string, read: (point: TrafficPoint) => number | undefined): Chart => ({
     title,
     unit,

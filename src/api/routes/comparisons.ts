@@ -16,7 +16,7 @@ import { stateWithRollout } from "../past-state.ts"
 import { stateOf } from "./reads.ts"
 import { routeOf } from "./route.ts"
 
-const stages: readonly Stage[] = ["mirroring", "shifting", "baking"]
+const stages: readonly Stage[] = ["mirroring", "shifting", "baking", "watching"]
 
 /** Measurements for programs that judge them again. */
 export function comparisonRoutes(api: Api, parts: ApiParts): void {
@@ -61,7 +61,7 @@ async function readProof(parts: ApiParts, app: string, number: number): Promise<
   const state = stateWithRollout(app, events, number)
   const rollout = state?.rollouts[number]
   if (!state || !rollout) throw new ApiError("unknown-rollout", `${app} has no rollout ${number}`)
-  // Accepting a change or resuming restarts the analysis, so earlier checks need the settings of their time.
+  // Accepting a change, resuming or another experiment restarts the analysis, so earlier checks need the settings of their time.
   const earlier = events.flatMap(({ event }, i) =>
     restartsAnalysis(event, rollout) ? (stateWithRollout(app, events.slice(0, i), number) ?? []) : [],
   )
@@ -88,7 +88,8 @@ async function readProof(parts: ApiParts, app: string, number: number): Promise<
 const restartsAnalysis = (event: Recorded["event"], { number, release }: Rollout): boolean =>
   event.type === "responses-accepted" || event.type === "responses-withdrawn"
     ? event.release === release
-    : event.type === "hold-ended" && event.rollout === number && event.afresh === true
+    : (event.type === "hold-ended" && event.rollout === number && event.afresh === true) ||
+      (event.type === "experiment-started" && event.rollout === number && event.experiment === "comparison")
 
 async function* comparisonsOf(parts: ApiParts, app: string): AsyncGenerator<string> {
   for await (const comparison of pastComparisons(parts, app)) yield `${JSON.stringify(comparison)}\n`

@@ -19,6 +19,9 @@ export function lostProtection(before: Policy, after: Policy): readonly string[]
     ...left(enabledSignals(before.signals), enabledSignals(after.signals)).map(
       (name) => `The signal ${code(name)} is turned off.`,
     ),
+    ...(before.signals?.history && !after.signals?.history
+      ? [`The signal ${code("history")} is turned off.`]
+      : []),
     ...(before.skewProtection !== undefined && after.skewProtection === undefined
       ? ["Version-skew protection is turned off."]
       : []),
@@ -66,6 +69,11 @@ function lostIn(before: RegionPolicy, after: RegionPolicy): readonly string[] {
       : []),
     ...(after.bake < before.bake
       ? [`${at}: the bake time is ${formatDuration(after.bake)} instead of ${formatDuration(before.bake)}.`]
+      : []),
+    ...((after.watch ?? 0) < (before.watch ?? 0)
+      ? [
+          `${at}: releases are watched for ${formatDuration(after.watch ?? 0)} instead of ${formatDuration(before.watch ?? 0)}.`,
+        ]
       : []),
     ...(next > first
       ? [`${at}: the first step receives ${percent(next)} of traffic instead of ${percent(first)}.`]

@@ -5,6 +5,7 @@ import { unreachable } from "../../core/model/unreachable.ts"
 import { verdictLabels } from "../../core/model/verdict.ts"
 import type { Event } from "../../core/state/events.ts"
 import { holdName } from "../../core/status/rollout-state.ts"
+import { causeLabels, experimentLabels } from "../../core/status/suspicions.ts"
 import { formatDuration, percent } from "../../core/status/text.ts"
 
 /** An event as a line of a timeline. */
@@ -140,6 +141,12 @@ export function titleOf(event: Event): string {
       return event.hold.why === "halted" ? "Halted" : `${holdName(event.hold)}: ${event.hold.because}`
     case "hold-ended":
       return "Rollout resumed"
+    case "experiment-started":
+      return `Experiment: ${experimentLabels[event.experiment]}`
+    case "harm-reported":
+      return `Worse than before the release: ${causeLabels[event.cause]}`
+    case "suspicion-ended":
+      return event.dismissed ? "Suspicion dismissed" : "Suspicion ended"
     case "bake-started":
       return "All steps completed; bake started"
     case "rollout-succeeded":

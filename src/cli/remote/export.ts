@@ -14,7 +14,7 @@ export function addExport(program: Command): void {
     "comparison <rollout>",
     "Print a rollout's measurements as input for immunity judge --stream",
   )
-    .option("--stage <stage>", "mirroring, shifting or baking", "shifting")
+    .option("--stage <stage>", "mirroring, shifting, baking or watching", "shifting")
     .action(async (target: string, options: Common & { stage: string }) => {
       const { app, number } = await rolloutTarget(target, "export", options)
       const query = new URLSearchParams({ stage: options.stage })

@@ -12,6 +12,7 @@ import {
   underway,
   type Window,
 } from "../state/rollout.ts"
+import { historyVerdict } from "./history-verdict.ts"
 import { type Budget, budgetFor } from "./ramp.ts"
 import { markUnmeasured } from "./unmeasured.ts"
 
@@ -45,14 +46,16 @@ export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
   const window = "window" in phase ? phase.window : undefined
   const isBake = fact.stage === "baking"
   const hasKnownTraffic = !isBake || !fact.routesUnknown
+  const history = historyVerdict(rollout, fact.assessment)
+  const judged = history ? [...fact.verdicts, history] : fact.verdicts
   const isPending =
-    fact.verdicts.some(({ pending }) => pending) && autonomyOf(draft, rollout, "advance") !== "dry-run"
+    judged.some(({ pending }) => pending) && autonomyOf(draft, rollout, "advance") !== "dry-run"
   const hasElapsed =
     window !== undefined && fact.observed >= requiredTime(window, draft.limits.slower !== undefined)
   const isOver = hasKnownTraffic && hasElapsed && !isPending
-  const withUnmeasured = markUnmeasured(draft.state, rollout, phase, fact.verdicts)
+  const withUnmeasured = markUnmeasured(draft.state, rollout, phase, judged)
   // One side may report later than the other, so it has until the end of the window.
-  const verdicts = isOver ? withUnmeasured : fact.verdicts
+  const verdicts = isOver ? withUnmeasured : judged
   return {
     fact,
     rollout,

@@ -1,10 +1,12 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import { decideAction, situation } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
-import { escapeFailingBaseline } from "../rollout/failing-baseline.ts"
+import { errorVerdict, escapeFailingBaseline } from "../rollout/failing-baseline.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
 import type { Decision } from "../state/rollout.ts"
+import { isExperimenting } from "../state/suspicion.ts"
 import type { Check } from "./check.ts"
+import { mayHaveBrokenBaseline } from "./shared-harm.ts"
 import { undecided } from "./undecided.ts"
 
 /** `isDue`: an advance or an extension takes effect now. Other actions always do. */
@@ -51,7 +53,9 @@ function limitByRamp(draft: Draft, check: Check, decision: Decision): Decision {
 /** A clearly better canary does not wait for its window while users suffer on the baseline. */
 function leaveFailingBaseline(draft: Draft, check: Check, decision: Decision): Decision | undefined {
   const { rollout, fact, hasKnownTraffic } = check
-  if (!hasKnownTraffic || fact.sourceBroken) return undefined
+  if (!hasKnownTraffic || fact.sourceBroken || isExperimenting(rollout)) return undefined
+  const baselineErrors = errorVerdict(rollout, fact.verdicts)?.control?.value ?? 1
+  if (fact.assessment?.wasHealthy && mayHaveBrokenBaseline(draft, rollout, baselineErrors)) return undefined
   return escapeFailingBaseline(draft, rollout, fact.verdicts, decision)
 }
 

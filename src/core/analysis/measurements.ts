@@ -1,3 +1,4 @@
+import { comparedPool } from "../instances/experiment-traffic.ts"
 import { holdsBack, isLeaving, routedInstances } from "../instances/traffic.ts"
 import { isEndpointMetric } from "../model/endpoint-metrics.ts"
 import type { InstanceId } from "../model/ids.ts"
@@ -7,10 +8,12 @@ import { workersAreReady } from "../rollout/workers.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Effect, JudgedBy, MeasureSpec } from "../state/effects.ts"
 import { poolName, routeName } from "../state/input.ts"
-import { webInstances } from "../state/places.ts"
+import { stableIn, webInstances } from "../state/places.ts"
 import { type Rollout, regionPolicy, type Stage, underway } from "../state/rollout.ts"
 import { baselineRegion } from "./baseline.ts"
 import { stageOf } from "./check.ts"
+import { lateAlpha } from "./late-faults.ts"
+import { maxStepDuration } from "./suspicions.ts"
 import { addedMetrics } from "./unmeasured.ts"
 
 /** The measurement that a rollout needs now; none while it receives no requests. */
@@ -49,8 +52,43 @@ export function measurements(app: Application, rollout: Rollout): readonly Effec
   return [{ kind: "measure", measure }]
 }
 
+/** The measurement of the stable release beside the kept one, while both have traffic. */
+export function lateMeasurements(app: Application, region: Region): readonly Effect[] {
+  const [rollout, kept] = [stableIn(app, region), comparedPool(app, region)]
+  if (!rollout?.suspicion || kept === undefined || !region.weights[kept] || !region.weights[rollout.number])
+    return []
+  const { since } = rollout.suspicion
+  const measure: MeasureSpec = {
+    rollout: rollout.number,
+    earlier: [],
+    region: region.name,
+    stage: "watching",
+    step: rollout.schedule.length + (rollout.experiments?.length ?? 0),
+    ...cohorts(app, region, rollout, "watching"),
+    ...judgedBy(app, rollout, "watching"),
+    since,
+    window: maxStepDuration,
+    judgeFrom: since,
+  }
+  return [{ kind: "measure", measure }]
+}
+
 /** The settings by which a comparison is judged, also after it has ended. */
-export const judgedBy = (app: Application, rollout: Rollout, stage: Stage): JudgedBy => ({
+export const judgedBy = (app: Application, rollout: Rollout, stage: Stage): JudgedBy =>
+  stage === "watching" ? judgedLateBy(app, rollout) : judgedInRolloutBy(app, rollout, stage)
+
+/** Only failures and latency decide: the rollout has already passed every other difference between the releases. */
+function judgedLateBy(app: Application, rollout: Rollout): JudgedBy {
+  const { enabled = [], accept = [] } = signalsOf(app, rollout) ?? {}
+  return {
+    metrics: rollout.policy.metrics.filter(({ source }) => source.type === "router"),
+    signals: { enabled: enabled.filter((name) => name === "endpoints"), accept },
+    minSamples: regionPolicy(rollout).compare?.minSamples ?? 0,
+    alpha: Math.min(lateAlpha, rollout.alpha ?? lateAlpha),
+  }
+}
+
+const judgedInRolloutBy = (app: Application, rollout: Rollout, stage: Stage): JudgedBy => ({
   metrics: withAccepted(app, rollout.release, rollout.policy.metrics).filter((metric) =>
     // Responses can be compared only on mirrored requests, which have no visitors.
     stage === "mirroring" ? !isEndpointMetric(metric) : metric.kind !== "answers",

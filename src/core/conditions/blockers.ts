@@ -1,10 +1,13 @@
+import { commitOf } from "../model/configuration.ts"
 import { frozenUntil } from "../model/freeze.ts"
-import type { RegionName } from "../model/ids.ts"
+import type { RegionName, ReleaseId } from "../model/ids.ts"
 import type { Policy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
 import type { Limits } from "../state/limits.ts"
+import { stableIn } from "../state/places.ts"
 import type { Purpose } from "../state/rollout.ts"
+import { holdsBackPromotion } from "../state/suspicion.ts"
 
 /** The blockers of each activity, in the order in which they are reported. Nothing blocks a rollback. */
 const blockersOf = {
@@ -12,7 +15,7 @@ const blockersOf = {
   request: ["disk-full"],
   build: ["kill-switch", "disk-full", "paused"],
   /** Start a queued rollout. */
-  start: ["kill-switch", "disk-full", "locked", "paused", "frozen"],
+  start: ["kill-switch", "disk-full", "locked", "paused", "frozen", "suspected"],
   /** Start a release command, or stop a halted rollout for a newer one. */
   prepare: ["kill-switch", "locked", "paused", "frozen"],
   /** Give a rollout more traffic. The kill switch stops the effects instead. */
@@ -25,8 +28,8 @@ type BlockerKind = (typeof blockersOf)[Activity][number]
 /** A restore is a rollback, and a bisection trial looks for the cause of a lock. */
 const exemptions: Readonly<Record<Purpose, readonly BlockerKind[]>> = {
   deploy: [],
-  restore: ["disk-full", "locked", "paused", "frozen"],
-  bisect: ["locked"],
+  restore: ["disk-full", "locked", "paused", "frozen", "suspected"],
+  bisect: ["locked", "suspected"],
 }
 
 export type Blocker<Kind extends BlockerKind = BlockerKind> = {
@@ -44,6 +47,7 @@ type Scope = {
   readonly region?: RegionName
   readonly policy?: Pick<Policy, "freeze"> | undefined
   readonly purpose?: Purpose
+  readonly release?: ReleaseId
 }
 
 /** The one place that decides whether a build or a rollout may proceed. */
@@ -80,6 +84,13 @@ const checks: Readonly<Record<BlockerKind, Check>> = {
     if (isOverridden(state, region, at)) return undefined
     const lock = state.locks.find(({ scope }) => scope.kind === "app" || scope.region === region)
     return lock && { because: `locked by ${lock.by}: ${lock.because}` }
+  },
+  suspected({ state }, { region, release }) {
+    if (release === undefined || state.closesOlderPools?.includes(commitOf(release))) return undefined
+    const suspect = state.regions
+      .flatMap((other) => (other.name === region ? [] : (stableIn(state, other) ?? [])))
+      .find((serving) => serving.release === release && holdsBackPromotion(serving))
+    return suspect && { because: `it is suspected of harm in ${suspect.region}` }
   },
   frozen({ state, at }, { region, policy }) {
     if (region === undefined || isOverridden(state, region, at)) return undefined

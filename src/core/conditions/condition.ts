@@ -44,6 +44,7 @@ export type Subject =
   | { readonly kind: "counters-unreadable" }
   | { readonly kind: "measurement-failed"; readonly rollout: RolloutNumber }
   | { readonly kind: "external-analysis-failed" }
+  | { readonly kind: "history-unreadable" }
   | { readonly kind: "sticky-address-shared" }
   // Traffic
   | { readonly kind: "requests-failing"; readonly region: RegionName }
@@ -132,6 +133,8 @@ export function labelOf(subject: Subject): string {
       return `watch ${subject.rollout}`
     case "external-analysis-failed":
       return "analysis"
+    case "history-unreadable":
+      return "history"
     case "sticky-address-shared":
       return "sticky"
     case "requests-failing":

@@ -86,6 +86,7 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
       return {
         ...phase({ name: "aborting", since: at, because: event.because, to: event.to, then: event.then }),
         ...(event.repeatable ? { repeatable: true } : {}),
+        ...(rollout.suspicion && { suspicion: undefined }),
         endedAt: undefined,
       }
     case "weight-returned":
@@ -125,6 +126,7 @@ function evolveDeployment(
         job: event.job,
         passed: event.failure === undefined,
         because: event.failure,
+        ...(rollout.policy.signals?.history && { endedAt: at }),
       }
       // The time that the command took does not count towards the deadline of the instances.
       const deadline = at + regionPolicy(rollout).deadline

@@ -3,6 +3,7 @@ import { activeIn, awaitsReleaseCommand } from "../state/places.ts"
 import { isSingleton, processOf, sizeOf, typeOf, web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { underway } from "../state/rollout.ts"
+import { isShutDown } from "../state/suspicion.ts"
 import { instancesFor } from "./schedule.ts"
 import { isLeaving, latestServing, trafficStep } from "./traffic.ts"
 
@@ -30,7 +31,7 @@ function wantedWeb(app: Application, region: Region, rollout: Rollout): number |
     const takesOver = active?.phase.name === "aborting" && active.phase.to === rollout.number
     return takesOver ? Math.max(size, sizeOf(active, web)) : size
   }
-  if (isSingleton(rollout, web) && isLeaving(rollout)) return 0
+  if ((isSingleton(rollout, web) && isLeaving(rollout)) || isShutDown(rollout)) return 0
   const current = underway(rollout.phase)
   if (!current || awaitsReleaseCommand(app, rollout)) return undefined
   if (current.name === "baking") return size

@@ -2,6 +2,7 @@ import type { RolloutNumber } from "../model/ids.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
 import { activeIn, stableIn, webInstances } from "../state/places.ts"
 import { type Rollout, regionPolicy, underway } from "../state/rollout.ts"
+import { comparisonWeights } from "./experiment-traffic.ts"
 import { lastWeight } from "./schedule.ts"
 
 /** Instances of a pool that may get traffic now: healthy, not retired, and with their step reached. */
@@ -104,7 +105,7 @@ export function holdsBack({ phase, schedule }: Rollout): boolean {
  * healthy share. Without any healthy instance, the old pool gets the traffic while it runs, or else the new one.
  */
 export function targetWeights(app: Application, region: Region): Readonly<Record<RolloutNumber, number>> {
-  const weights = healthyWeights(app, region)
+  const weights = comparisonWeights(app, region) ?? healthyWeights(app, region)
   if (Object.keys(weights).length > 0) return weights
   const active = activeIn(app, region)
   const pools = [region.stable, active && desiredWeight(active) > 0 ? active.number : undefined]

@@ -209,6 +209,7 @@ function afterEvaluation(
 ): Trial {
   const metrics = { ...trial.metrics }
   for (const { metric, kind, canary, control: baseline } of verdicts) {
+    if (metric === "history") continue
     const before = metrics[metric]
     const isFirst = kind === "worse" && before?.accusedAt === undefined
     const excess = canary && baseline?.value ? Math.abs(canary.value / baseline.value - 1) : undefined
@@ -234,7 +235,9 @@ function aborted(
 ): Trial {
   const outcome = then === "not-proven" ? then : then === "cancelled" ? "no-outcome" : "taken-back"
   const next: Trial = { ...trial, outcome, endedAt: at }
-  if (automatic || outcome !== "taken-back") return next
+  if (outcome !== "taken-back") return next
+  // A rollback after the rollout withdraws the credit for its success, without proving Immunity right.
+  if (automatic) return trial.truth?.by === "outcome" ? { ...next, truth: undefined } : next
   return weigh(next, { bad: true, by: "outcome", because: `rolled back by ${by}: ${because}`, at })
 }
 

@@ -243,6 +243,8 @@ export type RegionPolicy = {
   readonly bake: Duration
   /** Keeps one old instance and its share of traffic during the bake, as a baseline for late faults. */
   readonly holdback?: true | undefined
+  /** How long a release is compared with the time before it once it has succeeded. Absent: not at all. */
+  readonly watch?: Duration | undefined
   /** How long provisioning may take. */
   readonly deadline: Duration
   /** How users are kept on one side while a share is shifted. */

@@ -14,6 +14,8 @@ export type SignalsPolicy = {
   readonly enabled: readonly (typeof basicSignalNames)[number][]
   /** Stored apart, because after a downgrade an unknown name in `enabled` would break the judge. */
   readonly inspected?: readonly (typeof inspectedSignalNames)[number][] | undefined
+  /** Whether regions are compared with the time before a release. It has no verdict of its own. */
+  readonly history?: true | undefined
   /** Intended changes, in the syntax of `responses.accept`. */
   readonly accept: readonly string[]
 }

@@ -190,10 +190,12 @@ export function resume(draft: Draft, number: number | undefined, reason: string)
     return undefined
   }
   return withRollout(draft, number, (rollout) => {
-    if (rollout.phase.name !== "holding")
+    if (rollout.phase.name !== "holding" && !rollout.suspicion)
       return refuse("wrong-phase", `rollout ${number} is not held or halted; it is ${rollout.phase.name}`)
-    const blocked = blockerOf(draft, "advance", rollout)
+    const blocked = rollout.phase.name === "holding" && blockerOf(draft, "advance", rollout)
     if (blocked) return refuse(blocked.why, `${blocked.because}. Resolve that first`)
+    if (rollout.suspicion) draft.add({ type: "suspicion-ended", rollout: number, dismissed: true }, reason)
+    if (rollout.phase.name !== "holding") return undefined
     const afresh = rollout.phase.hold.weight === "zero" ? ({ afresh: true } as const) : {}
     draft.add({ type: "hold-ended", rollout: number, because: reason, ...afresh }, reason)
     return undefined

@@ -56,10 +56,10 @@ export function pathProblem(path: string): string | undefined {
   const isValid =
     /^(status|errors|latency|disconnects|visitors|html|access|robots|canonical|header [a-z-]+|body([.[].{1,300})?)$/.test(
       bare,
-    ) || /^(memory|cpu|requests|log \S.{2,300})$/.test(path)
+    ) || /^(memory|files|connections|cpu|requests|log \S.{2,300})$/.test(path)
   return isValid
     ? undefined
     : `"${path}" is not a change that can be accepted. Use status, errors, latency, disconnects, visitors, body, ` +
         `body.FIELD, html, access, robots, canonical or ` +
-        `"header NAME", optionally after an endpoint ("GET /items/:id status"); or requests, memory, cpu or "log TEXT"`
+        `"header NAME", optionally after an endpoint ("GET /items/:id status"); or requests, memory, files, connections, cpu or "log TEXT"`
 }

@@ -45,6 +45,8 @@ export function holdRollout(draft: Draft, rollout: Rollout, hold: Hold): void {
     if (held.why === "halted" || isSame) return
     if (awaitsRollbackBudget(rollout) && hold.why !== "halted") return
     if (held.why === "no-data" && held.weight === "zero") return
+    const stops = hold.why === "halted" || hold.proposal === "halt" || hold.proposal === "rollback"
+    if (held.why === "shared-harm" && hold.why !== held.why && !stops) return
     draft.conclude(
       { type: "hold-ended", rollout: rollout.number, because: "the reason for the pause has changed" },
       "the reason for the pause has changed",
@@ -74,7 +76,7 @@ export function endPassingHold(draft: Draft, rollout: Rollout): void {
   if (rollout.phase.name !== "holding") return
   const { why, weight } = rollout.phase.hold
   if (why === "halted" || why === "proposal" || why === "unsure" || why === "no-capacity") return
-  if (weight === "zero") return
+  if (weight === "zero" || why === "shared-harm") return
   if ((why === "locked" || why === "paused" || why === "frozen") && blockerOf(draft, "advance", rollout))
     return
   draft.conclude(

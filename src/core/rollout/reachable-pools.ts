@@ -24,7 +24,9 @@ export function reachablePools(app: Application, region: Region, lifetime: Durat
   const mayOverlap = !active || allowsOlderReleases(app, active)
   if (hasTraffic(stable) || (active && mayOverlap && servesOldTabs(app, stable, active)))
     current.push(stable.number)
-  return { current, kept: mayOverlap ? keptPools(app, region, stable, lifetime) : [] }
+  const compared = region.kept.filter((pool) => (weights[pool] ?? 0) > 0)
+  const kept = mayOverlap ? keptPools(app, region, stable, lifetime) : []
+  return { current: [...current, ...compared], kept: kept.filter(({ pool }) => !compared.includes(pool)) }
 }
 
 /**

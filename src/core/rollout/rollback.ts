@@ -160,9 +160,10 @@ function awaitBudget(draft: Draft, rollout: Rollout, because: string): void {
 
 /** Executes a proposed rollback as soon as the budget allows it again. */
 export function rollBackAtLast(draft: Draft, rollout: Rollout): void {
-  const { phase, lastEvaluation } = rollout
+  const { phase, lastEvaluation, suspicion } = rollout
   if (phase.name !== "holding" || draft.limits.noAutomaticRollback) return
-  const because = lastEvaluation?.decision.because ?? phase.hold.because
+  const reported = suspicion?.step === "reported" && suspicion.cause === "release" ? suspicion : undefined
+  const because = reported?.because ?? lastEvaluation?.decision.because ?? phase.hold.because
   rollBack(draft, rollout, { because, automatic: true, judged: true, evidence: lastEvaluation?.evidence })
 }
 

@@ -20,6 +20,7 @@ import type { DrillResult, Lock, Restore, RunSpec, Source } from "../state/appli
 import type { ExternalEvent } from "./external.ts"
 import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "./rollout.ts"
 import type { ScheduleFailure, ScheduleState } from "./schedules.ts"
+import type { SuspicionEvent } from "./suspicion.ts"
 
 /** A difference between an instance and its release, in files or environment. */
 export type Difference = {
@@ -50,6 +51,7 @@ type HookRequest = {
 /** Events of one application, in the past tense; the journal holds nothing else. */
 export type Event =
   | ExternalEvent
+  | SuspicionEvent
   | { readonly type: "app-added"; readonly source: Source }
   /** Its routes are removed and its instances ended; the journal stays. */
   | { readonly type: "app-removed"; readonly reason: string }

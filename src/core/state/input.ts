@@ -15,6 +15,7 @@ import type {
 import type { EarnedAction, Policy } from "../model/policy.ts"
 import type { Bound, Proof } from "../model/proof.ts"
 import type { SessionSpec } from "../model/session.ts"
+import type { Assessment } from "../model/symptom.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
 import type { Source } from "../state/application.ts"
@@ -95,7 +96,7 @@ export type Command =
       readonly session: SessionSpec
       readonly reason: string
     }
-  /** Resumes a held rollout, or the whole application when it is paused. */
+  /** Resumes a held rollout or dismisses a suspicion of its release; or resumes the paused application. */
   | { readonly type: "resume"; readonly rollout: RolloutNumber | undefined; readonly reason: string }
   | { readonly type: "pause"; readonly reason: string }
   /** The release changes these response paths intentionally. */
@@ -198,6 +199,15 @@ export type Fact =
       readonly refusing?: readonly InstanceId[] | undefined
       /** No router responds, or the outcome of the last push is unknown, so the weights may be out of date. */
       readonly routesUnknown?: boolean | undefined
+      /** The latest comparison of the region with the time before the release. */
+      readonly assessment?: Assessment | undefined
+    }
+  /** `since`: the step of the rollout's suspicion that the assessment is about. */
+  | {
+      readonly type: "assessed"
+      readonly rollout: RolloutNumber
+      readonly since: Instant | undefined
+      readonly assessment: Assessment
     }
   /** Time has passed, so deadlines are checked. */
   | { readonly type: "tick" }

@@ -4,9 +4,10 @@ import type { Migrations } from "../model/migrations.ts"
 import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
+import type { Watched } from "./suspicion.ts"
 
 /** One numbered attempt to bring a release into a region. */
-export type Rollout = Plan & Progress & Pool & (Deployment | Restore | BisectionTrial)
+export type Rollout = Plan & Progress & Pool & Watched & (Deployment | Restore | BisectionTrial)
 
 export type Purpose = Rollout["purpose"]
 
@@ -14,7 +15,12 @@ export type Purpose = Rollout["purpose"]
 type Deployment = Change & {
   readonly purpose: "deploy"
   /** `stoppedBy`: the operator who asked for it to be stopped. */
-  readonly releaseCommand?: (Omit<TestRun, "name"> & { readonly stoppedBy?: string | undefined }) | undefined
+  readonly releaseCommand?:
+    | (Omit<TestRun, "name"> & {
+        readonly stoppedBy?: string | undefined
+        readonly endedAt?: Instant | undefined
+      })
+    | undefined
   /** Its remaining steps were merged into one, because the baseline was failing. */
   readonly expedited?: true | undefined
   /** It serves only until a newer release can, and is not promoted to other regions. */
@@ -208,6 +214,8 @@ export type Hold = {
   readonly why:
     | "no-data"
     | "baseline-unhealthy"
+    /** The whole region is worse than before the release. */
+    | "shared-harm"
     | "unsure"
     | "halted"
     | "paused"
@@ -251,8 +259,8 @@ export type Evaluation = {
   readonly evidence: string
 }
 
-/** The stages have separate evidence: mirrored requests, the shared route, the time after the last step. */
-export type Stage = "mirroring" | "shifting" | "baking"
+/** The stages have separate evidence: mirrored requests, the shared route, the bake, experiments after it. */
+export type Stage = "mirroring" | "shifting" | "baking" | "watching"
 
 export type Decision = {
   readonly action: Action
@@ -287,6 +295,9 @@ export function regionPolicy(rollout: Rollout): RegionPolicy {
 /** Whether it may still succeed: it has not ended and is not being rolled back. */
 export const isOpen = ({ phase }: Rollout): boolean =>
   !terminal(phase) && phase.name !== "aborting" && phase.name !== "rolling-back"
+
+export const isHeldForHarm = ({ phase }: Rollout): boolean =>
+  phase.name === "holding" && phase.hold.why === "shared-harm"
 
 /** The phase that makes progress: itself, or the one that a hold interrupts. */
 export function underway(phase: Phase): Underway | undefined {

@@ -2,6 +2,7 @@ import type { Condition } from "../conditions/condition.ts"
 import type { RolloutNumber } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
+import type { Suspicion } from "../state/suspicion.ts"
 
 /** `bad` and `wait` need an operator's attention; `busy` proceeds by itself. */
 export type Tone = "ok" | "bad" | "busy" | "wait" | "none"
@@ -26,8 +27,8 @@ export type Finding = {
   readonly reminder?: string | undefined
   /** The rollout that explains the state. */
   readonly rollout?: RolloutNumber | undefined
-  /** The condition that this finding reports, so that no reminder repeats it. */
-  readonly explains?: Condition | undefined
+  /** The condition or suspicion that this finding reports, so that no reminder repeats it. */
+  readonly explains?: Condition | Suspicion | undefined
   /** The sentence names the running release command, so that no note repeats it. */
   readonly coversReleaseCommand?: boolean | undefined
 }

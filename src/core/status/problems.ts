@@ -64,6 +64,11 @@ function describe({ app, rollouts }: Application, condition: Condition): Descrip
     case "measurement-failed":
     case "external-analysis-failed":
       return ["The analysis cannot measure", checkMetrics]
+    case "history-unreadable":
+      return [
+        "The release cannot be compared with the time before it",
+        "It is retried automatically. If it persists, check the database: immunity doctor",
+      ]
     case "responses-unreadable":
       return ["Responses are invalid", "Fix the application's HTTP responses, then push a commit."]
     // The ranking has a state or a note for these.

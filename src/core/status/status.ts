@@ -7,6 +7,7 @@ import * as problems from "./problems.ts"
 import * as restrictions from "./restrictions.ts"
 import * as rollouts from "./rollouts.ts"
 import { failedSchedules } from "./schedules.ts"
+import { suspicions } from "./suspicions.ts"
 import * as traffic from "./traffic.ts"
 
 /** The state of an application, as the CLI, the dashboard and notifications show it. */
@@ -45,6 +46,7 @@ const ranking: readonly Rule[] = [
   named("Suspended", "wait", restrictions.suspended),
   named("Paused", "wait", restrictions.paused),
   rollouts.awaitingDecision,
+  suspicions,
   named("Routing failed", "bad", rollouts.routingFailed),
   named("Disk full", "wait", restrictions.diskFull),
   named("Stalled", "wait", rollouts.stalled),

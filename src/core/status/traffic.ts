@@ -12,6 +12,7 @@ import { crashLoopOf, webSize } from "./crash-loops.ts"
 import { clause, type Finding, type Situation } from "./finding.ts"
 import { acceptable } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
+import { suspicionIn } from "./suspicions.ts"
 import { commandLine } from "./text.ts"
 
 /** Whether a production region has a release but no healthy instance that serves it. */
@@ -87,7 +88,8 @@ function errorsIn(situation: Situation, isProduction: boolean): readonly Finding
     const errors = failing.find((condition) => condition.region === region.name)
     if (!errors || region.policy.production !== isProduction) return []
     const summary = `Requests in ${region.name} are failing: ${clause(errors.message)}`
-    const cause = suspectedReleaseCommand(situation, region) ?? failingSide(app, region)
+    const cause =
+      suspicionIn(situation, region) ?? suspectedReleaseCommand(situation, region) ?? failingSide(app, region)
     return cause
       ? [{ ...cause, sentence: `${summary}. ${cause.sentence}` }]
       : [blameServingRelease(situation, region, summary)]
@@ -147,7 +149,7 @@ function failingSide(app: Application, region: Region): Finding | undefined {
   const target = `${app.app}#${active.number}`
   if (!isOpen(active) && !terminal(active.phase) && active.hadTraffic)
     return {
-      sentence: `${next} is being rolled back to ${previous}.`,
+      sentence: `${next} is being rolled back to ${previous}${"because" in active.phase ? `: ${clause(active.phase.because)}` : ""}.`,
       action: `Check that the errors stop: immunity status ${app.app}`,
       rollout: active.number,
     }

@@ -1,5 +1,7 @@
 import { ofKind, type Subject } from "../../core/conditions/condition.ts"
 import { runningAnalysis } from "../../core/external/analyses.ts"
+import type { RolloutNumber } from "../../core/model/ids.ts"
+import type { Assessment } from "../../core/model/symptom.ts"
 import type { MeasureSpec } from "../../core/state/effects.ts"
 import type { ExternalAnalysis } from "../../core/state/external.ts"
 import { type Fact, poolName } from "../../core/state/input.ts"
@@ -17,6 +19,7 @@ export type RunnerParts = CounterSources & {
   readonly ledger: Ledger
   /** The comparisons that the last turn wanted. */
   readonly wanted: () => readonly MeasureSpec[]
+  readonly assessmentOf: (rollout: RolloutNumber) => Assessment | undefined
   /** Called when the store reports that another control plane holds the application. */
   readonly onFenced: () => void
 }
@@ -132,6 +135,7 @@ export class AnalysisRunner {
     const routers = [...this.#of.cluster().servers.values()].flatMap(({ router }) => router ?? [])
     return {
       ...fact,
+      assessment: this.#of.assessmentOf(fact.rollout),
       refusing: routers.flatMap((router) => router.refusing ?? []),
       routesUnknown: routers.length === 0 || ofKind(this.#of.conditions.all, "routes-unknown").length > 0,
     }

@@ -40,9 +40,12 @@ export async function exportComparison(
   const previous = from === undefined ? [] : await evidence.intervals(app, from)
   const before = stage === "shifting" ? previous.filter((known) => known.stage === "baking") : []
   const earlier = await Promise.all(
-    earlierAttempts(state, rollout).map((attempt) => evidence.intervals(app, attempt, stage)),
+    (stage === "watching" ? [] : earlierAttempts(state, rollout)).map((attempt) =>
+      evidence.intervals(app, attempt, stage),
+    ),
   )
-  const since = rollout.comparedSince ?? Number.NEGATIVE_INFINITY
+  const since =
+    (stage === "watching" ? rollout.recomparedAt : rollout.comparedSince) ?? Number.NEGATIVE_INFINITY
   const intervals = (await evidence.intervals(app, number, stage)).filter((known) => known.from >= since)
   return [
     {

@@ -24,7 +24,11 @@ export type Basis = JudgedBy & {
 
 /** How a release started, from the stored intervals of its own rollout. Mirrored requests are not user traffic. */
 export const startsIn = (intervals: readonly Interval[]): Basis["previousStarts"] =>
-  recordStarts(intervals.flatMap(({ stage, measurements }) => (stage === "mirroring" ? [] : measurements)))
+  recordStarts(
+    intervals.flatMap(({ stage, measurements }) =>
+      stage === "shifting" || stage === "baking" ? measurements : [],
+    ),
+  )
 
 /**
  * The fold of one comparison. Live, restarted and exported comparisons read the same intervals here and reach

@@ -1,4 +1,5 @@
 import { mergeHistograms } from "../../core/judge/histogram.ts"
+import { largestCounts } from "../../core/model/counts.ts"
 import type { ServerName } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import type { Counters, MirrorCounters, RouterCounters } from "../../ports/counters.ts"
@@ -86,6 +87,9 @@ const route: Grow<Route> = (sum, before, after) => ({
   endpoints: after.endpoints
     ? each(each(each(count)))(sum?.endpoints, before?.endpoints, after.endpoints)
     : sum?.endpoints,
+  ...(after.failedAt && {
+    failedAt: largestCounts([each(count)(sum?.failedAt, before?.failedAt, after.failedAt)], 40),
+  }),
   onlyClient:
     after.onlyClient === before?.onlyClient ? (after.onlyClient ?? sum?.onlyClient) : after.onlyClient,
 })

@@ -36,7 +36,7 @@ export function deltaOf(
       : delta
   }
   const of = Object.entries(apart).map(([id, counters]) => ({ id, delta: part(counters, earlier[id]) }))
-  const all = of.map(({ delta }) => delta).reduce(plus, { requests: 0, bad: 0, latency: [] })
+  const all = of.map(({ delta }) => delta).reduce(plus, noCounters)
   return { ...all, of }
 }
 
@@ -98,7 +98,9 @@ export function minus(after: Counters, before: Counters | undefined): Delta {
   }
 }
 
-const plus = (a: Delta, b: Delta): Delta => ({
+export const noCounters: Counters = { requests: 0, bad: 0, latency: [] }
+
+export const plus = (a: Delta, b: Delta): Delta => ({
   requests: a.requests + b.requests,
   bad: a.bad + b.bad,
   latency: mergeHistograms(a.latency, b.latency),

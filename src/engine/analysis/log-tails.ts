@@ -38,6 +38,11 @@ export class LogTails {
     return sum
   }
 
+  forgetEnded(servers: ClusterView["servers"]): void {
+    const present = new Set([...servers.values()].flatMap(({ instances }) => instances.map(({ id }) => id)))
+    for (const instance of this.#offsets.keys()) if (!present.has(instance)) this.#offsets.delete(instance)
+  }
+
   async #read(
     agent: Pick<Agent, "log">,
     instance: InstanceId,

@@ -30,12 +30,12 @@ type Count = {
  * version may break without a release.
  */
 export class UserErrors {
-  readonly #parts: Pick<Dependencies, "agents" | "pace" | "clock" | "log" | "onCounters">
+  readonly #parts: Pick<Dependencies, "agents" | "pace" | "clock" | "log" | "history">
   readonly #counts = new Map<AppName, Map<RegionName, readonly Count[]>>()
   readonly #traffic = new Map<AppName, Map<RegionName, Traffic>>()
   #next = 0
 
-  constructor(parts: Pick<Dependencies, "agents" | "pace" | "clock" | "log" | "onCounters">) {
+  constructor(parts: Pick<Dependencies, "agents" | "pace" | "clock" | "log" | "history">) {
     this.#parts = parts
   }
 
@@ -93,7 +93,7 @@ export class UserErrors {
       withTimeout(clock, pace.call, until, (limit) => agent.counters(apps, limit)),
     )
     const read = [...readings.values()]
-    this.#parts.onCounters?.(read)
+    this.#parts.history?.traffic.observe(read)
     const at = clock.now()
     for (const app of apps) {
       const regions = this.#counts.get(app) ?? new Map<RegionName, readonly Count[]>()

@@ -2,6 +2,7 @@ import { hostname } from "node:os"
 import { defaultPace } from "../../engine/dependencies.ts"
 import { createEngine, type Engine } from "../../engine/engine.ts"
 import { FalseAlarmBudget } from "../../engine/false-alarm-budget.ts"
+import { TrafficRecorder } from "../../engine/history/traffic-recorder.ts"
 import { Histories } from "../../engine/learning/histories.ts"
 import { reservingRollbackHooks } from "../../engine/rollback-hooks.ts"
 import { webhookSecretIn } from "../../installation/folders.ts"
@@ -15,7 +16,6 @@ import { channels } from "../../providers/notify/index.ts"
 import { sources } from "../../providers/source/index.ts"
 import { Durations, timed } from "../../telemetry/durations.ts"
 import { logEvents } from "../../telemetry/event-log.ts"
-import { TrafficRecorder } from "../../telemetry/traffic-recorder.ts"
 import type { Agents } from "./agents.ts"
 import type { Basics } from "./basics.ts"
 import { policyFor } from "./policy-for.ts"
@@ -85,7 +85,7 @@ export function wireEngine(
     killed: () => killSwitch.because().length > 0,
     diskProblem: housekeeping.diskProblem,
     wentBack: basics.exitWith,
-    onCounters: (routers) => traffic.observe(routers),
+    history: { traffic, store: store.traffic },
     falseAlarms,
     pace: { ...defaultPace, ...options.pace },
   })

@@ -91,7 +91,10 @@ export const rolloutCommands = {
     cli: { usage: "bisect <rollout>", waits: true },
     label: "Find the commit at fault",
   }),
-  "resume-rollout": define({ ...onRollout("resume", "Resume a held rollout"), label: "Resume" }),
+  "resume-rollout": define({
+    ...onRollout("resume", "Resume a held rollout, or dismiss a suspicion of its release"),
+    label: "Resume",
+  }),
   "accept-answers": define({
     method: "post",
     role: "approve",

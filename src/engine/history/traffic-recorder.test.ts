@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from "vitest"
-import type { RouterCounters } from "../ports/counters.ts"
-import { systemClock } from "../providers/clock/system.ts"
-import { openStore } from "../store/store.ts"
+import type { RouterCounters } from "../../ports/counters.ts"
+import { systemClock } from "../../providers/clock/system.ts"
+import { openStore } from "../../store/store.ts"
 import { TrafficRecorder } from "./traffic-recorder.ts"
 
 const router = (boot: string, instances: Readonly<Record<string, number>>): RouterCounters => {

@@ -1,0 +1,81 @@
+import type { Draft } from "../evolve/draft.ts"
+import { commitOf } from "../model/configuration.ts"
+import type { Symptom } from "../model/symptom.ts"
+import { type Duration, formatTime } from "../model/time.ts"
+import { cannotRollBack } from "../rollout/hold.ts"
+import { fallbackPool } from "../rollout/rollback.ts"
+import { webInstances } from "../state/places.ts"
+import type { Rollout } from "../state/rollout.ts"
+import type { Cause, Experiment } from "../state/suspicion.ts"
+
+/** Suspicions of one release in one region that may lead to an experiment; later ones are only reported. */
+const maxExperiments = 4
+
+/** No step of an experiment lasts longer, whatever it has shown by then. */
+export const maxStepDuration: Duration = 5 * 60_000
+
+/** A migration's harm shows as soon as there is traffic, or when caches and prepared statements have expired. */
+const migrationShowsWithin: Duration = 60_000
+
+export const startExperiment = (
+  draft: Draft,
+  { number }: Rollout,
+  experiment: Experiment,
+  symptom: Symptom,
+  because: string,
+): void => draft.conclude({ type: "experiment-started", rollout: number, experiment, symptom }, because)
+
+export const reportHarm = (
+  draft: Draft,
+  { number }: Rollout,
+  symptom: Symptom,
+  { cause, because }: Attribution,
+): void => draft.conclude({ type: "harm-reported", rollout: number, cause, symptom }, because)
+
+export const endSuspicion = (draft: Draft, { number }: Rollout, because: string): void =>
+  draft.conclude({ type: "suspicion-ended", rollout: number }, because)
+
+export type Attribution = { readonly cause: Cause; readonly because: string }
+
+/** Why Immunity may not move traffic to the previous release by itself; undefined if it may. */
+export function obstacleToExperiment(draft: Draft, rollout: Rollout): string | undefined {
+  if (draft.state.closesOlderPools?.includes(commitOf(rollout.release)))
+    return "it is a hotfix, or its older releases were closed"
+  if ((rollout.experiments?.length ?? 0) >= maxExperiments)
+    return `the limit of ${maxExperiments} experiments per release has been reached`
+  return obstacleToReturn(draft, rollout)
+}
+
+/** Why the previous release may not serve again at all. */
+export function obstacleToReturn(draft: Draft, rollout: Rollout): string | undefined {
+  const region = draft.region(rollout.region)
+  if (draft.limits.killed) return draft.limits.killed
+  if (cannotRollBack(draft, rollout) || rollout.migrations?.contract.length)
+    return "its changes are irreversible"
+  const previous = fallbackPool(draft.state, rollout)
+  const isRunning =
+    region &&
+    webInstances(region).some(
+      ({ pool, state, retired }) => pool === previous && state === "ready" && !retired,
+    )
+  return isRunning ? undefined : "the previous release is not running"
+}
+
+/** The likely cause of harm that the previous release shares; `finding` says how that was established. */
+export function attribute(
+  { releaseCommand, startedAt = 0 }: Rollout,
+  symptom: Symptom,
+  finding: string,
+): Attribution {
+  const began = `${symptom.because}; ${finding}. It began at ${formatTime(symptom.since)}`
+  const endedAt = releaseCommand?.endedAt
+  if (endedAt === undefined)
+    return {
+      cause: "external",
+      because: `${began}, and the rollout at ${formatTime(startedAt)} without a release command, so the cause is probably external`,
+    }
+  const command = `the release command ran from ${formatTime(startedAt)} to ${formatTime(endedAt)}`
+  return symptom.since <= endedAt + migrationShowsWithin
+    ? { cause: "migration", because: `${began}, and ${command}, so its migration is the likely cause` }
+    : { cause: "external", because: `${began}, well after ${command}, so the cause is probably external` }
+}

@@ -1,0 +1,73 @@
+import type { Watch } from "../model/symptom.ts"
+import type { Duration, Instant } from "../model/time.ts"
+import { signalsOf } from "../releases/intended-changes.ts"
+import type { Application, Region } from "../state/application.ts"
+import { activeIn, stableIn, webInstances } from "../state/places.ts"
+import { sizeOf, web } from "../state/process-types.ts"
+import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
+
+/** The releases that are compared with the time before them now; at most one per region. */
+export const watchesOf = (app: Application, now: Instant): readonly Watch[] =>
+  app.regions.flatMap((region) => {
+    const rollout = watchedIn(app, region, now)
+    if (rollout?.from === undefined || rollout.startedAt === undefined) return []
+    const { number, from, startedAt, suspicion, phase } = rollout
+    const isRollingOut = phase.name !== "succeeded"
+    return [
+      {
+        rollout: number,
+        region: region.name,
+        previous: from,
+        startedAt,
+        isRollingOut,
+        accept: signalsOf(app, rollout)?.accept ?? [],
+        outage: isRollingOut ? undefined : outageOf(rollout, region, now),
+        suspicion: suspicion && { symptom: suspicion.symptom, since: suspicion.since },
+      },
+    ]
+  })
+
+/** The release in progress, or else the stable one until its watch ends. A queued release ends nothing. */
+export function watchedIn(app: Application, region: Region, now: Instant): Rollout | undefined {
+  if (app.removed || app.ahead || region.restore) return undefined
+  const active = activeIn(app, region)
+  if (active && active.phase.name !== "queued")
+    return usesHistory(active) && isOpen(active) && regionPolicy(active).compare ? active : undefined
+  const stable = stableIn(app, region)
+  if (!stable || !usesHistory(stable) || app.quarantine[stable.release]) return undefined
+  return now < (watchedUntil(stable) ?? now) || stable.suspicion?.step === "comparison" ? stable : undefined
+}
+
+const usesHistory = ({ purpose, from, policy }: Rollout): boolean =>
+  purpose === "deploy" && from !== undefined && policy.signals?.history === true
+
+/** The end of the watch after a successful rollout. */
+export function watchedUntil(rollout: Rollout): Instant | undefined {
+  const { watch } = regionPolicy(rollout)
+  return watch !== undefined && usesHistory(rollout) && rollout.phase.name === "succeeded"
+    ? rollout.phase.at + watch
+    : undefined
+}
+
+/** The longest delay between two restarts, and some time for the next crash. */
+const crashLoopEndsAfter: Duration = 90_000
+
+/** An instance that is unhealthy for less than this may only be pausing. */
+const unhealthyFor: Duration = 20_000
+
+/** Whether every web instance of the pool has been failing its health check for a while. */
+export function isUnhealthy({ number }: Rollout, region: Region, now: Instant): boolean {
+  const own = webInstances(region).filter(({ pool, retired }) => pool === number && !retired)
+  return (
+    own.length > 0 &&
+    own.every(({ state, unreadyAt = now }) => state === "unready" && now - unreadyAt >= unhealthyFor)
+  )
+}
+
+function outageOf(rollout: Rollout, region: Region, now: Instant): string | undefined {
+  if (isUnhealthy(rollout, region, now)) return "all of its instances fail their health check"
+  const restarts = rollout.restarts?.[web]
+  if (!restarts || restarts.consecutive <= 2 * sizeOf(rollout, web) || now - restarts.at > crashLoopEndsAfter)
+    return undefined
+  return `its instances crashed ${restarts.consecutive} times in a row: ${restarts.because}`
+}

@@ -1,0 +1,83 @@
+import type { Period, WorkerPeriod } from "../../model/history.ts"
+import type { Assessment, Symptom, Trend, Watch } from "../../model/symptom.ts"
+import type { Duration, Instant } from "../../model/time.ts"
+import { errorLimit, type Recent, samplesOf, trafficIndicators, workerIndicators } from "./indicators.ts"
+import { leakIn } from "./leaks.ts"
+import type { Records } from "./records.ts"
+import { expectedAt, type Level, type Reference } from "./reference.ts"
+import { doubtOf, shortestWindow, symptomOf } from "./symptoms.ts"
+import { trendOf } from "./trend.ts"
+
+/** Everything that is known about a region before and since a release. */
+export type RegionHistory = {
+  /** Undefined if the region had too little traffic before the release. */
+  readonly reference: Reference | undefined
+  readonly recent: Recent
+  readonly records: Records
+}
+
+/** Older periods say nothing about the present. */
+export const recentFor: Duration = 10 * 60_000
+
+/** Requests that were in flight, and workers that were stopping, belong to the time before a change. */
+const settleTime: Duration = 5_000
+
+/** A symptom whose latest sample is older than this may have ended unseen. */
+const staleAfter: Duration = 2 * 60_000
+
+/** Compares a region with the time before its latest release. */
+export function assess(watch: Watch, history: RegionHistory, now: Instant): Assessment {
+  const { reference, records } = history
+  const recent = since(history.recent, Math.max(watch.startedAt, now - recentFor), now)
+  const expected = reference && expectedAt(reference, now, watch.isRollingOut)
+  const candidates = [
+    ...(reference && expected ? trafficIndicators(expected, reference, recent) : []),
+    ...workerIndicators(records.previous),
+  ].map((indicator) => ({ indicator, recent, watch, expected }))
+  const symptom = outageOf(watch, expected, now) ?? firstOf(candidates, symptomOf) ?? leakIn(records, watch)
+  const trend = trendIn(watch, recent, now)
+  if (!watch.isRollingOut) return { symptom, trend }
+  const doubt = symptom ? undefined : firstOf(candidates, doubtOf)
+  return { symptom, trend, doubt, wasHealthy: reference && wasHealthy(history.recent.periods, watch) }
+}
+
+function since({ periods, workers }: Recent, start: Instant, now: Instant): Recent {
+  const cut = <T extends Period | WorkerPeriod>(all: readonly T[]): readonly T[] =>
+    (all.at(-1)?.to ?? 0) < now - staleAfter ? [] : all.filter(({ from }) => from >= start)
+  return { periods: cut(periods), workers: cut(workers) }
+}
+
+function firstOf<T, Found>(all: readonly T[], find: (one: T) => Found | undefined): Found | undefined {
+  for (const one of all) {
+    const found = find(one)
+    if (found !== undefined) return found
+  }
+  return undefined
+}
+
+const outageOf = ({ outage }: Watch, expected: Level | undefined, now: Instant): Symptom | undefined =>
+  outage === undefined
+    ? undefined
+    : {
+        kind: "errors",
+        isDown: true,
+        because: outage,
+        since: now,
+        limit: errorLimit(expected?.errors ?? 0),
+        rate: 1,
+        window: shortestWindow,
+      }
+
+/** A leak never counts as over, because a restart only hides it. */
+function trendIn(watch: Watch, recent: Recent, now: Instant): Trend | undefined {
+  if (!watch.suspicion) return undefined
+  const { symptom, since: changedAt } = watch.suspicion
+  if (symptom.kind === "leak") return "worse"
+  return trendOf(samplesOf(symptom, since(recent, changedAt + settleTime, now), watch), symptom)
+}
+
+function wasHealthy(periods: readonly Period[], { rollout }: Watch): boolean {
+  const first = periods.findIndex(({ pools }) => pools[rollout] !== undefined)
+  const before = (first < 0 ? periods : periods.slice(0, first)).at(-1)?.all
+  return before !== undefined && before.failed <= 0.05 * before.requests
+}

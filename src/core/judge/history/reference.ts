@@ -1,0 +1,83 @@
+import { sumOf } from "../../model/counts.ts"
+import type { Period, TrafficPoint } from "../../model/history.ts"
+import type { Counts } from "../../model/signals.ts"
+import type { Duration, Instant } from "../../model/time.ts"
+
+/** How bad a region usually gets: nine of ten minutes were no worse. */
+export type Level = { readonly errors: number; readonly p95Ms: number; readonly p99Ms: number }
+
+/** A region before a release. Its size does not depend on the traffic. */
+export type Reference = {
+  readonly usual: Level
+  /** The last minute, which may be part of an incident that the release is meant to fix. */
+  readonly latest: Level
+  /** By half hour of the day, for load and jobs that return daily. */
+  readonly daily: ReadonlyMap<number, Level>
+  /** For endpoints that failed: their highest share of the requests of a minute. */
+  readonly failedAt: Counts
+}
+
+const halfHour: Duration = 30 * 60_000
+const minimum = { duration: 60_000, requests: 30 }
+
+/** The error rate of a minute with fewer requests says little. */
+const busyMinute = 20
+
+/** Undefined if too little is known about the time before `startedAt`. */
+export function referenceOf(
+  history: readonly TrafficPoint[],
+  recent: readonly Period[],
+  startedAt: Instant,
+): Reference | undefined {
+  const points = history.filter(({ at }) => at <= startedAt)
+  if (sumOf(points, ({ duration }) => duration) < minimum.duration) return undefined
+  if (sumOf(points, ({ requests }) => requests) < minimum.requests) return undefined
+  const failedAt = new Map<string, number>()
+  for (const point of points)
+    for (const [endpoint, failed] of Object.entries(point.failedAt ?? {}))
+      failedAt.set(
+        endpoint,
+        Math.max(failedAt.get(endpoint) ?? 0, failed / Math.max(busyMinute, point.requests)),
+      )
+  const latest = levelOf(points.slice(-1))
+  const last = recent.findLast(({ to }) => to <= startedAt)?.all
+  const lastErrors = last ? last.failed / Math.max(busyMinute, last.requests) : 0
+  return {
+    usual: levelOf(points),
+    latest: { ...latest, errors: Math.max(latest.errors, lastErrors) },
+    daily: new Map(
+      [...Map.groupBy(points, ({ at }) => slotOf(at))].map(([slot, all]) => [slot, levelOf(all)]),
+    ),
+    failedAt: Object.fromEntries(failedAt),
+  }
+}
+
+/** The worst level that is no surprise at this time. */
+export function expectedAt({ usual, latest, daily }: Reference, now: Instant, isRollingOut: boolean): Level {
+  const yesterday = [-halfHour, 0, halfHour].flatMap((shift) => daily.get(slotOf(now + shift)) ?? [])
+  // A release that has fixed an incident must not be excused by it for the rest of its watch.
+  const levels = [usual, ...yesterday, ...(isRollingOut ? [latest] : [])]
+  const highest = (key: keyof Level): number => Math.max(...levels.map((level) => level[key]))
+  return { errors: highest("errors"), p95Ms: highest("p95Ms"), p99Ms: highest("p99Ms") }
+}
+
+const slotOf = (at: Instant): number => Math.floor(at / halfHour) % 48
+
+function levelOf(points: readonly TrafficPoint[]): Level {
+  const overall =
+    sumOf(points, ({ failed }) => failed) /
+    Math.max(
+      1,
+      sumOf(points, ({ requests }) => requests),
+    )
+  const rates = points.flatMap(({ requests, failed }) => (requests >= busyMinute ? [failed / requests] : []))
+  return {
+    errors: Math.max(overall, ninthDecile(rates)),
+    p95Ms: ninthDecile(points.flatMap(({ p95Ms }) => p95Ms ?? [])),
+    // Points of earlier versions have no p99.
+    p99Ms: ninthDecile(points.flatMap(({ p95Ms, p99Ms }) => p99Ms ?? (p95Ms === undefined ? [] : 4 * p95Ms))),
+  }
+}
+
+const ninthDecile = (values: readonly number[]): number =>
+  values.toSorted((a, b) => a - b)[Math.floor(0.9 * values.length)] ?? 0

@@ -1,0 +1,58 @@
+import type { Resource } from "./history.ts"
+import type { RegionName, RolloutNumber } from "./ids.ts"
+import type { Duration, Instant } from "./time.ts"
+
+/** A rate that is clearly worse than before the release at or above `limit`. */
+export type Indicator =
+  /** The share of requests that fail, in the whole region or at one endpoint. */
+  | { readonly kind: "errors"; readonly limit: number; readonly endpoint?: string | undefined }
+  /** The share of requests that are slow. */
+  | { readonly kind: "latency"; readonly limit: number; readonly slowerThanMs: number }
+  /** Error lines per minute. */
+  | { readonly kind: "worker-errors"; readonly limit: number; readonly process: string }
+
+/** A lasting difference from the time before a release. It raises a suspicion, but does not prove a cause. */
+export type Symptom = { readonly because: string; readonly since: Instant } & (
+  | RateSymptom
+  /** The previous release's record is the evidence: an experiment would only show that idle instances do not leak. */
+  | { readonly kind: "leak"; readonly process: string; readonly resource: Resource }
+)
+
+type RateSymptom = Indicator & {
+  readonly rate: number
+  /** The time that it took to notice. A recovery must last as long, so that a pause in the harm is not one. */
+  readonly window: Duration
+  /** The releases that show it while both have traffic; `unknown` until the canary has had enough requests. */
+  readonly affects?: "both" | "baseline" | "unknown" | undefined
+  /** Instances keep crashing or are all unhealthy, so requests may not be counted at all. */
+  readonly isDown?: true | undefined
+}
+
+export type Trend = "normal" | "worse" | "unclear"
+
+/** How a region compares with the time before its latest release. */
+export type Assessment = {
+  readonly symptom?: Symptom | undefined
+  /** The latest period was clearly worse, but it is too early to call that a symptom. */
+  readonly doubt?: string | undefined
+  /** The symptom of an open suspicion since its latest step. */
+  readonly trend?: Trend | undefined
+  /** Few requests failed until the canary received its first one. */
+  readonly wasHealthy?: boolean | undefined
+}
+
+/** A release that is compared with the time before it, during or after its rollout. */
+export type Watch = {
+  readonly rollout: RolloutNumber
+  readonly region: RegionName
+  readonly previous: RolloutNumber
+  /** Before its release command ran. */
+  readonly startedAt: Instant
+  readonly isRollingOut: boolean
+  /** Intended changes, in the syntax of `responses.accept`. */
+  readonly accept: readonly string[]
+  /** Set while its web instances keep crashing or are all unhealthy. */
+  readonly outage?: string | undefined
+  /** `since`: the start of the suspicion's latest step. */
+  readonly suspicion?: { readonly symptom: Symptom; readonly since: Instant } | undefined
+}

@@ -1,0 +1,137 @@
+import { watchesOf } from "../../core/analysis/watch.ts"
+import { assess } from "../../core/judge/history/assess.ts"
+import { type Records, recordOf, thinned } from "../../core/judge/history/records.ts"
+import { type Reference, referenceOf } from "../../core/judge/history/reference.ts"
+import type { ProcessPoint } from "../../core/model/history.ts"
+import type { RolloutNumber } from "../../core/model/ids.ts"
+import type { Assessment, Watch } from "../../core/model/symptom.ts"
+import type { Duration } from "../../core/model/time.ts"
+import type { Application } from "../../core/state/application.ts"
+import { stableIn } from "../../core/state/places.ts"
+import type { Clock } from "../../ports/clock.ts"
+import type { ClusterView } from "../cluster/cluster-view.ts"
+import type { ConditionSet } from "../condition-set.ts"
+import type { Dependencies } from "../dependencies.ts"
+import type { Ledger } from "../journal/ledger.ts"
+import { ProcessRecorder } from "./process-recorder.ts"
+
+type History = NonNullable<Dependencies["history"]>
+
+/** One watched release. It is loaded from the stored history, so a restart loses only the last minutes. */
+type Known = { readonly reference: Reference | undefined; records: Records; latest?: Assessment }
+
+const unreadable = { kind: "history-unreadable" } as const
+
+/** Records an application's processes, and compares its regions with the time before their latest release. */
+export class Watcher {
+  readonly #ledger: Ledger
+  readonly #conditions: ConditionSet
+  readonly #clock: Clock
+  readonly #history: History
+  readonly #processes: ProcessRecorder
+  readonly #interval: Duration
+  #known = new Map<RolloutNumber, Known>()
+  #readAt = 0
+  #assessedAt = 0
+  #isBusy = false
+
+  /** Undefined where no history is recorded. */
+  static of(ledger: Ledger, conditions: ConditionSet, parts: Dependencies): Watcher | undefined {
+    const { history, pace } = parts
+    return history && pace.errors !== undefined
+      ? new Watcher(ledger, conditions, parts, history, pace.errors)
+      : undefined
+  }
+
+  private constructor(
+    ledger: Ledger,
+    conditions: ConditionSet,
+    parts: Dependencies,
+    history: History,
+    interval: Duration,
+  ) {
+    this.#ledger = ledger
+    this.#conditions = conditions
+    this.#clock = parts.clock
+    this.#history = history
+    this.#interval = interval
+    this.#processes = new ProcessRecorder(parts)
+  }
+
+  assessmentOf(rollout: RolloutNumber): Assessment | undefined {
+    return this.#known.get(rollout)?.latest
+  }
+
+  /** Called in every turn. The work is done beside the turns, so that a slow store or log delays no command. */
+  observe(state: Application, cluster: ClusterView, signal: AbortSignal): void {
+    const now = this.#clock.mono()
+    if (this.#isBusy || (this.#assessedAt > 0 && now - this.#assessedAt < this.#interval / 5)) return
+    this.#assessedAt = now
+    this.#isBusy = true
+    void this.#update(state, cluster, signal)
+      .then(() => this.#conditions.clear(unreadable))
+      .catch((error: unknown) => signal.aborted || this.#conditions.setError(unreadable, error))
+      .finally(() => {
+        this.#isBusy = false
+      })
+  }
+
+  async #update(state: Application, cluster: ClusterView, signal: AbortSignal): Promise<void> {
+    const isRecorded = state.regions.some((region) => stableIn(state, region)?.policy.signals?.history)
+    if (isRecorded && (this.#readAt === 0 || this.#clock.mono() - this.#readAt >= 0.95 * this.#interval)) {
+      this.#readAt = this.#clock.mono()
+      await this.#record(await this.#processes.read(state, cluster, signal))
+    }
+    const known = new Map<RolloutNumber, Known>()
+    for (const watch of watchesOf(state, this.#clock.now())) {
+      const own = this.#known.get(watch.rollout) ?? (await this.#load(watch))
+      known.set(watch.rollout, own)
+      if (!signal.aborted) await this.#assess(watch, own)
+    }
+    this.#known = known
+  }
+
+  async #record(points: readonly ProcessPoint[]): Promise<void> {
+    if (points.length === 0) return
+    for (const [rollout, known] of this.#known) {
+      const current = thinned([...known.records.current, ...points.filter(({ pool }) => pool === rollout)])
+      known.records = { ...known.records, current }
+    }
+    await this.#history.store.addProcesses(this.#ledger.app, points)
+  }
+
+  async #load({ rollout, region, previous, startedAt }: Watch): Promise<Known> {
+    const { traffic, store } = this.#history
+    const { app } = this.#ledger
+    const [points, processes] = await Promise.all([traffic.read(app), store.readProcesses(app)])
+    const own = points.filter((point) => point.region === region)
+    return {
+      reference: referenceOf(own, traffic.recent(app, region), startedAt),
+      records: {
+        current: thinned(processes.filter(({ pool }) => pool === rollout)),
+        previous: recordOf(
+          processes.filter(({ pool }) => pool === previous),
+          startedAt,
+        ),
+      },
+    }
+  }
+
+  async #assess(watch: Watch, known: Known): Promise<void> {
+    const { rollout, region, suspicion } = watch
+    const at = this.#clock.now()
+    const periods = this.#history.traffic.recent(this.#ledger.app, region)
+    const recent = { periods, workers: this.#processes.recent(region) }
+    const assessment = assess(watch, { ...known, recent }, at)
+    known.latest = assessment
+    if (assessment.symptom || suspicion)
+      await this.#ledger.apply({
+        type: "assessed",
+        rollout,
+        since: suspicion?.since,
+        assessment,
+        at,
+        by: "immunity",
+      })
+  }
+}

@@ -1,22 +1,11 @@
 import type { Assessment } from "../model/symptom.ts"
 import type { Verdict } from "../model/verdict.ts"
-import type { Rollout } from "../state/rollout.ts"
+import { isHeldForHarm, type Rollout } from "../state/rollout.ts"
 
 /** A verdict that keeps the window open while the region looks worse than before the release. */
-export function historyVerdict(
-  { suspicion, dismissed }: Rollout,
-  assessment: Assessment = {},
-): Verdict | undefined {
-  const { symptom, doubt } = assessment
-  const isOpen =
-    symptom &&
-    !dismissed?.includes(symptom.kind) &&
-    (symptom.kind === "leak" || symptom.affects !== "baseline")
-  const finding = isOpen ? symptom.because : dismissed ? undefined : doubt
-  if (suspicion ? suspicion.step !== "retrial" : finding === undefined) return undefined
-  const because = suspicion
-    ? `checking whether this returns with the release: ${suspicion.symptom.because}`
-    : `worse than before the release: ${finding}`
+export function historyVerdict(rollout: Rollout, assessment: Assessment = {}): Verdict | undefined {
+  const because = concernAbout(rollout, assessment)
+  if (because === undefined) return undefined
   return {
     metric: "history",
     kind: "unsure",
@@ -27,4 +16,20 @@ export function historyVerdict(
     logEvidence: 0,
     controlAlsoBad: false,
   }
+}
+
+function concernAbout(rollout: Rollout, { symptom, doubt }: Assessment): string | undefined {
+  const { suspicion, dismissed } = rollout
+  if (suspicion?.step === "retrial")
+    return `checking whether this returns with the release: ${suspicion.symptom.because}`
+  // A report without a hold lets the rollout continue, as for a hotfix.
+  if (suspicion)
+    return isHeldForHarm(rollout) ? `worse than before the release: ${suspicion.symptom.because}` : undefined
+  if (!symptom)
+    return doubt === undefined || dismissed ? undefined : `worse than before the release: ${doubt}`
+  // A canary that is better than a failing baseline is the way out.
+  const isBaselineOnly = symptom.kind !== "leak" && symptom.affects === "baseline"
+  return isBaselineOnly || dismissed?.includes(symptom.kind)
+    ? undefined
+    : `worse than before the release: ${symptom.because}`
 }

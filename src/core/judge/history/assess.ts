@@ -1,5 +1,5 @@
 import type { Period, WorkerPeriod } from "../../model/history.ts"
-import type { Assessment, Symptom, Trend, Watch } from "../../model/symptom.ts"
+import type { Assessment, Indicator, Symptom, Trend, Watch } from "../../model/symptom.ts"
 import type { Duration, Instant } from "../../model/time.ts"
 import { errorLimit, type Recent, samplesOf, trafficIndicators, workerIndicators } from "./indicators.ts"
 import { leakIn } from "./leaks.ts"
@@ -33,7 +33,9 @@ export function assess(watch: Watch, history: RegionHistory, now: Instant): Asse
   const candidates = [
     ...(reference && expected ? trafficIndicators(expected, reference, recent) : []),
     ...workerIndicators(records.previous),
-  ].map((indicator) => ({ indicator, recent, watch, expected }))
+  ]
+    .filter((indicator) => isRaised(indicator, recent, watch))
+    .map((indicator) => ({ indicator, recent, watch, expected }))
   const symptom = outageOf(watch, expected, now) ?? firstOf(candidates, symptomOf) ?? leakIn(records, watch)
   const trend = trendIn(watch, recent, now)
   if (!watch.isRollingOut) return { symptom, trend }
@@ -45,6 +47,12 @@ function since({ periods, workers }: Recent, start: Instant, now: Instant): Rece
   const cut = <T extends Period | WorkerPeriod>(all: readonly T[]): readonly T[] =>
     (all.at(-1)?.to ?? 0) < now - staleAfter ? [] : all.filter(({ from }) => from >= start)
   return { periods: cut(periods), workers: cut(workers) }
+}
+
+/** Rules out nearly every indicator of a healthy region without reading all of its periods. */
+function isRaised(indicator: Indicator, { periods, workers }: Recent, watch: Watch): boolean {
+  const latest = samplesOf(indicator, { periods: periods.slice(-3), workers }, watch).slice(-3)
+  return latest.some(({ bad, total }) => bad > 0 && bad >= indicator.limit * total)
 }
 
 function firstOf<T, Found>(all: readonly T[], find: (one: T) => Found | undefined): Found | undefined {

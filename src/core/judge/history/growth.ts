@@ -45,7 +45,7 @@ function growthBetween(
   const steps = floors.slice(1).map((floor, i) => floor - (floors[i] ?? 0))
   const [start = 0, [first = 0, second = 0, third = 0, fourth = 0]] = [floors[0], steps]
   const grown = first + second + third + fourth
-  const isLevellingOff = third + fourth < 0.6 * (first + second)
+  const isLevellingOff = third + fourth < 0.75 * (first + second)
   if (grown <= 0 || isLevellingOff || steps.some((step) => step < grown / 10)) return undefined
   return { from, to, start, end: Math.min(life.at(-1)?.[resource] ?? 0, start + 1.25 * grown) }
 }

@@ -25,7 +25,7 @@ export function lastingExcess(
   minDuration: (rate: number) => Duration,
 ): Excess | undefined {
   const newest = samples.at(-1)
-  if (!newest || !samples.some(({ bad, total }) => bad >= limit * total)) return undefined
+  if (!newest) return undefined
   const [bad, total] = [suffixSums(samples, "bad"), suffixSums(samples, "total")]
   let found: Excess | undefined
   for (let count = 2; count <= samples.length; count++) {

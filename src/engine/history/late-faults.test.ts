@@ -1,0 +1,251 @@
+import { describe, expect, it } from "vitest"
+import { regionOf } from "../../testing/core-world.ts"
+import {
+  experimentsOf,
+  minute,
+  outcomeOf,
+  promoted,
+  rolledBack,
+  rolloutOf,
+  serviceWith,
+  statusText,
+} from "./scenarios.fixture.ts"
+import { type Behaviour, type WatchedService, watchedPolicy } from "./watched-service.fixture.ts"
+
+const manual = watchedPolicy({ autonomy: { advance: "auto", halt: "auto", rollback: "manual", regions: {} } })
+const gate = { expires: 24 * 60 * minute, notAuthor: false }
+
+/** A service whose second release b2 succeeded two minutes ago. */
+function afterRollout(policy = watchedPolicy(), changed?: readonly string[], usual: Behaviour = {}) {
+  const service = serviceWith(policy, () => usual)
+  service.world.push("b2", policy, changed)
+  service.run(
+    30 * minute,
+    () => service.world.state.rollouts[service.region.stable ?? 0]?.release.startsWith("b2") === true,
+  )
+  service.run(2 * minute)
+  expect(outcomeOf(service)).toEqual(promoted)
+  return service
+}
+
+function failIn(service: WatchedService, harm: Behaviour = { errors: 1 }) {
+  service.behaviour = (commit) => (commit === "b2" ? harm : {})
+  return service
+}
+
+const webOf = (service: WatchedService, commit: string) =>
+  service.world.instances("prod").filter(({ release }) => release.startsWith(commit))
+
+describe("a fault that begins after the rollout", () => {
+  it.each([
+    [{ errors: 1 }, 1.5],
+    [{ errors: 0.1 }, 4],
+    [{ slowdown: 50 }, 10],
+  ])("is rolled back when the kept release does better: %o", (harm, minutes) => {
+    const service = failIn(afterRollout(), harm)
+    const took = service.run(30 * minute, () => service.weightOf("a1") === 100)
+    service.run(minute)
+    expect([outcomeOf(service), experimentsOf(service)]).toEqual([rolledBack, ["comparison"]])
+    expect(took).toBeLessThanOrEqual(minutes * minute)
+    expect(statusText(service)).toContain("a fault appeared after its rollout")
+  })
+
+  it("is rolled back if its instances keep crashing while the kept release serves well", () => {
+    const service = afterRollout()
+    service.run(20 * minute, () => {
+      for (const { id } of webOf(service, "b2")) service.world.crash(id)
+      service.world.observe()
+      return service.world.state.locks.length > 0
+    })
+    service.run(minute)
+    expect(outcomeOf(service)).toEqual(rolledBack)
+    expect(statusText(service)).toContain("crashed")
+  })
+
+  it("is rolled back if all of its instances fail their health check", () => {
+    const service = failIn(afterRollout())
+    for (const { id } of webOf(service, "b2")) service.world.fail(id)
+    service.world.observe()
+    service.run(5 * minute)
+    expect([outcomeOf(service), experimentsOf(service)]).toEqual([rolledBack, ["comparison"]])
+  })
+
+  it("is not hidden by an open report about a milder problem", () => {
+    const service = afterRollout()
+    service.behaviour = () => ({ slowdown: 50 })
+    service.run(20 * minute)
+    service.behaviour = (commit) => ({ slowdown: 50, errors: commit === "b2" ? 1 : 0 })
+    service.run(5 * minute)
+    expect(outcomeOf(service)).toEqual(rolledBack)
+  })
+
+  it("is left alone after the watch, and without one", () => {
+    for (const watch of [minute, undefined]) {
+      const service = failIn(afterRollout(watchedPolicy({}, { watch })))
+      service.run(20 * minute)
+      expect([outcomeOf(service), experimentsOf(service)]).toEqual([promoted, []])
+    }
+  })
+})
+
+describe("an external problem after the rollout", () => {
+  it.each([{ errors: 1 }, { errors: 0.1 }, { slowdown: 50 }])(
+    "is reported, and the traffic returns: %o",
+    (harm) => {
+      const service = afterRollout()
+      service.behaviour = () => harm
+      service.run(20 * minute)
+      expect([experimentsOf(service), service.weightOf("b2")]).toEqual([["comparison"], 100])
+      expect(statusText(service)).toMatch(
+        /^Degraded\. .*the cause is probably external\. Check the dependencies/,
+      )
+      service.behaviour = () => ({})
+      service.run(5 * minute)
+      expect([outcomeOf(service), statusText(service)]).toEqual([promoted, expect.stringMatching(/^Healthy/)])
+    },
+  )
+
+  it("causes no experiment if it is a hiccup", () => {
+    const service = afterRollout()
+    service.behaviour = () => ({ errors: 1 })
+    service.run(30_000)
+    service.behaviour = () => ({})
+    service.run(20 * minute)
+    expect(experimentsOf(service)).toEqual([])
+  })
+
+  it("takes the traffic from a kept release that is worse at once", () => {
+    const service = afterRollout()
+    service.behaviour = (commit) => ({ errors: commit === "a1" ? 1 : 0.25 })
+    service.run(10 * minute, () => service.weightOf("a1") > 0)
+    expect(service.run(10 * minute, () => service.weightOf("a1") === 0)).toBeLessThanOrEqual(20_000)
+  })
+
+  it("causes at most four experiments", () => {
+    const service = afterRollout()
+    for (let i = 0; i < 8; i++)
+      for (const errors of [1, 0]) {
+        service.behaviour = () => ({ errors })
+        service.run(5 * minute)
+      }
+    expect([outcomeOf(service), experimentsOf(service).length]).toEqual([promoted, 4])
+  })
+})
+
+describe("a leak", () => {
+  const usual = { memory: 100, files: 20, connections: 5 }
+  function leaking(resources: (minutes: number) => Behaviour, policy = watchedPolicy()) {
+    const service = serviceWith(policy, () => usual)
+    const start = service.world.now
+    service.behaviour = (commit) => ({
+      ...usual,
+      ...(commit === "b2" && resources((service.world.now - start) / minute)),
+    })
+    service.world.push("b2", policy)
+    service.run(6 * 60 * minute)
+    return service
+  }
+
+  it.each([
+    ["open files", (minutes: number) => ({ files: 20 + 60 * minutes })],
+    ["outgoing connections", (minutes: number) => ({ connections: 5 + minutes / 2 })],
+    ["memory", (minutes: number) => ({ memory: 100 + minutes / 2 })],
+  ])("of %s is rolled back on the previous release's record", (name, resources) => {
+    const service = leaking(resources)
+    expect([outcomeOf(service), experimentsOf(service)]).toEqual([rolledBack, []])
+    expect(statusText(service)).toContain(`the ${name} of process web grew steadily`)
+  })
+
+  it.each([
+    ["a cache that fills", (minutes: number) => ({ memory: 500 - 400 * Math.exp(-minutes / 8) })],
+    ["fragmentation", (minutes: number) => ({ memory: 100 + 40 * Math.log(1 + minutes) })],
+    ["a larger pool", (minutes: number) => ({ connections: minutes > 20 ? 100 : 5 })],
+  ])("is not seen in %s", (_, resources) => {
+    expect(outcomeOf(leaking(resources))).toEqual(promoted)
+  })
+
+  it("can be accepted", () => {
+    const policy = watchedPolicy({ signals: { enabled: [], history: true, accept: ["files"] } })
+    expect(outcomeOf(leaking((minutes) => ({ files: 60 * minutes }), policy))).toEqual(promoted)
+  })
+})
+
+describe("without an experiment", () => {
+  it.each([
+    ["its changes are irreversible", () => afterRollout(watchedPolicy(), ["db/migrate/1.sql"])],
+    ["autonomy.rollback is not auto", () => afterRollout(manual)],
+    [
+      "it is a hotfix, or its older releases were closed",
+      () => command(afterRollout(), { type: "close-pools", reason: "CVE" }),
+    ],
+    [
+      "the previous release is not running",
+      () => command(afterRollout(), { type: "release-pools", region: "prod", reason: "cost" }),
+    ],
+  ])("the evidence and the rollback command are reported, because %s", (reason, create) => {
+    const service = failIn(create())
+    service.run(20 * minute)
+    expect([outcomeOf(service), experimentsOf(service)]).toEqual([promoted, []])
+    expect(statusText(service)).toMatch(/100% of [\d,]+ requests failed/)
+    expect(statusText(service)).toContain(
+      `because ${reason}. To roll it back now, run: immunity rollback papi#2 --reason WHY`,
+    )
+  })
+
+  it.each([{ killed: "the kill switch is set" }, { noAutomaticRollback: "the budget is spent" }])(
+    "a rollback follows once the limit ends: %o",
+    (limits) => {
+      const service = failIn(afterRollout())
+      service.world.limits = limits
+      service.run(20 * minute)
+      expect(experimentsOf(service)).toEqual([])
+      service.world.limits = {}
+      service.run(2 * minute)
+      expect(outcomeOf(service)).toEqual(rolledBack)
+    },
+  )
+
+  it("nothing is suspected during maintenance", () => {
+    const service = failIn(command(afterRollout(), { type: "start-maintenance", reason: "upgrade" }))
+    service.run(20 * minute)
+    expect(rolloutOf(service).suspicion).toBeUndefined()
+  })
+
+  function command(service: WatchedService, input: Parameters<WatchedService["world"]["dispatch"]>[0]) {
+    expect(service.world.dispatch(input).refused).toBeUndefined()
+    service.run(minute)
+    return service
+  }
+})
+
+describe("other releases and regions", () => {
+  it("the next release ends an experiment, and is not delayed", () => {
+    const service = afterRollout()
+    service.behaviour = () => ({ errors: 1 })
+    service.run(10 * minute, () => service.weightOf("a1") > 0)
+    service.world.push("c3", watchedPolicy())
+    service.run(30_000)
+    expect([service.weightOf("a1"), service.weightOf("c3") > 0]).toEqual([0, true])
+  })
+
+  it("a release that waits at the gate does not prevent a rollback, and is queued again", () => {
+    const service = afterRollout()
+    service.world.push("c3", watchedPolicy({}, { gate }))
+    failIn(service).run(5 * minute)
+    expect(outcomeOf(service)).toEqual(rolledBack)
+    expect(rolloutOf(service, "c3")).toMatchObject({ phase: { name: "queued" }, from: 1 })
+  })
+
+  it("a later region waits while the release is suspected", () => {
+    const { regions } = watchedPolicy()
+    const service = failIn(afterRollout({ ...manual, regions: [...regions, regionOf("us", { gate })] }))
+    service.run(5 * minute)
+    service.world.approveAll()
+    service.run(5 * minute)
+    expect(service.world.stableRelease("us")).toBeUndefined()
+    expect(statusText(service)).toContain("Later regions wait")
+    service.world.dispatch({ type: "resume", rollout: rolloutOf(service).number, reason: "expected" })
+    service.run(5 * minute)
+    expect(service.world.stableRelease("us")).toMatch(/^b2/)
+  })
+})

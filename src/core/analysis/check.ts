@@ -43,10 +43,13 @@ export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
   const phase = rollout && underway(rollout.phase)
   if (!rollout || !phase || stageOf(phase) !== fact.stage || lacksTraffic(draft.state, rollout))
     return undefined
+  // The comparison may have begun anew while this result was being measured.
+  if (fact.comparedSince !== undefined && fact.comparedSince < (rollout.comparedSince ?? 0)) return undefined
   const window = "window" in phase ? phase.window : undefined
   const isBake = fact.stage === "baking"
   const hasKnownTraffic = !isBake || !fact.routesUnknown
-  const history = historyVerdict(rollout, fact.assessment)
+  // No experiment starts while requests are only mirrored, so nothing would end the wait.
+  const history = fact.stage === "mirroring" ? undefined : historyVerdict(rollout, fact.assessment)
   const judged = history ? [...fact.verdicts, history] : fact.verdicts
   const isPending =
     judged.some(({ pending }) => pending) && autonomyOf(draft, rollout, "advance") !== "dry-run"

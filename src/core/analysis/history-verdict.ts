@@ -18,13 +18,14 @@ export function historyVerdict(rollout: Rollout, assessment: Assessment = {}): V
   }
 }
 
-function concernAbout(rollout: Rollout, { symptom, doubt }: Assessment): string | undefined {
+function concernAbout(rollout: Rollout, { symptom, doubt, isPending }: Assessment): string | undefined {
   const { suspicion, dismissed } = rollout
   if (suspicion?.step === "retrial")
     return `checking whether this returns with the release: ${suspicion.symptom.because}`
   // A report without a hold lets the rollout continue, as for a hotfix.
   if (suspicion)
     return isHeldForHarm(rollout) ? `worse than before the release: ${suspicion.symptom.because}` : undefined
+  if (isPending) return "waiting for the first measurement of the region since the control plane took over"
   if (!symptom)
     return doubt === undefined || dismissed ? undefined : `worse than before the release: ${doubt}`
   // A canary that is better than a failing baseline is the way out.

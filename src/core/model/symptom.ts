@@ -35,6 +35,8 @@ export type Assessment = {
   readonly symptom?: Symptom | undefined
   /** The latest period was clearly worse, but it is too early to call that a symptom. */
   readonly doubt?: string | undefined
+  /** The control plane has just taken over, and has not seen the region's traffic yet. */
+  readonly isPending?: true | undefined
   /** The symptom of an open suspicion since its latest step. */
   readonly trend?: Trend | undefined
   /** Few requests failed until the canary received its first one. */

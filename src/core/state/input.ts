@@ -201,6 +201,8 @@ export type Fact =
       readonly routesUnknown?: boolean | undefined
       /** The latest comparison of the region with the time before the release. */
       readonly assessment?: Assessment | undefined
+      /** The start of the comparison that was measured; 0 for a rollout's first one. */
+      readonly comparedSince?: Instant | undefined
     }
   /** `since`: the step of the rollout's suspicion that the assessment is about. */
   | {

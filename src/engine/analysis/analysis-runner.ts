@@ -103,7 +103,10 @@ export class AnalysisRunner {
       : await AnalysisRun.open(this.#by, this.#withOwnHistory(spec), parts)
     this.#runs.set(key, run)
     const reading = this.#unattributed.check(counters, spec.canary.route)
-    return run.evaluate(ledger.state, spec, reading, this.#signal, cluster().servers)
+    const result = await run.evaluate(ledger.state, spec, reading, this.#signal, cluster().servers)
+    return typeof result === "object" && result.type === "evaluated"
+      ? { ...result, comparedSince: spec.since ?? 0 }
+      : result
   }
 
   #externalTask(analysis: ExternalAnalysis, requests: RequestMetrics): Task {

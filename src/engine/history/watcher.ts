@@ -5,7 +5,7 @@ import { type Reference, referenceOf } from "../../core/judge/history/reference.
 import type { ProcessPoint } from "../../core/model/history.ts"
 import type { RolloutNumber } from "../../core/model/ids.ts"
 import type { Assessment, Watch } from "../../core/model/symptom.ts"
-import type { Duration } from "../../core/model/time.ts"
+import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
 import { stableIn } from "../../core/state/places.ts"
 import type { Clock } from "../../ports/clock.ts"
@@ -18,7 +18,16 @@ import { ProcessRecorder } from "./process-recorder.ts"
 type History = NonNullable<Dependencies["history"]>
 
 /** One watched release. It is loaded from the stored history, so a restart loses only the last minutes. */
-type Known = { readonly reference: Reference | undefined; records: Records; latest?: Assessment }
+type Known = {
+  readonly reference: Reference | undefined
+  records: Records
+  latest?: Assessment
+  /** The end of the newest period in `latest`. */
+  assessedUntil?: Instant | undefined
+}
+
+/** A period needs two readings of the routers, and one may fail. An idle region never has a period. */
+const maxFirstReadings = 4
 
 const unreadable = { kind: "history-unreadable" } as const
 
@@ -30,6 +39,7 @@ export class Watcher {
   readonly #history: History
   readonly #processes: ProcessRecorder
   readonly #interval: Duration
+  readonly #createdAt: Instant
   #known = new Map<RolloutNumber, Known>()
   #readAt = 0
   #assessedAt = 0
@@ -55,11 +65,22 @@ export class Watcher {
     this.#clock = parts.clock
     this.#history = history
     this.#interval = interval
+    this.#createdAt = parts.clock.now()
     this.#processes = new ProcessRecorder(parts)
   }
 
   assessmentOf(rollout: RolloutNumber): Assessment | undefined {
-    return this.#known.get(rollout)?.latest
+    return this.#isPending(rollout) ? { isPending: true } : this.#known.get(rollout)?.latest
+  }
+
+  /** Recent periods are not stored, so after a restart or takeover a harmed region would look healthy at first. */
+  #isPending(rollout: RolloutNumber): boolean {
+    const now = this.#clock.now()
+    if (now - this.#createdAt > maxFirstReadings * this.#interval) return false
+    const watch = watchesOf(this.#ledger.state, now).find((one) => one.rollout === rollout)
+    const known = this.#known.get(rollout)
+    if (!watch || !known) return watch !== undefined
+    return known.reference !== undefined && (known.assessedUntil ?? 0) <= this.#createdAt
   }
 
   /** Called in every turn. The work is done beside the turns, so that a slow store or log delays no command. */
@@ -124,6 +145,7 @@ export class Watcher {
     const recent = { periods, workers: this.#processes.recent(region) }
     const assessment = assess(watch, { ...known, recent }, at)
     known.latest = assessment
+    known.assessedUntil = periods.at(-1)?.to
     if (assessment.symptom || suspicion)
       await this.#ledger.apply({
         type: "assessed",

@@ -1,10 +1,12 @@
 import type { Readable } from "node:stream"
-import type { Dependencies, Pace } from "../src/engine/dependencies.ts"
+import { type Dependencies, defaultPace, type Pace } from "../src/engine/dependencies.ts"
 import type { Agent } from "../src/ports/agent.ts"
 import type { Fence } from "../src/ports/router.ts"
 import type { Checks } from "./check/checks.ts"
 import type { ControlPlane } from "./control-plane.ts"
+import { recordHistory } from "./history.ts"
 import type { Call } from "./network-call.ts"
+import { hasHistory } from "./scenario.ts"
 import type { World } from "./world.ts"
 
 /** Slower than in production, so that a minute costs few turns; the proportions are the same. */
@@ -36,7 +38,7 @@ export function controlPlanePorts(cluster: Connected, plane: ControlPlane, life:
     if (plane.life === life && cluster.tracing)
       cluster.note(plane.name, `${message} ${JSON.stringify(fields)}`)
   }
-  return {
+  const ports: Dependencies = {
     clock: {
       now: () => plane.wall(),
       mono: () => plane.mono(),
@@ -206,6 +208,9 @@ export function controlPlanePorts(cluster: Connected, plane: ControlPlane, life:
     wentBack: (error) => cluster.check.violated("I14", error.message),
     pace: simPace,
   }
+  if (!hasHistory(cluster.scenario)) return ports
+  const history = recordHistory(cluster.history, ports.clock, stored)
+  return { ...ports, history, pace: { ...simPace, errors: defaultPace.errors } }
 }
 
 function agentOf(cluster: Connected, plane: ControlPlane, life: number): Agent {

@@ -1,8 +1,9 @@
 import type { Cluster } from "./cluster.ts"
 import { type Fired, ListedFaults } from "./faults.ts"
+import { referenceAt } from "./generate-history.ts"
 import { submit } from "./operators.ts"
 import { run } from "./run.ts"
-import { type Nature, type Scenario, type ScenarioEvent, twoReleases } from "./scenario.ts"
+import { type AppPlan, type Nature, type Scenario, type ScenarioEvent, twoReleases } from "./scenario.ts"
 
 /** A second release comes when the first one serves everywhere. */
 export const secondAt = 15_000
@@ -21,6 +22,30 @@ export function world(nature: Nature, happenings: readonly ScenarioEvent[] = [],
       ...happenings.map((happening) => happening.at + ("forMs" in happening ? happening.forMs : 0) + 2_000),
     ),
   })
+}
+
+/** A small world with history: one production region, whose second release comes when there is a reference. */
+export function watchedWorld(
+  nature: Nature,
+  happenings: readonly ScenarioEvent[] = [],
+  plan: Partial<AppPlan> = {},
+): Scenario {
+  const { apps, ...rest } = twoReleases({
+    seed: 7,
+    replicas: 1,
+    size: 2,
+    secondAt: referenceAt,
+    nature,
+    happenings,
+    calmFrom: Math.max(
+      referenceAt + 10_000,
+      ...happenings.map((happening) => happening.at + ("forMs" in happening ? happening.forMs : 0) + 2_000),
+    ),
+  })
+  return {
+    ...rest,
+    apps: apps.map((app) => ({ ...app, sandbox: false, history: { errorRate: 0.1 }, ...plan })),
+  }
 }
 
 export type Result = {

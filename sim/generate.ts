@@ -192,7 +192,7 @@ function aroundGates(chance: Chance): readonly ScenarioEvent[] {
   })
 }
 
-function planOf(chance: Chance, index: number): AppPlan {
+export function planOf(chance: Chance, index: number): AppPlan {
   const name = ["papi", "mami", "nuki", "lilo", "suse"][index] ?? `app${index}`
   const site = (what: string): string => `${what} ${name}`
   const sandbox = chance.chance(site("sandbox"), 0.7)
@@ -244,7 +244,12 @@ const inAStorm = (chance: Chance, plan: AppPlan): AppPlan => ({
   ],
 })
 
-function happeningOf(chance: Chance, kind: ScenarioEvent["kind"], site: string, from: number): ScenarioEvent {
+export function happeningOf(
+  chance: Chance,
+  kind: ScenarioEvent["kind"],
+  site: string,
+  from: number,
+): ScenarioEvent {
   const at = chance.between(`${site} at`, Math.max(2_000, from), settled + faultPeriod)
   const pick = chance.between(`${site} pick`, 0, 1_000)
   const replica = pick % 2

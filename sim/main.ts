@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { parseArgs } from "node:util"
 import { ListedFaults, RandomFaults } from "./faults.ts"
 import { generate } from "./generate.ts"
+import { generateWithHistory } from "./generate-history.ts"
 import { Digest } from "./random.ts"
 import { type Outcome, run } from "./run.ts"
 import { type Reproduction, shrink } from "./shrink.ts"
@@ -10,13 +11,15 @@ import { asDiagram, asText } from "./trace.ts"
 const usage = `npm run sim -- [--seeds 200] [--from 1] [--json]      many seeds; exit code 1 when a promise is broken
 npm run sim -- --seed 190 [--trace|--all|--diagram]   one seed, told step by step (--all: idle polling as well)
 npm run sim -- --seed 190 --shrink [--out FILE]       the same, as few faults as still break the promise
-npm run sim -- --replay FILE [--trace|--all|--diagram]`
+npm run sim -- --replay FILE [--trace|--all|--diagram]
+npm run sim -- --history ...                          the seeds with shared harm, late faults and long outages`
 
 const { values: options } = parseArgs({
   options: {
     seeds: { type: "string", default: "200" },
     from: { type: "string", default: "1" },
     json: { type: "boolean", default: false },
+    history: { type: "boolean", default: false },
     seed: { type: "string" },
     replay: { type: "string" },
     shrink: { type: "boolean", default: false },
@@ -27,6 +30,8 @@ const { values: options } = parseArgs({
     help: { type: "boolean", default: false },
   },
 })
+
+const scenarioOf = options.history ? generateWithHistory : generate
 
 function whole(name: string, text: string): number {
   const number = Number(text)
@@ -41,7 +46,7 @@ else await many(whole("seeds", options.seeds), whole("from", options.from))
 
 async function one(): Promise<void> {
   const story = options.replay && (JSON.parse(readFileSync(options.replay, "utf8")) as Reproduction)
-  const scenario = story ? story.scenario : generate(whole("seed", options.seed ?? "1"))
+  const scenario = story ? story.scenario : scenarioOf(whole("seed", options.seed ?? "1"))
   const faults = (fired?: Outcome["fired"]) =>
     fired ? new ListedFaults(fired) : story ? new ListedFaults(story.faults) : new RandomFaults(scenario)
   const tracing = !options.shrink
@@ -66,7 +71,7 @@ async function many(seeds: number, from: number): Promise<void> {
   const found: { seed: number; rule: string; what: string }[] = []
   const before = process.cpuUsage()
   for (let seed = from; seed < from + seeds; seed++) {
-    const outcome = await run(generate(seed))
+    const outcome = await run(scenarioOf(seed))
     faults += outcome.fired.length + outcome.happened
     events += outcome.events
     digest.add(outcome.hash)

@@ -4,12 +4,15 @@ import type { Application } from "../src/core/state/application.ts"
 import type { Command } from "../src/core/state/input.ts"
 import { type Rollout, terminal } from "../src/core/state/rollout.ts"
 import type { Cluster } from "./cluster.ts"
+import { epoch } from "./policy.ts"
 import type { OperatorCommand } from "./scenario.ts"
 import { author } from "./source.ts"
 
 /** The time after which an operator repeats a command with the same id at another control plane. */
 const patience = 10_000
 const tries = 4
+/** Operators leave a hold for shared harm to the control plane for this long. */
+const harmPatience = 15 * 60_000
 /** These can make their sender an author of a release, who may then not approve it. */
 const configuring: readonly OperatorCommand[] = [
   "configure",
@@ -197,6 +200,8 @@ function attend(cluster: Cluster, state: Application, round: number): void {
     }
     if (!calm || phase.name !== "holding" || phase.hold.why === "maintenance") continue
     const { hold } = phase
+    const isInvestigated = hold.why === "shared-harm" || awaitsHistory(rollout)
+    if (isInvestigated && epoch + cluster.timeline.now - phase.since < harmPatience) continue
     // Good releases go on and bad ones are rolled back; a proposal is applied where a rollback has no target.
     const good = cluster.source.natureOf(rollout.release) === "good"
     const nowhere = rollout.from === undefined || round % 2 === 0
@@ -207,6 +212,14 @@ function attend(cluster: Cluster, state: Application, round: number): void {
     else send({ type: "rollback", rollout: number, reason }, `rollback-${number}`)
   }
 }
+
+/** A hold that ends by itself, or by an experiment, where regions are compared with their history. */
+const awaitsHistory = ({ policy, phase }: Rollout): boolean =>
+  policy.signals?.history === true &&
+  phase.name === "holding" &&
+  phase.hold.why !== "halted" &&
+  phase.hold.proposal === undefined &&
+  phase.hold.weight === "frozen"
 
 /** Whether the release before this one has been quarantined meanwhile. */
 function isOldGone(state: Application, { from }: Rollout): boolean {

@@ -25,12 +25,14 @@ export function policyOf(plan: AppPlan): Policy {
     compare: compare("previous", plan),
     bake: 8_000,
     holdback,
+    ...(plan.history && withHistory(plan)),
   })
   const next = region("prod2", plan, {
     production: true,
     gate: plan.secondGate ? gate : undefined,
     compare: compare("previous", plan),
     bake: 4_000,
+    ...(plan.history && withHistory(plan)),
   })
   return papiPolicy({
     app: plan.name,
@@ -53,6 +55,7 @@ export function policyOf(plan: AppPlan): Policy {
       ? { failures: { every: plan.rehearsals.failures }, drill: { every: plan.rehearsals.drill } }
       : {}),
     ...(plan.procfile ? procfile : {}),
+    ...(plan.history && historyPolicy(plan)),
     notify: [
       {
         webhook: `https://hooks.example/${secretCanary}`,
@@ -62,8 +65,28 @@ export function policyOf(plan: AppPlan): Policy {
   })
 }
 
+/** The history is sampled every 10 s, so a rollout has to last for several samples. */
+const withHistory = (plan: AppPlan): Partial<RegionPolicy> => ({
+  compare: { ...compare("previous", plan), for: 30_000 },
+  bake: 30_000,
+  watch: plan.history?.watch ?? 15 * 60_000,
+})
+
+const historyPolicy = ({ history, releases }: AppPlan): Partial<Policy> => ({
+  signals: { enabled: [], history: true, accept: [] },
+  autonomy: {
+    advance: "auto",
+    halt: history?.manual === "halt" ? "manual" : "auto",
+    rollback: history?.manual === "rollback" ? "manual" : "auto",
+    regions: {},
+  },
+  ...(releases.some(({ nature }) => nature === "harmful-migration") && { releaseCommand }),
+})
+
+const releaseCommand = { command: "migrate", timeout: 60_000 } as const
+
 const procfile: Partial<Policy> = {
-  releaseCommand: { command: "migrate", timeout: 60_000 },
+  releaseCommand,
   processes: [
     { name: "worker", start: "worker", size: 1 },
     { name: "clock", start: "clock", size: 1, recreate: true },

@@ -3,8 +3,9 @@ import type { Violation } from "./check/findings.ts"
 import { Cluster } from "./cluster.ts"
 import { type Faults, type Fired, RandomFaults } from "./faults.ts"
 import { scheduleOperators, submit } from "./operators.ts"
-import type { Scenario } from "./scenario.ts"
+import { hasHistory, type Scenario } from "./scenario.ts"
 import { scheduleEvents } from "./scenario-events.ts"
+import { scheduleSharedHarm } from "./shared-harm.ts"
 import { withoutRealTime } from "./signals.ts"
 import type { Line } from "./world.ts"
 
@@ -28,7 +29,7 @@ export type RunOptions = {
 }
 
 /** The time after the last fault within which the cluster must be idle. */
-const patience = 300_000
+const patienceOf = (scenario: Scenario): number => (hasHistory(scenario) ? 3_600_000 : 300_000)
 /**
  * Long enough to see all periodic work twice: it repeats every 4 s or more often, the idle loop every 3 s.
  */
@@ -74,6 +75,7 @@ export async function run(
       })
       scheduleEvents(cluster)
       scheduleOperators(cluster)
+      if (hasHistory(scenario)) scheduleSharedHarm(cluster)
       options.also?.(cluster)
       await until(scenario.calmFrom)
       await beAtRest(cluster, until, broken, options.rest ?? longRest)
@@ -81,6 +83,7 @@ export async function run(
   )
   if (!broken()) checkWholeRun(cluster)
   if (!broken()) checkOutcomes(cluster)
+  if (!broken()) check.history.atRest()
   return {
     scenario,
     fired: faults.fired,
@@ -108,6 +111,7 @@ async function beAtRest(
   rest: number,
 ): Promise<void> {
   const { check, scenario, timeline } = cluster
+  const patience = patienceOf(scenario)
   const table = (): string => JSON.stringify(Object.values(cluster.server.tables).map(({ routes }) => routes))
   // A control plane that waits for a lost response knows all facts, but has not acted on them yet.
   const waits = (): boolean =>

@@ -72,8 +72,21 @@ export type AppPlan = {
   readonly undecided?: "approve" | undefined
   /** It has a release command, a worker, a singleton scheduler and a lifetime for kept pools. */
   readonly procfile?: boolean | undefined
+  /** Its regions are compared with the time before each release. Such a world has one application. */
+  readonly history?: HistoryPlan | undefined
   readonly releases: readonly ReleasePlan[]
 }
+
+export type HistoryPlan = {
+  /** The share of requests that fail during an outage or shared harm. */
+  readonly errorRate: number
+  /** The length of the watch after a rollout; absent: 15 minutes. */
+  readonly watch?: number | undefined
+  /** The action that needs an operator's approval. */
+  readonly manual?: "halt" | "rollback" | undefined
+}
+
+export const hasHistory = ({ apps }: Scenario): boolean => apps.some(({ history }) => history)
 
 /** The true quality of a commit, which the control plane has to find out. */
 export type Nature =
@@ -84,6 +97,14 @@ export type Nature =
   | "bad-under-load"
   /** The same, 15 s after it first met a user. */
   | "bad-later"
+  /** The same, three minutes after it first met a user, which is after its rollout. */
+  | "fails-late"
+  /** Every pool of a region fails while this release has traffic there. */
+  | "harms-with-traffic"
+  /** The same while one of its instances runs there. */
+  | "harms-while-running"
+  /** The same from the end of its release command until the data is repaired. */
+  | "harmful-migration"
   | "never-healthy"
   | "crashes"
   | "failing-test"

@@ -7,3 +7,7 @@ it("the simulation violates no invariant in 30 seeds full of faults", async () =
   expect(found).toMatchObject({ seeds: 30, violations: 0 })
   expect(found.faults).toBeGreaterThan(300)
 })
+
+it("the simulation violates no invariant in 10 seeds with shared harm, late faults and outages", async () => {
+  expect(await simulate("--history", "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
+})

@@ -13,6 +13,12 @@ export class Traffic {
   rate = 0.3
   /** Whether a dependency of all instances is broken. */
   isUnhealthy = false
+  /** The share of requests that fail while all pools are affected. */
+  sharedErrorRate = 0.33
+  /** Whether a release is harming all pools of a route. */
+  isHarmed: (route: RouteSpec) => boolean = () => false
+  /** The last time at which requests really failed, by route. */
+  readonly failedAt = new Map<string, number>()
   /** The requests that each instance really served, regardless of its counters. */
   readonly truth = new Map<string, Count>()
   readonly #behind: Behind
@@ -54,6 +60,7 @@ export class Traffic {
 
   #serve(route: RouteSpec, passed: number, now: number): void {
     const sent = this.rate * passed
+    const isShared = this.isUnhealthy || this.isHarmed(route)
     for (const pool of route.pools) {
       if (pool.weight <= 0) continue
       const alive = pool.instances.filter(({ id }) => this.#behind(id)?.responds)
@@ -62,8 +69,9 @@ export class Traffic {
         const share = (sent * pool.weight) / 100 / takers.length
         const nature = this.#behind(id)?.nature
         const first = this.#firstUsers.get(`${route.route}|${pool.pool}`) ?? now
-        const fails =
-          alive.length === 0 ? 1 : this.isUnhealthy ? 0.33 : failing(nature, pool.weight, now - first)
+        const own = failing(nature, pool.weight, now - first)
+        const fails = alive.length === 0 ? 1 : isShared ? Math.max(own, this.sharedErrorRate) : own
+        if (fails > 0) this.failedAt.set(route.route, now)
         this.#add(this.#counts, `${route.route}|${pool.pool}|${id}`, share, share * fails)
         this.#add(this.truth, id, share, share * fails)
       }
@@ -136,6 +144,8 @@ function failing(nature: Nature | undefined, weight: number, since: number): num
       return weight >= 50 ? 0.33 : 0
     case "bad-later":
       return since >= 15_000 ? 0.33 : 0
+    case "fails-late":
+      return since >= 180_000 ? 0.33 : 0
     default:
       return 0
   }

@@ -1,5 +1,6 @@
 import type { Policy } from "../src/core/model/policy.ts"
 import type { Faults } from "./faults.ts"
+import { HistoryModel } from "./history.ts"
 import { policyOf } from "./policy.ts"
 import { Chance, Digest } from "./random.ts"
 import type { Scenario } from "./scenario.ts"
@@ -19,6 +20,7 @@ export class World {
   readonly store: StoreModel
   readonly server: Server
   readonly source: SourceModel
+  readonly history = new HistoryModel()
   readonly policies: ReadonlyMap<string, Policy>
   readonly digest = new Digest()
   readonly lines: Line[] = []

@@ -14,6 +14,7 @@ import { AppendRules } from "./append-rules.ts"
 import { CommandRules } from "./command-rules.ts"
 import { Findings } from "./findings.ts"
 import { GateRules } from "./gate-rules.ts"
+import { HistoryRules } from "./history-rules.ts"
 import { IntentRules } from "./intent-rules.ts"
 import { TimedRules, type WorldWithPlanes } from "./timed-rules.ts"
 
@@ -29,6 +30,7 @@ export class Checks extends Findings {
   /** The time of the last command. */
   mutatedAt = Number.NEGATIVE_INFINITY
   readonly intents: IntentRules
+  readonly history: HistoryRules
   readonly #world: World
   readonly #appends: AppendRules
   readonly #commandRules: CommandRules
@@ -39,6 +41,7 @@ export class Checks extends Findings {
     super(world)
     this.#world = world
     this.intents = new IntentRules(world, this)
+    this.history = new HistoryRules(world, this)
     this.#appends = new AppendRules(world, this)
     this.#commandRules = new CommandRules(world, this)
     this.#gates = new GateRules(world, this)
@@ -49,6 +52,7 @@ export class Checks extends Findings {
   afterEvent(): void {
     this.#timed.check()
     this.#commandRules.check()
+    this.history.check()
   }
 
   appended(plane: string, append: Append, stored: readonly StoredEvent[]): void {
@@ -59,6 +63,7 @@ export class Checks extends Findings {
           `${append.stream}: ${event.type}${"rollout" in event ? ` #${event.rollout}` : ""} by ${by}: ${because}`,
         )
     for (const event of stored) this.#world.digest.add(event.hash)
+    this.history.appending(append, stored)
     this.#appends.appended(plane, append, stored)
     this.#gates.appended(stored)
     this.#timed.appended(stored)

@@ -161,7 +161,7 @@ export class CommittedLog {
       case "step-started":
         return allow(this.stable.get(`${app}/${past.region}`) === undefined ? 100 : event.weight * 100)
       case "held":
-        if (event.hold.weight === "zero") allow(0)
+        if (event.hold.weight === "zero" && past.allowed > 0) allow(0)
         return
       case "hold-ended":
         // A rollout that was held at zero may return to the weight of its last step.

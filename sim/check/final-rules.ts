@@ -57,6 +57,8 @@ export function pendingWork(cluster: Cluster): PendingWork | undefined {
       return pending("L2", `${name}: an instance is missing`)
     if (state.regions.some(({ maintenance }) => maintenance))
       return pending("L1", `${name} is in maintenance`)
+    const watching = check.history.pendingWatch(state)
+    if (watching) return pending("L6", `${name}: ${watching}`)
     if (state.drill) return pending("L1", `${name}: drill ${state.drill.number} is not gone`)
     const wanted = new Set(state.regions.flatMap((region) => Object.keys(region.instances)))
     for (const [id, instance] of server.instances)
@@ -76,7 +78,9 @@ export function pendingWork(cluster: Cluster): PendingWork | undefined {
     for (const { name: plane, engine } of planes) {
       if (engine?.version(name) !== store.streams.get(name)?.length)
         return pending("L3", `${name}: ${plane} has not heard of everything`)
-      const [problem] = engine?.conditions(name) ?? []
+      const problem = engine
+        ?.conditions(name)
+        .find((one) => one.kind !== "requests-failing" || !check.history.isFailing(name, one.region))
       if (problem) return pending("L1", `${name}: ${plane} reports ${labelOf(problem)}: ${problem.message}`)
     }
   }

@@ -50,13 +50,14 @@ export class TimedRules {
           at: this.#world.timeline.now,
           heldAt: at,
         })
-      if (event.type === "held" && event.hold.proposal === "rollback")
+      const isAutomatic = this.#world.policies.get(stream)?.autonomy.rollback === "auto"
+      if (event.type === "held" && event.hold.proposal === "rollback" && isAutomatic)
         this.#awaitsBudget(stream, event.rollout)
       else if (goes) this.#leaving.push({ app: stream, rollout: event.rollout, at: this.#world.timeline.now })
     }
   }
 
-  /** I37. Every simulated rollback is automatic, so one that is only proposed waits for the shared budget. */
+  /** I37. An automatic rollback that is only proposed waits for the shared budget. */
   #awaitsBudget(app: string, rollout: number): void {
     this.#leaving.push({ app, rollout, at: this.#world.timeline.now })
     const state = this.#findings.log.state(app)

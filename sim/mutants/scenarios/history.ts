@@ -1,0 +1,40 @@
+import { watchedWorld } from "../../edge-cases.ts"
+import { referenceAt } from "../../generate-history.ts"
+import type { ScenarioEvent } from "../../scenario.ts"
+import type { DirectedScenario } from "../directed-scenario.ts"
+
+const outage = (after: number, forMs: number): ScenarioEvent => ({
+  at: referenceAt + after,
+  kind: "sick-world",
+  forMs,
+})
+
+/** Worlds in which regions are compared with their history. */
+export const historyScenarios = {
+  "a release fails after its rollout": { scenario: watchedWorld("fails-late") },
+  "a release fails late during maintenance": {
+    scenario: watchedWorld("fails-late", [
+      { at: referenceAt + 150_000, kind: "operator", order: "maintenance", pick: 0 },
+      { at: referenceAt + 400_000, kind: "router-restart" },
+    ]),
+  },
+  "an outage ends during a withdrawal": { scenario: watchedWorld("good", [outage(15_000, 80_000)]) },
+  "an outage outlasts a shutdown": { scenario: watchedWorld("good", [outage(15_000, 360_000)]) },
+  "an outage follows a rollout": { scenario: watchedWorld("good", [outage(120_000, 200_000)]) },
+  "five outages follow a rollout": {
+    scenario: watchedWorld(
+      "good",
+      Array.from({ length: 5 }, (_, i) => outage(100_000 + i * 700_000, 65_000)),
+      { history: { errorRate: 0.33, watch: 3_600_000 } },
+    ),
+  },
+  "a fix arrives while a migration does harm": {
+    scenario: watchedWorld("harmful-migration", [], {
+      releases: [
+        { at: 0, nature: "good", irreversible: false },
+        { at: referenceAt, nature: "harmful-migration", irreversible: false },
+        { at: referenceAt + 100_000, nature: "good", irreversible: false },
+      ],
+    }),
+  },
+} satisfies Readonly<Record<string, DirectedScenario>>

@@ -70,7 +70,7 @@ describe("a release that harms both sides", () => {
     service.world.push("b2", withWorker)
     service.run(30 * minute)
     expect(outcomeOf(service)).toEqual(rolledBack)
-    expect(statusText(service)).toMatch(/worker process jobs logged \d+ errors .* "Error: job failed"/)
+    expect(statusText(service)).toMatch(/background process jobs logged \d+ errors .* "Error: job failed"/)
   })
 
   it("is promoted if its worker is as noisy as the previous one", () => {

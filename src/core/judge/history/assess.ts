@@ -9,7 +9,7 @@ import { doubtOf, shortestWindow, symptomOf } from "./symptoms.ts"
 import { trendOf } from "./trend.ts"
 
 /** Everything that is known about a region before and since a release. */
-export type RegionHistory = {
+type RegionHistory = {
   /** Undefined if the region had too little traffic before the release. */
   readonly reference: Reference | undefined
   readonly recent: Recent

@@ -87,7 +87,7 @@ function describe({ indicator, recent, watch, expected }: Candidate, found: Samp
     case "worker-errors": {
       const own = recent.workers.filter((known) => known.to > from && known.process === indicator.process)
       const [signature] = mostFrequent(own.map(({ errors }) => unacceptedErrors(errors, watch))) ?? []
-      return `the worker process ${indicator.process} logged ${formatCount(bad)} errors ${period}, such as "${signature}" (previous release: under ${formatNumber(indicator.limit / 3)} per minute)`
+      return `the background process ${indicator.process} logged ${formatCount(bad)} errors ${period}, such as "${signature}" (previous release: under ${formatNumber(indicator.limit / 3)} per minute)`
     }
     default:
       return unreachable(indicator)

@@ -27,14 +27,15 @@ const { values } = parseArgs({
     /** For the set `shared`: the longest wait for a change after a success, a hold or a disturbance. */
     watch: { type: "string", default: "15m" },
     /** The requests per second of all trials that run at once. The default occupies two cores. */
-    "total-rate": { type: "string", default: "400" },
+    "total-rate": { type: "string" },
     json: { type: "string" },
   },
 })
 const rates = (values.rates ?? "20,2").split(",").map(Number)
 if (!rates.every((rate) => rate > 0 && rate <= 200))
   throw new Error(`--rates must list requests per second up to 200, such as 20,2, not "${values.rates}"`)
-const maxTotalRate = Number(values["total-rate"])
+// Each trial of the set `shared` has a database, a cache and a worker too.
+const maxTotalRate = Number(values["total-rate"] ?? (values.sets === "shared" ? 260 : 400))
 if (!rates.every((rate) => rate <= maxTotalRate))
   throw new Error(
     `--total-rate must be a number no lower than --rates, such as 400, not "${values["total-rate"]}"`,
@@ -52,8 +53,9 @@ const sharedTimes = {
   maxWatchMs: millisecondsOf("watch", values.watch),
 }
 
-/** Harmless commits take longest, so they start first. */
-const queue = chosen.toSorted((a, b) => Number(a.isBad) - Number(b.isBad))
+/** Harmless commits and late faults take longest, so they start first. */
+const isQuick = (of: AnyCase): boolean => of.isBad && !("isLate" in of && of.isLate)
+const queue = chosen.toSorted((a, b) => Number(isQuick(a)) - Number(isQuick(b)))
 
 /** Harmless commits have control planes of their own, because rollbacks slow down the other rollouts of one. */
 const perControlPlane = 20

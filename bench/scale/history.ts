@@ -1,4 +1,5 @@
 import { canonicalJson } from "../../src/core/model/canonical-json.ts"
+import type { Policy } from "../../src/core/model/policy.ts"
 import type { Application } from "../../src/core/state/application.ts"
 import type { RouteSpec } from "../../src/core/state/effects.ts"
 import { chainHash, chainStart } from "../../src/store/chain.ts"
@@ -32,13 +33,24 @@ export const nameOf = (number: number): string => `app-${String(number).padStart
 /** The same text for another application. */
 export const renamed = (text: string, app: string): string => text.replaceAll(original, app)
 
-/** An application with four regions and `releases` complete releases in each, idle at the end. */
-export function template(url: string, commits: readonly string[]): Template {
+/**
+ * An application with four regions and `releases` complete releases in each, idle at the end. `isWatched`: the last
+ * release is an hour old, and both production regions are still watched.
+ */
+export function template(url: string, commits: readonly string[], isWatched = false): Template {
+  const usual = papiPolicy()
+  const watched: Policy = {
+    ...usual,
+    signals: { enabled: [], history: true, accept: [] },
+    regions: usual.regions.map((region) =>
+      region.production ? { ...region, watch: 12 * 3_600_000 } : region,
+    ),
+  }
   const world = new CoreWorld(original)
-  world.now = Date.now() - 30 * 86_400_000
+  world.now = Date.now() - (isWatched ? (commits.length - 1) * 86_400_000 + 3_600_000 : 30 * 86_400_000)
   world.dispatch({ type: "add-app", source: { url, branch: "main" } })
   for (const commit of commits) {
-    world.push(commit, papiPolicy())
+    world.push(commit, isWatched ? watched : usual)
     world.allTheWay()
     world.now += 86_400_000
   }

@@ -27,6 +27,10 @@ const { values } = parseArgs({
     rollouts: { type: "string", default: "100" },
     /** Earlier releases of each application: 58 events for the first, 80 for each later one. */
     releases: { type: "string", default: "1" },
+    /** The applications are within the watch of their last release. It needs at least two releases. */
+    watched: { type: "boolean", default: false },
+    /** Requests per second in each region. */
+    requests: { type: "string", default: "50" },
     json: { type: "boolean", default: false },
   },
 })
@@ -77,13 +81,17 @@ async function measure(kind: Database["kind"], apps: number, server: PostgresSer
   const repositories = new Repositories(folder, apps, releases)
   // The last applications get new commits.
   const moving = Array.from({ length: Math.min(rollouts, apps) }, (_, i) => nameOf(apps - 1 - i))
-  const atRest = template(repositories.url, repositories.commits)
+  const atRest = template(repositories.url, repositories.commits, values.watched)
   const database: Database =
     kind === "sqlite"
       ? { kind, path: join(dir, "immunity.db") }
       : { kind, url: server?.create(`scale_${apps}`) ?? "" }
   const events = await fill(database, atRest, apps, systemClock)
-  const agent = await Server.start(dir, { apps, template: atRest })
+  const agent = await Server.start(dir, {
+    apps,
+    template: atRest,
+    requestsPerSecond: Number(values.requests),
+  })
   const args = database.kind === "postgres" ? ["--db", database.url] : []
   const plane = new ControlPlane({ dir, port: await freePort(), args })
   const headers = () => ({ authorization: `Bearer ${plane.token}` })

@@ -12,6 +12,7 @@ import { nameOf, renamed, type Template } from "./history.ts"
 export type Config = {
   readonly dir: string
   readonly apps: number
+  readonly requestsPerSecond: number
   readonly template: Pick<Template, "instances" | "routes">
 }
 
@@ -26,7 +27,6 @@ export type Arrival = {
 
 const startsIn = 300
 const testsIn = 200
-const requestsPerSecond = 50
 
 type Place = {
   epoch: number
@@ -79,7 +79,7 @@ function instance(app: string, id: string, address: string, state: AgentInstance
     address,
     startedAt: began,
     exit: undefined,
-    memory: undefined,
+    memory: 80 * 1024 ** 2,
     differences: [],
     probe: undefined,
   }
@@ -131,7 +131,9 @@ function observed(apps: readonly string[]): Observed {
 
 /** Counters of a pool that has always been healthy, in proportion to its weight. */
 function counted(weight: number, share: number): Counters {
-  const requests = Math.floor((((Date.now() - began) / 1_000) * requestsPerSecond * weight) / 100 / share)
+  const requests = Math.floor(
+    (((Date.now() - began) / 1_000) * config.requestsPerSecond * weight) / 100 / share,
+  )
   return {
     requests,
     bad: 0,

@@ -8,6 +8,8 @@ export type BadCase = {
   /** The product names the right cause if its explanation matches. */
   readonly cause: RegExp
   readonly fault?: Fault
+  /** The fault shows after the rollout. */
+  readonly isLate?: true
   /** SQL that the commit adds to the migrations. */
   readonly migration?: string
 }
@@ -23,6 +25,11 @@ export type HarmlessCase = {
 export type SharedCase = BadCase | HarmlessCase
 
 const bad = (name: string, fault: Fault, cause: RegExp): BadCase => ({ name, isBad: true, fault, cause })
+
+const late = (name: string, fault: Fault, cause: RegExp): BadCase => ({
+  ...bad(name, fault, cause),
+  isLate: true,
+})
 
 const harmless = (name: string, disturbance: Disturbance, durationMs: number): readonly HarmlessCase[] =>
   (["during", "after"] as const).map((when) => ({
@@ -47,11 +54,11 @@ export const sharedCases: readonly SharedCase[] = [
   bad("a timer starves both releases", "locking-timer", /recovered/),
   bad("the old release cannot read a cache entry", "new-cache-format", /recovered/),
   bad("the worker logs an error for every job", "failing-jobs", /worker/),
-  bad("file descriptors leak slowly", "file-leak", /file/),
-  bad("database connections leak slowly", "connection-leak", /connection/),
-  bad("memory leaks slowly", "memory-leak", /memory/),
-  bad("a token expires and all requests fail", "expiring-token", /after (its|the) rollout/),
-  bad("a token expires and one endpoint fails", "expiring-account-token", /after (its|the) rollout/),
+  late("file descriptors leak slowly", "file-leak", /file/),
+  late("database connections leak slowly", "connection-leak", /connection/),
+  late("memory leaks slowly", "memory-leak", /memory/),
+  late("a token expires and all requests fail", "expiring-token", /after (its|the) rollout/),
+  late("a token expires and one endpoint fails", "expiring-account-token", /after (its|the) rollout/),
 
   ...harmless("a database restart", "database-restart", 20_000),
   ...harmless("a slow dependency", "slow-dependency", 180_000),

@@ -17,6 +17,7 @@ export async function work(fault: Fault | undefined): Promise<void> {
       else await confirm(order)
     } catch (error) {
       console.error(error)
+      await sleep(100)
     }
   }
   process.exit(0)

@@ -20,7 +20,7 @@ export const watchesOf = (app: Application, now: Instant): readonly Watch[] =>
         previous: from,
         startedAt,
         isRollingOut,
-        accept: signalsOf(app, rollout)?.accept ?? [],
+        accept: acceptedOf(app, rollout),
         outage: isRollingOut ? undefined : outageOf(rollout, region, now),
         suspicion: suspicion && { symptom: suspicion.symptom, since: suspicion.since },
       },
@@ -37,6 +37,21 @@ export function watchedIn(app: Application, region: Region, now: Instant): Rollo
   if (!stable || !usesHistory(stable) || app.quarantine[stable.release]) return undefined
   return now < (watchedUntil(stable) ?? now) || stable.suspicion?.step === "comparison" ? stable : undefined
 }
+
+/** Turning `memory_growth` off accepts any growth of memory. */
+function acceptedOf(app: Application, rollout: Rollout): readonly string[] {
+  const { accept = [], enabled = [] } = signalsOf(app, rollout) ?? {}
+  return enabled.includes("memory_growth") ? accept : [...accept, "memory"]
+}
+
+/** Whether the history may hold what a signal stores, such as paths: no release in service has turned it off. */
+export const recordsFor = (app: Application, signal: "endpoints" | "log_errors"): boolean =>
+  app.regions
+    .flatMap((region) => [stableIn(app, region), activeIn(app, region)])
+    .every(
+      (rollout) =>
+        !rollout || (rollout.policy.signals?.history && rollout.policy.signals.enabled.includes(signal)),
+    )
 
 const usesHistory = ({ purpose, from, policy }: Rollout): boolean =>
   purpose === "deploy" && from !== undefined && policy.signals?.history === true

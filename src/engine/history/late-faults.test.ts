@@ -164,6 +164,11 @@ describe("a leak", () => {
     expect(outcomeOf(leaking(resources))).toEqual(promoted)
   })
 
+  it("of memory is ignored if memory_growth is turned off", () => {
+    const policy = watchedPolicy({ signals: { enabled: [], history: true, accept: [] } })
+    expect(outcomeOf(leaking((minutes) => ({ memory: 100 + minutes }), policy))).toEqual(promoted)
+  })
+
   it("can be accepted", () => {
     const policy = watchedPolicy({ signals: { enabled: [], history: true, accept: ["files"] } })
     expect(outcomeOf(leaking((minutes) => ({ files: 60 * minutes }), policy))).toEqual(promoted)

@@ -1,11 +1,12 @@
 import { expect, it, vi } from "vitest"
 import { systemClock } from "../../providers/clock/system.ts"
-import { oneRegion, served } from "../../testing/core-scenarios.ts"
+import { served } from "../../testing/core-scenarios.ts"
 import { defaultPace } from "../dependencies.ts"
 import { ProcessRecorder } from "./process-recorder.ts"
+import { watchedPolicy } from "./watched-service.fixture.ts"
 
-function setUp() {
-  const world = served(oneRegion({ processes: [{ name: "jobs", start: "work", size: 1 }] }))
+function setUp(more = {}) {
+  const world = served(watchedPolicy({ processes: [{ name: "jobs", start: "work", size: 1 }], ...more }))
   const live = { now: 0, megabytes: 100, log: "" }
   const log = vi.fn(async (_: unknown, from: number, max: number) => {
     const text = live.log.slice(from, from + max)
@@ -65,4 +66,12 @@ it("counts the errors that workers log, but not those of web instances", async (
     Array(6).fill(["jobs", [4]]),
   )
   expect(points.map(({ process, errors = {} }) => [process, Object.values(errors)])).toEqual([["jobs", [24]]])
+})
+
+it("reads no log if the application has turned log_errors off", async () => {
+  const { live, log, readFor } = setUp({ signals: { enabled: [], history: true, accept: [] } })
+  await readFor(120, () => {
+    live.log += "Error: Jane has no address\n"
+  })
+  expect(log).not.toHaveBeenCalled()
 })

@@ -1,3 +1,4 @@
+import { recordsFor } from "../../core/analysis/watch.ts"
 import { recentFor } from "../../core/judge/history/assess.ts"
 import { largestCounts } from "../../core/model/counts.ts"
 import { type ProcessPoint, resourceNames, type WorkerPeriod } from "../../core/model/history.ts"
@@ -63,6 +64,7 @@ export class ProcessRecorder {
     const at = this.#parts.clock.now()
     const from = this.#readAt ?? at
     this.#readAt = at
+    const readsLogs = recordsFor(state, "log_errors")
     const known = this.#groups
     this.#groups = new Map()
     const points: ProcessPoint[] = []
@@ -73,7 +75,7 @@ export class ProcessRecorder {
       const before = known.get(key)
       const logSizes = instances.map(({ id, logSize }) => `${id} ${logSize ?? at}`).join()
       const logged =
-        process === web
+        process === web || !readsLogs
           ? undefined
           : logSizes === before?.logSizes
             ? {}

@@ -12,7 +12,13 @@ const router = (boot: string, instances: Readonly<Record<string, number>>): Rout
   return {
     boot,
     at: 0,
-    routes: { "shop/eu": { mirror: undefined, pools: { r1: Object.fromEntries(counters) } } },
+    routes: {
+      "shop/eu": {
+        mirror: undefined,
+        pools: { r1: Object.fromEntries(counters) },
+        failedAt: { "GET /jane": Object.values(instances)[0] ?? 0 },
+      },
+    },
   }
 }
 
@@ -27,7 +33,7 @@ async function setUp() {
     recorder.observe(routers)
     return recorder.save()
   }
-  return { time, traffic, after }
+  return { time, traffic, after, recorder }
 }
 
 it("sums routers, and is not misled by a replaced instance or a restarted router", async () => {
@@ -54,4 +60,13 @@ it("keeps 24 hours and deletes the rest", async () => {
   expect(await traffic.read("shop")).toHaveLength(144)
   time.now -= 25 * 3_600_000
   expect(await traffic.read("shop")).toEqual([])
+})
+
+it("names failing endpoints only while the application allows paths to be stored", async () => {
+  const { traffic, after, recorder } = await setUp()
+  await after(1, router("a", { one: 0 }))
+  await after(1, router("a", { one: 100 }))
+  recorder.allowEndpoints("shop", true)
+  await after(1, router("a", { one: 200 }))
+  expect((await traffic.read("shop")).map(({ failedAt }) => failedAt)).toEqual([{}, { "GET /jane": 10 }])
 })

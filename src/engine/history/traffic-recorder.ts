@@ -55,6 +55,7 @@ export class TrafficRecorder {
   readonly #unsaved = new Map<AppName, Unsaved>()
   /** By route. */
   readonly #recent = new Map<string, readonly Period[]>()
+  readonly #withEndpoints = new Set<AppName>()
   #pruneAt = 0
 
   constructor(history: TrafficHistory, clock: Pick<Clock, "now" | "sleep">) {
@@ -77,9 +78,17 @@ export class TrafficRecorder {
         const unsaved = this.#unsaved.get(app)
         if (unsaved) unsaved.to = Math.max(unsaved.to, after.at)
         const growth = growthBetween(before, after)
-        if (growth.all.requests > 0) grown.set(route, [...(grown.get(route) ?? []), growth])
+        if (growth.all.requests === 0) continue
+        const allowed = this.#withEndpoints.has(app) ? growth : { ...growth, failedAt: {} }
+        grown.set(route, [...(grown.get(route) ?? []), allowed])
       }
     for (const [route, growths] of grown) this.#record(route, growths)
+  }
+
+  /** Failing endpoints are named only for applications that allow paths to be stored. */
+  allowEndpoints(app: AppName, isAllowed: boolean): void {
+    if (isAllowed) this.#withEndpoints.add(app)
+    else this.#withEndpoints.delete(app)
   }
 
   /** The periods of the last minutes in which a region had requests, oldest first. */

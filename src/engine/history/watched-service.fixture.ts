@@ -46,7 +46,7 @@ export const watchedPolicy = (more: Partial<Policy> = {}, region: Partial<Region
   oneRegion(
     {
       metrics: httpMetrics.filter(({ source }) => source.type === "router"),
-      signals: { enabled: [], history: true, accept: [] },
+      signals: { enabled: ["log_errors", "memory_growth"], history: true, accept: [] },
       ...more,
     },
     { bake: 300_000, holdback: true, watch: 12 * 3_600_000, ...region },

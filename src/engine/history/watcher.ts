@@ -1,4 +1,4 @@
-import { watchesOf } from "../../core/analysis/watch.ts"
+import { recordsFor, watchesOf } from "../../core/analysis/watch.ts"
 import { assess } from "../../core/judge/history/assess.ts"
 import { type Records, recordOf, thinned } from "../../core/judge/history/records.ts"
 import { type Reference, referenceOf } from "../../core/judge/history/reference.ts"
@@ -98,6 +98,7 @@ export class Watcher {
   }
 
   async #update(state: Application, cluster: ClusterView, signal: AbortSignal): Promise<void> {
+    this.#history.traffic.allowEndpoints(state.app, recordsFor(state, "endpoints"))
     const isRecorded = state.regions.some((region) => stableIn(state, region)?.policy.signals?.history)
     if (isRecorded && (this.#readAt === 0 || this.#clock.mono() - this.#readAt >= 0.95 * this.#interval)) {
       this.#readAt = this.#clock.mono()

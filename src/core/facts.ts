@@ -1,6 +1,6 @@
 import { handleAssessment } from "./analysis/follow-watch.ts"
 import { handleAnalysis } from "./analysis/handle-analysis.ts"
-import { handleComparison } from "./analysis/late-faults.ts"
+import { handleComparison } from "./analysis/late-comparison.ts"
 import { drillTestEnded } from "./drills/drill.ts"
 import { orderBetween } from "./evolve/bisection.ts"
 import type { Draft } from "./evolve/draft.ts"

@@ -137,7 +137,7 @@ function Actions({ app, rollout, signedIn }: PageProps<"rollout">): VNode {
           consequences={rollout.consequences[action]}
           fixed={{ rollout: String(summary.number), ...(action === "approve" && { digest, evidence }) }}
           promptsForName={action === "approve" && rollout.notAuthor === true && typeof signedIn !== "string"}
-          primary={!lock && (action === "approve" || action === "resume")}
+          primary={!lock && (action === "approve" || (action === "resume" && summary.phase === "holding"))}
         />
       ))}
     </div>

@@ -45,7 +45,16 @@ export function consequencesOf(app: Application, rollout: Rollout, action: strin
         ]
       )
     case "resume":
-      return [`${commit} continues from its current step in ${region}, with the same analysis`]
+      return [
+        ...(rollout.phase.name === "succeeded"
+          ? []
+          : [`${commit} continues from its current step in ${region}, with the same analysis`]),
+        ...(rollout.suspicion
+          ? [
+              `the suspicion is dismissed, and ${commit} is no longer rolled back for this kind of symptom in ${region}`,
+            ]
+          : []),
+      ]
     case "bisect":
       return [
         `the commits in ${commit} are tested individually in ${region}, without live traffic`,

@@ -231,7 +231,9 @@ function actionsFor(app: Application, rollout: Rollout): string[] {
   const serving = app.regions.find((region) => region.name === rollout.region)?.stable === rollout.number
   const back = serving && rollout.from !== undefined && !migrationOf(app, rollout)?.noWayBack
   const wasRolledBack = app.quarantine[rollout.release]?.rollout === rollout.number
-  if (phase.name === "succeeded") return back ? ["rollback"] : wasRolledBack ? ["retry"] : []
+  const dismiss = rollout.suspicion ? ["resume"] : []
+  if (phase.name === "succeeded")
+    return [...(back ? ["rollback"] : wasRolledBack ? ["retry"] : []), ...dismiss]
   const search = whyNotBisect(app, rollout) === undefined ? ["bisect"] : []
   const stop = app.releaseJob?.rollout === rollout.number ? ["rollback"] : []
   return ["rolled-back", "failed", "not-proven", "cancelled"].includes(phase.name)

@@ -5,9 +5,10 @@ import type { Application, Region } from "../state/application.ts"
 import type { Fact } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { isExperimenting, type Suspicion } from "../state/suspicion.ts"
 import { handleLateFault } from "./late-faults.ts"
 import { carryOn, handleSharedHarm } from "./shared-harm.ts"
-import { attribute, endSuspicion, maxStepDuration, reportHarm } from "./suspicions.ts"
+import { endSuspicion, maxStepDuration, reportHarm } from "./suspicions.ts"
 import { watchedIn, watchedUntil } from "./watch.ts"
 
 export type AssessedFact = Extract<Fact, { type: "assessed" }>
@@ -27,24 +28,30 @@ export function handleAssessment(draft: Draft, { rollout: number, since, assessm
 export function limitSuspicions(draft: Draft, region: Region): void {
   for (const rollout of [stableIn(draft.state, region), activeIn(draft.state, region)]) {
     if (!rollout?.suspicion) continue
-    const { symptom, step, since } = rollout.suspicion
     if (watchedIn(draft.state, region, draft.at) !== rollout || hasMovedOn(rollout))
       endSuspicion(draft, rollout, "the release is no longer watched")
-    else if (step === "reported") continue
-    else if (region.maintenance || draft.limits.killed)
-      carryOn(draft, rollout, `the experiment was abandoned: ${draft.limits.killed ?? "maintenance began"}`)
-    else if (step === "comparison" && comparedPool(draft.state, region) === undefined)
-      endSuspicion(draft, rollout, "the experiment was abandoned: the previous release is no longer kept")
-    else if (draft.at < since + maxStepDuration) continue
-    else if (step === "comparison")
-      reportHarm(
-        draft,
-        rollout,
-        symptom,
-        attribute(rollout, symptom, "the previous release was not clearly better"),
-      )
-    else carryOn(draft, rollout, "the experiment was inconclusive")
+    else if (isExperimenting(rollout)) limitExperiment(draft, region, rollout, rollout.suspicion)
   }
+}
+
+function limitExperiment(
+  draft: Draft,
+  region: Region,
+  rollout: Rollout,
+  { symptom, step, since }: Suspicion,
+): void {
+  const isComparison = step === "comparison"
+  const obstacle =
+    draft.limits.killed ??
+    (region.maintenance && "maintenance began") ??
+    (isComparison && comparedPool(draft.state, region) === undefined
+      ? "the previous release is no longer kept"
+      : undefined)
+  if (obstacle !== undefined) return carryOn(draft, rollout, `the experiment was abandoned: ${obstacle}`)
+  if (draft.at < since + maxStepDuration) return
+  if (!isComparison) return carryOn(draft, rollout, "the experiment was inconclusive")
+  const because = `${symptom.because}. The comparison with the previous release was inconclusive`
+  reportHarm(draft, rollout, symptom, { cause: "unknown", because })
 }
 
 /** Whether the rollout has been stopped or completed by other means during an experiment. */

@@ -1,17 +1,12 @@
 import { autonomyOf } from "../decision/autonomy.ts"
-import { decideAction, situation } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { Assessment, Symptom, Trend } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
-import { defaultAlpha } from "../model/verdict.ts"
-import { errorVerdict } from "../rollout/failing-baseline.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { web } from "../state/process-types.ts"
-import { type Decision, type Rollout, regionPolicy } from "../state/rollout.ts"
-import type { AnalysisFact } from "./check.ts"
+import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import {
-  attribute,
   endSuspicion,
   obstacleToExperiment,
   obstacleToReturn,
@@ -19,9 +14,6 @@ import {
   startExperiment,
 } from "./suspicions.ts"
 import { isUnhealthy } from "./watch.ts"
-
-/** A release that has passed its rollout is rolled back only on stronger evidence than a canary. */
-export const lateAlpha: number = defaultAlpha / 5
 
 /** A crash this recent happened while the kept release was serving well. */
 const recentCrash: Duration = 25_000
@@ -50,7 +42,7 @@ const isGraver = (symptom: Symptom, known: Symptom): boolean =>
   symptom.kind === "errors" && (known.kind !== "errors" || symptom.rate >= 0.1 + 2 * known.rate)
 
 function suspect(draft: Draft, rollout: Rollout, symptom: Symptom): void {
-  if (symptom.kind === "leak") return blame(draft, rollout, symptom, symptom.because)
+  if (symptom.kind === "leak") return blameLate(draft, rollout, symptom, symptom.because)
   const obstacle = obstacleTo(draft, rollout, symptom)
   if (obstacle === undefined) return startExperiment(draft, rollout, "comparison", symptom, symptom.because)
   const because = `${symptom.because}. It was not compared with the previous release, because ${obstacle}`
@@ -74,7 +66,13 @@ function obstacleToRollback(draft: Draft, rollout: Rollout): string | undefined 
 }
 
 /** The release is the cause: it is rolled back, or else an operator is asked to. */
-function blame(draft: Draft, rollout: Rollout, symptom: Symptom, finding: string, evidence?: string): void {
+export function blameLate(
+  draft: Draft,
+  rollout: Rollout,
+  symptom: Symptom,
+  finding: string,
+  evidence?: string,
+): void {
   const because = `a fault appeared after its rollout: ${finding}`
   const obstacle = obstacleToRollback(draft, rollout)
   if (obstacle !== undefined)
@@ -109,70 +107,5 @@ function followComparison(
     return isServing ? endSuspicion(draft, rollout, "the region has recovered") : undefined
   const hasJustCrashed = draft.at - (rollout.restarts?.[web]?.at ?? 0) < recentCrash
   if (hasJustCrashed || (region && isUnhealthy(rollout, region, draft.at)))
-    blame(draft, rollout, suspected, `${present.because}, while the previous release served normally`)
-}
-
-/** Acts on the judge's verdicts about the stable release and the kept one. */
-export function handleComparison(draft: Draft, fact: AnalysisFact): void {
-  const rollout = draft.rollout(fact.rollout)
-  if (rollout?.suspicion?.step !== "comparison") return
-  const { symptom } = rollout.suspicion
-  const { verdicts, sourceBroken, evidence, observed } = fact
-  const { action, rule, because } = decideAction(
-    rollout.policy.decisions,
-    situation(verdicts, { sourceBroken, probesFailing: false, reversible: true }),
-  )
-  const regressions = verdicts.filter(({ kind }) => kind === "worse")
-  const worst = regressions.find(({ critical }) => critical) ?? regressions[0]
-  // A halt also returns the traffic to the previous release, which after a rollout is a rollback.
-  const isWorse = worst !== undefined && (action === "rollback" || action === "halt")
-  const finding = isWorse ? `${worst.metric}: ${worst.because}` : sharedFinding(rollout, symptom, fact)
-  const isNew =
-    rollout.lastEvaluation?.stage !== "watching" || rollout.lastEvaluation.at < rollout.suspicion.since
-  if (finding === undefined && !isNew) return
-  const decision: Decision = {
-    action: isWorse ? "rollback" : finding === undefined ? "extend" : "hold",
-    rule: isWorse ? rule : "watch",
-    because: finding ?? because,
-    autonomy: "auto",
-  }
-  const evaluation = {
-    number: rollout.evaluations + 1,
-    at: draft.at,
-    stage: fact.stage,
-    verdicts,
-    decision,
-    evidence,
-  }
-  draft.conclude({ type: "evaluated", rollout: rollout.number, observed, evaluation }, decision.because)
-  if (isWorse)
-    blame(
-      draft,
-      rollout,
-      symptom,
-      `${symptom.because}, and the previous release did better when it got traffic again (${finding})`,
-      evidence,
-    )
-  else if (finding !== undefined) reportHarm(draft, rollout, symptom, attribute(rollout, symptom, finding))
-}
-
-/** The shortest comparison that may clear a release, so that a cold kept pool has had time to warm up. */
-const minComparison: Duration = 60_000
-
-/** Says that the kept release is no better, once that is clear; undefined until then. */
-function sharedFinding(
-  rollout: Rollout,
-  symptom: Symptom,
-  { verdicts, observed }: AnalysisFact,
-): string | undefined {
-  const { canary: current, control: kept } = errorVerdict(rollout, verdicts) ?? {}
-  if (!current || !kept || isDown(symptom)) return undefined
-  const keptFailures = kept.value * kept.samples
-  if (keptFailures >= 10 && kept.value > 0.1 + 2 * current.value)
-    return "the previous release failed even more often"
-  const isShared =
-    symptom.kind === "errors"
-      ? keptFailures >= 10 && kept.value >= 0.75 * current.value
-      : verdicts.every(({ kind }) => kind === "ok")
-  return isShared && observed >= minComparison ? "the previous release was equally bad" : undefined
+    blameLate(draft, rollout, suspected, `${present.because}, while the previous release served normally`)
 }

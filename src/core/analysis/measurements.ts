@@ -2,6 +2,7 @@ import { comparedPool } from "../instances/experiment-traffic.ts"
 import { holdsBack, isLeaving, routedInstances } from "../instances/traffic.ts"
 import { isEndpointMetric } from "../model/endpoint-metrics.ts"
 import type { InstanceId } from "../model/ids.ts"
+import { defaultAlpha } from "../model/verdict.ts"
 import { signalsOf, withAccepted } from "../releases/intended-changes.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
 import { workersAreReady } from "../rollout/workers.ts"
@@ -12,7 +13,6 @@ import { stableIn, webInstances } from "../state/places.ts"
 import { type Rollout, regionPolicy, type Stage, underway } from "../state/rollout.ts"
 import { baselineRegion } from "./baseline.ts"
 import { stageOf } from "./check.ts"
-import { lateAlpha } from "./late-faults.ts"
 import { maxStepDuration } from "./suspicions.ts"
 import { addedMetrics } from "./unmeasured.ts"
 
@@ -76,6 +76,9 @@ export function lateMeasurements(app: Application, region: Region): readonly Eff
 /** The settings by which a comparison is judged, also after it has ended. */
 export const judgedBy = (app: Application, rollout: Rollout, stage: Stage): JudgedBy =>
   stage === "watching" ? judgedLateBy(app, rollout) : judgedInRolloutBy(app, rollout, stage)
+
+/** A release that has passed its rollout is rolled back only on stronger evidence than a canary. */
+const lateAlpha = defaultAlpha / 5
 
 /** Only failures and latency decide: the rollout has already passed every other difference between the releases. */
 function judgedLateBy(app: Application, rollout: Rollout): JudgedBy {

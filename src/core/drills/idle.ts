@@ -49,6 +49,8 @@ export function whyNotIdle(draft: Draft): string | undefined {
   if (blocker) return blocker.because
   if (state.regions.some(({ maintenance }) => maintenance)) return "the application is in maintenance mode"
   if (moves(state)) return "a rollout is in progress"
+  if (state.regions.some((region) => stableIn(state, region)?.suspicion))
+    return "a region is worse than before its latest release"
   if (Object.keys(state.left ?? {}).length > 0) return "a server is unreachable or drained"
   const weak = state.regions.find((region) => !isWell(state, region))
   return weak && `${weak.name} is below full capacity`

@@ -89,11 +89,25 @@ function errorsIn(situation: Situation, isProduction: boolean): readonly Finding
     if (!errors || region.policy.production !== isProduction) return []
     const summary = `Requests in ${region.name} are failing: ${clause(errors.message)}`
     const cause =
-      suspicionIn(situation, region) ?? suspectedReleaseCommand(situation, region) ?? failingSide(app, region)
+      suspicionIn(situation, region) ??
+      suspectedReleaseCommand(situation, region) ??
+      failingSide(app, region) ??
+      recentRollback(situation, region)
     return cause
       ? [{ ...cause, sentence: `${summary}. ${cause.sentence}` }]
       : [blameServingRelease(situation, region, summary)]
   })
+}
+
+/** The error rate covers the last minute, which must not suggest a second rollback. */
+function recentRollback({ app, at }: Situation, region: Region): Finding | undefined {
+  const latest = Object.values(app.rollouts).findLast((one) => one.region === region.name && one.hadTraffic)
+  if (latest?.phase.name !== "rolled-back" || at - latest.phase.at > 30_000) return undefined
+  return {
+    sentence: `This includes the time before ${shortCommit(latest.release)} was rolled back.`,
+    action: `Check that the errors stop: immunity status ${app.app}`,
+    rollout: latest.number,
+  }
 }
 
 function blameServingRelease({ app, at }: Situation, region: Region, summary: string): Finding {

@@ -105,6 +105,15 @@ describe("an external problem after the rollout", () => {
     },
   )
 
+  it("is not blamed if the kept release got too few requests to tell", () => {
+    const service = failIn(afterRollout())
+    service.run(10 * minute, () => service.weightOf("a1") > 0)
+    service.requestsPerSecond = 0
+    service.run(6 * minute)
+    expect(service.weightOf("b2")).toBe(100)
+    expect(statusText(service)).toMatch(/was inconclusive\. To roll it back now, run: immunity rollback/)
+  })
+
   it("causes no experiment if it is a hiccup", () => {
     const service = afterRollout()
     service.behaviour = () => ({ errors: 1 })

@@ -1,0 +1,76 @@
+import { decideAction, situation } from "../decision/decide-action.ts"
+import type { Draft } from "../evolve/draft.ts"
+import type { Symptom } from "../model/symptom.ts"
+import type { Duration } from "../model/time.ts"
+import { errorVerdict } from "../rollout/failing-baseline.ts"
+import type { Decision, Rollout } from "../state/rollout.ts"
+import type { AnalysisFact } from "./check.ts"
+import { blameLate } from "./late-faults.ts"
+import { attribute, maxStepDuration, reportHarm } from "./suspicions.ts"
+import { leansTowardsWorse } from "./undecided.ts"
+
+/** The shortest comparison that may clear a release, so that a cold kept pool has had time to warm up. */
+const minDuration: Duration = 60_000
+
+/** Ends before the experiment's own limit, which says nothing about the cause. */
+const maxDuration: Duration = maxStepDuration - 60_000
+
+/** Open tabs and sessions stay on their release, so the kept one may get hardly any requests. */
+const minRequests = 30
+
+/** Acts on the judge's verdicts about the stable release and the kept one. */
+export function handleComparison(draft: Draft, fact: AnalysisFact): void {
+  const rollout = draft.rollout(fact.rollout)
+  if (rollout?.suspicion?.step !== "comparison") return
+  const { number, evaluations, lastEvaluation, suspicion } = rollout
+  const { symptom, since } = suspicion
+  const { stage, verdicts, evidence, observed } = fact
+  if (fact.comparedSince !== undefined && fact.comparedSince < since) return
+  const decision = decisionFrom(rollout, symptom, fact)
+  const isFirst = lastEvaluation?.stage !== stage || lastEvaluation.at < since
+  if (decision.action === "extend" && !isFirst) return
+  const evaluation = { number: evaluations + 1, at: draft.at, stage, verdicts, decision, evidence }
+  draft.conclude({ type: "evaluated", rollout: number, observed, evaluation }, decision.because)
+  if (decision.action === "hold")
+    reportHarm(draft, rollout, symptom, attribute(rollout, symptom, decision.because))
+  if (decision.action !== "rollback") return
+  const finding = `${symptom.because}, and the previous release did better when it got traffic again (${decision.because})`
+  blameLate(draft, rollout, symptom, finding, evidence)
+}
+
+/** `hold`: the kept release is no better. `extend`: it is too early to say. */
+function decisionFrom(rollout: Rollout, symptom: Symptom, fact: AnalysisFact): Decision {
+  const { verdicts, sourceBroken } = fact
+  const { action, rule } = decideAction(
+    rollout.policy.decisions,
+    situation(verdicts, { sourceBroken, probesFailing: false, reversible: true }),
+  )
+  const regressions = verdicts.filter(({ kind }) => kind === "worse")
+  const worst = regressions.find(({ critical }) => critical) ?? regressions[0]
+  // A halt also returns the traffic to the previous release, which after a rollout is a rollback.
+  if (worst && (action === "rollback" || action === "halt"))
+    return { action: "rollback", rule, because: `${worst.metric}: ${worst.because}`, autonomy: "auto" }
+  const shared = sharedFinding(rollout, symptom, fact)
+  const because = shared ?? "comparing the release with the previous one"
+  return { action: shared === undefined ? "extend" : "hold", rule: "watch", because, autonomy: "auto" }
+}
+
+/** Says that the kept release is no better, once that is clear; undefined until then. */
+function sharedFinding(
+  rollout: Rollout,
+  symptom: Symptom,
+  { verdicts, observed }: AnalysisFact,
+): string | undefined {
+  const { canary: current, control: kept } = errorVerdict(rollout, verdicts) ?? {}
+  if (!current || !kept) return undefined
+  const isKeptFailing = kept.value * kept.samples >= 10
+  if (isKeptFailing && kept.value > 0.1 + 2 * current.value)
+    return "the previous release failed even more often"
+  const isShared =
+    symptom.kind === "errors"
+      ? isKeptFailing && kept.value >= 0.75 * current.value
+      : verdicts.every(({ kind }) => kind === "ok")
+  if (isShared && observed >= minDuration) return "the previous release was equally bad"
+  const isOver = observed >= maxDuration && kept.samples >= minRequests && !leansTowardsWorse(verdicts)
+  return isOver ? "the previous release was not clearly better" : undefined
+}

@@ -3,7 +3,7 @@ import type { Watch } from "../../model/symptom.ts"
 import { assess } from "./assess.ts"
 import { leakIn } from "./leaks.ts"
 import { recordOf, thinned } from "./records.ts"
-import { referenceOf } from "./reference.ts"
+import { expectedAt, referenceOf } from "./reference.ts"
 
 const [minute, day] = [60_000, 24 * 3_600_000]
 const watch: Watch = {
@@ -59,6 +59,14 @@ describe("the reference", () => {
     const history = yesterday((i) => (i > 180 && i <= 200 ? 120 : 0))
     expect(symptomAfter(190 * minute, 20, history)).toBeUndefined()
     expect(symptomAfter(600 * minute, 20, history)).toMatchObject({ kind: "errors", rate: 0.1 })
+  })
+
+  it("expects yesterday's slow spell at any time after the rollout, but not during it", () => {
+    const history = yesterday().map((point, i) => (i >= 180 && i < 200 ? { ...point, p95Ms: 900 } : point))
+    const reference = referenceOf(history, [], day)
+    const p95Of = (isRollingOut: boolean) =>
+      reference && expectedAt(reference, day + 600 * minute, isRollingOut).p95Ms
+    expect([p95Of(true), p95Of(false)]).toEqual([20, 900])
   })
 
   it("does not excuse a late fault by the incident that the release has fixed", () => {

@@ -13,6 +13,8 @@ export type Reference = {
   readonly latest: Level
   /** By half hour of the day, for load and jobs that return daily. */
   readonly daily: ReadonlyMap<number, Level>
+  /** The half hour with the highest p95. */
+  readonly slowest: Level
   /** For endpoints that failed: their highest share of the requests of a minute. */
   readonly failedAt: Counts
 }
@@ -39,26 +41,39 @@ export function referenceOf(
         endpoint,
         Math.max(failedAt.get(endpoint) ?? 0, failed / Math.max(busyMinute, point.requests)),
       )
+  const daily = new Map(
+    [...Map.groupBy(points, ({ at }) => slotOf(at))].map(([slot, all]) => [slot, levelOf(all)]),
+  )
   const latest = levelOf(points.slice(-1))
   const last = recent.findLast(({ to }) => to <= startedAt)?.all
   const lastErrors = last ? last.failed / Math.max(busyMinute, last.requests) : 0
   return {
     usual: levelOf(points),
     latest: { ...latest, errors: Math.max(latest.errors, lastErrors) },
-    daily: new Map(
-      [...Map.groupBy(points, ({ at }) => slotOf(at))].map(([slot, all]) => [slot, levelOf(all)]),
-    ),
+    daily,
+    slowest: [...daily.values()].reduce((a, b) => (b.p95Ms > a.p95Ms ? b : a)),
     failedAt: Object.fromEntries(failedAt),
   }
 }
 
 /** The worst level that is no surprise at this time. */
-export function expectedAt({ usual, latest, daily }: Reference, now: Instant, isRollingOut: boolean): Level {
+export function expectedAt(
+  { usual, latest, daily, slowest }: Reference,
+  now: Instant,
+  isRollingOut: boolean,
+): Level {
   const yesterday = [-halfHour, 0, halfHour].flatMap((shift) => daily.get(slotOf(now + shift)) ?? [])
   // A release that has fixed an incident must not be excused by it for the rest of its watch.
   const levels = [usual, ...yesterday, ...(isRollingOut ? [latest] : [])]
-  const highest = (key: keyof Level): number => Math.max(...levels.map((level) => level[key]))
-  return { errors: highest("errors"), p95Ms: highest("p95Ms"), p99Ms: highest("p99Ms") }
+  // Over a whole watch, any slow spell that the previous release had is likely to return.
+  const spells = isRollingOut ? levels : [usual, slowest]
+  const highest = (all: readonly Level[], key: keyof Level): number =>
+    Math.max(...all.map((level) => level[key]))
+  return {
+    errors: highest(levels, "errors"),
+    p95Ms: highest(spells, "p95Ms"),
+    p99Ms: highest(spells, "p99Ms"),
+  }
 }
 
 const slotOf = (at: Instant): number => Math.floor(at / halfHour) % 48

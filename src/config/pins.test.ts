@@ -164,7 +164,9 @@ it("classifies every key of immunity.yaml as pinnable or as unable to weaken the
 /** The effect of a pinned key, where it is not the field of the same name. */
 const effects: Record<string, (policy: Policy) => unknown> = {
   freeze: ({ freeze, regions }) => freeze[0]?.regions?.includes(regions[1]?.name ?? ""),
-  metrics: ({ metrics }) => metrics.map(({ name, tolerateRatio }) => [name, tolerateRatio]),
+  // A file may add metrics, as its `responses` does beside a mirror.
+  metrics: ({ metrics }) =>
+    metrics.filter(({ kind }) => kind !== "answers").map(({ name, tolerateRatio }) => [name, tolerateRatio]),
   signals: ({ signals }) => signals?.enabled.filter((name) => name !== "endpoints"),
   responses: ({ signals }) => signals?.accept,
   gateway: ({ regions }) => regions[1]?.platform,

@@ -133,6 +133,7 @@ function Actions({ app, rollout, signedIn }: PageProps<"rollout">): VNode {
         <CommandForm
           app={app.app}
           command={action === "resume" ? "resume-rollout" : action}
+          {...(action === "resume" && summary.phase !== "holding" && { label: "Dismiss the suspicion" })}
           target={action === "approve" || action === "rollback" ? summary.commit : ""}
           consequences={rollout.consequences[action]}
           fixed={{ rollout: String(summary.number), ...(action === "approve" && { digest, evidence }) }}

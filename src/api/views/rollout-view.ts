@@ -139,7 +139,9 @@ function figuresNote(
 ): string | undefined {
   const errors = ofKind(conditions, "requests-failing").find((condition) => condition.region === region)
   if (!errors || !lastEvaluation) return undefined
-  const period = endedAt === undefined ? "since its comparison began" : "until its rollout ended"
+  const ended =
+    lastEvaluation.stage === "watching" ? "during the latest experiment" : "until its rollout ended"
+  const period = endedAt === undefined ? "since its comparison began" : ended
   return `In all of ${region}, ${errors.message}. The analysis counts each release separately, ${period}, so its figures can differ.`
 }
 

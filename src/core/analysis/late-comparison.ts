@@ -18,6 +18,8 @@ const maxDuration: Duration = maxStepDuration - 60_000
 /** Open tabs and sessions stay on their release, so the kept one may get hardly any requests. */
 const minRequests = 30
 
+const recordEvery: Duration = 15_000
+
 /** Acts on the judge's verdicts about the stable release and the kept one. */
 export function handleComparison(draft: Draft, fact: AnalysisFact): void {
   const rollout = draft.rollout(fact.rollout)
@@ -27,8 +29,8 @@ export function handleComparison(draft: Draft, fact: AnalysisFact): void {
   const { stage, verdicts, evidence, observed } = fact
   if (fact.comparedSince !== undefined && fact.comparedSince < since) return
   const decision = decisionFrom(rollout, symptom, fact)
-  const isFirst = lastEvaluation?.stage !== stage || lastEvaluation.at < since
-  if (decision.action === "extend" && !isFirst) return
+  const recordedAt = lastEvaluation?.stage === stage && lastEvaluation.at >= since ? lastEvaluation.at : 0
+  if (decision.action === "extend" && draft.at - recordedAt < recordEvery) return
   const evaluation = { number: evaluations + 1, at: draft.at, stage, verdicts, decision, evidence }
   draft.conclude({ type: "evaluated", rollout: number, observed, evaluation }, decision.because)
   if (decision.action === "hold")

@@ -44,7 +44,10 @@ const isGraver = (symptom: Symptom, known: Symptom): boolean =>
 function suspect(draft: Draft, rollout: Rollout, symptom: Symptom): void {
   if (symptom.kind === "leak") return blameLate(draft, rollout, symptom, symptom.because)
   const obstacle = obstacleTo(draft, rollout, symptom)
-  if (obstacle === undefined) return startExperiment(draft, rollout, "comparison", symptom, symptom.because)
+  if (obstacle === undefined) {
+    const because = `${symptom.because}, so the previous release gets part of the traffic again for a comparison`
+    return startExperiment(draft, rollout, "comparison", symptom, because)
+  }
   const because = `${symptom.because}. It was not compared with the previous release, because ${obstacle}`
   reportHarm(draft, rollout, symptom, { cause: "unknown", because })
 }

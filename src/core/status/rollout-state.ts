@@ -7,6 +7,7 @@ import { contractWait } from "../releases/migrations.ts"
 import type { Application } from "../state/application.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
 import { type Hold, type Rollout, requiredTime, type Window } from "../state/rollout.ts"
+import { isExperimenting } from "../state/suspicion.ts"
 import type { StateName } from "./finding.ts"
 import { needsOperator } from "./operator-actions.ts"
 import { formatDuration, percent } from "./text.ts"
@@ -34,7 +35,8 @@ export function rolloutState(rollout: Rollout): StateName {
       if (phase.then === "rolled-back") return { name: "Rolling back", tone: "bad" }
       return { name: "Stopping", tone: phase.then === "failed" ? "bad" : "busy" }
     case "succeeded":
-      return { name: "Succeeded", tone: "ok" }
+      if (!rollout.suspicion) return { name: "Succeeded", tone: "ok" }
+      return { name: isExperimenting(rollout) ? "Investigating" : "Degraded", tone: "wait" }
     case "rolled-back":
       return { name: "Rolled back", tone: "bad" }
     case "failed":

@@ -41,7 +41,7 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
       tone: "wait",
       ...withReminder({
         ...about,
-        sentence: `${region.name} became worse than before ${release}: ${suspicion.symptom.because}. Experiment: ${experimentLabels[suspicion.step]}.`,
+        sentence: `Region ${region.name} became worse than before ${release}: ${suspicion.symptom.because}. Experiment: ${experimentLabels[suspicion.step]}.`,
         action: `Immunity decides within minutes, and rolls ${release} back if it is the cause. ${rollback}`,
       }),
     }
@@ -53,7 +53,7 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
     tone: suspicion.cause === "external" ? "wait" : "bad",
     ...withReminder({
       ...about,
-      sentence: `${isHeld ? `${release} is held in ${region.name}` : `${region.name} is worse than before ${release}`}: ${suspicion.because}.`,
+      sentence: `${isHeld ? `${release} is held in ${region.name}` : `Region ${region.name} is worse than before ${release}`}: ${suspicion.because}.`,
       action: joinSentences([
         adviceOn(suspicion.cause, rollback),
         isHeld ? "The rollout continues when the region recovers" : waiting,

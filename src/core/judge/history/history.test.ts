@@ -69,6 +69,14 @@ describe("the reference", () => {
     expect([p95Of(true), p95Of(false)]).toEqual([20, 900])
   })
 
+  it.each([
+    ["ten minutes before the release", 1_425, 1_430],
+    ["for an hour of the day before", 600, 660],
+  ])("is not raised by an outage %s", (_, from, to) => {
+    const history = yesterday((i) => (i > from && i <= to ? 1_200 : 0))
+    expect(symptomAfter(6 * minute, 10, history)).toMatchObject({ kind: "errors", limit: 0.02 })
+  })
+
   it("does not excuse a late fault by the incident that the release has fixed", () => {
     const history = yesterday((i) => (i > 1_435 ? 600 : 0))
     expect(symptomAfter(120 * minute, 100, history)).toMatchObject({ kind: "errors" })

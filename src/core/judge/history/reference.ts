@@ -11,11 +11,11 @@ export type Reference = {
   readonly usual: Level
   /** The last minute, which may be part of an incident that the release is meant to fix. */
   readonly latest: Level
-  /** By half hour of the day, for load and jobs that return daily. */
-  readonly daily: ReadonlyMap<number, Level>
+  /** By the number of the half hour since 1970, for load and jobs that return daily. */
+  readonly halfHours: ReadonlyMap<number, Level>
   /** The half hour with the highest p95. */
   readonly slowest: Level
-  /** For endpoints that failed: their highest share of the requests of a minute. */
+  /** For endpoints that fail regularly: their usual share of all requests. */
   readonly failedAt: Counts
 }
 
@@ -34,35 +34,38 @@ export function referenceOf(
   const points = history.filter(({ at }) => at <= startedAt)
   if (sumOf(points, ({ duration }) => duration) < minimum.duration) return undefined
   if (sumOf(points, ({ requests }) => requests) < minimum.requests) return undefined
-  const failedAt = new Map<string, number>()
-  for (const point of points)
-    for (const [endpoint, failed] of Object.entries(point.failedAt ?? {}))
-      failedAt.set(
-        endpoint,
-        Math.max(failedAt.get(endpoint) ?? 0, failed / Math.max(busyMinute, point.requests)),
-      )
-  const daily = new Map(
-    [...Map.groupBy(points, ({ at }) => slotOf(at))].map(([slot, all]) => [slot, levelOf(all)]),
-  )
+  const slots = Map.groupBy(points, ({ at }) => Math.floor(at / halfHour))
+  const levels = [...slots].map(([slot, all]) => [slot, levelOf(all)] as const)
   const latest = levelOf(points.slice(-1))
   const last = recent.findLast(({ to }) => to <= startedAt)?.all
   const lastErrors = last ? last.failed / Math.max(busyMinute, last.requests) : 0
   return {
     usual: levelOf(points),
     latest: { ...latest, errors: Math.max(latest.errors, lastErrors) },
-    daily,
-    slowest: [...daily.values()].reduce((a, b) => (b.p95Ms > a.p95Ms ? b : a)),
-    failedAt: Object.fromEntries(failedAt),
+    halfHours: new Map(levels),
+    slowest: levels.map(([, level]) => level).reduce((a, b) => (b.p95Ms > a.p95Ms ? b : a)),
+    failedAt: usualFailures(points),
   }
+}
+
+function usualFailures(points: readonly TrafficPoint[]): Counts {
+  const endpoints = new Set(points.flatMap(({ failedAt = {} }) => Object.keys(failedAt)))
+  const shareOf = (endpoint: string): number =>
+    ninthDecile(
+      points.map(({ failedAt, requests }) => (failedAt?.[endpoint] ?? 0) / Math.max(busyMinute, requests)),
+    )
+  return Object.fromEntries(
+    [...endpoints].map((name) => [name, shareOf(name)] as const).filter(([, share]) => share > 0),
+  )
 }
 
 /** The worst level that is no surprise at this time. */
 export function expectedAt(
-  { usual, latest, daily, slowest }: Reference,
+  { usual, latest, halfHours, slowest }: Reference,
   now: Instant,
   isRollingOut: boolean,
 ): Level {
-  const yesterday = [-halfHour, 0, halfHour].flatMap((shift) => daily.get(slotOf(now + shift)) ?? [])
+  const yesterday = [47, 48, 49].flatMap((ago) => halfHours.get(Math.floor(now / halfHour) - ago) ?? [])
   // A release that has fixed an incident must not be excused by it for the rest of its watch.
   const levels = [usual, ...yesterday, ...(isRollingOut ? [latest] : [])]
   // Over a whole watch, any slow spell that the previous release had is likely to return.
@@ -76,18 +79,21 @@ export function expectedAt(
   }
 }
 
-const slotOf = (at: Instant): number => Math.floor(at / halfHour) % 48
-
 function levelOf(points: readonly TrafficPoint[]): Level {
+  const rates = points.flatMap(({ requests, failed }) => (requests >= busyMinute ? [failed / requests] : []))
+  const bad = ninthDecile(rates)
+  // An outage must not raise the usual level, or it would excuse the harm of the next day's release.
+  const failed = sumOf(points, (one) =>
+    one.requests >= busyMinute ? Math.min(one.failed, bad * one.requests) : one.failed,
+  )
   const overall =
-    sumOf(points, ({ failed }) => failed) /
+    failed /
     Math.max(
       1,
       sumOf(points, ({ requests }) => requests),
     )
-  const rates = points.flatMap(({ requests, failed }) => (requests >= busyMinute ? [failed / requests] : []))
   return {
-    errors: Math.max(overall, ninthDecile(rates)),
+    errors: Math.max(overall, bad),
     p95Ms: ninthDecile(points.flatMap(({ p95Ms }) => p95Ms ?? [])),
     // Points of earlier versions have no p99.
     p99Ms: ninthDecile(points.flatMap(({ p95Ms, p99Ms }) => p99Ms ?? (p95Ms === undefined ? [] : 4 * p95Ms))),

@@ -2,7 +2,7 @@ import { recordsFor, watchesOf } from "../../core/analysis/watch.ts"
 import { assess } from "../../core/judge/history/assess.ts"
 import { type Records, recordOf, thinned } from "../../core/judge/history/records.ts"
 import { type Reference, referenceOf } from "../../core/judge/history/reference.ts"
-import type { ProcessPoint } from "../../core/model/history.ts"
+import type { ProcessPoint, TrafficPoint } from "../../core/model/history.ts"
 import type { RolloutNumber } from "../../core/model/ids.ts"
 import type { Assessment, Watch } from "../../core/model/symptom.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
@@ -20,6 +20,7 @@ type History = NonNullable<Dependencies["history"]>
 /** One watched release. It is loaded from the stored history, so a restart loses only the last minutes. */
 type Known = {
   readonly reference: Reference | undefined
+  readonly stored: readonly TrafficPoint[]
   records: Records
   latest?: Assessment
   /** The end of the newest period in `latest`. */
@@ -28,6 +29,9 @@ type Known = {
 
 /** A period needs two readings of the routers, and one may fail. An idle region never has a period. */
 const maxFirstReadings = 4
+
+/** How far back the beginning of harm is traced after a restart. */
+const maxStoredMinutes = 60
 
 const unreadable = { kind: "history-unreadable" } as const
 
@@ -129,6 +133,7 @@ export class Watcher {
     const own = points.filter((point) => point.region === region)
     return {
       reference: referenceOf(own, traffic.recent(app, region), startedAt),
+      stored: own.filter(({ at }) => at > startedAt).slice(-maxStoredMinutes),
       records: {
         current: thinned(processes.filter(({ pool }) => pool === rollout)),
         previous: recordOf(

@@ -1,4 +1,4 @@
-import type { Period, WorkerPeriod } from "../../model/history.ts"
+import type { Period, TrafficPoint, WorkerPeriod } from "../../model/history.ts"
 import type { Assessment, Indicator, Symptom, Trend, Watch } from "../../model/symptom.ts"
 import type { Duration, Instant } from "../../model/time.ts"
 import { errorLimit, type Recent, samplesOf, trafficIndicators, workerIndicators } from "./indicators.ts"
@@ -14,6 +14,8 @@ type RegionHistory = {
   readonly reference: Reference | undefined
   readonly recent: Recent
   readonly records: Records
+  /** The minutes between the start of the rollout and the moment at which this control plane took over. */
+  readonly stored?: readonly TrafficPoint[] | undefined
 }
 
 /** Older periods say nothing about the present. */
@@ -36,11 +38,20 @@ export function assess(watch: Watch, history: RegionHistory, now: Instant): Asse
   ]
     .filter((indicator) => isRaised(indicator, recent, watch))
     .map((indicator) => ({ indicator, recent, watch, expected }))
-  const symptom = outageOf(watch, expected, now) ?? firstOf(candidates, symptomOf) ?? leakIn(records, watch)
+  const found = outageOf(watch, expected, now) ?? firstOf(candidates, symptomOf) ?? leakIn(records, watch)
+  const symptom = found && withOnset(found, history.stored ?? [])
   const trend = trendIn(watch, recent, now)
   if (!watch.isRollingOut) return { symptom, trend }
   const doubt = symptom ? undefined : firstOf(candidates, doubtOf)
   return { symptom, trend, doubt, wasHealthy: reference && wasHealthy(history.recent.periods, watch) }
+}
+
+/** Recent periods do not survive a restart, which must not make a migration's harm look as if it began later. */
+function withOnset(symptom: Symptom, stored: readonly TrafficPoint[]): Symptom {
+  if (symptom.kind !== "errors" || (stored.at(-1)?.at ?? 0) < symptom.since - recentFor / 2) return symptom
+  const lastGood = stored.findLastIndex(({ failed, requests }) => failed < symptom.limit * requests)
+  const first = stored[lastGood + 1]
+  return first ? { ...symptom, since: Math.min(symptom.since, first.at - first.duration) } : symptom
 }
 
 function since({ periods, workers }: Recent, start: Instant, now: Instant): Recent {

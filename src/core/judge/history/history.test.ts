@@ -37,6 +37,7 @@ function symptomAfter(elapsed: number, failed: number, history = yesterday(), mo
   })
   const known = {
     reference: referenceOf(history, [], day),
+    stored: history.filter(({ at }) => at > day),
     recent: { periods, workers: [] },
     records: { current: [], previous: [] },
   }
@@ -81,6 +82,18 @@ describe("the reference", () => {
     const history = yesterday((i) => (i > 1_435 ? 600 : 0))
     expect(symptomAfter(120 * minute, 100, history)).toMatchObject({ kind: "errors" })
   })
+})
+
+it("dates harm from before a restart by the stored minutes", () => {
+  const stored = times(20).map((i) => ({
+    region: "prod",
+    at: day + i * minute,
+    duration: minute,
+    requests: 1_200,
+    failed: i > 2 ? 120 : 0,
+  }))
+  expect(symptomAfter(26 * minute, 20)?.since).toBe(day + 21 * minute)
+  expect(symptomAfter(26 * minute, 20, [...yesterday(), ...stored])?.since).toBe(day + 2 * minute)
 })
 
 describe("an endpoint", () => {

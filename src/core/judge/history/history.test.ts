@@ -91,6 +91,8 @@ it("dates harm from before a restart by the stored minutes", () => {
     duration: minute,
     requests: 1_200,
     failed: i > 2 ? 120 : 0,
+    p95Ms: 20,
+    p99Ms: 50,
   }))
   expect(symptomAfter(26 * minute, 20)?.since).toBe(day + 21 * minute)
   expect(symptomAfter(26 * minute, 20, [...yesterday(), ...stored])?.since).toBe(day + 2 * minute)

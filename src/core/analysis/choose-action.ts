@@ -1,6 +1,7 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import { decideAction, situation } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
+import { worstRegression } from "../model/verdict.ts"
 import { errorVerdict, escapeFailingBaseline } from "../rollout/failing-baseline.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
 import type { Decision } from "../state/rollout.ts"
@@ -35,8 +36,7 @@ function consultTable(draft: Draft, check: Check): Decision {
       reversible: !cannotRollBack(draft, rollout),
     }),
   )
-  const regressions = decisive.filter(({ kind }) => kind === "worse")
-  const worst = regressions.find(({ critical }) => critical) ?? regressions[0]
+  const worst = worstRegression(decisive)
   if (worst) return decisionOf(draft, check, action, rule, `${worst.metric}: ${worst.because}`)
   const missing = action === "hold" && decisive.find(({ kind }) => kind === "nodata")
   const reason = missing ? `metric ${missing.metric} has no data (${missing.because})` : because

@@ -2,6 +2,7 @@ import { decideAction, situation } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import type { Symptom } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
+import { worstRegression } from "../model/verdict.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
 import type { Decision, Rollout } from "../state/rollout.ts"
 import type { AnalysisFact } from "./check.ts"
@@ -47,8 +48,7 @@ function decisionFrom(rollout: Rollout, symptom: Symptom, fact: AnalysisFact): D
     rollout.policy.decisions,
     situation(verdicts, { sourceBroken, probesFailing: false, reversible: true }),
   )
-  const regressions = verdicts.filter(({ kind }) => kind === "worse")
-  const worst = regressions.find(({ critical }) => critical) ?? regressions[0]
+  const worst = worstRegression(verdicts)
   // A halt also returns the traffic to the previous release, which after a rollout is a rollback.
   if (worst && (action === "rollback" || action === "halt"))
     return { action: "rollback", rule, because: `${worst.metric}: ${worst.because}`, autonomy: "auto" }

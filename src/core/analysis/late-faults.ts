@@ -1,11 +1,11 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
-import { commitOf } from "../model/configuration.ts"
 import type { Assessment, Symptom, Trend } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { web } from "../state/process-types.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import { closesOlderReleases } from "../state/soundness.ts"
 import {
   endSuspicion,
   obstacleToExperiment,
@@ -62,7 +62,7 @@ function obstacleTo(draft: Draft, rollout: Rollout, { kind }: Symptom): string |
 
 function obstacleToRollback(draft: Draft, rollout: Rollout): string | undefined {
   if (autonomyOf(draft, rollout, "rollback") !== "auto") return "autonomy.rollback is not auto"
-  if (draft.state.closesOlderPools?.includes(commitOf(rollout.release)))
+  if (closesOlderReleases(draft.state, rollout.release))
     return "it is a hotfix, or its older releases were closed"
   if (draft.state.releaseJob) return "a release command is running"
   return obstacleToReturn(draft, rollout) ?? draft.limits.noAutomaticRollback

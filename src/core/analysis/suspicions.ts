@@ -1,11 +1,11 @@
 import type { Draft } from "../evolve/draft.ts"
-import { commitOf } from "../model/configuration.ts"
 import type { Symptom } from "../model/symptom.ts"
 import { type Duration, formatTime } from "../model/time.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
 import { webInstances } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { closesOlderReleases } from "../state/soundness.ts"
 import type { Cause, Experiment } from "../state/suspicion.ts"
 
 /** Suspicions of one release in one region that may lead to an experiment; later ones are only reported. */
@@ -39,7 +39,7 @@ export type Attribution = { readonly cause: Cause; readonly because: string }
 
 /** Why Immunity may not move traffic to the previous release by itself; undefined if it may. */
 export function obstacleToExperiment(draft: Draft, rollout: Rollout): string | undefined {
-  if (draft.state.closesOlderPools?.includes(commitOf(rollout.release)))
+  if (closesOlderReleases(draft.state, rollout.release))
     return "it is a hotfix, or its older releases were closed"
   if ((rollout.experiments?.length ?? 0) >= maxExperiments)
     return `the limit of ${maxExperiments} experiments per release has been reached`

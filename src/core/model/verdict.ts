@@ -64,3 +64,9 @@ export type DifferingPath = PathCount & {
   /** For a default signal: the place and the numbers. */
   readonly because?: string | undefined
 }
+
+/** The regression that explains a decision: a critical one if there is any. */
+export function worstRegression(verdicts: readonly Verdict[]): Verdict | undefined {
+  const regressions = verdicts.filter(({ kind }) => kind === "worse")
+  return regressions.find(({ critical }) => critical) ?? regressions[0]
+}

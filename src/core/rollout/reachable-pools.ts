@@ -5,7 +5,7 @@ import type { CommitId, RolloutNumber } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Application, Region } from "../state/application.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
-import { receivedTraffic } from "../state/soundness.ts"
+import { closesOlderReleases, receivedTraffic } from "../state/soundness.ts"
 
 /** The pools that open tabs and asset fallbacks may reach, newest first. */
 export type ReachablePools = {
@@ -73,7 +73,7 @@ function keptPools(
 /** Whether older releases may still handle requests once this one has all the traffic. */
 const allowsOlderReleases = (app: Application, rollout: Rollout): boolean =>
   !regionPolicy(rollout).holdRequests &&
-  !app.closesOlderPools?.includes(commitOf(rollout.release)) &&
+  !closesOlderReleases(app, rollout.release) &&
   !app.releases[rollout.release]?.irreversible &&
   !rollout.migrations?.contract.length
 

@@ -78,3 +78,7 @@ export const newestCommit = ({ commits }: Pick<Application, "commits">) =>
 /** The newest release of a commit. */
 export const releaseOf = (app: Application, commit: CommitId): Release | undefined =>
   newestRelease(app, ({ id }) => commitOf(id) === commit)
+
+/** Whether older releases must not serve beside this one, which may have closed a security hole. */
+export const closesOlderReleases = ({ closesOlderPools = [] }: Application, release: ReleaseId): boolean =>
+  closesOlderPools.includes(commitOf(release))

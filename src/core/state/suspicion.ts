@@ -64,6 +64,6 @@ export const isShutDown = ({ suspicion }: Watched): boolean =>
 export const isExperimenting = ({ suspicion }: Watched): boolean =>
   suspicion !== undefined && suspicion.step !== "reported"
 
-/** Whether other regions should be spared the release for now. */
+/** Whether other regions should be spared the release until the suspicion has ended. */
 export const holdsBackPromotion = ({ suspicion }: Watched): boolean =>
   suspicion !== undefined && (suspicion.step !== "reported" || suspicion.cause !== "external")

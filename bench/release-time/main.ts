@@ -1,0 +1,59 @@
+/**
+ * Measures the time from a commit to the end of its rollout, and the start of the command line. Usage:
+ * node bench/release-time/main.ts [--rates 0,20,200] [--window 20s] [--region KEYS] [--policy LINES] [--webhook] [--json]
+ */
+import { parseArgs } from "node:util"
+import { durationPattern } from "../../src/core/model/durations.ts"
+import { errorText } from "../../src/lib/error-text.ts"
+import { measureFixedCosts } from "./fixed-costs.ts"
+import { printReport } from "./report.ts"
+import type { Settings } from "./shop.ts"
+import { runTrial, type Trial } from "./trial.ts"
+
+const { values } = parseArgs({
+  options: {
+    /** Requests per second. The rates run at the same time, each on its own control plane. */
+    rates: { type: "string", default: "0,20,200" },
+    /** The duration of analysis and bake; absent: the defaults. */
+    window: { type: "string" },
+    /** More keys of the region, such as `bake: 30s, canary: 10%`. */
+    region: { type: "string" },
+    /** More lines of immunity.yaml. */
+    policy: { type: "string", default: "" },
+    /** Announce each commit as a Git host would; without it, the control plane has to notice the commit. */
+    webhook: { type: "boolean", default: false },
+    json: { type: "boolean", default: false },
+  },
+})
+if (!/^\d+(\.\d+)?(,\d+(\.\d+)?)*$/.test(values.rates))
+  throw new Error(`--rates must list requests per second, such as 0,20,200, not "${values.rates}"`)
+if (values.window !== undefined && !new RegExp(durationPattern).test(values.window))
+  throw new Error(`--window must be a duration such as 30s or 3m, not "${values.window}"`)
+
+const windowKeys = values.window && `compare: { for: ${values.window} }, bake: ${values.window}`
+const settings: Settings = {
+  regionKeys: [windowKeys, values.region].flatMap((keys) => keys || []),
+  policy: values.policy,
+  webhook: values.webhook,
+}
+
+// Measured first, while the trials do not compete for the processors.
+const fixed = await measureFixedCosts(settings)
+const trials: Trial[] = []
+await Promise.all(
+  values.rates.split(",").map(async (rate) => {
+    try {
+      trials.push(await runTrial(Number(rate), settings, fixed.application))
+    } catch (error) {
+      console.error(`${rate} requests per second: ${errorText(error)}`)
+      process.exitCode = 1
+    }
+  }),
+)
+trials.sort((a, b) => a.rate - b.rate)
+
+if (values.json) console.log(JSON.stringify({ ...fixed, trials }, undefined, 2))
+else printReport(fixed, trials)
+const isExpected = ({ outcome, rollback }: Trial): boolean =>
+  outcome === "succeeded" && (rollback === undefined || rollback.outcome === "rolled-back")
+if (!trials.every(isExpected)) process.exitCode = 1

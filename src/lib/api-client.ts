@@ -1,11 +1,10 @@
 import { readFileSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
-import { createInterface } from "node:readline"
-import { Readable } from "node:stream"
-import type { ReadableStream } from "node:stream/web"
+import type { Readable } from "node:stream"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
+import { apiRequest } from "./api-request.ts"
 
 /** The folder for this server's data, unless another is given. */
 export const dataDir = (): string =>
@@ -65,8 +64,8 @@ export class Client {
 
   /** Streams the lines of a response. */
   async *lines(path: string): AsyncGenerator<string> {
-    const { body } = await this.#request("GET", path, undefined)
-    if (body) yield* createInterface({ input: Readable.fromWeb(body as ReadableStream) })
+    const { createInterface } = await import("node:readline")
+    yield* createInterface({ input: await this.#request("GET", path, undefined) })
   }
 
   /** Reading may require a token. One from the data folder is sent only to this machine. */
@@ -77,10 +76,10 @@ export class Client {
   }
 
   async #json<T>(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<T> {
-    return (await (await this.#request(method, path, body, signal)).json()) as T
+    return (await jsonOf(await this.#request(method, path, body, signal))) as T
   }
 
-  async #request(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<Response> {
+  async #request(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<Readable> {
     const requestedPath = path.split("?")[0] ?? path
     if (new URL(path, "http://localhost").pathname !== requestedPath)
       throw new Stop(
@@ -106,18 +105,26 @@ export class Client {
       headers["idempotency-key"] = crypto.randomUUID()
       headers["x-immunity-actor"] = encodeURIComponent(actor().toWellFormed())
     }
-    const response = await fetch(`${this.url}${path}`, {
+    const response = await apiRequest(`${this.url}${path}`, {
       method,
       headers,
       signal,
-      body: body === undefined ? null : JSON.stringify(body),
+      body: body === undefined ? undefined : JSON.stringify(body),
     }).catch((error: unknown) => {
       throw unreachableServer(this.url, error)
     })
-    if (!response.ok)
-      throw refusal(response.status, (await response.json().catch(() => undefined)) as Problem | undefined)
-    return response
+    if (response.status >= 200 && response.status < 300) return response.body
+    throw refusal(
+      response.status,
+      (await jsonOf(response.body).catch(() => undefined)) as Problem | undefined,
+    )
   }
+}
+
+async function jsonOf(body: Readable): Promise<unknown> {
+  const chunks: Buffer[] = []
+  for await (const chunk of body) chunks.push(chunk)
+  return JSON.parse(Buffer.concat(chunks).toString())
 }
 
 /** The part of the API's error response that the client uses. */

@@ -31,3 +31,7 @@ it("images contain each runtime library with its licence and an SBOM entry", () 
 it("the static server, which is copied into artifacts, includes the licences of its libraries", () => {
   expect(read("dist/src/agent/static-site/server.bundle.mjs")).toContain(`== send ${dependencies.send} (MIT)`)
 })
+
+it("the bundled table of commands includes the licence of TypeBox", () => {
+  expect(read("dist/src/cli/remote/command-table.js")).toContain(`== typebox ${dependencies.typebox} (MIT)`)
+})

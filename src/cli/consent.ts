@@ -1,4 +1,3 @@
-import { confirm, isCancel } from "@clack/prompts"
 import { exit, Stop } from "../lib/exit.ts"
 import { safe } from "../lib/terminal.ts"
 
@@ -16,6 +15,7 @@ export async function consent(
       `cannot ask for confirmation without a terminal; add --yes to ${what.split(" ")[0]} without a prompt`,
     )
   }
+  const { confirm, isCancel } = await import("@clack/prompts")
   const response = await confirm({ message: `Confirm: ${what}?`, initialValue: false })
   if (isCancel(response)) throw new Stop(exit.interrupted, "cancelled; nothing was changed")
   if (!response) throw new Stop(exit.refused, "nothing was changed")

@@ -1,37 +1,47 @@
 import { Command } from "commander"
 import { version } from "../lib/version.ts"
-import { addHelp } from "./help.ts"
-import { addServerCommands } from "./local/server-commands.ts"
-import { addStoreCommands } from "./local/store-commands.ts"
 
-/** Groups of commands, from the fastest to the slowest to load. */
-const sections: readonly (() => Promise<(program: Command) => void>)[] = [
-  async () => addServerCommands,
-  async () => addStoreCommands,
-  async () => (await import("./remote/status-commands.ts")).addStatusCommands,
-  async () => (await import("./remote/commands.ts")).addRemoteCommands,
-  async () => (await import("./local/commands.ts")).addLocalCommands,
-]
+type Section = () => Promise<(program: Command) => void>
+
+const server: Section = async () => (await import("./local/server-commands.ts")).addServerCommands
+const store: Section = async () => (await import("./local/store-commands.ts")).addStoreCommands
+const status: Section = async () => (await import("./remote/status-commands.ts")).addStatusCommands
+const remote: Section = async () => (await import("./remote/commands.ts")).addRemoteCommands
+const local: Section = async () => (await import("./local/commands.ts")).addLocalCommands
+
+/** The commands of the sections `server` and `store`, which need none of the remote commands. */
+const serverCommands = ["demo", "serve", "agent", "router", "chart", "backup", "restore", "doctor"]
 
 /** Builds the command line. Loading stops as soon as the command that `args` names is defined. */
 export async function createProgram(args: readonly string[] = []): Promise<Command> {
-  const program = new Command("immunity")
+  const partial = emptyProgram()
+  for (const load of serverCommands.includes(args[0] ?? "") ? [server, store] : [status, remote]) {
+    const addCommands = await load()
+    addCommands(partial)
+    if (args[0] === "agent" || defines(partial, args)) return partial
+  }
+  // Help lists commands in the order in which they were added.
+  const program = emptyProgram()
+  for (const load of [server, store, status, remote, local]) {
+    const addCommands = await load()
+    addCommands(program)
+  }
+  if (defines(program, args)) return program
+  const { default: addCompletions } = await import("@bomb.sh/tab/commander")
+  addCompletions(program, { completionCommandName: "completion" })
+  const { addHelp } = await import("./help.ts")
+  addHelp(program)
+  return program
+}
+
+const emptyProgram = (): Command =>
+  new Command("immunity")
     .version(version(), "--version")
     // Options after a subcommand belong to the subcommand.
     .enablePositionalOptions()
     .exitOverride()
     .configureHelp({ sortSubcommands: false })
     .showHelpAfterError("(see: immunity help)")
-  for (const load of sections) {
-    const addCommands = await load()
-    addCommands(program)
-    if (args[0] === "agent" || defines(program, args)) return program
-  }
-  const { default: addCompletions } = await import("@bomb.sh/tab/commander")
-  addCompletions(program, { completionCommandName: "completion" })
-  addHelp(program)
-  return program
-}
 
 /** A command with subcommands does not count, because a later section may add more. */
 function defines(parent: Command, [name, ...rest]: readonly string[]): boolean {

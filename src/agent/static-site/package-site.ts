@@ -10,7 +10,7 @@ import { walk } from "../artifacts.ts"
 import { isFingerprinted } from "./fingerprint.ts"
 import { type Encoding, type FolderLinks, linksName, manifestName, type SiteFile } from "./manifest.ts"
 
-/** Written by scripts/bundle-static-server.ts. */
+/** Written by scripts/bundle.ts. */
 const serverBundle = new URL("./server.bundle.mjs", import.meta.url)
 const unpublished = /(^|\/)(\.(?!well-known\/)|immunity\.ya?ml$)|^(node_modules\/|Dockerfile$)/
 const maxLinks = 100_000

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
-import { configurationLimits } from "../../api/contract/configuration.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { readStandardInput } from "../../lib/standard-input.ts"
+import { configurationLimits } from "./command-table.ts"
 import { parseEnvFile } from "./env-file.ts"
 
 type Imported = {

@@ -1,4 +1,4 @@
-import { type ConfigurationView, isReservedVariable } from "../../api/contract/configuration.ts"
+import { type ConfigurationView, isReservedVariable } from "./command-table.ts"
 
 /** Explains where newly set keys will not reach the application as the operator may expect. */
 export function configNotes(

@@ -1,11 +1,11 @@
 import type { Command } from "commander"
 import type { TSchema } from "typebox"
-import { type CommandName, commands } from "../../api/contract/commands.ts"
 import type { Definition, Given } from "../../api/contract/definition.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print } from "../../lib/terminal.ts"
 import { consent } from "../consent.ts"
 import { group } from "../groups.ts"
+import { type CommandName, commands } from "./command-table.ts"
 import { timeoutOf } from "./follow.ts"
 import { base, type Common, client, split } from "./target.ts"
 

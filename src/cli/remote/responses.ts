@@ -1,10 +1,10 @@
 import type { Command } from "commander"
-import { commands } from "../../api/contract/commands.ts"
 import type { AppView, RolloutView } from "../../api/contract/views.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print } from "../../lib/terminal.ts"
 import { consent } from "../consent.ts"
 import { group } from "../groups.ts"
+import { commands } from "./command-table.ts"
 import { send } from "./declared.ts"
 import { appName, base, type Common, client, split } from "./target.ts"
 

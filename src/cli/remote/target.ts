@@ -1,7 +1,6 @@
 import { existsSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import type { Command } from "commander"
-import { parse } from "yaml"
 import { decodeText } from "../../api/contract/decode-text.ts"
 import { Client, serverUrl } from "../../lib/api-client.ts"
 import { exit, Stop } from "../../lib/exit.ts"
@@ -32,7 +31,7 @@ export function appName(given: string | undefined): string {
   for (let folder = process.cwd(); ; folder = dirname(folder)) {
     const file = process.env.IMMUNITY_CONFIG ?? join(folder, "immunity.yaml")
     if (existsSync(file)) {
-      const found = parse(decodeText(readFileSync(file))) as { app?: unknown } | undefined
+      const found = parseYaml(decodeText(readFileSync(file))) as { app?: unknown } | undefined
       if (typeof found?.app === "string") return found.app
     }
     if (existsSync(join(folder, ".git")) || dirname(folder) === folder) {
@@ -42,4 +41,10 @@ export function appName(given: string | undefined): string {
       )
     }
   }
+}
+
+/** Loads the parser on demand: it has 70 modules, and a command that names its application does not need it. */
+function parseYaml(text: string): unknown {
+  const require = process.getBuiltinModule("node:module").createRequire(import.meta.url)
+  return (require("yaml") as typeof import("yaml")).parse(text)
 }

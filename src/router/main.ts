@@ -16,7 +16,7 @@ import { defaultLimits, type Limits } from "./proxy/limits.ts"
 import { createDataPlane } from "./workers/create-data-plane.ts"
 import type { DataPlane } from "./workers/data-plane.ts"
 import { maxClientsFor, maxDescriptors } from "./workers/descriptors.ts"
-import { useOneGcThread } from "./workers/gc-flags.ts"
+import { tuneGarbageCollector } from "./workers/gc-flags.ts"
 import { type InheritedSocket, inheritedSockets } from "./workers/inherited-sockets.ts"
 import type { TlsFiles } from "./workers/secure-server.ts"
 
@@ -148,7 +148,7 @@ export type RunRouter = Omit<StartRouter, "log"> & {
  * immediately, and its workers finish. SIGHUP replaces all workers.
  */
 export async function runRouter({ table, onServing, ...options }: RunRouter): Promise<void> {
-  useOneGcThread()
+  tuneGarbageCollector()
   const log = logToStdout()
   const ending = new Promise<string>((resolve) => {
     process.once("SIGTERM", resolve)

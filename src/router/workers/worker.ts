@@ -8,11 +8,11 @@ import { RpcError } from "../../protocol/errors.ts"
 import { logToStdout } from "../log.ts"
 import { createDataPlane } from "./create-data-plane.ts"
 import type { LocalDataPlane, PreparedTable } from "./data-plane.ts"
-import { useOneGcThread } from "./gc-flags.ts"
+import { tuneGarbageCollector } from "./gc-flags.ts"
 import { inheritedSocket } from "./inherited-sockets.ts"
 import type { WorkerCommand, WorkerReply, WorkerRequest } from "./worker-messages.ts"
 
-useOneGcThread()
+tuneGarbageCollector()
 
 const log = logToStdout()
 let dataPlane: LocalDataPlane | undefined

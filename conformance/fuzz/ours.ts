@@ -46,13 +46,17 @@ const headers = ["Content-Length: 5", "Transfer-Encoding: chunked", "Connection:
   (line) => readRequestHead(Buffer.from(`POST / HTTP/1.1\r\nHost: x\r\n${line}\r\n\r\n`), 0)?.head,
 )
 
-type UnderWay = { readonly head: RequestHead; readonly body: BodyReader; readonly instance: Kept }
+type UnderWay = {
+  readonly head: RequestHead
+  readonly body: BodyReader
+  readonly instance: Kept
+  readonly writer: RequestWriter
+}
 
 class OurReader {
   readonly #messages: ReadMessage[] = []
   readonly #written: Buffer[] = []
   #pending: Buffer = Buffer.alloc(0)
-  readonly #writer = new RequestWriter()
   #consumed = 0
   #now: UnderWay | undefined
   #refused: string | undefined
@@ -91,15 +95,16 @@ class OurReader {
       if (!read) return false
       this.#before = read.head
       const instance = new Kept()
-      this.#writer.begin(read.head, origin)
-      this.#now = { head: read.head, body: new BodyReader(read.head.framing), instance }
+      const writer = new RequestWriter(instance)
+      writer.begin(read.head, origin)
+      this.#now = { head: read.head, body: new BodyReader(read.head.framing), instance, writer }
       this.#take(read.end)
     }
-    const { head, body, instance } = this.#now
-    this.#take(body.feed(this.#pending, 0, (content) => this.#writer.content(content)))
+    const { head, body, instance, writer } = this.#now
+    this.#take(body.feed(this.#pending, 0, (content) => writer.content(content)))
     if (!body.done) return false
-    this.#writer.end(body.trailers)
-    this.#writer.flush(instance)
+    writer.end(body.trailers)
+    writer.flush()
     this.#now = undefined
     const written = Buffer.concat(instance.parts)
     this.#written.push(written)

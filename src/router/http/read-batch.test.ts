@@ -2,7 +2,16 @@ import { describe, expect, it, onTestFinished } from "vitest"
 import { until } from "../../testing/wait.ts"
 import type { Receiver } from "../proxy/instance-side.ts"
 import { KeepAlivePool } from "../proxy/keep-alive-pool.ts"
-import { fetchFrom, inFrontOf, pool, rawClient, rawInstance, routeTo, TestRouter } from "../router.fixture.ts"
+import {
+  canned,
+  fetchFrom,
+  inFrontOf,
+  pool,
+  rawClient,
+  rawInstance,
+  routeTo,
+  TestRouter,
+} from "../router.fixture.ts"
 
 const ok = (body: string) => `HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\n\r\n${body}`
 
@@ -74,5 +83,18 @@ describe("the reads of one round of the event loop", () => {
       await until("the end", () => client.text().endsWith("bye"))
       expect(client.text().split("\r\n\r\n")[1]).toBe("welcome early ping bye")
     }
+  })
+})
+
+describe("the writes at the end of a batch", () => {
+  it.each([
+    { next: "GET / HTTP/1.1\r\n\r\n", status: 400 },
+    { next: "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nx\r\n", status: 400 },
+    { next: "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n", status: 200 },
+  ])("keep a response ahead of what the pipelined request $next causes", async ({ next, status }) => {
+    const { address } = await inFrontOf([await canned(ok("hello"))])
+    const client = rawClient(address, `GET / HTTP/1.1\r\nHost: a\r\n\r\n${next}`)
+    expect(await client.over).toBe("ended")
+    expect(client.text()).toMatch(new RegExp(`^HTTP/1.1 200 .*?helloHTTP/1.1 ${status} `, "s"))
   })
 })

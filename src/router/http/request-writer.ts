@@ -6,8 +6,12 @@ import { type Origin, writeRequestHead, writeTrailers } from "./write-head.ts"
 
 /** Serializes requests to an instance in HTTP/1.1. */
 export class RequestWriter {
-  readonly #out = new WriteBuffer()
+  readonly #out: WriteBuffer
   #isChunked = false
+
+  constructor(instance: Socket) {
+    this.#out = new WriteBuffer(instance)
+  }
 
   begin(head: RequestHead, origin: Origin): void {
     this.#isChunked = head.framing.kind === "chunked"
@@ -24,7 +28,12 @@ export class RequestWriter {
   }
 
   /** Sends the gathered bytes; false when the instance's socket is full. */
-  flush(instance: Socket): boolean {
-    return this.#out.flush(instance)
+  flush(): boolean {
+    return this.#out.flush()
+  }
+
+  /** Sends them without waiting for the end of the batch. */
+  send(): void {
+    this.#out.send()
   }
 }

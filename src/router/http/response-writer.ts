@@ -9,10 +9,14 @@ import { writeResponseHead, writeTrailers } from "./write-head.ts"
 export class ResponseWriter {
   /** The version of the current request. */
   minor: 0 | 1 = 1
-  readonly #out = new WriteBuffer()
+  readonly #out: WriteBuffer
   #framing: Framing = noBody
   /** Whether another request may follow on the connection. */
   keep = false
+
+  constructor(client: Socket) {
+    this.#out = new WriteBuffer(client)
+  }
 
   /** Sends a 1xx response, which HTTP/1.0 clients do not know. */
   interim(head: ResponseHead): void {
@@ -38,8 +42,13 @@ export class ResponseWriter {
   }
 
   /** Sends the gathered bytes; false when the client's socket is full. */
-  flush(client: Socket): boolean {
-    return this.#out.flush(client)
+  flush(): boolean {
+    return this.#out.flush()
+  }
+
+  /** Sends them without waiting for the end of the batch, before the socket is used in another way. */
+  send(): void {
+    this.#out.send()
   }
 
   #framingFor(framing: Framing): Framing {

@@ -1,5 +1,6 @@
 import { writeSync, writevSync } from "node:fs"
 import type { Socket } from "node:net"
+import { type PendingWrite, readBatch } from "./read-batch.ts"
 import { retained } from "./read-buffer.ts"
 
 /** Maximum bytes that are joined into one piece; above this, separate pieces are cheaper to send. */
@@ -7,10 +8,15 @@ const maxCopied = 16 * 1024
 const scratch = Buffer.allocUnsafeSlow(maxCopied)
 
 /** Gathers all data for one socket in one turn of the event loop and sends it together. */
-export class WriteBuffer {
+export class WriteBuffer implements PendingWrite {
+  readonly #socket: Socket
   #parts: (string | Buffer)[] = []
   #size = 0
   #descriptor: number | undefined
+
+  constructor(socket: Socket) {
+    this.#socket = socket
+  }
 
   push(part: string | Buffer): void {
     this.#parts.push(part)
@@ -26,8 +32,15 @@ export class WriteBuffer {
     this.push("\r\n")
   }
 
-  /** Returns false when the socket is full and will emit `drain`. */
-  flush(socket: Socket): boolean {
+  /** Sends now or at the end of the current batch. Returns false when the socket is full and will emit `drain`. */
+  flush(): boolean {
+    const waits = this.#size > 0 && this.#size <= maxCopied && readBatch.sendAfterwards(this)
+    return waits ? !this.#socket.writableNeedDrain : this.send()
+  }
+
+  /** Like `flush`, but never waits. Call it before writing to the socket in any other way, or ending it. */
+  send(): boolean {
+    const socket = this.#socket
     const parts = this.#parts
     const size = this.#size
     if (size === 0) return !socket.writableNeedDrain

@@ -30,7 +30,7 @@ export class ClientConnection implements Client, ClientSide, SocketReader {
   #head: RequestHead | undefined
   /** Undefined once the request's body is complete. */
   #body: BodyReader | undefined
-  readonly #response = new ResponseWriter()
+  readonly #response: ResponseWriter
   #exchange: Exchange | undefined
   #phase: "open" | "lingering" | "detached" = "open"
   #deadline: number
@@ -53,6 +53,7 @@ export class ClientConnection implements Client, ClientSide, SocketReader {
   ) {
     this.socket = socket
     this.address = peerAddress(socket)
+    this.#response = new ResponseWriter(socket)
     this.#context = context
     this.#entrypoint = entrypoint
     this.#onEnd = onEnd
@@ -139,7 +140,7 @@ export class ClientConnection implements Client, ClientSide, SocketReader {
   }
 
   flush(): boolean {
-    return this.#response.flush(this.socket)
+    return this.#response.flush()
   }
 
   finish(trailers: readonly Header[]): void {
@@ -150,7 +151,7 @@ export class ClientConnection implements Client, ClientSide, SocketReader {
 
   respondWithError(response: ErrorResponse): void {
     const keep = this.#mayKeep && this.#head?.minor === 1
-    this.flush()
+    this.#response.send()
     this.socket.write(writeErrorResponse(response, !keep, this.#head?.method === "HEAD"))
     this.#done(keep)
   }
@@ -175,6 +176,7 @@ export class ClientConnection implements Client, ClientSide, SocketReader {
   broken(): void {
     this.#exchange = undefined
     this.#phase = "lingering"
+    this.#response.send()
     // Node cannot reset a TLS socket.
     if (this.#entrypoint.isSecure) this.socket.destroy()
     // A reset, because an HTTP/1.0 client would take a regular close for the end of a complete response.
@@ -183,6 +185,7 @@ export class ClientConnection implements Client, ClientSide, SocketReader {
 
   detach(): { readonly socket: Socket; readonly unread: Buffer | undefined } {
     const unread = this.#pending
+    this.#response.send()
     this.#releaseSocket()
     this.#onEnd()
     return { socket: this.socket, unread }
@@ -276,6 +279,7 @@ export class ClientConnection implements Client, ClientSide, SocketReader {
 
   #refuse(response: ErrorResponse, isHead = false): void {
     this.#entrypoint.route(undefined)?.counters.routerResponded(response.reason)
+    this.#response.send()
     this.socket.write(writeErrorResponse(response, true, isHead))
     this.#linger()
   }
@@ -290,6 +294,7 @@ export class ClientConnection implements Client, ClientSide, SocketReader {
     this.#pending = undefined
     const { limits, after } = this.#context
     this.#deadline = after(limits.between)
+    this.#response.send()
     this.socket.end(() => {
       this.#deadline = after(limits.linger)
     })

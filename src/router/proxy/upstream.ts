@@ -27,7 +27,7 @@ type Owner = {
 
 /** A connection to an instance: one request after the other, with strict reading of responses. */
 export class Upstream implements InstanceSide, SocketReader {
-  readonly request = new RequestWriter()
+  readonly request: RequestWriter
   readonly socket: Socket
   readonly #owner: Owner
   #receiver: Receiver | undefined
@@ -62,6 +62,7 @@ export class Upstream implements InstanceSide, SocketReader {
       noDelay: true,
       onread: { buffer: readBuffer, callback: (size) => this.#came(size) },
     })
+    this.request = new RequestWriter(this.socket)
     this.socket.on("connect", () => {
       this.#isConnected = true
       this.#receiver?.connected()
@@ -137,7 +138,7 @@ export class Upstream implements InstanceSide, SocketReader {
   }
 
   flush(): void {
-    this.request.flush(this.socket)
+    this.request.flush()
   }
 
   pause(): void {
@@ -149,6 +150,8 @@ export class Upstream implements InstanceSide, SocketReader {
   }
 
   recycle(now: number): void {
+    // After an early response, the end of the request may still wait for the end of the batch.
+    this.request.send()
     this.#owner.recycle(this, now)
   }
 

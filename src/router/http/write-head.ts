@@ -1,5 +1,5 @@
 import type { Framing } from "./framing.ts"
-import type { Header } from "./headers.ts"
+import { type Header, headerOfLine } from "./headers.ts"
 import type { RequestHead } from "./request-head.ts"
 import type { ResponseHead } from "./response-head.ts"
 
@@ -82,7 +82,7 @@ export function writeRequestHead(head: RequestHead, origin: Origin): string {
     head.framing,
     head.method !== "GET" && head.method !== "HEAD" && head.method !== "OPTIONS",
   )
-  text += viaLine(head)
+  text += viaHeader(head).line
   const client = origin.address ?? "unknown"
   text += `X-Forwarded-For: ${forwardedFor === "" ? client : `${forwardedFor}, ${client}`}\r\n`
   text += `X-Forwarded-Proto: ${origin.isSecure ? "https" : "http"}\r\nX-Forwarded-Host: ${origin.forwarded?.host ?? host}\r\nX-Request-Id: ${requestId}\r\n`
@@ -105,7 +105,7 @@ export type ResponseShape = {
 export function writeResponseHead(head: ResponseHead, shape: ResponseShape): string {
   let text = `HTTP/1.1 ${head.status} ${head.reason}\r\n`
   for (const header of head.headers) if (reachesClient(header, head)) text += header.line
-  if (head.status >= 200) text += viaLine(head)
+  if (head.status >= 200) text += viaHeader(head).line
   if (shape.framing.kind === "none") {
     if (head.length !== undefined && head.status >= 200 && head.status !== 204)
       text += `Content-Length: ${head.length}\r\n`
@@ -125,9 +125,15 @@ export function writeTrailers(trailers: readonly Header[]): string {
 }
 
 /** Adds the router to the Via header (RFC 9110, 7.6.3), with the version of HTTP that it received. */
-export function viaLine({ minor, isHttp2 }: RequestHead | ResponseHead): string {
-  if (isHttp2) return "Via: 2.0 immunity\r\n"
-  return minor === 1 ? "Via: 1.1 immunity\r\n" : "Via: 1.0 immunity\r\n"
+export function viaHeader({ minor, isHttp2 }: RequestHead | ResponseHead): Header {
+  if (isHttp2) return via.http2
+  return minor === 1 ? via.http11 : via.http10
+}
+
+const via = {
+  http10: headerOfLine("Via: 1.0 immunity"),
+  http11: headerOfLine("Via: 1.1 immunity"),
+  http2: headerOfLine("Via: 2.0 immunity"),
 }
 
 export const reachesClient = ({ lower, isPlain }: Header, { connection }: ResponseHead): boolean =>

@@ -8,6 +8,8 @@ import {
 import type { Socket } from "node:net"
 import { BadMessage } from "../http/bad-message.ts"
 import type { ErrorResponse } from "../http/error-response.ts"
+import type { Header } from "../http/headers.ts"
+import { readBatch } from "../http/read-batch.ts"
 import { type Client, peerAddress } from "../proxy/client-side.ts"
 import { dispatch, type Entrypoint } from "../proxy/dispatch.ts"
 import { Exchange } from "../proxy/exchange.ts"
@@ -26,6 +28,8 @@ export class ClientSession implements Client {
   readonly #session: ServerHttp2Session
   readonly #context: ProxyContext
   readonly #entrypoint: Entrypoint
+  /** The headers of the previous request. */
+  #before: readonly Header[] = []
   #requests = 0
   #resets = 0
   #idleSince: number
@@ -84,9 +88,19 @@ export class ClientSession implements Client {
   ): void {
     this.#requests += 1
     const client = new ClientStream(stream, this.#address, this.#requestEnded)
-    if (stream.closed) return
+    const hasBody = (flags & constants.NGHTTP2_FLAG_END_STREAM) === 0
+    const start = (): void => {
+      if (!stream.closed) this.#start(client, block, raw, hasBody)
+    }
+    // A request with a body cannot wait for the batch, because its trailers could arrive meanwhile.
+    if (hasBody) start()
+    else readBatch.addTask(start)
+  }
+
+  #start(client: ClientStream, block: IncomingHttpHeaders, raw: readonly string[], hasBody: boolean): void {
     try {
-      const head = requestOf(block, raw, (flags & constants.NGHTTP2_FLAG_END_STREAM) === 0)
+      const head = requestOf(block, raw, hasBody, this.#before)
+      this.#before = head.headers
       const exchange = dispatch(this.#context, this.#entrypoint, client, head)
       if (exchange instanceof Exchange) client.begin(exchange, head)
       else this.#refuse(client, exchange)

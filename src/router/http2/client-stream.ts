@@ -1,14 +1,14 @@
 import type { ServerHttp2Stream } from "node:http2"
 import { type ErrorResponse, writeErrorResponse } from "../http/error-response.ts"
-import { type Header, headerOfLine, readHeaders } from "../http/headers.ts"
+import { asHeader, type Header, headerOfLine, readHeaders } from "../http/headers.ts"
 import { retained } from "../http/read-buffer.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
-import { reachesClient, viaLine } from "../http/write-head.ts"
+import { reachesClient, viaHeader } from "../http/write-head.ts"
 import type { ClientSide } from "../proxy/client-side.ts"
 import type { Exchange } from "../proxy/exchange.ts"
 import { isGrpc } from "./grpc.ts"
-import { blockOf, type HeaderBlock, headersIn, headersOf, orReset, queueTrailers } from "./messages.ts"
+import { blockOf, headersIn, headersOf, orReset, queueTrailers, responseFieldsOf } from "./messages.ts"
 
 /** Unlike a reset, this status makes gRPC clients reconnect. */
 const unavailable = ["grpc-status: 14", "grpc-message: the call was interrupted"].map(headerOfLine)
@@ -41,7 +41,6 @@ export class ClientStream implements ClientSide {
     const stream = this.#stream
     this.#exchange = exchange
     this.#isGrpc = isGrpc(head.headers)
-    stream.on("drain", () => exchange.clientDrained())
     if (head.framing.kind !== "none") {
       stream.on("readable", () => this.takeBody()).on("end", () => this.takeBody())
       stream.on("trailers", (_block: unknown, _flags: number, raw: readonly string[] = []) =>
@@ -50,6 +49,8 @@ export class ClientStream implements ClientSide {
         }),
       )
     }
+    // Reading the end now spares Node several ticks when the stream closes.
+    if (stream.endAfterHeaders && head.framing.kind === "none") stream.read()
     exchange.begin()
   }
 
@@ -69,23 +70,27 @@ export class ClientStream implements ClientSide {
   holdBody(): void {}
 
   interim(head: ResponseHead): void {
-    orReset(this.#stream, () => this.#stream.additionalHeaders(this.#blockOf(head, "")))
+    orReset(this.#stream, () => this.#stream.additionalHeaders(blockOf(this.#headersOf(head), this.#isGrpc)))
   }
 
   respond(head: ResponseHead, extra: string): void {
     const { kind } = head.framing
     this.#hasTrailers = kind === "chunked"
     const options = { endStream: kind === "none", waitForTrailers: this.#hasTrailers }
-    orReset(this.#stream, () => this.#stream.respond(this.#blockOf(head, viaLine(head) + extra), options))
+    orReset(this.#stream, () => {
+      const headers = this.#headersOf(head)
+      headers.push(viaHeader(head))
+      if (extra !== "") headers.push(...readHeaders(extra, 0, Number.POSITIVE_INFINITY))
+      this.#stream.respond(responseFieldsOf(headers, this.#isGrpc), options)
+    })
   }
 
-  #blockOf(head: ResponseHead, extra: string): HeaderBlock {
-    const headers = head.headers.filter((header) => reachesClient(header, head))
-    const block = blockOf(headers.concat(readHeaders(extra, 0, Number.POSITIVE_INFINITY)), this.#isGrpc)
-    block[":status"] = String(head.status)
+  #headersOf(head: ResponseHead): Header[] {
+    const headers = [asHeader(":status", ":status", String(head.status))]
+    for (const header of head.headers) if (reachesClient(header, head)) headers.push(header)
     if (head.length !== undefined && head.status >= 200 && head.status !== 204 && !this.#isGrpc)
-      block["content-length"] = String(head.length)
-    return block
+      headers.push(asHeader("content-length", "content-length", String(head.length)))
+    return headers
   }
 
   content(content: Buffer): void {
@@ -96,13 +101,18 @@ export class ClientStream implements ClientSide {
   flush(): boolean {
     if (this.#unsent && this.#stream.writable) this.#stream.write(this.#unsent)
     this.#unsent = undefined
-    return !this.#stream.writableNeedDrain
+    if (!this.#stream.writableNeedDrain) return true
+    // Node keeps closed streams until a full collection, so no listener may refer to the exchange directly.
+    if (this.#stream.listenerCount("drain") === 0)
+      this.#stream.on("drain", () => this.#exchange?.clientDrained())
+    return false
   }
 
   finish(trailers: readonly Header[]): void {
     this.#release(false)
     if (this.#hasTrailers) queueTrailers(this.#stream, trailers)
     if (this.#stream.writable) this.#stream.end(this.#unsent)
+    this.#unsent = undefined
   }
 
   respondWithError(response: ErrorResponse): void {

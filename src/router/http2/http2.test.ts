@@ -41,6 +41,33 @@ describe("an HTTP/2 client", () => {
     expect((await send(client, { ":method": "HEAD" })).headers[":status"]).toBe(200)
   })
 
+  it("has its own headers forwarded when they differ from those of its previous request", async () => {
+    const backend = await instance((_request, response) => response.end())
+    const client = http2Client((await inFrontOf([backend])).address)
+    await send(client, { "x-a": "1", cookie: "user=ann", ":authority": "a.test" })
+    await send(client, { "x-b": "1", cookie: "user=bob", ":authority": "b.test" })
+    await send(client, { "x-b": "2", ":authority": "b.test" })
+    const seen = backend.seen.map(({ headers }) => [
+      headers["x-a"],
+      headers["x-b"],
+      headers.cookie,
+      headers.host,
+    ])
+    expect(seen).toEqual([
+      ["1", undefined, "user=ann", "a.test"],
+      [undefined, "1", "user=bob", "b.test"],
+      [undefined, "2", undefined, "b.test"],
+    ])
+  })
+
+  it("receives a large response to a GET, with its length and both Via headers", async () => {
+    const head = `HTTP/1.1 200 OK\r\nVia: 1.1 cache\r\nContent-Length: ${large.length}\r\n\r\n`
+    const { address } = await inFrontOf([await canned(head + large)])
+    const { headers, body } = await send(http2Client(address))
+    expect(headers).toMatchObject({ via: "1.1 cache, 1.1 immunity", "content-length": String(large.length) })
+    expect(body === large).toBe(true)
+  })
+
   it("receives repeated headers and trailers, but no connection headers", async () => {
     const head =
       "Set-Cookie: a=1\r\nSet-Cookie: b=2\r\nETag: x\r\nETag: x\r\nKeep-Alive: timeout=5\r\nTransfer-Encoding: chunked"

@@ -18,15 +18,29 @@ export function headersOf(raw: readonly string[]): Header[] {
   return headers
 }
 
-export function requestOf(block: IncomingHttpHeaders, raw: readonly string[], hasBody: boolean): RequestHead {
+/** `before`: the previous request's headers on this connection, which usually repeat in the same order. */
+export function requestOf(
+  block: IncomingHttpHeaders,
+  raw: readonly string[],
+  hasBody: boolean,
+  before: readonly Header[],
+): RequestHead {
   const { host, cookie, ":authority": authority = host } = block
   if (host !== undefined && host !== authority) throw badRequest("Host and :authority differ")
-  const headers = headersOf(raw).filter(({ lower }) => lower !== "cookie" && lower !== "host")
-  if (authority !== undefined) headers.push(headerOfLine(`host: ${authority}`))
+  const headers: Header[] = []
+  for (let at = 0; at < raw.length; at += 2) {
+    const name = raw[at] ?? ""
+    if (name[0] !== ":" && name !== "cookie" && name !== "host")
+      headers.push(headerOf(name, raw[at + 1] ?? "", before[headers.length]))
+  }
+  if (authority !== undefined) headers.push(headerOf("host", authority, before[headers.length]))
   // Browsers send each cookie separately, and HTTP/1.1 allows only one Cookie header.
-  if (cookie !== undefined) headers.push(headerOfLine(`cookie: ${cookie}`))
+  if (cookie !== undefined) headers.push(headerOf("cookie", cookie, before[headers.length]))
   return http2RequestHead(block[":method"] ?? "", block[":path"] ?? "", headers, hasBody)
 }
+
+const headerOf = (name: string, value: string, likely: Header | undefined): Header =>
+  likely?.name === name && likely.value === value ? likely : headerOfLine(`${name}: ${value}`)
 
 export function responseOf(
   status: number,
@@ -80,6 +94,20 @@ export function blockOf(headers: readonly Header[], isMetadata: boolean): Header
     else if (known !== value) block[lower] = `${known}, ${value}`
   }
   return block
+}
+
+const [major = 0, minor = 0] = process.versions.node.split(".").map(Number)
+/** `respond` accepts a list since Node 24.7. */
+const respondsWithList = major > 24 || minor >= 7
+
+/** The same as `blockOf` for `respond`, but as names and values in turn where possible: Node copies a block slowly. */
+export function responseFieldsOf(headers: readonly Header[], isMetadata: boolean): HeaderBlock | string[] {
+  const fields: string[] = []
+  for (const { lower, value } of headers) {
+    if (!respondsWithList || fields.includes(lower)) return blockOf(headers, isMetadata)
+    if (!http1Only.has(lower)) fields.push(lower, value)
+  }
+  return fields
 }
 
 /** Sends the trailers once the stream's content is written, if the stream waits for them. */

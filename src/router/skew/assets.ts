@@ -8,7 +8,10 @@ const assetExtension =
 const buildDirectory = /\/(?:_next\/(?:static|data)|_nuxt|_astro|_app\/immutable)\//
 const codeDestination = /^(?:script|style|font|worker|sharedworker)$/
 
-export const pathOf = ({ target }: RequestHead): string => target.split("?", 1)[0] ?? ""
+export function pathOf({ target }: RequestHead): string {
+  const query = target.indexOf("?")
+  return query === -1 ? target : target.slice(0, query)
+}
 
 /** Whether the request is for a static file. */
 export function isAsset(request: RequestHead): boolean {

@@ -1,6 +1,7 @@
 import { fractionOf } from "../core/model/chance.ts"
 import type { CommitId, ServerName } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
+import type { Source } from "../core/state/application.ts"
 import type { ConditionSet } from "./condition-set.ts"
 import { changesKey, type Dependencies } from "./dependencies.ts"
 import type { Ledger } from "./journal/ledger.ts"
@@ -34,6 +35,7 @@ export class CommitReader {
   #head: { readonly id: CommitId; readonly since: Duration; isRead: boolean } | undefined
   /** Aborted after the next poll that begins. */
   #nextPoll: AbortController | undefined
+  #stopWatching: (() => void) | undefined
 
   constructor(of: ReaderParts) {
     this.#of = of
@@ -50,6 +52,7 @@ export class CommitReader {
     this.#hinted.abort(changesKey)
     this.#reading.abort(changesKey)
     this.#silence?.abort(changesKey)
+    this.#unwatch()
   }
 
   /** Triggers an early poll; a false hint is harmless. */
@@ -69,6 +72,7 @@ export class CommitReader {
   startOver(): void {
     this.#head = undefined
     this.#reading.abort(changesKey)
+    this.#unwatch()
     this.hint()
   }
 
@@ -105,7 +109,9 @@ export class CommitReader {
         await this.#of.remoteCalls.through(async () => {
           if (until.aborted) return
           this.#reading = reading
-          const seen = await newCommits(parts, ledger.peek(), this.#known, reading.signal)
+          const app = ledger.peek()
+          const seen = await newCommits(parts, app, this.#known, reading.signal)
+          if (!reading.signal.aborted) this.#watch(app.source)
           again = seen.again
           for (const input of seen.inputs) await ledger.apply(input)
           // A stale journal takes nothing in: the same fact is reported again until it does.
@@ -114,6 +120,8 @@ export class CommitReader {
         conditions.clear({ kind: "source-unreadable" })
       } catch (error) {
         if (until.aborted) return
+        // A repository that was deleted and created again needs a new watch.
+        this.#unwatch()
         if (!reading.signal.aborted) conditions.setError({ kind: "source-unreadable" }, error)
       } finally {
         awaited?.abort(changesKey)
@@ -121,6 +129,18 @@ export class CommitReader {
       if (reading.signal.aborted) continue
       await this.#sleep(Math.min(pause(), again ?? Number.POSITIVE_INFINITY), until)
     }
+  }
+
+  /** Only after a successful poll, because watching a folder on a hung file system would block the process. */
+  #watch(source: Source): void {
+    // A removed application has no repository.
+    if (source.url === "") this.#unwatch()
+    else this.#stopWatching ??= this.#of.parts.source.watch?.(source, () => this.hint())
+  }
+
+  #unwatch(): void {
+    this.#stopWatching?.()
+    this.#stopWatching = undefined
   }
 
   readonly #known = (id: CommitId): Head => {

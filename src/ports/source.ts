@@ -23,6 +23,11 @@ export interface CommitSource {
   defaultBranch(url: string, signal: AbortSignal): Promise<string>
   /** The newest commit of the branch. Throws if the repository cannot be read. */
   head(source: Source, signal: AbortSignal): Promise<CommitId>
+  /**
+   * Calls `onChange` when the head may have changed. Changes may be missed, so it does not replace polling.
+   * Returns the function that stops watching, or undefined if this source cannot be watched.
+   */
+  watch?(source: Source, onChange: () => void): (() => void) | undefined
   /** The newest `limit` commits from `since` to `head`, oldest first; only the head if `since` is unknown. */
   commits(
     source: Source,

@@ -4,6 +4,7 @@ import { readAddress, readCommitId, type TokenOf } from "./git-address.ts"
 import { defaultLimits, type GitLimits } from "./git-limits.ts"
 import { commitsBetween, hasCommit, notInHistory, readCommit } from "./git-mirror.ts"
 import { isTags, Mirrors } from "./git-mirrors.ts"
+import { LocalRefs } from "./local-refs.ts"
 import { archiveWhole } from "./whole-tree.ts"
 
 export type GitSourceOptions = {
@@ -19,10 +20,13 @@ export type GitSourceOptions = {
  */
 export function gitSource(options: GitSourceOptions): CommitSource {
   const mirrors = new Mirrors(options.dir, { ...defaultLimits, ...options.limits }, options.tokenOf)
+  const localRefs = new LocalRefs()
   return {
     defaultBranch: (url, signal) => mirrors.defaultBranch(url, signal),
 
     head: (source, signal) => mirrors.head(source, signal),
+
+    watch: (source, onChange) => localRefs.watch(source, onChange),
 
     async commits(source, since, head, limit, signal) {
       const { folder } = source

@@ -10,7 +10,7 @@ import type { Cluster } from "../../test/support/cluster.ts"
 import { median, ratios, rounded } from "../router/figures.ts"
 import { app, type Settings, withShop } from "./shop.ts"
 
-/** What the shop needs without Immunity. */
+/** The times of the shop without Immunity. */
 export type OwnTimes = { readonly buildMs: number; readonly startMs: number }
 
 /** Medians. `ratio` is that of pairs which ran one after the other. */

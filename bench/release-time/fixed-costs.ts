@@ -59,7 +59,8 @@ async function timeApplication({ dir, repository }: Cluster): Promise<OwnTimes> 
   const buildMs = typeof command === "string" ? timeOf(() => execFileSync("sh", ["-c", command], { cwd })) : 0
   const starts: number[] = []
   for (const port of await freePorts(startRuns)) starts.push(await timeStart(cwd, port))
-  return { buildMs: Math.round(buildMs), startMs: Math.round(median(starts)) }
+  // The fastest start, so that a busy machine does not increase what is subtracted from a release.
+  return { buildMs: Math.round(buildMs), startMs: Math.round(Math.min(...starts)) }
 }
 
 /** From the start of the process until it listens. */

@@ -15,6 +15,7 @@ import type {
 import { renameKey } from "./aliases.ts"
 import { autoscaleOf } from "./autoscale.ts"
 import { awsPlatform, usesAws, withLoadBalancerDelay } from "./aws.ts"
+import { withEarlyEnds } from "./early-ends.ts"
 import { drillOf, failuresOf } from "./failures.ts"
 import { freezeTimes } from "./freeze.ts"
 import { gatewayMetricsOf, withGatewayDelay } from "./gateway.ts"
@@ -24,6 +25,7 @@ import { metricsPolicy } from "./metrics.ts"
 import { notifyPolicy } from "./notify.ts"
 import { previewsPolicy } from "./previews.ts"
 import { processesPolicy, releaseCommandPolicy } from "./processes.ts"
+import { rehearsalPolicy } from "./responses.ts"
 import { schedulesPolicy } from "./schedules.ts"
 import type { File, RegionFile } from "./schema.ts"
 import { signalsPolicy } from "./signals.ts"
@@ -33,7 +35,8 @@ import { testsOf } from "./tests.ts"
 import { bytesOf, durationOf, hostsOf, listenOf, perMinuteOf, shareOf, weightsOf } from "./units.ts"
 
 /** Fills in all defaults. */
-export const resolvePolicy = (file: File): Policy => withStaticSite(policyOf(file), file.static)
+export const resolvePolicy = (file: File): Policy =>
+  withEarlyEnds(withStaticSite(policyOf(file), file.static), file)
 
 function policyOf(file: File): Policy {
   const tests = testsOf(file)
@@ -56,6 +59,7 @@ function policyOf(file: File): Policy {
     regions,
     metrics: withGatewayDelay(withLoadBalancerDelay(metricsPolicy(file), file), file.gateway),
     ...signalsPolicy(file),
+    ...rehearsalPolicy(file, regions),
     judge: judgePolicy(file.judge),
     decisions: decisionsOf(file.decisions),
     autonomy: autonomyOf(file.autonomy),

@@ -1,4 +1,4 @@
-import type { MetricPolicy } from "../core/model/policy.ts"
+import type { MetricPolicy, Policy, RegionPolicy } from "../core/model/policy.ts"
 import { pathProblem } from "../core/responses/accepted.ts"
 import type { File } from "./schema.ts"
 import { durationOf } from "./units.ts"
@@ -7,7 +7,7 @@ const name = "answers"
 
 /** The metric configured by `responses:`, if any. */
 export function responsesMetric({ responses, regions }: File): readonly MetricPolicy[] {
-  if (!responses || onlyAccepts(responses, regions)) return []
+  if (!responses || needsNoMirror(responses, regions)) return []
   return [
     {
       name,
@@ -27,12 +27,35 @@ export function responsesMetric({ responses, regions }: File): readonly MetricPo
   ]
 }
 
-/** Without a mirror, `accept` alone declares intended changes to the default signals. */
-const onlyAccepts = (
-  { accept, paths, every }: NonNullable<File["responses"]>,
+/** Whether the key is only about rehearsals or, without a mirror, only declares intended changes. */
+function needsNoMirror(
+  { accept, paths, every, rehearse }: NonNullable<File["responses"]>,
   regions: File["regions"],
-): boolean =>
-  accept !== undefined && paths === undefined && every === undefined && regions.every(({ mirror }) => !mirror)
+): boolean {
+  if (every !== undefined) return false
+  const hasMirror = regions.some(({ mirror }) => mirror)
+  if (rehearse !== undefined) return !hasMirror || (accept ?? paths) === undefined
+  return accept !== undefined && paths === undefined && !hasMirror
+}
+
+export function rehearsalPolicy(
+  { responses, signals }: File,
+  regions: readonly RegionPolicy[],
+): Pick<Policy, "rehearsal"> {
+  if (!responses?.rehearse) return {}
+  const { paths = [], accept = [], deny = [] } = responses
+  const isOn = (signal: "content" | "protection"): boolean =>
+    signals === "none" || signals?.[signal] !== false
+  const neverMirrored = regions.flatMap(({ mirror }) => mirror?.deny ?? [])
+  return {
+    rehearsal: {
+      paths,
+      accept,
+      deny: [...new Set([...deny, ...neverMirrored])],
+      signals: { content: isOn("content"), protection: isOn("protection") },
+    },
+  }
+}
 
 /** Errors in `responses:`, each with its path below that key. */
 export function responsesProblems({
@@ -47,7 +70,16 @@ export function responsesProblems({
     const message = pathProblem(path)
     if (message) problems.push({ path: ["accept", i], message })
   })
-  if (onlyAccepts(responses, regions)) return problems
+  if (responses.deny && responses.rehearse === undefined)
+    return [
+      ...problems,
+      {
+        path: ["deny"],
+        message:
+          "responses.deny applies to rehearsals, which are off; add rehearse: true, or use mirror.deny for mirrored requests",
+      },
+    ]
+  if (needsNoMirror(responses, regions)) return problems
   if (judge !== undefined && judge !== "sequential")
     problems.push({
       path: [],
@@ -62,7 +94,7 @@ export function responsesProblems({
     problems.push({
       path: [],
       message:
-        "response comparison needs mirrored requests, but no region has a mirror; add mirror: <region> to a non-production region",
+        "response comparison needs mirrored requests, but no region has a mirror; add mirror: <region> to a non-production region, or rehearse: true to compare responses before the first user",
     })
   return problems
 }

@@ -168,6 +168,8 @@ const ResponsesSchema = Type.Object(
     ),
     accept: maybe(Type.Array(Type.String({ maxLength: 500 }), { maxItems: 100 })),
     every: maybe(duration),
+    rehearse: maybe(Type.Boolean()),
+    deny: maybe(Type.Array(pathPattern, { maxItems: 100 })),
   },
   strict,
 )

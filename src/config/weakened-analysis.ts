@@ -2,6 +2,7 @@ import { httpMetrics } from "../core/model/http-metrics.ts"
 import type { MetricPolicy, Policy } from "../core/model/policy.ts"
 import { signalNames } from "../core/model/signals.ts"
 import { isBlanket } from "../core/responses/accepted.ts"
+import { isDenied } from "../core/responses/copied.ts"
 import { longForm } from "./pins.ts"
 import type { File, Pins } from "./schema.ts"
 
@@ -16,6 +17,17 @@ type Weakening = {
 export const weakenings = (file: File, pins: Pins, policy: Policy): readonly Weakening[] => [
   ...(pins.signals === undefined ? ofSignals(file) : []),
   ...(pins.responses?.accept === undefined ? ofAcceptedChanges(file) : []),
+  ...(pins.responses?.rehearse &&
+  pins.responses.deny === undefined &&
+  isDenied(file.responses?.deny ?? [], "/")
+    ? [
+        {
+          path: ["responses", "deny"],
+          setting: "denying the front page to rehearsals",
+          pin: "responses.deny",
+        },
+      ]
+    : []),
   ...(pins.judge === undefined && policy.judge
     ? [{ path: ["judge"], setting: "the Kayenta judge", pin: "judge" }]
     : []),

@@ -1,5 +1,6 @@
 import { handleAssessment } from "./analysis/follow-watch.ts"
 import { handleAnalysis } from "./analysis/handle-analysis.ts"
+import { handleRehearsal } from "./analysis/handle-rehearsal.ts"
 import { handleComparison } from "./analysis/late-comparison.ts"
 import { drillTestEnded } from "./drills/drill.ts"
 import { orderBetween } from "./evolve/bisection.ts"
@@ -63,6 +64,7 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       return undefined
     case "evaluated":
       if (fact.stage === "watching") handleComparison(draft, fact)
+      else if (fact.stage === "rehearsing") handleRehearsal(draft, fact)
       else handleAnalysis(draft, fact)
       return undefined
     case "assessed":

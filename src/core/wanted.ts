@@ -1,5 +1,5 @@
 import { suspicionTimes } from "./analysis/follow-watch.ts"
-import { lateMeasurements, measurements } from "./analysis/measurements.ts"
+import { lateMeasurements, measurements, rehearsals } from "./analysis/measurements.ts"
 import { drillDeadline } from "./drills/drill.ts"
 import { hookEffects } from "./hooks/hook-effects.ts"
 import { hookTimes } from "./hooks/hooks.ts"
@@ -32,6 +32,7 @@ import { scheduleTimes } from "./operations/scheduled-commands.ts"
 import { buildVariables, testVariables } from "./releases/job-variables.ts"
 import { contractWait } from "./releases/migrations.ts"
 import { cookieKeyOf, reachablePools } from "./rollout/reachable-pools.ts"
+import { isRehearsed } from "./rollout/rehearsal.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
 import type { Application, Instance, Region, Release } from "./state/application.ts"
 import type {
@@ -73,7 +74,11 @@ const effectsOfAll = (app: Application): readonly Effect[] => [
   ...hookEffects(app),
   ...releaseCommandEffects(app),
   ...runEffects(app),
-  ...active(app).flatMap((rollout) => [...tests(app, rollout), ...measurements(app, rollout)]),
+  ...active(app).flatMap((rollout) => [
+    ...tests(app, rollout),
+    ...rehearsals(app, rollout),
+    ...measurements(app, rollout),
+  ]),
   ...app.regions.flatMap((region) => lateMeasurements(app, region)),
 ]
 
@@ -243,6 +248,7 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
     ...(featuresOf(router).skewProtection && skewOf(app, region, assigning)),
     ...(featuresOf(router).handover && handoverOf(app, region, rollout)),
     ...(featuresOf(router).endpointCounts && assigning !== rollout && inspectionOf(assigning.policy)),
+    ...(featuresOf(router).endpointCounts && rehearsalOf(assigning)),
     ...(region.maintenance && maintenanceOptions(region.maintenance)),
     holdRequests: policy.holdRequests,
     ...(rollout.policy.timeouts ? { timeouts: rollout.policy.timeouts } : {}),
@@ -264,6 +270,13 @@ function inspectionOf({ signals, metrics }: Policy): Pick<RouteSpec, "inspect"> 
   const forMetrics = metrics.some(isEndpointMetric) ? ["visitors"] : []
   const inspect = [...new Set([...(signals?.inspected ?? []), ...forMetrics])]
   return inspect.length > 0 ? { inspect } : {}
+}
+
+/** Statistics are read often, so they list the requests only until the rehearsal is over. */
+function rehearsalOf(rollout: Rollout): Pick<RouteSpec, "remembersRequests" | "reportsRequests"> {
+  if (!rollout.policy.rehearsal) return {}
+  const isDue = isRehearsed(rollout) && !rollout.hadTraffic && rollout.requests?.rehearsing === undefined
+  return { remembersRequests: true, ...(isDue && { reportsRequests: true }) }
 }
 
 /** Most load balancers give up on a request after a minute. */

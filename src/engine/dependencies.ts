@@ -12,6 +12,7 @@ import type { Log } from "../ports/log.ts"
 import type { MetricsSource } from "../ports/metrics.ts"
 import type { Notifier } from "../ports/notifier.ts"
 import type { Policies } from "../ports/policies.ts"
+import type { Prober } from "../ports/prober.ts"
 import type { RequestMetrics } from "../ports/request-metrics.ts"
 import type { Sealer } from "../ports/sealer.ts"
 import type { Snapshots } from "../ports/snapshots.ts"
@@ -34,6 +35,8 @@ export type Dependencies = {
   readonly metrics: Readonly<Record<string, MetricsSource>>
   /** The source for analyses of external deployments. */
   readonly requests?: RequestMetrics | undefined
+  /** Absent: every rehearsal is skipped. */
+  readonly prober?: Prober | undefined
   readonly notifier: Notifier
   readonly hooks: Hooks
   readonly sealer: Sealer

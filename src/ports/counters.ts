@@ -3,6 +3,7 @@ import type { Histogram } from "../core/model/measurement.ts"
 import type { EndpointCounts } from "../core/model/signals.ts"
 import type { Instant } from "../core/model/time.ts"
 import type { MirroredRequest } from "../core/responses/copied.ts"
+import type { AnonymousRequest } from "../core/responses/repeatable.ts"
 
 /** Counters since the router's start, for one instance in one pool of one route. */
 export type Counters = {
@@ -62,6 +63,8 @@ export type RouterCounters = {
         readonly endpoints?: Readonly<Record<string, EndpointCounts>> | undefined
         /** Failed live requests by endpoint, at all times. An evicted endpoint vanishes, so a count can fall. */
         readonly failedAt?: Readonly<Record<string, number>> | undefined
+        /** Anonymous requests that several clients have made, while a rehearsal is due. */
+        readonly popular?: readonly AnonymousRequest[] | undefined
         /** With `sticky: address`: the address from which all recent requests came. */
         readonly onlyClient?: string | undefined
         /** All requests, where pools lack those that the router itself refused. */

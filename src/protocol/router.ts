@@ -1,4 +1,5 @@
 import type { MirroredRequest } from "../core/responses/copied.ts"
+import type { AnonymousRequest } from "../core/responses/repeatable.ts"
 import type { CertificateBundle, RouterState } from "../ports/router.ts"
 import {
   boolean,
@@ -118,6 +119,8 @@ export type RouteStats = {
   readonly mirror?: MirrorStats
   /** With `sticky: address`: the address from which all recent requests came. */
   readonly onlyClient?: string | undefined
+  /** Anonymous requests that several clients have made, if the route has `reportsRequests`. */
+  readonly popular?: readonly AnonymousRequest[] | undefined
   /** Present while traffic is split. */
   readonly endpoints?: EndpointStats | undefined
   /** Failed requests by endpoint, ordered by recent failures; absent before the first one. */

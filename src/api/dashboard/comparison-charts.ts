@@ -29,6 +29,7 @@ export function periodsOf(
   const labels = intervals.map(({ stage, step, from }) => ({
     at: from,
     label: {
+      rehearsing: "Rehearsal",
       mirroring: "Mirror",
       shifting: `${percent(schedule[step]?.weight ?? 1)} traffic`,
       baking: "Bake",

@@ -2,9 +2,10 @@ import { type Condition, ofKind } from "../../core/conditions/condition.ts"
 import { comparedPool } from "../../core/instances/experiment-traffic.ts"
 import { lastWeight } from "../../core/instances/schedule.ts"
 import { shortCommit } from "../../core/model/ids.ts"
+import { isRehearsed } from "../../core/rollout/rehearsal.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import type { Event, Recorded } from "../../core/state/events.ts"
-import { type Rollout, regionPolicy, requiredTime, underway } from "../../core/state/rollout.ts"
+import { endsEarly, type Rollout, regionPolicy, requiredTime, underway } from "../../core/state/rollout.ts"
 import { percent } from "../../core/status/text.ts"
 import type { PoolView, Progress, TrackerStep } from "../contract/dashboard.ts"
 
@@ -23,7 +24,7 @@ export function progressOf(
 }
 
 function stepsOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean): readonly TrackerStep[] {
-  const plan = planOf(rollout, events)
+  const plan = planOf(rollout, events, isSlowed)
   const reached = Math.max(
     0,
     plan.findLastIndex(({ hasStarted }) => hasStarted),
@@ -40,7 +41,7 @@ function stepsOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean):
         ? { ...step, state: "skipped" }
         : { ...step, state: "pending", remainingMs: durationMs }
     if (!window) return { ...step, state, remainingMs: phase ? durationMs : 0 }
-    const extended = requiredTime(window, isSlowed)
+    const extended = (isSlowed ? undefined : window.expected) ?? requiredTime(window, isSlowed)
     return { label, state, durationMs: extended, remainingMs: Math.max(0, extended - window.observed) }
   })
 }
@@ -53,9 +54,18 @@ function stateOf({ phase }: Rollout): TrackerStep["state"] {
 
 type PlannedStep = { readonly label: string; readonly durationMs: number; readonly hasStarted: boolean }
 
-function planOf(rollout: Rollout, events: readonly Event[]): readonly PlannedStep[] {
+/** A warm-up, and a short look at the instances that were added. */
+const afterProofMs = 25_000
+
+function planOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean): readonly PlannedStep[] {
   const { compare, bake, mirror } = regionPolicy(rollout)
   const analysis = compare?.for ?? 0
+  const current = underway(rollout.phase)
+  // Once one step is expected to end early, the later ones build on its evidence.
+  const isProving = current?.name === "shifting" && current.window.expected !== undefined
+  const isShort = !isSlowed && (isProving || rollout.hasEnoughEvidence === true)
+  const lengthOf = (name: "shifting" | "baking", full: number): number =>
+    isShort && endsEarly(rollout, { name }) ? afterProofMs : full
   const has = (type: Event["type"]): boolean => events.some((event) => event.type === type)
   const step = (label: string, hasStarted: boolean, durationMs = 0): PlannedStep => ({
     label,
@@ -73,12 +83,15 @@ function planOf(rollout: Rollout, events: readonly Event[]): readonly PlannedSte
     )
   return [
     ...(hasGate ? [step("Approval", true)] : []),
-    step("Start, test", has("rollout-started") || rollout.approval !== undefined),
+    step(
+      isRehearsed(rollout) ? "Start, rehearse" : "Start, test",
+      has("rollout-started") || rollout.approval !== undefined,
+    ),
     ...(mirrors ? [step("Mirror", has("mirroring-started"), analysis)] : []),
     ...rollout.schedule.map((one, i) =>
-      step(`${percent(one.weight)} traffic`, began(i), one.analysis ? analysis : 0),
+      step(`${percent(one.weight)} traffic`, began(i), one.analysis ? lengthOf("shifting", analysis) : 0),
     ),
-    ...(bake > 0 ? [step("Bake", has("bake-started"), bake)] : []),
+    ...(bake > 0 ? [step("Bake", has("bake-started"), lengthOf("baking", bake))] : []),
     ...(lastWeight(rollout.schedule) < 1 ? [step("100% traffic", has("rollout-succeeded"))] : []),
   ]
 }

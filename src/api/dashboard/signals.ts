@@ -27,7 +27,8 @@ const signalRanks: Readonly<Record<Tone, number>> = { bad: 1, wait: 3, busy: 4, 
 type Labels = Pick<SignalRow, "detail" | "sampleUnit">
 
 /** The meaning of a signal's value and samples, where its name does not give it. */
-const signalLabels: ReadonlyMap<string, Labels> = new Map<SignalName | "history", Labels>([
+const signalLabels: ReadonlyMap<string, Labels> = new Map<SignalName | "history" | "rehearsal", Labels>([
+  ["rehearsal", { detail: "findings before the first user", sampleUnit: "requests" }],
   ["history", { detail: "compared with the time before the release", sampleUnit: "requests" }],
   ["visitors", { detail: "requests per visitor", sampleUnit: "visitors" }],
   ["content", { detail: "findings", sampleUnit: "sampled responses" }],

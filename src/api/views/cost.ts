@@ -1,9 +1,9 @@
 import { costOf, spentBy } from "../../core/evolve/cost.ts"
+import { formatDuration } from "../../core/model/durations.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { RunPolicy } from "../../core/model/policy.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import { type Rollout, regionPolicy, terminal } from "../../core/state/rollout.ts"
-import { formatDuration } from "../../core/status/text.ts"
 import type { CostView } from "../contract/views.ts"
 
 const minutes = (time: number): number => Math.round(time / 6_000) / 10

@@ -1,8 +1,8 @@
+import { formatDuration } from "../../core/model/durations.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import { contractWait, rollbackBarrier } from "../../core/releases/migrations.ts"
 import type { Application } from "../../core/state/application.ts"
 import { type Rollout, terminal } from "../../core/state/rollout.ts"
-import { formatDuration } from "../../core/status/text.ts"
 import type { MigrationView, RolloutSummary } from "../contract/views.ts"
 
 export const kindOf = ({ migrations }: Rollout): MigrationView["kind"] | undefined =>

@@ -1,7 +1,8 @@
 import { canonicalJson } from "../../core/model/canonical-json.ts"
+import { formatDuration } from "../../core/model/durations.ts"
 import type { Policy, RegionPolicy } from "../../core/model/policy.ts"
 import { enabledSignals } from "../../core/model/signals.ts"
-import { formatDuration, percent } from "../../core/status/text.ts"
+import { percent } from "../../core/status/text.ts"
 
 /** The safeguards that a policy change removes, as Markdown. */
 export function lostProtection(before: Policy, after: Policy): readonly string[] {
@@ -22,6 +23,7 @@ export function lostProtection(before: Policy, after: Policy): readonly string[]
     ...(before.signals?.history && !after.signals?.history
       ? [`The signal ${code("history")} is turned off.`]
       : []),
+    ...(before.rehearsal && !after.rehearsal ? ["Releases are no longer rehearsed."] : []),
     ...(before.skewProtection !== undefined && after.skewProtection === undefined
       ? ["Version-skew protection is turned off."]
       : []),

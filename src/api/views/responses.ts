@@ -1,4 +1,5 @@
-import { signalsOf, withAccepted } from "../../core/releases/intended-changes.ts"
+import { rehearsalName } from "../../core/model/signals.ts"
+import { acceptedChanges, withAccepted } from "../../core/releases/intended-changes.ts"
 import { isAccepted } from "../../core/responses/accepted.ts"
 import type { Application } from "../../core/state/application.ts"
 import { type Rollout, regionPolicy } from "../../core/state/rollout.ts"
@@ -12,13 +13,14 @@ export function responsesOf(app: Application, rollout: Rollout): ResponsesView |
   const metric = withAccepted(app, rollout.release, rollout.policy.metrics).find(
     ({ source }) => source.type === "answers" && regionPolicy(rollout).mirror,
   )
-  const accept =
-    metric?.source.type === "answers" ? metric.source.accept : (signalsOf(app, rollout)?.accept ?? [])
+  const accept = metric?.source.type === "answers" ? metric.source.accept : acceptedChanges(app, rollout)
   const verdicts = rollout.lastEvaluation?.verdicts ?? []
   const paths = verdicts.flatMap((verdict) => verdict.paths ?? [])
   if (!metric && !paths.length && !(regionPolicy(rollout).compare && accept.length)) return undefined
   return {
-    compared: verdicts.find((known) => known.metric === (metric?.name ?? "endpoints"))?.canary?.samples ?? 0,
+    compared:
+      verdicts.find((known) => [metric?.name ?? "endpoints", rehearsalName].includes(known.metric))?.canary
+        ?.samples ?? 0,
     accepted: [...accept],
     withdrawable: [...(app.releases[rollout.release]?.accepted ?? [])],
     paths: paths.map(({ endpoint, path, state, structural, raw, noise, sample, because }) => ({

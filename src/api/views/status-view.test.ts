@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { relevantRollout } from "../../cli/remote/relevant-rollout.ts"
 import type { Condition, Subject } from "../../core/conditions/condition.ts"
-import { formatDuration } from "../../core/status/text.ts"
+import { formatDuration } from "../../core/model/durations.ts"
 import { atProd3, served } from "../../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
 import { progressOf } from "../dashboard/progress.ts"

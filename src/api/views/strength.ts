@@ -1,7 +1,7 @@
 import { nextKillAt, policyFor } from "../../core/drills/planned-failures.ts"
+import { formatDuration } from "../../core/model/durations.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import { missedRecovery } from "../../core/status/idle.ts"
-import { formatDuration } from "../../core/status/text.ts"
 import type { StrengthView } from "../contract/views.ts"
 
 /** Results of a region's planned failures; undefined where none are planned and none happened. */

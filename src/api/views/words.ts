@@ -1,12 +1,13 @@
 import { describeExternal } from "../../core/external/describe.ts"
 import { type ConfigChange, changedKeys } from "../../core/model/configuration.ts"
+import { formatDuration } from "../../core/model/durations.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import { unreachable } from "../../core/model/unreachable.ts"
 import { verdictLabels } from "../../core/model/verdict.ts"
 import type { Event } from "../../core/state/events.ts"
 import { holdName } from "../../core/status/rollout-state.ts"
 import { causeLabels, experimentLabels } from "../../core/status/suspicions.ts"
-import { formatDuration, percent } from "../../core/status/text.ts"
+import { percent } from "../../core/status/text.ts"
 
 /** An event as a line of a timeline. */
 export function titleOf(event: Event): string {

@@ -43,7 +43,7 @@ export function applyDecision(draft: Draft, check: Check, { decision, isDue }: O
 const isDryRun = (draft: Draft, rollout: Rollout, { action }: Decision): boolean =>
   autonomyOf(draft, rollout, action === "hold" || action === "extend" ? "advance" : action) === "dry-run"
 
-function stop(draft: Draft, rollout: Rollout, decision: Decision): void {
+export function stop(draft: Draft, rollout: Rollout, decision: Decision): void {
   const { action, autonomy, because } = decision
   const evidence = rollout.lastEvaluation?.evidence
   if (autonomy !== "auto") propose(draft, rollout, decision)

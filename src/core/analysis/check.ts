@@ -3,7 +3,7 @@ import type { Draft } from "../evolve/draft.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Verdict } from "../model/verdict.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
-import type { Fact } from "../state/input.ts"
+import type { AnalysisFact } from "../state/input.ts"
 import {
   type Rollout,
   requiredTime,
@@ -12,11 +12,10 @@ import {
   underway,
   type Window,
 } from "../state/rollout.ts"
+import { type Sufficiency, sufficiencyOf } from "./enough-evidence.ts"
 import { historyVerdict } from "./history-verdict.ts"
 import { type Budget, budgetFor } from "./ramp.ts"
 import { markUnmeasured } from "./unmeasured.ts"
-
-export type AnalysisFact = Extract<Fact, { type: "evaluated" }>
 
 /** The judge's latest result, related to the progress of its rollout. */
 export type Check = {
@@ -35,6 +34,8 @@ export type Check = {
   readonly decisive: readonly Verdict[]
   /** Whether a ramp has enough evidence for its next step; undefined without a ramp. */
   readonly rampBudget: Budget | undefined
+  /** Whether the window may end early; undefined if its length is fixed. */
+  readonly sufficiency: Sufficiency | undefined
 }
 
 /** Undefined if the result is about a stage that has ended, or about a time without traffic. */
@@ -59,6 +60,9 @@ export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
   const withUnmeasured = markUnmeasured(draft.state, rollout, phase, judged)
   // One side may report later than the other, so it has until the end of the window.
   const verdicts = isOver ? withUnmeasured : judged
+  const rampBudget = budgetFor(rollout, phase, withUnmeasured)
+  // Trouble in several applications at once is no time for shortcuts, and a ramp has its own budget.
+  const isFixed = !hasKnownTraffic || draft.limits.slower !== undefined || rampBudget !== undefined
   return {
     fact,
     rollout,
@@ -69,7 +73,8 @@ export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
     verdicts,
     decisive:
       isBake && !fact.sourceBroken ? verdicts.filter((verdict) => decidesBake(verdict, isOver)) : verdicts,
-    rampBudget: fact.sourceBroken || isPending ? undefined : budgetFor(rollout, phase, withUnmeasured),
+    rampBudget: fact.sourceBroken || isPending ? undefined : rampBudget,
+    sufficiency: isFixed ? undefined : sufficiencyOf(rollout, phase, fact, withUnmeasured),
   }
 }
 

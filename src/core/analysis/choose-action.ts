@@ -5,6 +5,7 @@ import { worstRegression } from "../model/verdict.ts"
 import { errorVerdict, escapeFailingBaseline } from "../rollout/failing-baseline.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
 import type { Decision } from "../state/rollout.ts"
+import { enoughEvidence } from "../state/rollout.ts"
 import { isExperimenting } from "../state/suspicion.ts"
 import type { Check } from "./check.ts"
 import { mayHaveBrokenBaseline } from "./shared-harm.ts"
@@ -19,6 +20,11 @@ export function chooseAction(draft: Draft, check: Check): Outcome | undefined {
   const early = leaveFailingBaseline(draft, check, usual)
   if (early) return { decision: early, isDue: true }
   if (onlyLacksReplacedBaseline(check, usual)) return undefined
+  if (check.sufficiency?.isEnough && (usual.action === "advance" || usual.action === "extend"))
+    return {
+      decision: decisionOf(draft, check, "advance", enoughEvidence, check.sufficiency.because),
+      isDue: true,
+    }
   if (check.isOver) return { decision: settleUndecided(draft, check, usual), isDue: true }
   return { decision: usual, isDue: check.rampBudget?.enough === true && usual.action === "advance" }
 }

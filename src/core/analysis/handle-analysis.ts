@@ -1,6 +1,7 @@
 import type { Draft } from "../evolve/draft.ts"
+import type { AnalysisFact } from "../state/input.ts"
 import { applyDecision } from "./apply-decision.ts"
-import { type AnalysisFact, checkOf } from "./check.ts"
+import { checkOf } from "./check.ts"
 import { chooseAction } from "./choose-action.ts"
 import { recordEvaluation } from "./record-evaluation.ts"
 

@@ -3,8 +3,9 @@ import { holdsBack, isLeaving, routedInstances } from "../instances/traffic.ts"
 import { isEndpointMetric } from "../model/endpoint-metrics.ts"
 import type { InstanceId } from "../model/ids.ts"
 import { defaultAlpha } from "../model/verdict.ts"
-import { signalsOf, withAccepted } from "../releases/intended-changes.ts"
+import { acceptedChanges, signalsOf, withAccepted } from "../releases/intended-changes.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
+import { isRehearsing } from "../rollout/rehearsal.ts"
 import { workersAreReady } from "../rollout/workers.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Effect, JudgedBy, MeasureSpec } from "../state/effects.ts"
@@ -52,6 +53,36 @@ export function measurements(app: Application, rollout: Rollout): readonly Effec
   return [{ kind: "measure", measure }]
 }
 
+/** The rehearsal that a rollout waits for, if any. */
+export function rehearsals(app: Application, rollout: Rollout): readonly Effect[] {
+  const { rehearsal, metrics, run } = rollout.policy
+  const region = app.regions.find(({ name }) => name === rollout.region)
+  if (!rehearsal || !region || !isRehearsing(app, rollout)) return []
+  const { hosts, listen, compare } = regionPolicy(rollout)
+  const host = hosts?.find((name) => !name.startsWith("*"))
+  const measure: MeasureSpec = {
+    rollout: rollout.number,
+    earlier: [],
+    region: region.name,
+    stage: "rehearsing",
+    step: 0,
+    ...cohorts(app, region, rollout, "rehearsing"),
+    metrics,
+    minSamples: 0,
+    alpha: Math.min(strictAlpha, rollout.alpha ?? strictAlpha),
+    since: rollout.comparedSince,
+    judgeFrom: 0,
+    rehearsal: {
+      ...rehearsal,
+      accept: acceptedChanges(app, rollout),
+      host: host ?? run.health.host ?? listen.replace(/^(0\.0\.0\.0|\[::\]):/, "127.0.0.1:"),
+      isSecure: host !== undefined,
+      warmup: compare?.warmup ?? 0,
+    },
+  }
+  return [{ kind: "measure", measure }]
+}
+
 /** The measurement of the stable release beside the kept one, while both have traffic. */
 export function lateMeasurements(app: Application, region: Region): readonly Effect[] {
   const [rollout, kept] = [stableIn(app, region), comparedPool(app, region)]
@@ -77,8 +108,8 @@ export function lateMeasurements(app: Application, region: Region): readonly Eff
 export const judgedBy = (app: Application, rollout: Rollout, stage: Stage): JudgedBy =>
   stage === "watching" ? judgedLateBy(app, rollout) : judgedInRolloutBy(app, rollout, stage)
 
-/** A release that has passed its rollout is rolled back only on stronger evidence than a canary. */
-const lateAlpha = defaultAlpha / 5
+/** A rehearsal, which can repeat its requests at will, and a late rollback need stronger evidence than a canary. */
+const strictAlpha = defaultAlpha / 5
 
 /** Only failures and latency decide: the rollout has already passed every other difference between the releases. */
 function judgedLateBy(app: Application, rollout: Rollout): JudgedBy {
@@ -87,7 +118,7 @@ function judgedLateBy(app: Application, rollout: Rollout): JudgedBy {
     metrics: rollout.policy.metrics.filter(({ source }) => source.type === "router"),
     signals: { enabled: enabled.filter((name) => name === "endpoints"), accept },
     minSamples: regionPolicy(rollout).compare?.minSamples ?? 0,
-    alpha: Math.min(lateAlpha, rollout.alpha ?? lateAlpha),
+    alpha: Math.min(strictAlpha, rollout.alpha ?? strictAlpha),
   }
 }
 

@@ -1,7 +1,8 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { enabledSignals } from "../model/signals.ts"
-import { type Decision, type Evaluation, requiredTime } from "../state/rollout.ts"
+import type { Window } from "../state/rollout.ts"
+import { type Decision, type Evaluation, endsEarly, enoughEvidence, requiredTime } from "../state/rollout.ts"
 import type { Check } from "./check.ts"
 import type { Outcome } from "./choose-action.ts"
 import { describeGaps } from "./unmeasured.ts"
@@ -16,12 +17,16 @@ export function recordEvaluation(draft: Draft, check: Check, outcome: Outcome): 
     verdicts: verdicts.filter((verdict) => verdict.kind === "unsure" || decisive.includes(verdict)),
     decision: withGaps(check, outcome.decision),
     evidence: fact.evidence,
+    ...(fact.traffic && endsEarly(rollout, check.phase) && { requests: fact.traffic.canary }),
   }
   const isWorthKeeping =
-    differs(evaluation, rollout.lastEvaluation) || hasProgressed(check) || endsWindow(draft, check, outcome)
+    differs(evaluation, rollout.lastEvaluation) ||
+    hasProgressed(check) ||
+    changesEstimate(check) ||
+    endsWindow(draft, check, outcome)
   if (!isWorthKeeping) return
   draft.conclude(
-    { type: "evaluated", rollout: rollout.number, observed: fact.observed, evaluation: evaluation },
+    { type: "evaluated", rollout: rollout.number, observed: fact.observed, evaluation, ...estimateOf(check) },
     evaluation.decision.because,
   )
 }
@@ -38,9 +43,24 @@ const hasProgressed = ({ window, fact }: Check): boolean =>
   window !== undefined &&
   fact.observed - window.observed >= Math.max(window.needed / 10, window.observed / 10, 1_000)
 
+const estimateOf = ({ sufficiency }: Check): Pick<Window, "expected"> =>
+  sufficiency?.isEnough === false && sufficiency.expected !== undefined
+    ? { expected: sufficiency.expected }
+    : {}
+
+/** The recorded estimate is off by a fifth, or has passed. */
+function changesEstimate(check: Check): boolean {
+  const { window, fact, sufficiency } = check
+  if (!window || sufficiency?.isEnough !== false || fact.observed - window.observed < 5_000) return false
+  const [recorded, present] = [window.expected ?? window.needed, sufficiency.expected ?? window.needed]
+  return Math.abs(present - recorded) > recorded / 5 || (recorded < fact.observed && recorded < present)
+}
+
 /** The first evaluation at the end of a window, or the one on which the rollout advances. */
 function endsWindow(draft: Draft, { rollout, window, fact }: Check, { decision, isDue }: Outcome): boolean {
   if (!isDue || fact.observed <= (window?.observed ?? 0)) return false
+  // A change of the rule is recorded anyway, and an approval would be voided twice a second.
+  if (decision.rule === enoughEvidence && rollout.phase.name === "holding") return false
   const wasOver = window !== undefined && window.observed >= requiredTime(window, false)
   return !wasOver || (decision.action === "advance" && !blockerOf(draft, "advance", rollout))
 }

@@ -3,6 +3,7 @@ import type { Recorded } from "../state/events.ts"
 import { crashingWorker } from "../state/restarts.ts"
 import {
   type Evaluation,
+  enoughEvidence,
   type Phase,
   type Rollout,
   regionPolicy,
@@ -34,7 +35,9 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
     case "rollout-started":
       return { ...rollout, startedAt: at, ...(event.alpha === undefined ? {} : { alpha: event.alpha }) }
     case "provisioning-started":
-      return phase({ name: "provisioning", step: event.step, since: at, deadline: event.deadline })
+      return withEvidenceOfStep(
+        phase({ name: "provisioning", step: event.step, since: at, deadline: event.deadline }),
+      )
     case "verifying-started":
       return phase({ name: "verifying", step: event.step, since: at, tests: event.tests })
     case "test-passed":
@@ -65,7 +68,7 @@ export function evolveRollout(rollout: Rollout, recorded: Recorded): Rollout {
       return during(rollout, (now) => (now.name === "shifting" ? { ...now, reachedAt: at } : now))
     case "evaluated":
       return during(evaluated(rollout, event.evaluation), (now) =>
-        "window" in now ? { ...now, window: { ...now.window, observed: event.observed } } : now,
+        "window" in now ? { ...now, window: progressed(now.window, event) } : now,
       )
     case "window-extended":
       return during(rollout, (now) =>
@@ -161,6 +164,17 @@ function afresh(active: Underway, at: Instant): Underway {
   return again.name === "shifting" ? { ...again, reachedAt: undefined } : again
 }
 
+function withEvidenceOfStep({ hasEnoughEvidence: _, ...rollout }: Rollout): Rollout {
+  return rollout.lastEvaluation?.decision.rule === enoughEvidence
+    ? { ...rollout, hasEnoughEvidence: true }
+    : rollout
+}
+
+const progressed = (
+  { needed, extensions }: Window,
+  { observed, expected }: Pick<Window, "observed" | "expected">,
+): Window => ({ needed, observed, extensions, ...(expected !== undefined && { expected }) })
+
 const windowOf = (needed: number): Window => ({ needed, observed: 0, extensions: 0 })
 
 function during(rollout: Rollout, change: (active: Underway) => Underway): Rollout {
@@ -172,7 +186,12 @@ function during(rollout: Rollout, change: (active: Underway) => Underway): Rollo
 
 /** A hold that waits for data or for the baseline takes its reason from the latest evaluation. */
 function evaluated(rollout: Rollout, evaluation: Evaluation): Rollout {
-  const next = { ...rollout, evaluations: evaluation.number, lastEvaluation: evaluation }
+  const { number, stage, requests } = evaluation
+  // The count begins again when another control plane takes over.
+  const counted = requests !== undefined && {
+    requests: { ...rollout.requests, [stage]: Math.max(requests, rollout.requests?.[stage] ?? 0) },
+  }
+  const next = { ...rollout, evaluations: number, lastEvaluation: evaluation, ...counted }
   const { phase } = rollout
   if (phase.name !== "holding" || evaluation.decision.action !== "hold") return next
   const { hold } = phase

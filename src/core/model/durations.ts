@@ -22,3 +22,11 @@ export function factorOf(unit: string): number {
   const word = unit.toLowerCase()
   return factors[/^(ms|mil)/.test(word) ? "ms" : (word.charAt(0) as keyof typeof factors)]
 }
+
+/** 64_000 → `1m 4s`. */
+export function formatDuration(ms: number): string {
+  const s = Math.max(0, Math.round(ms / 1_000))
+  if (s < 60) return ms < 10_000 && ms % 1_000 !== 0 ? `${Math.round(ms / 100) / 10}s` : `${s}s`
+  if (s < 3_600) return s % 60 === 0 ? `${s / 60}m` : `${Math.floor(s / 60)}m ${s % 60}s`
+  return `${Math.floor(s / 3_600)}h ${Math.floor((s % 3_600) / 60)}m`
+}

@@ -32,6 +32,8 @@ export type Policy = {
   readonly metrics: readonly MetricPolicy[]
   /** Absent: no default signals. */
   readonly signals?: SignalsPolicy | undefined
+  /** Absent: releases are not rehearsed. */
+  readonly rehearsal?: RehearsalPolicy | undefined
   /** The judge to use instead of the built-in one. */
   readonly judge?: KayentaPolicy | undefined
   readonly decisions: DecisionTable
@@ -56,6 +58,18 @@ export type Policy = {
   readonly skewCookie?: "rollouts" | "always" | undefined
   readonly freeze: readonly FreezeWindow[]
   readonly notify: readonly NotifyPolicy[]
+}
+
+/** Safe requests that are sent to a new release and to the previous one before the first user. */
+export type RehearsalPolicy = {
+  /** Requests besides those that are found by themselves. */
+  readonly paths: readonly string[]
+  /** Paths that are never requested; a star is any text. */
+  readonly deny: readonly string[]
+  /** Intended changes, in the syntax of `responses.accept`. */
+  readonly accept: readonly string[]
+  /** The default signals whose rules apply to the responses. */
+  readonly signals: { readonly content: boolean; readonly protection: boolean }
 }
 
 export type TimeoutPolicy = { readonly response?: Duration | undefined; readonly idle?: Duration | undefined }
@@ -241,6 +255,8 @@ export type RegionPolicy = {
   readonly compare?: ComparePolicy | undefined
   /** How long a release is watched after the last step before it succeeds. */
   readonly bake: Duration
+  /** The stages that end as soon as their evidence suffices; `compare.for` and `bake` are then upper limits. */
+  readonly endsEarly?: readonly ("shifting" | "baking")[] | undefined
   /** Keeps one old instance and its share of traffic during the bake, as a baseline for late faults. */
   readonly holdback?: true | undefined
   /** How long a release is compared with the time before it once it has succeeded. Absent: not at all. */

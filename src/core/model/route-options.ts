@@ -21,6 +21,10 @@ export const routeOptions = {
   slowStart: "duration",
   /** The signals for which visits are followed and responses sampled while the traffic is split. */
   inspect: "names",
+  /** The router remembers the anonymous requests that several clients make, for rehearsals. */
+  remembersRequests: "flag",
+  /** Its statistics include those requests. */
+  reportsRequests: "flag",
   /** Every request gets a 503 response with this HTML page, in ASCII. */
   maintenance: "page",
   /** An operator's own page, which replaces that of `maintenance`. */

@@ -10,6 +10,9 @@ export const inspectedSignalNames = ["visitors", "content", "protection"] as con
 export const signalNames = [...basicSignalNames, ...inspectedSignalNames] as const
 export type SignalName = (typeof signalNames)[number]
 
+/** The name of a rehearsal's verdict. */
+export const rehearsalName = "rehearsal"
+
 export type SignalsPolicy = {
   readonly enabled: readonly (typeof basicSignalNames)[number][]
   /** Stored apart, because after a downgrade an unknown name in `enabled` would break the judge. */

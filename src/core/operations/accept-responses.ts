@@ -17,7 +17,11 @@ export function acceptResponses(
   const release = draft.state.releases[rollout.release]
   if (!release)
     return { code: "unknown", message: `the release of rollout ${rollout.number} is no longer retained` }
-  if (!rollout.policy.signals && !release.policy.metrics.some(({ kind }) => kind === "answers"))
+  if (
+    !rollout.policy.signals &&
+    !rollout.policy.rehearsal &&
+    !release.policy.metrics.some(({ kind }) => kind === "answers")
+  )
     return {
       code: "wrong-phase",
       message: "response comparison is not enabled for this release; add `responses:` to immunity.yaml",

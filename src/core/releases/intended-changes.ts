@@ -8,24 +8,28 @@ import type { Application } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
 
 /** The default signals of a rollout, with the changes that operators accepted after the build. */
-export function signalsOf(
-  app: Application,
-  { policy: { signals }, release }: Rollout,
-): SignalsPolicy | undefined {
-  return signals && { ...signals, accept: [...signals.accept, ...(app.releases[release]?.accepted ?? [])] }
+export function signalsOf(app: Application, rollout: Rollout): SignalsPolicy | undefined {
+  const { signals } = rollout.policy
+  return signals && { ...signals, accept: acceptedChanges(app, rollout) }
 }
 
-const isSignal = ({ policy }: Rollout, { metric }: Verdict): boolean =>
-  enabledSignals(policy.signals).some((name) => name === metric)
+/** The changes that the commit declares, and those that operators accepted. */
+export const acceptedChanges = (app: Application, { policy, release }: Rollout): readonly string[] => [
+  ...((policy.signals ?? policy.rehearsal)?.accept ?? []),
+  ...(app.releases[release]?.accepted ?? []),
+]
 
-/** Findings of default signals that are not accepted; undefined unless they alone halted the rollout. */
+const isSignal = ({ policy, lastEvaluation }: Rollout, { metric }: Verdict): boolean =>
+  lastEvaluation?.stage === "rehearsing" || enabledSignals(policy.signals).some((name) => name === metric)
+
+/** Findings of default signals or a rehearsal that are not accepted; undefined unless they alone halted the rollout. */
 export function haltingChanges(app: Application, rollout: Rollout): readonly DifferingPath[] | undefined {
   const { phase, lastEvaluation } = rollout
   if (phase.name !== "holding" || !lastEvaluation) return undefined
   if (phase.hold.why !== "halted" && phase.hold.proposal !== "halt") return undefined
   const worse = lastEvaluation.verdicts.filter(({ kind }) => kind === "worse")
   if (worse.length === 0 || !worse.every((verdict) => isSignal(rollout, verdict))) return undefined
-  const accepted = signalsOf(app, rollout)?.accept ?? []
+  const accepted = acceptedChanges(app, rollout)
   return lastEvaluation.verdicts
     .flatMap((verdict) => (isSignal(rollout, verdict) ? (verdict.paths ?? []) : []))
     .filter(({ endpoint, path }) => !isAccepted(accepted, endpoint, path))

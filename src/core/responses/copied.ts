@@ -1,3 +1,5 @@
+import { decoded } from "./repeatable.ts"
+
 /** A user's request that was copied to the candidate, without the fields that identify the user. */
 export type MirroredRequest = {
   /** Milliseconds since 1970, by the router's clock. */
@@ -26,11 +28,3 @@ const asRegExp = (pattern: string): RegExp =>
       .join(".*")}$`,
     "is",
   )
-
-function decoded(path: string): string | undefined {
-  try {
-    return decodeURIComponent(path)
-  } catch {
-    return undefined
-  }
-}

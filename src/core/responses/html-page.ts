@@ -8,9 +8,13 @@ export type Page = {
   readonly urls: readonly string[]
   /** The attributes of each `meta` and `link` element. */
   readonly head: readonly Attributes[]
+  /** Its scripts, and its visible links, images and `link` and `base` elements, with their attributes as written. */
+  readonly references: readonly Reference[]
   /** The names of its tags; an end tag begins with a slash. */
   readonly tags: ReadonlySet<string>
 }
+
+type Reference = { readonly tag: string; readonly attributes: string }
 
 export type Attributes = Readonly<Record<string, string | undefined>>
 
@@ -19,6 +23,7 @@ const notShown = new Set(["code", "samp", "template", "noscript", "dialog", "svg
 const withoutEnd = /^(area|base|br|col|embed|hr|img|input|link|meta|source|track|wbr|p|li|option|t[dhr])$/
 const hidden = /\s(hidden|x-cloak|v-cloak)\b|display:\s?none|["'\s](hidden|d-none)["'\s]/
 const url = /\s(?:href|src|action)=["']?([^"'\s]{1,300})/
+const referring = new Set(["a", "img", "link", "script", "base"])
 const maxAttributes = 2_000
 
 /** Reads a page in one pass. It builds no tree, so nesting and malformed markup cost nothing extra. */
@@ -28,6 +33,7 @@ export function readPage(html: string): Page {
     preformatted: [] as string[],
     urls: [] as string[],
     head: [] as Attributes[],
+    references: [] as Reference[],
     tags: new Set<string>(),
   }
   const markup = /<!--|<(\/?)([a-z][a-z\d-]{0,40})(?![a-z\d-])([^<>]*)>/gi
@@ -47,6 +53,8 @@ export function readPage(html: string): Page {
     const name = written?.toLowerCase()
     const attributes = allAttributes.slice(0, maxAttributes)
     if (name !== undefined) page.tags.add(`${slash}${name}`)
+    if (name !== undefined && referring.has(name) && !slash && !skipped && !hidden.test(attributes))
+      page.references.push({ tag: name, attributes })
     if (name === "pre") isPreformatted = !slash
     if (name === undefined || (!slash && rawText.has(name)))
       markup.lastIndex = endOf(html, name === undefined ? "-->" : `</${name}\\s*>`, markup.lastIndex)

@@ -5,14 +5,17 @@ import { holdForCapacity, refusedIn } from "../instances/capacity.ts"
 import { instancesFor, lastWeight } from "../instances/schedule.ts"
 import { isLeft, isLost, waitsForItsServer } from "../instances/servers.ts"
 import { targetWeights } from "../instances/traffic.ts"
+import { formatDuration } from "../model/durations.ts"
 import { testJob } from "../model/test-jobs.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Region } from "../state/application.ts"
 import { awaitsReleaseCommand, runningIn, webInstances } from "../state/places.ts"
 import { type Rollout, regionPolicy, type TestRun, type Underway } from "../state/rollout.ts"
 import { endTrial } from "./end-trial.ts"
+import { describeEvidence } from "./evidence-summary.ts"
 import { expedite } from "./failing-baseline.ts"
 import { awaitsRollbackBudget, holdRollout } from "./hold.ts"
+import { isRehearsing } from "./rehearsal.ts"
 import { isBehindTheData, skipReleaseCommand, startReleaseCommand } from "./release-command.ts"
 import { rollBack, rollBackAtLast } from "./rollback.ts"
 import { workersAreReady } from "./workers.ts"
@@ -58,11 +61,16 @@ export function advanceStep(draft: Draft, rollout: Rollout): void {
         startProvisioning(draft, expedite(draft, rollout, phase.step), phase.step + 1)
       return
     case "baking":
-      return succeed(draft, rollout, "the bake is complete")
+      return succeed(draft, rollout, reasonForSuccess(draft, rollout))
     default:
       return
   }
 }
+
+const reasonForSuccess = ({ at }: Draft, rollout: Rollout): string =>
+  rollout.requests
+    ? `promoted after ${formatDuration(at - (rollout.startedAt ?? at))}${describeEvidence(rollout)}`
+    : "the bake is complete"
 
 /**
  * Succeeds only while the release has all its traffic; failing instances may have lost their traffic just
@@ -186,7 +194,7 @@ function verify(draft: Draft, rollout: Rollout, phase: Extract<Underway, { name:
     const because = `its instances crashed ${rollout.crashes} times while it was tested${lastCrash(rollout)}`
     return rollBack(draft, rollout, { because, automatic: true, judged: false })
   }
-  if (phase.tests.some((test) => test.passed === undefined)) return
+  if (phase.tests.some((test) => test.passed === undefined) || isRehearsing(draft.state, rollout)) return
   const { mirror } = regionPolicy(rollout)
   if (phase.step > 0 || !mirror) return startStep(draft, rollout, phase.step)
   if (draft.region(mirror.from)?.stable === undefined) {

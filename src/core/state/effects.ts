@@ -17,6 +17,7 @@ import type {
   HookStage,
   KayentaPolicy,
   MetricPolicy,
+  RehearsalPolicy,
   RunPolicy,
   StickyPolicy,
   TimeoutPolicy,
@@ -295,12 +296,21 @@ export type MeasureSpec = {
   readonly harm?: boolean | undefined
   /** Whether a slowdown or memory growth that may level off is observed for longer. */
   readonly allowsColdStart?: true | undefined
+  /** Present in the stage `rehearsing`, which sends requests of its own instead of measuring. */
+  readonly rehearsal?: RehearsalSpec | undefined
   /** Earlier measurements of this rollout are ignored. */
   readonly since?: Instant | undefined
   /** How long the step is to be watched. */
   readonly window?: Duration | undefined
   /** Earlier measurements are stored but not judged. */
   readonly judgeFrom: Instant
+}
+
+export type RehearsalSpec = RehearsalPolicy & {
+  /** The site's address, for as long as the router has seen no client. */
+  readonly host: string
+  readonly isSecure: boolean
+  readonly warmup: Duration
 }
 
 /** The settings that determine the verdicts for given intervals. */

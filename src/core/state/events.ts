@@ -298,6 +298,8 @@ export type Event =
       readonly rollout: RolloutNumber
       readonly evaluation: Evaluation
       readonly observed: number
+      /** See `Window.expected`. */
+      readonly expected?: Duration | undefined
     }
   | { readonly type: "window-extended"; readonly rollout: RolloutNumber; readonly extensions: number }
   | { readonly type: "held"; readonly rollout: RolloutNumber; readonly hold: Hold }

@@ -201,6 +201,10 @@ export type Fact =
       readonly routesUnknown?: boolean | undefined
       /** The latest comparison of the region with the time before the release. */
       readonly assessment?: Assessment | undefined
+      /** Absent if the router's counters were never read. */
+      readonly traffic?: StageTraffic | undefined
+      /** A default signal has a hint of a regression that is too weak for its verdict. */
+      readonly hasDoubt?: boolean | undefined
       /** The start of the comparison that was measured; 0 for a rollout's first one. */
       readonly comparedSince?: Instant | undefined
     }
@@ -292,3 +296,12 @@ export const poolNumber = (name: string): RolloutNumber => Number(name.slice(1))
 /** The route of a region, and the private one through which tests and mirrored requests reach a new pool. */
 export const routeName = (app: string, region: RegionName): string => `${app}/${region}`
 export const previewName = (app: string, region: RegionName): string => `${app}/${region}/preview`
+
+/** The requests to both sides, over the time for which they were counted. `baseline` is absent without one. */
+export type StageTraffic = {
+  readonly canary: number
+  readonly baseline?: number | undefined
+  readonly duration: Duration
+}
+
+export type AnalysisFact = Extract<Fact, { type: "evaluated" }>

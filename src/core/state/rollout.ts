@@ -77,6 +77,10 @@ type Progress = {
   /** The number of recorded evaluations. */
   readonly evaluations: number
   readonly lastEvaluation: Evaluation | undefined
+  /** Its latest step ended early, so the bake need not collect the same evidence again. */
+  readonly hasEnoughEvidence?: true | undefined
+  /** The requests on which it was judged, by stage. A rehearsal has an entry once it has let the release pass. */
+  readonly requests?: Readonly<Partial<Record<Stage, number>>> | undefined
   /** When its traffic returned after an interruption; earlier measurements are not judged any more. */
   readonly comparedSince?: Instant | undefined
   /** The probability of a false alarm, where the server's budget allows less than usual. */
@@ -203,7 +207,22 @@ export type TestRun = {
 }
 
 /** Healthy observed time: needed, observed so far, and the number of extensions. */
-export type Window = { readonly needed: Duration; readonly observed: Duration; readonly extensions: number }
+export type Window = {
+  readonly needed: Duration
+  readonly observed: Duration
+  readonly extensions: number
+  /** The observed time at which the evidence will probably suffice; absent if the window will run in full. */
+  readonly expected?: Duration | undefined
+}
+
+/** The rule of a decision that ends a window early. */
+export const enoughEvidence = "enough-evidence"
+
+/** Whether this stage of a rollout ends as soon as its evidence suffices. */
+export function endsEarly(rollout: Rollout, { name }: Pick<Underway, "name">): boolean {
+  const { endsEarly: stages = [], pinnedSteps } = regionPolicy(rollout)
+  return !pinnedSteps && stages.some((stage) => stage === name)
+}
 
 /** The observed time after which a window ends. It doubles while several applications have trouble at once. */
 export const requiredTime = ({ needed, extensions }: Window, isSlowed: boolean): Duration =>
@@ -257,10 +276,12 @@ export type Evaluation = {
   readonly verdicts: readonly Verdict[]
   readonly decision: Decision
   readonly evidence: string
+  /** The requests that the release has served in this stage; only in a rehearsal or a stage that may end early. */
+  readonly requests?: number | undefined
 }
 
-/** The stages have separate evidence: mirrored requests, the shared route, the bake, experiments after it. */
-export type Stage = "mirroring" | "shifting" | "baking" | "watching"
+/** The stages have separate evidence: a rehearsal, mirrored requests, the shared route, the bake, later experiments. */
+export type Stage = "rehearsing" | "mirroring" | "shifting" | "baking" | "watching"
 
 export type Decision = {
   readonly action: Action

@@ -1,13 +1,14 @@
 import { isProblem, ofKind } from "../conditions/condition.ts"
 import { knownHooks } from "../hooks/hooks.ts"
 import { commitOf } from "../model/configuration.ts"
+import { formatDuration } from "../model/durations.ts"
 import { type RolloutNumber, shortCommit } from "../model/ids.ts"
 import type { Application, Commit, Quarantine } from "../state/application.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { blockOf, configurationBase, newestCommit, releaseOf } from "../state/soundness.ts"
 import { clause, type Finding, type Situation } from "./finding.ts"
-import { formatDuration, inProduction } from "./text.ts"
+import { inProduction } from "./text.ts"
 
 const unaffected = "Running instances are unaffected."
 

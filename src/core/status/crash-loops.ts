@@ -1,5 +1,6 @@
 import { readyCount, wantedCount } from "../instances/pool-sizes.ts"
 import { latestServing } from "../instances/traffic.ts"
+import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Region } from "../state/application.ts"
@@ -8,7 +9,6 @@ import { sizeOf, web } from "../state/process-types.ts"
 import { restartAt } from "../state/restarts.ts"
 import type { Restarts, Rollout } from "../state/rollout.ts"
 import { clause, type Finding } from "./finding.ts"
-import { formatDuration } from "./text.ts"
 
 /** The first crash loop in these regions, with its exit code and last log line. */
 export function crashLoopOf(app: Application, regions: readonly Region[], at: Instant): Finding | undefined {

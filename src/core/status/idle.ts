@@ -2,6 +2,7 @@ import { strengthOf } from "../drills/idle.ts"
 import { open } from "../drills/planned-failures.ts"
 import { outcomeLabels } from "../external/describe.ts"
 import { intervalCount } from "../external/settings.ts"
+import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import { leftOver } from "../operations/remove.ts"
 import type { Application, DrillResult, Region } from "../state/application.ts"
@@ -10,7 +11,7 @@ import { productionRegions, stableIn } from "../state/places.ts"
 import { newestCommit } from "../state/soundness.ts"
 import { type Finding, type Situation, type StateName, withReminder } from "./finding.ts"
 import { acceptable } from "./operator-actions.ts"
-import { commandLine, formatDuration, inProduction } from "./text.ts"
+import { commandLine, inProduction } from "./text.ts"
 
 export function failedDrill({ app }: Situation): Finding | undefined {
   const [failure] = app.regions.flatMap((region) => {

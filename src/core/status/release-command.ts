@@ -1,11 +1,11 @@
 import { type Condition, isProblem } from "../conditions/condition.ts"
+import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import { isInterruptible } from "../rollout/release-command.ts"
 import type { Application } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { clause, type Finding, type Situation } from "./finding.ts"
-import { formatDuration } from "./text.ts"
 
 /** The release command that is running, and how to stop it; undefined if there is none. */
 export function runningReleaseCommand({ app, conditions, at }: Situation): Finding | undefined {

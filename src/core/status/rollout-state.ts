@@ -1,16 +1,19 @@
 import { type Condition, ofKind } from "../conditions/condition.ts"
 import { lastWeight } from "../instances/schedule.ts"
+import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
 import { contractWait } from "../releases/migrations.ts"
+import { describeEvidence } from "../rollout/evidence-summary.ts"
+import { isRehearsing } from "../rollout/rehearsal.ts"
 import type { Application } from "../state/application.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
 import { type Hold, type Rollout, requiredTime, type Window } from "../state/rollout.ts"
 import { isExperimenting } from "../state/suspicion.ts"
 import type { StateName } from "./finding.ts"
 import { needsOperator } from "./operator-actions.ts"
-import { formatDuration, percent } from "./text.ts"
+import { percent } from "./text.ts"
 
 /** The one name of a rollout's state, wherever it is shown. */
 export function rolloutState(rollout: Rollout): StateName {
@@ -74,6 +77,7 @@ export function describeRollout(
   return (
     contractSentence(app, rollout) ??
     releaseCommandSentence(app, rollout) ??
+    rehearsalSentence(app, rollout) ??
     phaseSentence(rollout, slowed?.message)
   )
 }
@@ -96,6 +100,11 @@ function releaseCommandSentence(app: Application, rollout: Rollout): string | un
   const other = app.releaseJob ? `, after that of rollout ${app.releaseJob.rollout}` : ""
   return `${shortCommit(release)} is waiting to run its release command in ${region}${other}.`
 }
+
+const rehearsalSentence = (app: Application, rollout: Rollout): string | undefined =>
+  isRehearsing(app, rollout)
+    ? `${shortCommit(rollout.release)} is being rehearsed beside the previous release in ${rollout.region} before it receives traffic.`
+    : undefined
 
 function phaseSentence(rollout: Rollout, slowedBecause: string | undefined): string {
   const { phase, region } = rollout
@@ -131,7 +140,7 @@ function phaseSentence(rollout: Rollout, slowedBecause: string | undefined): str
     case "rolling-back":
       return `${release} is being rolled back in ${region}; its instances are draining.`
     case "succeeded":
-      return `${release} succeeded in ${region}${rollout.startedAt === undefined ? "" : ` after ${formatDuration(phase.at - rollout.startedAt)}`}.`
+      return `${release} succeeded in ${region}${rollout.startedAt === undefined ? "" : ` after ${formatDuration(phase.at - rollout.startedAt)}`}${describeEvidence(rollout)}.`
     case "rolled-back":
       return `${release} was rolled back in ${region}: ${phase.because}.`
     case "failed":
@@ -159,6 +168,9 @@ function bakeTraffic({ schedule, region }: Rollout): string {
 
 function describeWindow(window: Window, slowedBecause: string | undefined): string {
   const total: Duration = requiredTime(window, slowedBecause !== undefined)
-  const progress = `${formatDuration(Math.min(window.observed, total))}/${formatDuration(total)}`
+  const observed = formatDuration(Math.min(window.observed, total))
+  if (window.expected !== undefined && slowedBecause === undefined)
+    return `${observed} of about ${formatDuration(Math.ceil(window.expected / 5_000) * 5_000)}, at most ${formatDuration(total)}`
+  const progress = `${observed}/${formatDuration(total)}`
   return slowedBecause === undefined ? progress : `${progress}; ${slowedBecause}`
 }

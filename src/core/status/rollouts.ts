@@ -1,5 +1,6 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
+import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import { acceptCommand } from "../releases/intended-changes.ts"
 import type { Application } from "../state/application.ts"
@@ -9,7 +10,7 @@ import { blockingHook } from "./commits.ts"
 import { clause, type Finding, type Situation, type StateName } from "./finding.ts"
 import { acceptable, activeRollouts, decisionsAbout, hasTimedOut, needsOperator } from "./operator-actions.ts"
 import { describeRollout, rolloutState, runsReleaseCommand } from "./rollout-state.ts"
-import { commandLine, formatDuration, formatMinute } from "./text.ts"
+import { commandLine, formatMinute } from "./text.ts"
 
 // A state that is about one rollout takes the name that the rollout has everywhere else.
 type RolloutFinding = StateName & Finding

@@ -1,17 +1,9 @@
 import { shortCommit } from "../model/ids.ts"
-import type { Duration, Instant } from "../model/time.ts"
+import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
 
 export const percent = (share: number): string => `${Math.round(share * 1_000) / 10}%`
-
-/** 64_000 → `1m 4s`. */
-export function formatDuration(ms: Duration): string {
-  const s = Math.max(0, Math.round(ms / 1_000))
-  if (s < 60) return ms < 10_000 && ms % 1_000 !== 0 ? `${Math.round(ms / 100) / 10}s` : `${s}s`
-  if (s < 3_600) return s % 60 === 0 ? `${s / 60}m` : `${Math.floor(s / 60)}m ${s % 60}s`
-  return `${Math.floor(s / 3_600)}h ${Math.floor((s % 3_600) / 60)}m`
-}
 
 /** `2026-12-24 16:00 UTC` */
 export const formatMinute = (at: Instant): string =>

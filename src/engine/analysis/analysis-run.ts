@@ -5,7 +5,7 @@ import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
-import { type Fact, poolNumber } from "../../core/state/input.ts"
+import { type Fact, poolNumber, type StageTraffic } from "../../core/state/input.ts"
 import { webInstances } from "../../core/state/places.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
 import type { Interval, Writer } from "../../ports/evidence.ts"
@@ -47,6 +47,8 @@ export class AnalysisRun {
   readonly #outside: ExternalMetrics
   readonly #signals: SignalCollector
   readonly #traffic = new Traffic()
+  /** Since this run was opened, including warm-ups. */
+  #counted: StageTraffic | undefined
   readonly #delayed = new DelayedCounters()
   /** The metrics that a router reports late. */
   readonly #delayedMetrics: ReadonlySet<string>
@@ -162,6 +164,10 @@ export class AnalysisRun {
       sourceBroken: this.#comparison.sourceBroken(),
       observed,
       evidence: kept.hash,
+      traffic: this.#counted,
+      hasDoubt:
+        this.#comparison.doubts().length > 0 ||
+        inFlightOn(spec.canary, servers) > (this.#counted?.canary ?? 0),
     }
   }
 
@@ -207,6 +213,8 @@ export class AnalysisRun {
     const reported = isDelayed ? this.#delayed.advance(spec.canary.route, current.counters) : undefined
     if (!isDelayed) this.#traffic.read(current.at, requestsOf(spec, last, current))
     else if (reported) this.#traffic.spread(reported[0].at, reported[1].at, requestsOf(spec, ...reported))
+    const period = isDelayed ? reported : ([last, current] as const)
+    if (period) this.#counted = withRequests(this.#counted, spec, ...period)
     const seen = spec.metrics.flatMap((metric): readonly Measurement[] => {
       switch (metric.source.type) {
         case "router":
@@ -283,6 +291,30 @@ function requestsOf({ canary, control: baseline }: MeasureSpec, last: TimedCount
   const other = deltaOf(baseline, "control", last.counters, current.counters)
   return mine && other && { canary: requestsIn(mine), control: requestsIn(other) }
 }
+
+/** A period without both readings adds no time, so that an outage of the router does not look like an idle service. */
+function withRequests(
+  sum: StageTraffic | undefined,
+  { canary, control: baseline }: MeasureSpec,
+  last: TimedCounters,
+  current: TimedCounters,
+): StageTraffic | undefined {
+  if ("blind" in last.counters || "blind" in current.counters) return sum
+  const mine = deltaOf(canary, "canary", last.counters, current.counters)
+  const other = baseline && deltaOf(baseline, "control", last.counters, current.counters)
+  if (!mine) return sum
+  return {
+    canary: (sum?.canary ?? 0) + mine.requests,
+    baseline: other && (sum?.baseline ?? 0) + other.requests,
+    duration: (sum?.duration ?? 0) + current.at - last.at,
+  }
+}
+
+/** Requests that hang are not counted yet, and must not look like an absence of users. */
+const inFlightOn = ({ instances }: Cohort, servers: ClusterView["servers"]): number =>
+  [...servers.values()]
+    .flatMap(({ router }) => instances.map((id) => router?.inFlight[id] ?? 0))
+    .reduce((sum, count) => sum + count, 0)
 
 const requestsIn = ({ requests, of = [] }: Delta): Requests => ({
   all: requests,

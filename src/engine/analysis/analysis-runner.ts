@@ -2,7 +2,7 @@ import { ofKind, type Subject } from "../../core/conditions/condition.ts"
 import { runningAnalysis } from "../../core/external/analyses.ts"
 import type { RolloutNumber } from "../../core/model/ids.ts"
 import type { Assessment } from "../../core/model/symptom.ts"
-import type { MeasureSpec } from "../../core/state/effects.ts"
+import type { MeasureSpec, RehearsalSpec } from "../../core/state/effects.ts"
 import type { ExternalAnalysis } from "../../core/state/external.ts"
 import { type Fact, poolName } from "../../core/state/input.ts"
 import type { Writer } from "../../ports/evidence.ts"
@@ -13,6 +13,7 @@ import { UnattributedRequests } from "../unattributed-requests.ts"
 import { AnalysisRun } from "./analysis-run.ts"
 import { CounterReader, type CounterReading, type CounterSources } from "./counter-reader.ts"
 import { ExternalRun } from "./external-run.ts"
+import { RehearsalRun } from "./rehearsal-run.ts"
 
 export type RunnerParts = CounterSources & {
   readonly parts: Dependencies
@@ -48,6 +49,7 @@ export class AnalysisRunner {
   readonly #unattributed = new UnattributedRequests()
   /** By rollout and stage. */
   readonly #runs = new Map<string, AnalysisRun>()
+  readonly #rehearsals = new Map<RolloutNumber, RehearsalRun>()
   #external: ExternalRun | undefined
 
   constructor(of: RunnerParts, signal: AbortSignal) {
@@ -78,6 +80,7 @@ export class AnalysisRunner {
       }
       if (!isBehind) await parts.clock.sleep(parts.pace.measure, signal)
     }
+    this.#stopRehearsals([])
     for (const condition of ofKind(conditions.all, ...ownConditions)) conditions.clear(condition)
   }
 
@@ -86,11 +89,32 @@ export class AnalysisRunner {
     const external = runningAnalysis(ledger.state)
     if (external) return parts.requests ? [this.#externalTask(external, parts.requests)] : []
     const specs = wanted()
+    this.#stopRehearsals(specs)
     const counters = await this.#counters.read(this.#signal)
     return specs.map((spec) => ({
       subject: { kind: "measurement-failed", rollout: spec.rollout },
-      measure: () => this.#measureRollout(spec, counters),
+      measure: () =>
+        spec.rehearsal
+          ? this.#rehearse(spec, spec.rehearsal, counters)
+          : this.#measureRollout(spec, counters),
     }))
+  }
+
+  #rehearse(spec: MeasureSpec, rehearsal: RehearsalSpec, counters: CounterReading): Promise<Measured> {
+    const { parts, ledger } = this.#of
+    const run =
+      this.#rehearsals.get(spec.rollout) ??
+      new RehearsalRun(spec, rehearsal, counters, () => ledger.state, parts)
+    this.#rehearsals.set(spec.rollout, run)
+    return run.result(this.#by, spec, parts)
+  }
+
+  #stopRehearsals(wanted: readonly MeasureSpec[]): void {
+    for (const [rollout, run] of this.#rehearsals) {
+      if (wanted.some((spec) => run.serves(spec))) continue
+      run.stop()
+      this.#rehearsals.delete(rollout)
+    }
   }
 
   async #measureRollout(spec: MeasureSpec, counters: CounterReading): Promise<Measured> {

@@ -1,5 +1,7 @@
 import { recordStarts, type StartRecord } from "../../core/judge/previous-start.ts"
 import { type ColdAllowance, coldAllowance } from "../../core/judge/signals/cold-endpoints.ts"
+import { doubtsOf } from "../../core/judge/signals/doubts.ts"
+import type { Change } from "../../core/judge/signals/regression.ts"
 import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
 import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
@@ -38,6 +40,8 @@ export class Comparison {
   readonly #basis: Basis
   readonly #judge: Judge
   #signals = noSignals
+  /** Computed on demand, once for each state of the signals. */
+  #doubts: readonly Change[] | undefined
   /** Metrics with at least one measurement, including one that only says why there is no data. */
   readonly #measured = new Set<string>()
   readonly #judgedSince = new Map<number, Instant>()
@@ -76,9 +80,11 @@ export class Comparison {
 
   observe({ judged, measurements: all, step, from, to }: Interval): void {
     // Default signals are collected after the warm-up only.
-    for (const { signal } of all)
-      if (signal)
-        this.#signals = observeSignal(this.#signals, signal, this.#basis, this.#coldAllowance(step, to))
+    for (const { signal } of all) {
+      if (!signal) continue
+      this.#signals = observeSignal(this.#signals, signal, this.#basis, this.#coldAllowance(step, to))
+      this.#doubts = undefined
+    }
     const measurements = all.filter(({ signal }) => !signal)
     if (!judged) {
       for (const measurement of measurements) this.#judge.observeWarmUp(measurement)
@@ -126,6 +132,11 @@ export class Comparison {
           }
         : verdict,
     )
+  }
+
+  doubts(): readonly Change[] {
+    this.#doubts ??= doubtsOf(this.#signals, this.#basis.signals)
+    return this.#doubts
   }
 
   sourceBroken(): boolean {

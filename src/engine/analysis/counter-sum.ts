@@ -90,6 +90,8 @@ const route: Grow<Route> = (sum, before, after) => ({
   ...(after.failedAt && {
     failedAt: largestCounts([each(count)(sum?.failedAt, before?.failedAt, after.failedAt)], 40),
   }),
+  // Several routers see the same site, so the longest list stands for all.
+  popular: (after.popular?.length ?? 0) >= (sum?.popular?.length ?? 0) ? after.popular : sum?.popular,
   onlyClient:
     after.onlyClient === before?.onlyClient ? (after.onlyClient ?? sum?.onlyClient) : after.onlyClient,
 })

@@ -30,6 +30,8 @@ export function verify({ stages, looks }: Proof): Verified {
   const judged = stages.flatMap(({ lines }) => [...evaluationsOf(lines)])
   const numbers = looks.flatMap(({ evidence }, i) => {
     const { stage, until, verdicts } = evidence as { stage?: string; until?: number; verdicts?: unknown }
+    // A rehearsal stores no responses, so only its hash can be checked.
+    if (stage === "rehearsing") return []
     // A stage appears once for each of the settings that it was judged under.
     const found = judged
       .filter(({ interval }) => interval.stage === stage && interval.to === until)

@@ -11,6 +11,7 @@ import { metricKey } from "../../installation/metric-keys.ts"
 import { webhookAddress, webhookKey } from "../../installation/webhooks.ts"
 import { metricsSources, pushMetrics } from "../../providers/metrics/index.ts"
 import { presetSource } from "../../providers/metrics/preset-source.ts"
+import { responseProber } from "../../providers/metrics/responses.ts"
 import { webhookHooks } from "../../providers/notify/hook.ts"
 import { channels } from "../../providers/notify/index.ts"
 import { sources } from "../../providers/source/index.ts"
@@ -70,6 +71,7 @@ export function wireEngine(
     source,
     metrics: metrics(),
     requests: presetSource(keyOf),
+    prober: responseProber(),
     ...reservingRollbackHooks(
       { notifier: channels(webhooks), hooks: webhookHooks(webhooks) },
       () => engine,

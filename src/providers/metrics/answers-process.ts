@@ -1,5 +1,8 @@
 import { setPriority } from "node:os"
+import type { Observation } from "../../core/model/measurement.ts"
+import type { Probe } from "../../core/responses/probe.ts"
 import { errorText } from "../../lib/error-text.ts"
+import { probe } from "./probe.ts"
 import { Comparer } from "./responses-compare.ts"
 import type { FromComparer, ToComparer } from "./responses-wire.ts"
 
@@ -17,8 +20,15 @@ function main(): void {
   const idle = setTimeout(() => process.exit(0), idleFor)
   const send = (response: FromComparer) => process.send?.(response)
   process.on("disconnect", () => process.exit(0))
-  process.on("message", ({ id, compare }: ToComparer) => {
+  process.on("message", ({ id, ...work }: ToComparer) => {
     idle.refresh()
+    const reply = (result: Promise<Observation | Probe>): Promise<unknown> =>
+      result.then(
+        (seen) => send({ id, seen }),
+        (error: unknown) => send({ id, because: errorText(error) }),
+      )
+    // Each rehearsal sends one request at a time.
+    if ("probe" in work) return void reply(probe(work.probe))
     if (underWay >= maxConcurrent) {
       send({
         id,
@@ -27,15 +37,9 @@ function main(): void {
       return
     }
     underWay += 1
-    comparer
-      .compare(compare)
-      .then(
-        (seen) => send({ id, seen }),
-        (error: unknown) => send({ id, because: errorText(error) }),
-      )
-      .finally(() => {
-        underWay -= 1
-      })
+    void reply(comparer.compare(work.compare)).finally(() => {
+      underWay -= 1
+    })
   })
 }
 

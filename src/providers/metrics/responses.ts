@@ -1,9 +1,11 @@
 import { type ChildProcess, fork } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import type { Observation } from "../../core/model/measurement.ts"
+import type { Probe } from "../../core/responses/probe.ts"
 import type { MetricsSource } from "../../ports/metrics.ts"
+import type { Prober } from "../../ports/prober.ts"
 import { maxRequests } from "./responses-compare.ts"
-import type { RequestToRepeat, ToCompare, ToComparer } from "./responses-wire.ts"
+import type { RequestToRepeat, ToComparer, Work } from "./responses-wire.ts"
 
 const program = fileURLToPath(
   new URL(import.meta.url.endsWith(".ts") ? "./answers-process.ts" : "./answers-process.js", import.meta.url),
@@ -17,7 +19,7 @@ const maxMemory = 96
  * lists. A separate process does this, so that hostile responses cannot harm the control plane.
  */
 export function responsesMetrics(): MetricsSource & { readonly pid: () => number | undefined } {
-  const comparer = new ComparisonProcess()
+  const comparer = new ComparisonProcess<Observation>()
   let turn = 0
   return {
     pid: () => comparer.pid,
@@ -34,17 +36,32 @@ export function responsesMetrics(): MetricsSource & { readonly pid: () => number
         listed.push({ method: "GET", target: source.ask[turn++ % source.ask.length] ?? "/", headers: {} })
       const requests = [...real, ...listed]
       if (requests.length === 0) return { kind: "answers", compared: 0, paths: [] }
-      return comparer.compare({ app, candidates: addresses, stable: against, requests }, signal)
+      return comparer.run({ compare: { app, candidates: addresses, stable: against, requests } }, signal)
     },
   }
 }
 
-type Waiting = { readonly resolve: (seen: Observation) => void; readonly reject: (error: Error) => void }
+/** The time after which the process counts as hanging; a request's own limit is much shorter. */
+const probeTimeoutMs = 30_000
+
+/** Sends and examines the requests of rehearsals in such a process too. */
+export function responseProber(): Prober {
+  const prober = new ComparisonProcess<Probe>()
+  return {
+    probe(probe) {
+      const timeout = new AbortController()
+      const timer = setTimeout(() => timeout.abort(), probeTimeoutMs)
+      return prober.run({ probe }, timeout.signal).finally(() => clearTimeout(timer))
+    },
+  }
+}
+
+type Waiting<Result> = { readonly resolve: (seen: Result) => void; readonly reject: (error: Error) => void }
 
 /** Controls the process that compares responses; starts it on demand. */
-class ComparisonProcess {
+class ComparisonProcess<Result> {
   #child: ChildProcess | undefined
-  readonly #waiting = new Map<number, Waiting>()
+  readonly #waiting = new Map<number, Waiting<Result>>()
   #last = 0
   /** Successive queries without a response in time. */
   #timeouts = 0
@@ -53,11 +70,11 @@ class ComparisonProcess {
     return this.#child?.pid
   }
 
-  compare(what: ToCompare, signal: AbortSignal): Promise<Observation> {
+  run(work: Work, signal: AbortSignal): Promise<Result> {
     const child = this.#running()
     this.#last += 1
     const id = this.#last
-    return new Promise<Observation>((resolve, reject) => {
+    return new Promise<Result>((resolve, reject) => {
       this.#waiting.set(id, { resolve, reject })
       const giveUp = () => {
         reject(new Error("response comparison timed out"))
@@ -66,7 +83,7 @@ class ComparisonProcess {
         if (this.#timeouts >= 2) child.kill("SIGKILL")
       }
       signal.addEventListener("abort", giveUp, { once: true })
-      child.send({ id, compare: what } satisfies ToComparer, (error) => {
+      child.send({ id, ...work } satisfies ToComparer, (error) => {
         if (error) reject(new Error(`cannot reach the response comparison process: ${error.message}`))
       })
     }).finally(() => {
@@ -98,7 +115,7 @@ class ComparisonProcess {
 
   #onMessage(output: unknown): void {
     this.#timeouts = 0
-    const { id, seen, because } = output as { id: number; seen?: Observation; because?: string }
+    const { id, seen, because } = output as { id: number; seen?: Result; because?: string }
     const waiting = this.#waiting.get(id)
     if (seen) waiting?.resolve(seen)
     else waiting?.reject(new Error(because ?? "response comparison failed"))

@@ -127,10 +127,11 @@ export function countersOf({ boot, at, routes }: Stats): RouterCounters {
   return {
     boot,
     at,
-    routes: mapValues(routes, ({ pools, mirror, endpoints, failedAt, onlyClient }) => ({
+    routes: mapValues(routes, ({ pools, mirror, endpoints, failedAt, onlyClient, popular }) => ({
       ...(onlyClient !== undefined && { onlyClient }),
       ...(endpoints && { endpoints }),
       ...(failedAt && { failedAt }),
+      ...(popular && { popular }),
       pools: mapValues(pools, (instances) => mapValues(instances, ofInstance)),
       mirror: mirror && {
         to: mirror.to,

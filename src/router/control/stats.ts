@@ -37,6 +37,7 @@ function mergeRoute(a: RouteStats, b: RouteStats): RouteStats {
     fellBack: addUp(a.fellBack, b.fellBack),
     ...(b.onlyClient !== undefined && { onlyClient: b.onlyClient }),
     ...(mirror ? { mirror } : {}),
+    ...(b.popular && { popular: b.popular.length >= (a.popular?.length ?? 0) ? b.popular : a.popular }),
     ...((a.endpoints ?? b.endpoints) && {
       endpoints: mergeBy(a.endpoints ?? {}, b.endpoints ?? {}, (one, other) => mergeBy(one, other, addUp)),
     }),

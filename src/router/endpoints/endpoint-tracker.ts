@@ -1,7 +1,9 @@
+import type { AnonymousRequest } from "../../core/responses/repeatable.ts"
 import type { RouteTable } from "../../protocol/route-table.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import { FailedEndpoints } from "./failed-endpoints.ts"
 import { PathTemplates, type Template } from "./path-templates.ts"
+import { PopularRequests } from "./popular-requests.ts"
 import { RequestEndpoints } from "./request-endpoints.ts"
 import { SplitCounters } from "./split-counters.ts"
 
@@ -14,6 +16,9 @@ const hour = 3_600_000
 /** Learns the endpoints of one route at all times, and counts them while its traffic is split. */
 export class EndpointTracker {
   readonly failures = new FailedEndpoints()
+  /** Undefined unless releases are rehearsed. */
+  popular: PopularRequests | undefined
+  #reportsPopular = false
   #isEnabled = true
   #templates = new PathTemplates()
   #split: SplitCounters | undefined
@@ -27,10 +32,18 @@ export class EndpointTracker {
     return this.#split
   }
 
+  /** Undefined unless a rehearsal is due. */
+  popularRequests(): readonly AnonymousRequest[] | undefined {
+    return this.#reportsPopular ? this.popular?.list(Date.now()) : undefined
+  }
+
   apply(
-    { pools, stable, inspect = [] }: Pick<RouteTable, "pools" | "stable" | "inspect">,
+    table: Pick<RouteTable, "pools" | "stable" | "inspect" | "remembersRequests" | "reportsRequests">,
     maxEndpoints: number,
   ): void {
+    const { pools, stable, inspect = [] } = table
+    this.popular = table.remembersRequests && (this.popular ?? new PopularRequests())
+    this.#reportsPopular = table.reportsRequests === true
     this.#isEnabled = maxEndpoints > 0
     const serving = pools.filter(({ weight }) => weight > 0)
     if (serving.length < 2 || maxEndpoints === 0) this.#split = undefined

@@ -124,7 +124,9 @@ export class RouteCounters {
         ] as const,
     )
     const failedAt = this.endpoints.failures.toJSON()
+    const popular = this.endpoints.popularRequests()
     return {
+      ...(popular && { popular }),
       pools: Object.fromEntries(pools),
       own: Object.fromEntries(this.own),
       fellBack: Object.fromEntries(this.#fellBack),

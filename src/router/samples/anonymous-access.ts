@@ -21,7 +21,7 @@ const credentialHeader = /auth|token|key|jwt|session|signature|user(?!-agent)/
 /** The router's own cookies, and those of analytics and consent banners. */
 const harmlessCookie = /^\s*(?:immunity-|_ga|_gid|_gcl|_fbp|_pk_|[^=]{0,30}consent|$)/i
 
-const isAnonymous = ({ headers }: RequestHead): boolean =>
+export const isAnonymous = ({ headers }: RequestHead): boolean =>
   headers.every(({ lower, value }) =>
     lower === "cookie"
       ? value.split(";", 20).every((cookie) => harmlessCookie.test(cookie))

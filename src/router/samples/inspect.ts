@@ -54,7 +54,7 @@ const decoders: Readonly<Record<string, (body: Uint8Array) => Uint8Array>> = {
 }
 
 /** Undefined for a body that is missing, too large or not decodable. */
-function textOf({ response, body }: Sample): string | undefined {
+export function textOf({ response, body }: Sample): string | undefined {
   const encoding = headerValue(response.headers, "content-encoding")?.toLowerCase() ?? "identity"
   const decode = Object.hasOwn(decoders, encoding) ? decoders[encoding] : undefined
   if (!body || body.length === 0 || !decode) return undefined

@@ -48,6 +48,9 @@ export function pipelineFile(described: Described): string {
     drift && `drift: ${drift}`,
     test !== undefined && `test: ${quoted(test)}   # gets IMMUNITY_URL, the address of the new instances`,
     browser && "browser: { pages: [/] }   # loaded in headless Chromium before a release receives traffic",
+    !worker &&
+      !described.singleton &&
+      "responses: { rehearse: true }   # safe GET requests compare each release with the previous one before users do",
     ...section("regions", regionLines(described)),
   ]
   return `${lines.filter(Boolean).join("\n")}\n`

@@ -106,7 +106,15 @@ export const RolloutView = Type.Object({
   /** Absent where the commits change no data that releases share. */
   migration: maybe(MigrationView),
   steps: Type.Array(Type.Object({ capacity: Type.Number(), weight: Type.Number(), state: Type.String() })),
-  window: maybe(Type.Object({ needed: Type.Number(), observed: Type.Number(), extensions: Type.Number() })),
+  window: maybe(
+    Type.Object({
+      needed: Type.Number(),
+      observed: Type.Number(),
+      extensions: Type.Number(),
+      /** The observed time at which the window will probably end early. */
+      expected: maybe(Type.Number()),
+    }),
+  ),
   /** Tests that run or failed; `job` names the log. */
   tests: Type.Array(
     Type.Object({

@@ -24,7 +24,15 @@ import {
   type Tolerances,
 } from "./endpoint-checks.ts"
 import { type EndpointData, endpointsIn } from "./features.ts"
-import { alphaShareOf, outOf, type Regression, type SignalResult, suspicious } from "./regression.ts"
+import {
+  alphaShareOf,
+  type Change,
+  hint,
+  outOf,
+  type Regression,
+  type SignalResult,
+  suspicious,
+} from "./regression.ts"
 import { addToTally, emptyTally, type Tally } from "./tally.ts"
 import { excessLogE } from "./two-proportions.ts"
 
@@ -146,26 +154,48 @@ const isComparable = ({ total }: Observed): boolean =>
 /** The strongest regression of each kind. */
 function regressionsOf(endpoint: Observed, checks: readonly Check[], alpha: number): readonly Regression[] {
   if (!isComparable(endpoint)) return []
-  const features = Object.keys(endpoint.total.canary)
-  const isFile = endpoint.name.includes("*.")
-  const found = checks
-    .filter(
-      ({ onCanary, skipsFiles }) => !(isFile && skipsFiles) && features.some((one) => onCanary.has(one)),
-    )
+  const found = checksOf(endpoint, checks)
     .flatMap((check) => runCheck(check, endpoint, alpha) ?? [])
     .sort((a, b) => Number(a.isProven) - Number(b.isProven) || a.logEvidence - b.logEvidence)
   return [...new Map(found.map((regression) => [regression.path, regression])).values()]
 }
 
-function runCheck(check: Check, endpoint: Observed, alpha: number): Regression | undefined {
+function checksOf({ name, total }: Observed, checks: readonly Check[]): readonly Check[] {
+  const features = Object.keys(total.canary)
+  const isFile = name.includes("*.")
+  return checks.filter(
+    ({ onCanary, skipsFiles }) => !(isFile && skipsFiles) && features.some((one) => onCanary.has(one)),
+  )
+}
+
+/** A single request can raise a doubt about an endpoint that always worked. */
+export const doubtedEndpoints = ({ endpoints, checks = [] }: EndpointsState): readonly Change[] =>
+  [...endpoints.values()]
+    .filter(({ total }) => count(total.baseline, successes) > 0)
+    .flatMap((endpoint) =>
+      checksOf(endpoint, checks)
+        .filter((check) => excessOf(check, endpoint).logE >= hint)
+        .map(({ path }) => ({ endpoint: endpoint.name, path })),
+    )
+
+/** `logE` is 0 unless the difference is gross. */
+function excessOf(check: Check, { total, strata }: Observed): Sides<Proportion> & { readonly logE: number } {
   const proportions = (counts: Sides<Counts>): Sides<Proportion> => ({
     canary: proportion(counts.canary, check.onCanary, check.among),
     baseline: proportion(counts.baseline, check.onBaseline, check.among),
   })
-  const { canary, baseline } = proportions(endpoint.total)
-  if (canary.k < 2 || !isGross(rateOf(canary), rateOf(baseline), check.margin)) return undefined
-  const logE = excessLogE(Object.values(endpoint.strata).map(proportions), check.margin)
-  if (logE < suspicious) return undefined
+  const { canary, baseline } = proportions(total)
+  const isLarge = isGross(rateOf(canary), rateOf(baseline), check.margin)
+  return {
+    canary,
+    baseline,
+    logE: isLarge ? excessLogE(Object.values(strata).map(proportions), check.margin) : 0,
+  }
+}
+
+function runCheck(check: Check, endpoint: Observed, alpha: number): Regression | undefined {
+  const { canary, baseline, logE } = excessOf(check, endpoint)
+  if (canary.k < 2 || logE < suspicious) return undefined
   const logEvidence = logE + Math.log(check.share * endpoint.alphaShare)
   const seen = endpoint.total.canary
   const features = Object.keys(seen).filter((feature) => check.onCanary.has(feature))

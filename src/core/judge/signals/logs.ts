@@ -1,6 +1,6 @@
 import type { Sides, SignalData } from "../../model/signals.ts"
 import { formatCount } from "../format-numbers.ts"
-import { alphaShareOf, type Regression, type SignalResult } from "./regression.ts"
+import { alphaShareOf, type Change, hint, type Regression, type SignalResult } from "./regression.ts"
 
 export type LogsState = {
   readonly requests: Sides<number>
@@ -64,12 +64,26 @@ export function observeLogs(
   }
 }
 
-export function logsResult({ errors, requests, repeatedFailures }: LogsState, alpha: number): SignalResult {
-  const sum = (of: (error: LoggedError) => number): number =>
-    [...errors.values()].reduce((all, error) => all + of(error), 0)
+const sumOf = ({ errors }: LogsState, of: (error: LoggedError) => number): number =>
+  [...errors.values()].reduce((all, error) => all + of(error), 0)
+
+/** The lines of one error that do not stop a release. */
+function toleratedLines(state: LogsState): number {
   // An error that replaces one of the baseline's was only reworded.
-  const reworded = 2 * sum(({ canary, expected }) => (canary === 0 ? expected : 0))
-  const tolerated = minRate * requests.canary + reworded + linesPerFailure * repeatedFailures
+  const reworded = 2 * sumOf(state, ({ canary, expected }) => (canary === 0 ? expected : 0))
+  return minRate * state.requests.canary + reworded + linesPerFailure * state.repeatedFailures
+}
+
+export function doubtedLogErrors(state: LogsState): readonly Change[] {
+  const tolerated = toleratedLines(state)
+  return [...state.errors].flatMap(([signature, { canary, logE }]) =>
+    canary > tolerated && logE >= hint ? { endpoint: "", path: `log ${signature}` } : [],
+  )
+}
+
+export function logsResult(state: LogsState, alpha: number): SignalResult {
+  const { errors, requests } = state
+  const tolerated = toleratedLines(state)
   const regressions = [...errors].flatMap(
     ([signature, { canary, baseline, logE }], i): readonly Regression[] => {
       const logEvidence = logE + Math.log(alphaShareOf(i))
@@ -91,7 +105,10 @@ export function logsResult({ errors, requests, repeatedFailures }: LogsState, al
       ]
     },
   )
-  const lines = { canary: sum(({ canary }) => canary), baseline: sum(({ baseline }) => baseline) }
+  const lines = {
+    canary: sumOf(state, ({ canary }) => canary),
+    baseline: sumOf(state, ({ baseline }) => baseline),
+  }
   return {
     unit: "1",
     canary: { value: lines.canary, samples: requests.canary },

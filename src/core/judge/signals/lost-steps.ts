@@ -10,10 +10,10 @@ export const lostSteps = (funnel: readonly Step[]): readonly Step[] =>
   vanishedSteps(funnel).filter((step, _, vanished) => isHarmful(step, vanished, funnel))
 
 /** The steps that are reached far less often, and that no other step has replaced. */
-export const vanishedSteps = (funnel: readonly Step[]): readonly Step[] =>
+export const vanishedSteps = (funnel: readonly Step[], minLogE = suspicious): readonly Step[] =>
   funnel.filter(
     (step) =>
-      step.logE >= suspicious &&
+      step.logE >= minLogE &&
       step.endpoint !== wholeRoute &&
       shareOf(step, visit.polled) < 0.3 &&
       !isReplaced(step, funnel),

@@ -1,5 +1,5 @@
 import type { Proportion } from "../../model/proportion.ts"
-import type { Sides, SignalName } from "../../model/signals.ts"
+import type { rehearsalName, Sides, SignalName } from "../../model/signals.ts"
 import type { DifferingPath, Summary, Verdict } from "../../model/verdict.ts"
 import { isAccepted } from "../../responses/accepted.ts"
 import { formatCount } from "../format-numbers.ts"
@@ -23,6 +23,8 @@ export type Regression = {
   readonly logEvidence: number
 }
 
+export type Change = Pick<Regression, "endpoint" | "path">
+
 export type SignalResult = Sides<Summary | undefined> & {
   readonly unit: Verdict["unit"]
   readonly regressions: readonly Regression[]
@@ -36,7 +38,11 @@ const maxListed = 20
 const worthWaiting = Math.log(2)
 
 /** A signal is `ok` unless it found something, so that rare endpoints never delay a release. */
-export function verdictOf(metric: SignalName, result: SignalResult, accept: readonly string[]): Verdict {
+export function verdictOf(
+  metric: SignalName | typeof rehearsalName,
+  result: SignalResult,
+  accept: readonly string[],
+): Verdict {
   const ranked = result.regressions.toSorted((a, b) => rank(b) - rank(a) || b.logEvidence - a.logEvidence)
   const accepted = ranked.filter(({ endpoint, path }) => isAccepted(accept, endpoint, path))
   const open = ranked.filter((regression) => !accepted.includes(regression))
@@ -86,4 +92,29 @@ export const alphaShareOf = (n: number, usual = 32): number => usual / ((n + usu
 /** The evidence of a single check that makes it worth waiting for more requests. */
 export const suspicious: number = Math.log(30)
 
+/** The evidence of a single check that keeps a window from ending early. */
+export const hint: number = Math.log(3)
+
 export const outOf = ({ k, n }: Proportion): string => `${formatCount(k)} of ${formatCount(n)}`
+
+const widespread = 3
+
+/**
+ * The strongest regression of each endpoint and path. A field or header that changed at several endpoints is one
+ * change, so that accepting it also covers the endpoints with too few requests so far.
+ */
+export function grouped(all: readonly Regression[], accept: readonly string[]): readonly Regression[] {
+  const ranked = all.toSorted(
+    (a, b) => Number(a.isProven) - Number(b.isProven) || a.logEvidence - b.logEvidence,
+  )
+  const distinct = [...new Map(ranked.map((one) => [`${one.endpoint} ${one.path}`, one])).values()]
+  const byPath = Map.groupBy(distinct, (one) =>
+    /^(header |body[.[])/.test(one.path) && !isAccepted(accept, one.endpoint, one.path) ? one.path : one,
+  )
+  return [...byPath.values()].flatMap((same) => {
+    const strongest = ranked.findLast((one) => same.includes(one))
+    if (!strongest || same.length < widespread) return same
+    const because = `${strongest.because}; likewise at ${same.length - 1} other endpoints`
+    return [{ ...strongest, endpoint: "", because }]
+  })
+}

@@ -1,7 +1,7 @@
 import type { ResourceSample, Sides, SignalData } from "../../model/signals.ts"
 import type { Duration } from "../../model/time.ts"
 import { formatCount, formatNumber } from "../format-numbers.ts"
-import type { Regression, SignalResult } from "./regression.ts"
+import type { Change, Regression, SignalResult } from "./regression.ts"
 
 /** Samples of one instance, oldest first. */
 type History = readonly ResourceSample[]
@@ -86,27 +86,39 @@ function leakIn(history: History, { baseline, previous }: ResourcesState): strin
   return `${found}, to ${formatCount(level)} MB (baseline at most ${formatCount(warmedUp)} MB)`
 }
 
-function excessCpuIn(history: History, { baseline, previous }: ResourcesState): string | undefined {
-  const window = recent(history)
-  if (change(window, "age") < sustained) return undefined
+/** Usage that would fail the release if it lasted. */
+export function doubtedCpuUsage(all: ResourcesState): readonly Change[] {
+  const state = reporting(all, "cpuSeconds")
+  const isHigh = state?.canary.some((history) => {
+    const window = recent(history, sustained / 4)
+    return ownUsage(window) > toleratedUsage(expectedUsage(window, state) ?? Number.POSITIVE_INFINITY)
+  })
+  return isHigh ? [{ endpoint: "", path: "cpu" }] : []
+}
+
+const ownUsage = (history: History): number => cores(history) - perSecond(history, "repeatedSeconds")
+
+const toleratedUsage = (expected: number): number => tolerated.cpuFactor * expected + tolerated.cores
+
+/** The most that the previous release would use at this load; undefined without a record of it. */
+function expectedUsage(window: History, { baseline, previous }: ResourcesState): number | undefined {
   const earlier = atSameAgeAndLoad(previous, window)
-  const references = [...baseline.map(recent), ...(earlier ? [earlier] : [])].filter(
+  const references = [...baseline.map((history) => recent(history)), ...(earlier ? [earlier] : [])].filter(
     ({ length }) => length > 1,
   )
   const load = (samples: History): number => (change(samples, "requests") + 1) / change(samples, "age")
-  const expected = highest(
-    references,
-    (samples) => cores(samples) * Math.max(1, load(window) / load(samples)),
-  )
-  const usage = quarters(window).map((part) => cores(part) - perSecond(part, "repeatedSeconds"))
+  if (references.length === 0) return undefined
+  return highest(references, (samples) => cores(samples) * Math.max(1, load(window) / load(samples)))
+}
+
+function excessCpuIn(history: History, state: ResourcesState): string | undefined {
+  const window = recent(history)
+  if (change(window, "age") < sustained) return undefined
+  const expected = expectedUsage(window, state)
+  const usage = quarters(window).map(ownUsage)
   // Usage that is still falling is a compiler or a cache warming up.
   const isFalling = (usage.at(-1) ?? 0) < 0.7 * (usage[0] ?? 0)
-  if (
-    references.length === 0 ||
-    isFalling ||
-    Math.min(...usage) <= tolerated.cpuFactor * expected + tolerated.cores
-  )
-    return undefined
+  if (expected === undefined || isFalling || Math.min(...usage) <= toleratedUsage(expected)) return undefined
   return `an instance used ${percent(cores(window))} of a core for ${sustained / 1_000}s (previous release at the same load: at most ${percent(expected)})`
 }
 
@@ -156,8 +168,8 @@ function reporting(state: ResourcesState, quantity: Quantity): ResourcesState | 
     : undefined
 }
 
-function recent(history: History): History {
-  const since = (history.at(-1)?.age ?? 0) - sustained
+function recent(history: History, length: Duration = sustained): History {
+  const since = (history.at(-1)?.age ?? 0) - length
   return history.slice(
     Math.max(
       0,

@@ -1,11 +1,25 @@
 import type { Counts, Sides } from "../../model/signals.ts"
 import { wholeRoute } from "../../model/visits.ts"
 import { isAccepted } from "../../responses/accepted.ts"
-import { looksChanged, maxRulesPerTrait, proportionsOf, rulesFor } from "../../responses/trait-rules.ts"
+import {
+  looksChanged,
+  maxRulesPerTrait,
+  proportionsOf,
+  rulesFor,
+  type TraitRule,
+} from "../../responses/trait-rules.ts"
 import { examined, maxTraits, signalOf, type TraitId, traitOf } from "../../responses/traits.ts"
 import { formatCount } from "../format-numbers.ts"
 import { type EndpointData, endpointsIn } from "./features.ts"
-import { outOf, type Regression, type SignalResult, suspicious } from "./regression.ts"
+import {
+  type Change,
+  grouped,
+  hint,
+  outOf,
+  type Regression,
+  type SignalResult,
+  suspicious,
+} from "./regression.ts"
 import { addToTally, emptyTally, type Tally } from "./tally.ts"
 import { excessLogE } from "./two-proportions.ts"
 
@@ -88,15 +102,29 @@ const samplesOf = ({ canary, baseline }: Sides<Counts>, feature: string): Sides<
   baseline: baseline[feature],
 })
 
+/** The router reports a trait only once it has looked changed, which is already a hint. */
+export const doubtedTraits = ({ traits }: TraitsState, signal: keyof typeof examined): readonly Change[] =>
+  [...traits.values()]
+    .filter(({ kind }) => signalOf(kind) === signal)
+    .flatMap((trait) =>
+      rulesFor(trait)
+        .filter((rule) => logEOf(trait, rule) >= 2 * hint)
+        .map(({ path }) => ({ endpoint: trait.endpoint, path })),
+    )
+
+function logEOf({ total, strata }: TraitEvidence, rule: TraitRule): number {
+  if (!looksChanged(rule, total)) return 0
+  return excessLogE(
+    Object.values(strata).map((counts) => proportionsOf(rule, counts)),
+    rule.margin,
+  )
+}
+
 function regressionsOf(trait: TraitEvidence, alpha: number): readonly Regression[] {
-  const { endpoint, strata, total } = trait
+  const { endpoint, total } = trait
   const standard = trait.kind === "access" ? standards.access : standards.others
   return rulesFor(trait).flatMap((rule): readonly Regression[] => {
-    if (!looksChanged(rule, total)) return []
-    const logE = excessLogE(
-      Object.values(strata).map((counts) => proportionsOf(rule, counts)),
-      rule.margin,
-    )
+    const logE = logEOf(trait, rule)
     if (logE < standard.suspicious) return []
     const logEvidence = logE + Math.log(standard.alphaShare)
     const [typical = ""] = Object.keys(total.canary)
@@ -115,27 +143,5 @@ function regressionsOf(trait: TraitEvidence, alpha: number): readonly Regression
         logEvidence: isLasting ? logEvidence : Math.min(0, logEvidence),
       },
     ]
-  })
-}
-
-const widespread = 3
-
-/**
- * The strongest regression of each endpoint and path. A field or header that changed at several endpoints is one
- * change, so that accepting it also covers the endpoints with too few requests so far.
- */
-function grouped(all: readonly Regression[], accept: readonly string[]): readonly Regression[] {
-  const ranked = all.toSorted(
-    (a, b) => Number(a.isProven) - Number(b.isProven) || a.logEvidence - b.logEvidence,
-  )
-  const distinct = [...new Map(ranked.map((one) => [`${one.endpoint} ${one.path}`, one])).values()]
-  const byPath = Map.groupBy(distinct, (one) =>
-    /^(header |body[.[])/.test(one.path) && !isAccepted(accept, one.endpoint, one.path) ? one.path : one,
-  )
-  return [...byPath.values()].flatMap((same) => {
-    const strongest = ranked.findLast((one) => same.includes(one))
-    if (!strongest || same.length < widespread) return same
-    const because = `${strongest.because}; likewise at ${same.length - 1} other endpoints`
-    return [{ ...strongest, endpoint: "", because }]
   })
 }

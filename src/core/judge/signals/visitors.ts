@@ -13,7 +13,15 @@ import { acceptEntry, isAccepted } from "../../responses/accepted.ts"
 import { formatCount, formatNumber } from "../format-numbers.ts"
 import { funnelOf, type Step } from "./funnel.ts"
 import { lostSteps, signsIn, vanishedSteps } from "./lost-steps.ts"
-import { alphaShareOf, outOf, type Regression, type SignalResult, suspicious } from "./regression.ts"
+import {
+  alphaShareOf,
+  type Change,
+  hint,
+  outOf,
+  type Regression,
+  type SignalResult,
+  suspicious,
+} from "./regression.ts"
 import type { Tally } from "./tally.ts"
 import { excessLogE } from "./two-proportions.ts"
 import { countOf, requestsPerVisitor, routeOf, type Visits, visitorsOf } from "./visits.ts"
@@ -74,6 +82,15 @@ export function visitorsResult(
       `no loss found among ${formatCount(visitors.canary)} canary visitors with ${formatNumber(requests.canary)} requests each ` +
       `(baseline ${formatCount(visitors.baseline)} with ${formatNumber(requests.baseline)})`,
   }
+}
+
+/** Writes, and pages behind the sign-in, that few of the canary's visitors have reached so far. */
+export function doubtedSteps(visits: Visits): readonly Change[] {
+  const inAll = vanishedSteps(funnelOf(visits), hint).filter(({ kind }) => kind !== "public")
+  const inOne = browsers
+    .flatMap((browser) => vanishedSteps(funnelOf(visits, browser), 1.5 * hint))
+    .filter(({ kind }) => kind === "write")
+  return [...inAll, ...inOne].map(({ endpoint }) => ({ endpoint, path: "visitors" }))
 }
 
 const strongestOfEach = (findings: readonly Finding[]): readonly Finding[] => [

@@ -1,0 +1,155 @@
+import { formatDuration } from "../model/durations.ts"
+import type { MetricPolicy } from "../model/policy.ts"
+import type { Duration } from "../model/time.ts"
+import type { Verdict } from "../model/verdict.ts"
+import { errorVerdict } from "../rollout/failing-baseline.ts"
+import type { AnalysisFact, StageTraffic } from "../state/input.ts"
+import { endsEarly, type Rollout, regionPolicy, type Underway, type Window } from "../state/rollout.ts"
+import { doubtful, undecided } from "./undecided.ts"
+
+/** `expected`: the observed time at which the window will probably end; absent if it will run in full. */
+export type Sufficiency =
+  | { readonly isEnough: true; readonly because: string }
+  | { readonly isEnough: false; readonly expected?: Duration }
+
+/** A fault that is due this often has shown at least once with a probability of 98%. */
+const occurrences = 4
+/** Added to the requests that were counted, so that a short lull is not taken for an idle service. */
+const unseenRequests = 2
+/** Failures per minute that may stay hidden: a few, or one request in a thousand. */
+const hidden = { perMinute: 5, share: 0.001 }
+const minimum = {
+  /** Logs, CPU usage and the comparison with the time before the release need this long to raise a doubt. */
+  withTraffic: 45_000,
+  /** Workers have work to do without any request. */
+  withWorkers: 60_000,
+  /** For the instances that a step adds to a release with enough evidence. */
+  afterProof: 15_000,
+} as const
+
+const fullWindow: Sufficiency = { isEnough: false }
+
+/**
+ * Whether a window may end early: nothing raises a doubt, and the harm that could still be hidden is within the
+ * budget. Undefined where the window has a fixed length.
+ */
+export function sufficiencyOf(
+  rollout: Rollout,
+  phase: Underway,
+  fact: AnalysisFact,
+  verdicts: readonly Verdict[],
+): Sufficiency | undefined {
+  const { traffic, observed } = fact
+  if (!("window" in phase) || !endsEarly(rollout, phase) || !traffic) return undefined
+  const isIdle = perMinute(traffic, unseenRequests) <= budgetOf(rollout, traffic)
+  const hasNoUsers = isIdle || (rollout.hasEnoughEvidence === true && requestsIn(traffic) === 0)
+  if (hasDoubt(rollout, phase.window, fact, verdicts)) return fullWindow
+  if (verdicts.some((verdict) => isAwaited(rollout, verdict, observed, hasNoUsers))) return fullWindow
+  const isProven = rollout.hasEnoughEvidence === true
+  const remaining = Math.max(
+    minimumOf(rollout, hasNoUsers) - observed,
+    isProven && phase.name === "baking" ? 0 : timeToExclude(rollout, phase, traffic),
+  )
+  if (remaining > 0)
+    return remaining < phase.window.needed - observed
+      ? { isEnough: false, expected: Math.round(observed + remaining) }
+      : fullWindow
+  const isClear = verdicts.every(({ kind }) => kind === "ok")
+  if (!isClear && !undecided(rollout, phase, verdicts)?.goesOn) return fullWindow
+  return { isEnough: true, because: reasonOf(rollout, traffic, isIdle) }
+}
+
+/** A doubt costs only time, so far less evidence raises one than a verdict needs. */
+function hasDoubt(
+  rollout: Rollout,
+  window: Window,
+  fact: AnalysisFact,
+  verdicts: readonly Verdict[],
+): boolean {
+  const { canary, control: baseline } = errorVerdict(rollout, verdicts) ?? {}
+  return (
+    fact.hasDoubt === true ||
+    fact.sourceBroken ||
+    window.extensions > 0 ||
+    rollout.crashes > 0 ||
+    (canary?.value ?? 0) > (baseline?.value ?? 0) + 0.05 ||
+    verdicts.some(
+      ({ kind, pending, advisory, controlAlsoBad, logEvidence }) =>
+        kind === "worse" ||
+        kind === "nodata" ||
+        pending === true ||
+        advisory !== undefined ||
+        controlAlsoBad ||
+        logEvidence >= doubtful,
+    )
+  )
+}
+
+/** The budget says nothing about a team's own metrics, so each must pass, on data of this step. */
+function isAwaited(
+  { policy }: Rollout,
+  { metric: name, kind }: Verdict,
+  observed: Duration,
+  hasNoUsers: boolean,
+): boolean {
+  const metric = policy.metrics.find((known) => known.name === name)
+  if (!metric || metric.source.type === "router" || metric.source.type === "agent") return false
+  return observed < latencyOf(metric) || (kind !== "ok" && !(hasNoUsers && countsRequests(metric)))
+}
+
+/** How long a source needs to report two intervals. */
+const latencyOf = ({ source }: MetricPolicy): Duration =>
+  ("delay" in source ? (source.delay ?? 0) : 0) + ("every" in source ? 2 * (source.every ?? 0) : 0)
+
+const countsRequests = ({ kind, per }: MetricPolicy): boolean => kind !== "gauge" && per !== "time"
+
+function minimumOf({ hasEnoughEvidence, policy }: Rollout, hasNoUsers: boolean): Duration {
+  if (hasEnoughEvidence) return hasNoUsers ? 0 : minimum.afterProof
+  if (policy.processes?.length) return minimum.withWorkers
+  return hasNoUsers ? 0 : minimum.withTraffic
+}
+
+/**
+ * How much longer it takes, at the present rates, until a fault that has not shown yet cannot exceed the budget:
+ * because it would have been due several times, or because there are hardly any requests that it could affect.
+ */
+function timeToExclude(rollout: Rollout, phase: Underway, traffic: StageTraffic): Duration {
+  const { canary, baseline = Number.POSITIVE_INFINITY, duration } = traffic
+  const { weight, exposure } = weightsOf(rollout, phase)
+  const allowed = budgetOf(rollout, traffic) / exposure
+  const rate = perMinute(traffic)
+  const untilIdle = rate < allowed ? (60_000 * unseenRequests) / (allowed - rate) : Number.POSITIVE_INFINITY
+  // One busy client on the canary is no substitute for its share of all clients.
+  const compared = Math.min(canary, baseline, requestsIn(traffic) * weight)
+  const untilDue =
+    compared > 0 ? (duration * occurrences * rate) / allowed / compared : Number.POSITIVE_INFINITY
+  return Math.min(untilIdle, untilDue) - duration
+}
+
+/** `exposure`: the share of the traffic that the evidence must justify. The last comparison answers for all of it. */
+function weightsOf({ schedule }: Rollout, phase: Underway): { weight: number; exposure: number } {
+  const step = phase.name === "shifting" ? phase.step : schedule.length - 1
+  const next = schedule[step + 1]
+  return { weight: schedule[step]?.weight ?? 1, exposure: next?.analysis ? next.weight : 1 }
+}
+
+function budgetOf(rollout: Rollout, traffic: StageTraffic): number {
+  const { compare, ramp } = regionPolicy(rollout)
+  const own = ramp ?? (compare?.undecided === "approve" ? undefined : compare?.undecided)
+  return own?.harm ?? Math.max(hidden.perMinute, hidden.share * perMinute(traffic))
+}
+
+const requestsIn = ({ canary, baseline = 0 }: StageTraffic): number => canary + baseline
+
+const perMinute = (traffic: StageTraffic, unseen = 0): number =>
+  (60_000 * (requestsIn(traffic) + unseen)) / Math.max(1, traffic.duration)
+
+function reasonOf(rollout: Rollout, traffic: StageTraffic, isIdle: boolean): string {
+  const [requests, time] = [requestsIn(traffic), formatDuration(traffic.duration)]
+  if (requests === 0) return `no user traffic in ${time}, so waiting would add no evidence`
+  const budget = `${Number(budgetOf(rollout, traffic).toPrecision(2))} requests per minute`
+  if (isIdle)
+    return `${requests} ${requests === 1 ? "request" : "requests"} in ${time}, so a fault can affect at most ${budget}`
+  const served = `no sign of a regression in ${traffic.canary} requests`
+  return rollout.hasEnoughEvidence ? served : `${served}; a fault that affects ${budget} would have shown`
+}

@@ -1,0 +1,167 @@
+import { rehearsalName, type Sides } from "../../model/signals.ts"
+import type { Duration } from "../../model/time.ts"
+import type { Verdict } from "../../model/verdict.ts"
+import { isAccepted } from "../../responses/accepted.ts"
+import type { Visit } from "../../responses/probe.ts"
+import { formatCount } from "../format-numbers.ts"
+import { pairedLogE, shareOfPath } from "../paired.ts"
+import type { Tolerances } from "../signals/endpoint-checks.ts"
+import { grouped, outOf, type Regression, verdictOf } from "../signals/regression.ts"
+import { type Worsening, worsenings } from "./differences.ts"
+
+export type RehearsalSettings = Tolerances & { readonly alpha: number; readonly accept: readonly string[] }
+
+/** The responses of both releases to one request. */
+export type Pair = Sides<Visit> & {
+  readonly endpoint: string
+  /** Since the rehearsal began. */
+  readonly at: Duration
+  /** `first`: the new instance had never served this request. `cold`: it may still be warming up. */
+  readonly warmth: "first" | "cold" | "warm"
+}
+
+/** The evidence of a rehearsal: a pure fold over its pairs. */
+export type RehearsalState = {
+  readonly pairs: number
+  readonly endpoints: ReadonlyMap<string, Endpoint>
+  /** In the order in which they were found, on either side. */
+  readonly tallies: ReadonlyMap<string, Tally>
+}
+
+type Endpoint = {
+  readonly pairs: number
+  /** Its latest slowdown was put down to a cold instance. */
+  readonly isWarming: boolean
+  /** The canary was worse in its latest pair. */
+  readonly wasWorse: boolean
+  readonly baselines: readonly Visit[]
+}
+
+/** The pairs in which only the canary (`raw`) or only the baseline (`noise`) was worse in one way. */
+type Tally = Worsening & {
+  readonly endpoint: string
+  readonly alphaShare: number
+  readonly raw: number
+  readonly noise: number
+  /** The seconds in which the canary was worse. */
+  readonly seconds: ReadonlySet<number>
+  /** The pairs of the endpoint before the first one that counted. */
+  readonly before: number
+}
+
+export const noRehearsal: RehearsalState = { pairs: 0, endpoints: new Map(), tallies: new Map() }
+
+/** Requests of one moment fail together. */
+const minSeconds = 5
+const maxTallies = 500
+const maxBaselines = 12
+/** In place of an endpoint: errors that are scattered over many of them. */
+const anywhere = ""
+
+export function observePair(past: RehearsalState, pair: Pair, settings: RehearsalSettings): RehearsalState {
+  const { endpoint, canary, baseline, warmth, at } = pair
+  const found = (own: Visit, other: Visit): readonly Worsening[] => {
+    const all = worsenings(own, other, endpoint === "GET /", settings)
+    const open = all.filter(({ path }) => !isAccepted(settings.accept, endpoint, path))
+    return [...new Map(open.map((one) => [one.path, one])).values()]
+  }
+  const isExcused = ({ path, mayBeCold }: Worsening): boolean =>
+    path === "latency" && (warmth === "first" || (warmth === "cold" && mayBeCold === true))
+  const [worse, better] = [found(canary, baseline), found(baseline, canary)]
+  const known = past.endpoints.get(endpoint) ?? { pairs: 0, baselines: [] }
+  const tallies = new Map(past.tallies)
+  const count = (name: string, one: Worsening, isCanary: boolean): void => {
+    const key = `${name} ${one.path}`
+    const tally = tallies.get(key)
+    if (!tally && tallies.size >= maxTallies) return
+    const before = one.path === "latency" ? known.pairs : 0
+    const last = tally ?? {
+      ...one,
+      endpoint: name,
+      alphaShare: shareOfPath(tallies.size),
+      raw: 0,
+      noise: 0,
+      seconds: new Set(),
+      before,
+    }
+    const seconds = new Set([...last.seconds, Math.floor(at / 1_000)])
+    tallies.set(
+      key,
+      isCanary ? { ...last, ...one, raw: last.raw + 1, seconds } : { ...last, noise: last.noise + 1 },
+    )
+  }
+  for (const one of [...worse, ...better].filter((each) => !isExcused(each)))
+    for (const name of one.path === "errors" ? [endpoint, anywhere] : [endpoint])
+      count(name, one, worse.includes(one))
+  const endpoints = new Map(past.endpoints).set(endpoint, {
+    pairs: known.pairs + 1,
+    isWarming: worse.some(isExcused),
+    wasWorse: worse.length > 0,
+    baselines: [...known.baselines, baseline].slice(-maxBaselines),
+  })
+  return { pairs: past.pairs + 1, endpoints, tallies }
+}
+
+/** The endpoint whose requests to repeat: the strongest suspicion first, then one that is still warming up. */
+export function endpointToRepeat(state: RehearsalState): string | undefined {
+  const [strongest] = suspicionsOf(state)
+    .filter(({ endpoint }) => endpoint !== anywhere)
+    .sort((a, b) => b.raw - b.noise - (a.raw - a.noise))
+  return strongest?.endpoint ?? [...state.endpoints].find(([, { isWarming }]) => isWarming)?.[0]
+}
+
+const pairsOf = (state: RehearsalState, { endpoint, before }: Tally): number =>
+  endpoint === anywhere ? state.pairs : (state.endpoints.get(endpoint)?.pairs ?? 0) - before
+
+/** The differences that are large enough to matter; whether they are more than chance is for the sign test. */
+const suspicionsOf = (state: RehearsalState): Tally[] =>
+  [...state.tallies.values()].filter(
+    (tally) =>
+      tally.raw > 2 * tally.noise &&
+      tally.raw - tally.noise > tally.margin * pairsOf(state, tally) &&
+      !(tally.isUsualIn && state.endpoints.get(tally.endpoint)?.baselines.some(tally.isUsualIn)),
+  )
+
+function regressionsOf(state: RehearsalState, alpha: number): readonly Regression[] {
+  const all = suspicionsOf(state)
+  const failing = all.filter(({ endpoint, path }) => path === "errors" && endpoint !== anywhere)
+  return all.flatMap((tally): readonly Regression[] => {
+    const { endpoint, path, description, raw, noise, seconds, alphaShare, isClear = false } = tally
+    const n = pairsOf(state, tally)
+    const logEvidence = pairedLogE(raw, noise) + Math.log(alphaShare)
+    const isProven = logEvidence >= -Math.log(alpha) && seconds.size >= minSeconds
+    // An operator may accept what is listed, so a single failure of a flaky endpoint is left out.
+    if (endpoint === anywhere ? !isProven || failing.length < 2 : !isProven && 2 * raw < n) return []
+    const place = endpoint === anywhere ? `${failing.length} endpoints` : endpoint
+    const because = `${place}: ${outOf({ k: raw, n })} ${description} (previous release ${outOf({ k: noise, n })})`
+    return [
+      { endpoint, path, because, counts: { canary: raw, baseline: noise }, isProven, isClear, logEvidence },
+    ]
+  })
+}
+
+export const isProven = (state: RehearsalState, { alpha }: RehearsalSettings): boolean =>
+  regressionsOf(state, alpha).some((regression) => regression.isProven)
+
+/** `cutShort`: why the rehearsal ended before its plan did. Without a proof, the live analysis decides. */
+export function rehearsalVerdict(
+  state: RehearsalState,
+  settings: RehearsalSettings,
+  cutShort?: string,
+): Verdict {
+  const { pairs, endpoints } = state
+  const regressions = grouped(regressionsOf(state, settings.alpha), settings.accept)
+  const places = `${formatCount(endpoints.size)} ${endpoints.size === 1 ? "endpoint" : "endpoints"}`
+  const summary =
+    pairs === 0
+      ? `not rehearsed: ${cutShort ?? "the previous release serves none of the requests"}`
+      : `no regression found in ${formatCount(pairs)} requests to ${places}${cutShort === undefined ? "" : `; it ended early: ${cutShort}`}`
+  const sides = {
+    canary: { value: regressions.length, samples: pairs },
+    baseline: { value: 0, samples: pairs },
+  }
+  const verdict = verdictOf(rehearsalName, { ...sides, unit: "1", regressions, summary }, settings.accept)
+  return verdict.kind === "ok" && (pairs === 0 || cutShort !== undefined)
+    ? { ...verdict, kind: "unsure" }
+    : verdict
+}

@@ -1,0 +1,35 @@
+import type { Duration } from "../model/time.ts"
+import type { Traits } from "./traits.ts"
+
+/** The outcome of one rehearsed request. `unreachable`: no connection was made, which says nothing about a release. */
+export type Probe = { readonly kind: "unreachable" | "timeout" | "broken" } | ProbedResponse
+
+/** A response without its content. All targets are paths and queries of the same site. */
+export type ProbedResponse = {
+  readonly kind: "response"
+  readonly status: number
+  readonly ms: Duration
+  /** A coarse content type, such as `HTML` or `media`; `other` if it is missing or unusual. */
+  readonly type: string
+  /** After decompression, up to the size that is read. Undefined for a stream. */
+  readonly bytes: number | undefined
+  readonly traits: readonly Traits[]
+  readonly redirectsTo?: string | undefined
+  readonly isLoop: boolean
+  /** The request was for a sign-in form. */
+  readonly isSignIn: boolean
+  /** A rate limiter has refused the request and says when to return. */
+  readonly isLimited: boolean
+  /** The links of a page that a crawler would follow. */
+  readonly links: readonly string[]
+  /** The scripts, styles and images of a page. */
+  readonly assets: readonly string[]
+  /** The paths that a robots.txt excludes, as patterns for `isDenied`. */
+  readonly disallowed: readonly string[]
+}
+
+/** One request with its redirects. `last` is `first` if none was followed. */
+export type Visit = { readonly first: Probe; readonly last: Probe }
+
+export const statusOf = (probe: Probe): number | undefined =>
+  probe.kind === "response" ? probe.status : undefined

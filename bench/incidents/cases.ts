@@ -10,13 +10,13 @@ export type Case = {
   readonly code: string
   /** The public incident whose symptom it imitates, as summarized in github.com/danluu/post-mortems. */
   readonly after?: string
-  /** Lines that the commit adds to immunity.yaml. */
-  readonly keys?: string
+  /** The changes that the commit declares in `responses.accept`. */
+  readonly accept?: readonly string[]
   /** Unusual traffic during the rollout. */
   readonly traffic?: "crawler" | "heavy client" | "long polls" | "campaign"
 }
 
-type More = Pick<Case, "after" | "keys" | "traffic">
+type More = Pick<Case, "after" | "accept" | "traffic">
 const bad = (name: string, code: string, after?: string): Case => ({
   name,
   isBad: true,
@@ -180,7 +180,7 @@ export const errorCases: readonly Case[] = [
   ),
   harmless("a cache fills up to 30 MB", "if (kept.length < 375) kept.push(Buffer.alloc(80 * 1024, 1))"),
   harmless("a declared removal", "if (r.route === 'GET /about') r.status = 404", {
-    keys: 'answers: { accept: ["GET /about status"] }\n',
+    accept: ["GET /about status"],
   }),
   harmless("a crawler requests bad URLs from the canary", "", { traffic: "crawler" }),
   harmless("one heavy client on the canary", "", { traffic: "heavy client" }),

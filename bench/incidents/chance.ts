@@ -13,10 +13,13 @@ export async function repeat(
   isStopped: () => boolean,
   act: () => Promise<unknown>,
 ): Promise<void> {
-  for (let due = Date.now(); !isStopped(); ) {
+  for (let due = Date.now(); perSecond > 0 && !isStopped(); ) {
     void act()
     due -= (1_000 * Math.log(1 - Math.random())) / perSecond
     const wait = due - Date.now()
     if (wait > 0) await sleep(wait)
   }
 }
+
+/** All clients share one address here, so their versions tell them apart. */
+export const someAgent = (product: string): string => `${product}/${100 + Math.floor(Math.random() * 20)}.0`

@@ -1,5 +1,5 @@
 import type { Network, Response } from "./browser.ts"
-import { chance, oneOf, someId } from "./chance.ts"
+import { chance, oneOf, someAgent, someId } from "./chance.ts"
 import { regulars, visit } from "./visitors.ts"
 
 export type Client = {
@@ -76,7 +76,7 @@ export const clients: Readonly<Record<string, Client>> = {
   crawler: { arrivals: 0.1, run: crawl },
   scanner: {
     arrivals: 0.5,
-    run: (network) => call(network, oneOf(probes) ?? "", { "user-agent": "Mozilla/5.0 zgrab/0.x" }),
+    run: (network) => call(network, oneOf(probes) ?? "", { "user-agent": someAgent("Mozilla/5.0 zgrab") }),
   },
 }
 
@@ -85,7 +85,7 @@ function call(network: Network, url: string, headers: Headers = {}, data?: objec
     method: data ? "POST" : "GET",
     url,
     headers: {
-      "user-agent": "okhttp/4.12.0",
+      "user-agent": someAgent("okhttp"),
       accept: "*/*",
       "accept-encoding": "gzip",
       ...(data && { "content-type": "application/json" }),
@@ -99,7 +99,7 @@ function call(network: Network, url: string, headers: Headers = {}, data?: objec
 async function callAcrossOrigins(network: Network): Promise<void> {
   const [url, origin] = [`/api/v1/stock/${someId()}`, "https://partner.example"]
   const headers = {
-    "user-agent": "Mozilla/5.0 Chrome/131.0.0.0",
+    "user-agent": someAgent("Mozilla/5.0 Chrome"),
     origin,
     referer: `${origin}/`,
     "sec-fetch-dest": "empty",

@@ -22,9 +22,11 @@ const { values } = parseArgs({
     size: { type: "string", default: "2" },
     /** The duration of analysis and bake; absent: the default, five minutes each. */
     window: { type: "string" },
-    /** For the set `shared`: how long the first release serves; absent: the window, or else three minutes. */
+    /** How long the first release serves; absent: the window, or else three minutes. */
     history: { type: "string" },
-    /** For the set `shared`: the longest wait for a change after a success, a hold or a disturbance. */
+    /** `on` rehearses releases; `only` stops the traffic at the commit, and each trial after its rehearsal. */
+    rehearse: { type: "string" },
+    /** The longest wait for a change after the success of a bad release, a hold or a disturbance. */
     watch: { type: "string", default: "15m" },
     /** The requests per second of all trials that run at once. The default occupies two cores. */
     "total-rate": { type: "string" },
@@ -32,7 +34,7 @@ const { values } = parseArgs({
   },
 })
 const rates = (values.rates ?? "20,2").split(",").map(Number)
-if (!rates.every((rate) => rate > 0 && rate <= 200))
+if (!rates.every((rate) => rate >= 0 && rate <= 200))
   throw new Error(`--rates must list requests per second up to 200, such as 20,2, not "${values.rates}"`)
 // Each trial of the set `shared` has a database, a cache and a worker too.
 const maxTotalRate = Number(values["total-rate"] ?? (values.sets === "shared" ? 260 : 400))
@@ -47,7 +49,9 @@ const chosen = allCases.filter(
   ({ name, set }) => setNames.includes(set) && new RegExp(values.only).test(name),
 )
 if (chosen.length === 0) throw new Error(`--only "${values.only}" matches no case of the sets ${values.sets}`)
-const sharedTimes = {
+const rehearse = (["on", "only"] as const).find((mode) => mode === values.rehearse)
+if (rehearse !== values.rehearse) throw new Error(`--rehearse must be on or only, not "${values.rehearse}"`)
+const times = {
   windowMs: values.window === undefined ? undefined : millisecondsOf("window", values.window),
   historyMs: millisecondsOf("history", values.history ?? values.window ?? "3m"),
   maxWatchMs: millisecondsOf("watch", values.watch),
@@ -61,9 +65,15 @@ const queue = chosen.toSorted((a, b) => Number(isQuick(a)) - Number(isQuick(b)))
 const perControlPlane = 20
 /** A control plane rolls back three releases in ten minutes, and `shared` does not count proposed ones. */
 const badSharedPerControlPlane = 3
+/** After two rollbacks, a control plane lets no window end early, which would hide what a short one misses. */
+const badErrorsPerControlPlane = 2
 const groups = [...Map.groupBy(chosen, ({ set, isBad }) => `${set} ${isBad}`).values()].flatMap((same) => {
-  const size = same[0]?.set === "shared" && same[0].isBad ? badSharedPerControlPlane : perControlPlane
-  return [...Map.groupBy(same, (_, i) => i % Math.ceil(same.length / size)).values()]
+  const limits: Record<string, number> = {
+    shared: badSharedPerControlPlane,
+    ...(!rehearse && { errors: badErrorsPerControlPlane }),
+  }
+  const size = (same[0]?.isBad && limits[same[0].set]) || perControlPlane
+  return [...Map.groupBy(same, (_, i) => Math.floor(i / size)).values()]
 })
 
 const isStopped = ({ set, outcome }: Row): boolean =>
@@ -72,15 +82,18 @@ const isStopped = ({ set, outcome }: Row): boolean =>
     : ["rolled-back", "rollback proposed", "halted", "not-proven", "failed"]
   ).includes(outcome)
 
+/** Each trial has four instances, and a rehearsal is traffic too. */
+const maxTrials = rehearse ? 16 : 40
+
 const rows: Row[] = []
 for (const rate of rates) {
-  const slots = new Semaphore(Math.floor(maxTotalRate / rate))
+  const slots = new Semaphore(Math.min(maxTrials, Math.floor(maxTotalRate / rate)))
   const due = groups.filter(([of]) => of?.set !== "shared" || values.rates !== undefined || rate === 20)
   const results = await Promise.all(due.map((group) => runGroup(group, rate, slots)))
   const ofRate = chosen.flatMap(({ name }) => results.flat().filter((row) => row.name === name))
   rows.push(...ofRate)
   for (const [set, ofSet] of Map.groupBy(ofRate, (row) => row.set))
-    if (!report(set, rate, ofSet) && rate >= 20) process.exitCode = 1
+    if (!report(set, rate, ofSet) && rate >= 20 && rehearse !== "only") process.exitCode = 1
   if (values.json) writeFileSync(values.json, `${JSON.stringify(rows, undefined, 2)}\n`)
 }
 
@@ -89,10 +102,10 @@ async function runGroup(own: readonly AnyCase[], rate: number, slots: Semaphore)
   const start = (of: AnyCase, number: number): Promise<Row> => {
     // The control plane starts with its first trial, and uses no CPU while the group waits for a slot.
     cluster.serve()
-    const settings = { rate, size: values.size, window: values.window }
+    const settings = { rate, size: values.size, window: values.window, rehearse, ...times } as const
     return "code" in of
       ? runTrial(cluster, number, of, settings)
-      : runSharedTrial(cluster, number, of, { ...settings, ...sharedTimes })
+      : runSharedTrial(cluster, number, of, settings)
   }
   try {
     return await Promise.all(
@@ -139,7 +152,7 @@ function report(set: string, rate: number, all: readonly Row[]): boolean {
   const [bad, harmless] = [all.filter(({ isBad }) => isBad), all.filter(({ isBad }) => !isBad)]
   const [stopped, promoted] = [
     bad.filter(isStopped),
-    harmless.filter(({ outcome }) => outcome === "succeeded"),
+    harmless.filter(({ outcome }) => ["succeeded", "passed the rehearsal"].includes(outcome)),
   ]
   const middle = (some: readonly Row[], key: "seconds" | "affected"): number | string =>
     some.length === 0 ? "-" : median(some.map((row) => row[key]))
@@ -149,6 +162,9 @@ function report(set: string, rate: number, all: readonly Row[]): boolean {
     `\nPromoted ${promoted.length} of ${harmless.length} harmless releases (median ${middle(promoted, "seconds")}s).`,
     `\nThe threshold stops ${byThreshold(bad)} bad and ${byThreshold(harmless)} harmless releases.`,
   )
+  if (rehearse)
+    console.log(`Stopped ${stopped.filter(({ hadTraffic }) => !hadTraffic).length} before the first user.`)
+  if (!isShared) console.log(`The watch stopped ${stopped.filter(({ isLate }) => isLate).length} of them.`)
   const explained = stopped.filter(({ namesCause }) => namesCause !== false)
   if (isShared)
     console.log(`Named the right cause for ${explained.length} of ${stopped.length} stopped releases.`)

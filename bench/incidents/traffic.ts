@@ -1,6 +1,6 @@
 import { Agent, request } from "node:http"
 import type { Case } from "./cases.ts"
-import { repeat } from "./chance.ts"
+import { repeat, someAgent } from "./chance.ts"
 
 /** A response of the canary, or a request that got none. */
 export type Outcome = {
@@ -111,12 +111,13 @@ export class Traffic {
           : path.endsWith(".png")
             ? "image"
             : "empty"
-    const headers = browser && {
+    const browserHeaders = browser && {
       accept: kind === "PAGE" ? "text/html" : "*/*",
       "sec-fetch-dest": destination,
       "sec-fetch-mode": kind === "PAGE" ? "navigate" : "no-cors",
       ...(browser.cookie && { cookie: browser.cookie }),
     }
+    const headers = { "user-agent": someAgent("client"), ...browserHeaders }
     const at = Date.now()
     this.sent += 1
     return new Promise((resolve) => {

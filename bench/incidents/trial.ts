@@ -14,13 +14,17 @@ export type Row = {
   /** Requests per second that were really sent during the rollout. */
   readonly rate: number
   readonly outcome: string
-  /** From the canary's first traffic to the decision. */
+  /** From the canary's first traffic, or else from the start of its rehearsal, to the decision. */
   readonly seconds: number
   /** Requests whose response the commit changed, or that got none. */
   readonly affected: number
   /** Whether the same requests exceed a fixed threshold on 5xx responses and latency. */
   readonly threshold: boolean
   readonly because: string
+  /** With a rehearsal: whether the release got as far as user traffic. */
+  readonly hadTraffic?: boolean
+  /** It was stopped by the watch after its rollout. */
+  readonly isLate?: boolean
   /** Whether `because` names the right cause. Only bad cases of the set `shared` have one. */
   readonly namesCause?: boolean
   /** The application's `experiment-started` events, in the set `shared`. */
@@ -32,6 +36,12 @@ export type Settings = {
   readonly size: string
   /** The duration of analysis and bake; absent: the default. */
   readonly window: string | undefined
+  /** How long the first release serves. */
+  readonly historyMs: number
+  /** How long a bad release is watched after it has succeeded. */
+  readonly maxWatchMs: number
+  /** `only`: the traffic stops at the commit, and the trial ends with the rehearsal. */
+  readonly rehearse?: "on" | "only" | undefined
 }
 
 /** Longer than every window with its extensions, and the bake. */
@@ -50,14 +60,16 @@ export async function runTrial(
   cluster: Cluster,
   number: number,
   of: SetCase,
-  { rate, size, window }: Settings,
+  { rate, size, window, historyMs, maxWatchMs, rehearse }: Settings,
 ): Promise<Row> {
   const [app, port] = [`shop${number}`, cluster.ports[number] ?? 0]
-  const fileWith = (keys: string): string =>
-    `version: 1\napp: ${app}\nstart: node server.js\nregions: [{ name: production, listen: ${port}, size: ${size}${keys} }]\n`
-  const file = fileWith(window ? `, compare: { for: ${window} }, bake: ${window}` : "")
-  // The first bake records the reference for cold starts, memory and CPU, on which only cases of the shop depend.
-  const firstFile = of.app && !window ? fileWith(", bake: 1m") : file
+  // With `rehearse`, the file has the keys that `immunity init` writes.
+  const fileWith = (keys: string, accept: readonly string[] = []): string =>
+    `version: 1\napp: ${app}\nstart: node server.js\nregions: [{ name: production, listen: ${port}, size: ${size}${keys}${rehearse ? ", sticky: sessions" : ""} }]\n` +
+    `responses: ${JSON.stringify({ accept, ...(rehearse && { rehearse: true }) })}\n`
+  const file = fileWith(window ? `, compare: { for: ${window} }, bake: ${window}` : "", of.accept)
+  // The first bake records the reference for cold starts, memory, CPU and the watch.
+  const firstFile = fileWith(`, bake: ${historyMs}ms`)
   const repository = cluster.repositoryOf(app, `bench/incidents/${of.app ?? "shop"}`, firstFile)
   cluster.commit("Open the shop", "none", {}, repository)
   await cluster.add(cluster.plane, app, repository)
@@ -67,21 +79,24 @@ export async function runTrial(
     if (first !== "succeeded") throw new Error(`the first release for "${of.name}" ended as ${first}`)
     if (traffic instanceof StorefrontTraffic && of.traffic === "campaign") traffic.addCampaign()
     if (traffic instanceof Traffic && of.traffic && of.traffic !== "campaign") traffic.add(of.traffic)
+    if (rehearse === "only") traffic.stop()
     cluster.commit(
       of.name,
       "none",
       {
         "change.js": of.app ? storefrontSourceOf(of) : sourceOf(of),
-        "immunity.yaml": file + (of.keys ?? ""),
+        "immunity.yaml": file,
       },
       repository,
     )
     const before = { at: Date.now(), sent: traffic.sent }
-    const outcome = await outcomeOf(cluster, app, 2)
+    const early = await outcomeOf(cluster, app, 2, rehearse === "only")
+    const outcome = early === "succeeded" && of.isBad ? await lateOutcomeOf(cluster, app, maxWatchMs) : early
     const sentPerSecond = (1_000 * (traffic.sent - before.sent)) / (Date.now() - before.at)
     traffic.stop()
     const view = await cluster.plane.rollout(2, app)
-    const from = timeOf(view, "step-reached") ?? 0
+    const reachedAt = timeOf(view, "step-reached")
+    const from = reachedAt ?? timeOf(view, "verifying-started") ?? 0
     const until =
       timeOf(view, "abort-started") ?? timeOf(view, "rollout-succeeded") ?? view.look?.at ?? Date.now()
     const outcomes = traffic.outcomes.filter(({ at }) => at >= from)
@@ -91,6 +106,8 @@ export async function runTrial(
       isBad: of.isBad,
       rate: Math.round(10 * sentPerSecond) / 10,
       outcome,
+      ...(rehearse && { hadTraffic: reachedAt !== undefined }),
+      ...(outcome !== early && { isLate: true }),
       seconds: Math.round((until - from) / 1_000),
       affected: outcomes.filter(({ isChanged }) => isChanged).length,
       threshold: exceedsThreshold(outcomes),
@@ -108,11 +125,26 @@ export async function runTrial(
 export const timeOf = ({ timeline }: RolloutView, type: string): number | undefined =>
   timeline.find((entry) => entry.type === type)?.at
 
-export async function outcomeOf({ plane }: Cluster, app: string, number: number): Promise<string> {
+/** The outcome of a release that has succeeded, once it is rolled back or the time is over. */
+async function lateOutcomeOf({ plane }: Cluster, app: string, maxWatchMs: number): Promise<string> {
+  for (const end = Date.now() + maxWatchMs; Date.now() < end; await sleep(5_000)) {
+    const { phase } = (await plane.rollout(2, app)).summary
+    if (phase === "rolled-back") return phase
+  }
+  return "succeeded"
+}
+
+export async function outcomeOf(
+  { plane }: Cluster,
+  app: string,
+  number: number,
+  endsWithRehearsal = false,
+): Promise<string> {
   for (const end = Date.now() + deadline; Date.now() < end; await sleep(5_000)) {
     const { rollouts, locks } = await plane.app(app)
     const { phase = "", asks } = rollouts.find((rollout) => rollout.number === number) ?? {}
     if (finalPhases.includes(phase)) return phase
+    if (endsWithRehearsal && ["shifting", "baking"].includes(phase)) return "passed the rehearsal"
     if (phase !== "holding" || !asks) continue
     // After three rollbacks in ten minutes, a control plane holds the rollout and waits for an operator.
     if ((await plane.rollout(number, app)).look?.decision.action === "rollback") return "rollback proposed"

@@ -11,13 +11,7 @@ import { changedFiles, firstFiles } from "./files.ts"
 import { readJournal } from "./journal.ts"
 import { SharedTraffic } from "./traffic.ts"
 
-export type SharedSettings = Settings & {
-  readonly windowMs: number | undefined
-  /** How long the first release serves traffic before the case's commit. */
-  readonly historyMs: number
-  /** Shortens each wait for a later change of the outcome. */
-  readonly maxWatchMs: number
-}
+export type SharedSettings = Settings & { readonly windowMs: number | undefined }
 
 type Trial = {
   readonly plane: ControlPlane

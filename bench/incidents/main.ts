@@ -83,7 +83,7 @@ const isStopped = ({ set, outcome }: Row): boolean =>
   ).includes(outcome)
 
 /** Each trial has four instances, and a rehearsal is traffic too. */
-const maxTrials = rehearse ? 16 : 40
+const maxTrials = rehearse ? 12 : 40
 
 const rows: Row[] = []
 for (const rate of rates) {

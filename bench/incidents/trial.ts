@@ -96,7 +96,7 @@ export async function runTrial(
     traffic.stop()
     const view = await cluster.plane.rollout(2, app)
     const reachedAt = timeOf(view, "step-reached")
-    const from = reachedAt ?? timeOf(view, "verifying-started") ?? 0
+    const from = (rehearse === "only" ? undefined : reachedAt) ?? timeOf(view, "verifying-started") ?? 0
     const until =
       timeOf(view, "abort-started") ?? timeOf(view, "rollout-succeeded") ?? view.look?.at ?? Date.now()
     const outcomes = traffic.outcomes.filter(({ at }) => at >= from)

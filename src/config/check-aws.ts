@@ -60,7 +60,7 @@ function applicationErrors(file: File): readonly Check[] {
     unsupported("release", file.release, "run the command in CI, or as a before-traffic hook"),
     unsupported("drill", file.drill, "remove it"),
     unsupported("previews", file.previews, "remove it"),
-    unsupported("responses", file.responses, "it needs mirrored requests, so remove it"),
+    unsupported("responses", file.responses, "it sends requests to the instances themselves, so remove it"),
     unsupported("run.data", run.data, "instances are disposable, so keep the data in a database, S3 or EFS"),
     unsupported("run.pod", run.pod, "use the launch template"),
     unsupported("run.memory", run.memory, sizing),

@@ -2,13 +2,12 @@ import type { Application } from "../state/application.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { lacksTraffic } from "./maintenance.ts"
 
-/** Whether a rollout is rehearsed at all: that needs the previous release beside it, and requests over HTTP/1.1. */
+/** Whether a rollout is rehearsed at all: that needs the previous release beside it, and requests. */
 export const isRehearsed = (rollout: Rollout): boolean =>
   rollout.policy.rehearsal !== undefined &&
   rollout.purpose === "deploy" &&
   rollout.from !== undefined &&
   rollout.strategy !== "recreate" &&
-  !rollout.policy.run.protocol &&
   !rollout.policy.run.health.runs &&
   regionPolicy(rollout).compare !== undefined
 

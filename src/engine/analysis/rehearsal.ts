@@ -7,6 +7,7 @@ import {
   type RehearsalSettings,
   rehearsalVerdict,
 } from "../../core/judge/rehearsal/rehearsal.ts"
+import { sumOf } from "../../core/model/counts.ts"
 import type { Sides } from "../../core/model/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
@@ -32,7 +33,7 @@ const limits = {
   /** Between two requests to one release. */
   gap: 50,
   /** For sending each request of the plan once. */
-  plan: 20_000,
+  plan: 40_000,
   /** Requests are repeated up to these, which shows faults that affect one request in twenty. */
   repeats: { pairs: 150, perRequest: 40, time: 15_000 },
   /** For confirming suspicions and warming instances up, beyond the time for which they may be cold. */
@@ -63,6 +64,7 @@ export class Rehearsal {
   readonly #dropped = new Set<Rehearsed>()
   /** By endpoint, the request to repeat more often than the others. */
   readonly #suspects = new Map<string, Rehearsed>()
+  #unsent = 0
   #failures = 0
   #cutShort: string | undefined
 
@@ -83,7 +85,8 @@ export class Rehearsal {
     } catch (error) {
       this.#cutShort = errorText(error)
     }
-    return rehearsalVerdict(this.#state, this.#settings, this.#cutShort)
+    const unsent = this.#unsent > 0 ? `${this.#unsent} requests did not fit into its time` : undefined
+    return rehearsalVerdict(this.#state, this.#settings, this.#cutShort ?? unsent)
   }
 
   async #sendPlan(): Promise<readonly Rehearsed[]> {
@@ -111,6 +114,7 @@ export class Rehearsal {
       await this.#send(request)
       sent.push(request)
     }
+    this.#unsent = fixed.length + plan.length - sent.length
     return sent
   }
 
@@ -146,7 +150,9 @@ export class Rehearsal {
       ...request,
       target: request.baselineTarget ?? request.target,
     })
-    const busyFor = clock.now() - startedAt
+    const busyFor = sumOf([...new Set([baseline.first, baseline.last])], (probe) =>
+      probe.kind === "response" ? probe.ms : 0,
+    )
     const isMissing = [404, 410].includes(statusOf(baseline.first) ?? 0)
     if (isMissing || baseline.first.kind === "timeout") this.#dropped.add(request)
     const canary =

@@ -1,4 +1,4 @@
-import { setPriority } from "node:os"
+import { getPriority, setPriority } from "node:os"
 import type { Observation } from "../../core/model/measurement.ts"
 import type { Probe } from "../../core/responses/probe.ts"
 import { errorText } from "../../lib/error-text.ts"
@@ -13,8 +13,6 @@ const idleFor = 60_000
 
 /** The response comparison process, controlled through its IPC channel. */
 function main(): void {
-  // A low priority, so that users' requests come first on a busy machine.
-  setPriority(10)
   const comparer = new Comparer()
   let underWay = 0
   const idle = setTimeout(() => process.exit(0), idleFor)
@@ -29,6 +27,8 @@ function main(): void {
       )
     // Each rehearsal sends one request at a time.
     if ("probe" in work) return void reply(probe(work.probe))
+    // Users' requests come first on a busy machine. A rehearsal keeps its priority, or it would hardly send anything.
+    setPriority(Math.max(10, getPriority()))
     if (underWay >= maxConcurrent) {
       send({
         id,

@@ -42,7 +42,10 @@ export function worsenings(
   const failure = failureOf(own, other)
   if (failure) return [{ ...failure, isClear: true, margin: Math.max(0.02, tolerances.errorRate) }]
   if (mine.kind !== "response") return []
-  if (mine.status >= 400 || (theirs.status < 300 && mine.status >= 300 && !isMove(own, theirs)))
+  if (
+    mine.status >= 400 ||
+    (theirs.status < 300 && mine.status >= 300 && mine.status !== 304 && !isMove(own, theirs))
+  )
     return [
       {
         path: "status",

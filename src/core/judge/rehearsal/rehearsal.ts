@@ -47,6 +47,8 @@ type Tally = Worsening & {
   readonly seconds: ReadonlySet<number>
   /** The pairs of the endpoint before the first one that counted. */
   readonly before: number
+  /** The pairs of the endpoint when the canary was last worse. */
+  readonly lastAt?: number
 }
 
 export const noRehearsal: RehearsalState = { pairs: 0, endpoints: new Map(), tallies: new Map() }
@@ -87,7 +89,9 @@ export function observePair(past: RehearsalState, pair: Pair, settings: Rehearsa
     const seconds = new Set([...last.seconds, Math.floor(at / 1_000)])
     tallies.set(
       key,
-      isCanary ? { ...last, ...one, raw: last.raw + 1, seconds } : { ...last, noise: last.noise + 1 },
+      isCanary
+        ? { ...last, ...one, raw: last.raw + 1, seconds, lastAt: known.pairs }
+        : { ...last, noise: last.noise + 1 },
     )
   }
   for (const one of [...worse, ...better].filter((each) => !isExcused(each)))
@@ -105,10 +109,14 @@ export function observePair(past: RehearsalState, pair: Pair, settings: Rehearsa
 /** The endpoint whose requests to repeat: the strongest suspicion first, then one that is still warming up. */
 export function endpointToRepeat(state: RehearsalState): string | undefined {
   const [strongest] = suspicionsOf(state)
-    .filter(({ endpoint }) => endpoint !== anywhere)
+    .filter((tally) => tally.endpoint !== anywhere && !hasGone(state, tally))
     .sort((a, b) => b.raw - b.noise - (a.raw - a.noise))
   return strongest?.endpoint ?? [...state.endpoints].find(([, { isWarming }]) => isWarming)?.[0]
 }
+
+/** A difference that is frequent enough to matter would have returned by now. */
+const hasGone = ({ endpoints }: RehearsalState, { endpoint, lastAt = 0, margin }: Tally): boolean =>
+  (endpoints.get(endpoint)?.pairs ?? 0) - lastAt > 2 / margin
 
 const pairsOf = (state: RehearsalState, { endpoint, before }: Tally): number =>
   endpoint === anywhere ? state.pairs : (state.endpoints.get(endpoint)?.pairs ?? 0) - before
@@ -131,7 +139,12 @@ function regressionsOf(state: RehearsalState, alpha: number): readonly Regressio
     const logEvidence = pairedLogE(raw, noise) + Math.log(alphaShare)
     const isProven = logEvidence >= -Math.log(alpha) && seconds.size >= minSeconds
     // An operator may accept what is listed, so a single failure of a flaky endpoint is left out.
-    if (endpoint === anywhere ? !isProven || failing.length < 2 : !isProven && 2 * raw < n) return []
+    if (
+      endpoint === anywhere
+        ? !isProven || failing.length < 2
+        : !isProven && (2 * raw < n || hasGone(state, tally))
+    )
+      return []
     const place = endpoint === anywhere ? `${failing.length} endpoints` : endpoint
     const because = `${place}: ${outOf({ k: raw, n })} ${description} (previous release ${outOf({ k: noise, n })})`
     return [

@@ -1,0 +1,65 @@
+import { expect, it } from "vitest"
+import { httpMetrics } from "../../model/http-metrics.ts"
+import { basicSignalNames, type Counts, inspectedSignalNames, type SignalData } from "../../model/signals.ts"
+import { doubtsOf } from "./doubts.ts"
+import { noSignals, observeSignal, signalVerdicts } from "./signals.ts"
+
+function after(intervals: readonly SignalData[], accept: readonly string[] = []) {
+  const settings = {
+    metrics: httpMetrics,
+    signals: { enabled: basicSignalNames, inspected: inspectedSignalNames, accept },
+  }
+  const state = intervals.reduce((past, data) => observeSignal(past, data, settings), noSignals)
+  expect(signalVerdicts(state, settings).filter(({ kind }) => kind !== "ok")).toEqual([])
+  return doubtsOf(state, settings.signals).map(({ endpoint, path }) => `${endpoint} ${path}`.trim())
+}
+
+const checkout = (canary: Counts, baseline: Counts): SignalData => ({
+  kind: "endpoints",
+  weight: 0.25,
+  canary: { "POST /checkout": canary, "*": { "visit:began": 100 } },
+  baseline: { "POST /checkout": baseline, "*": { "visit:began": 300 } },
+})
+
+it("doubts an endpoint whose only request failed, unless that was accepted or others succeed", () => {
+  const failed = checkout({ "status:422": 1 }, { "status:200": 4 })
+  expect(after([failed])).toEqual(["POST /checkout status"])
+  expect(after([failed], ["POST /checkout status"])).toEqual([])
+  expect(after([failed, checkout({ "status:200": 5 }, { "status:200": 15 })])).toEqual([])
+})
+
+it("doubts a write that no visitor of the canary has reached", () => {
+  expect(after([checkout({}, { "visit:write": 10 })])).toEqual(["POST /checkout visitors"])
+  expect(after([checkout({ "visit:write": 2 }, { "visit:write": 10 })])).toEqual([])
+})
+
+it("doubts a field that was missing three times", () => {
+  expect(after([checkout({ "trait:field:body.id=absent": 3 }, { "trait:field:body.id=number": 9 })])).toEqual(
+    ["POST /checkout body.id"],
+  )
+})
+
+it("doubts a new error in the log from its second interval", () => {
+  const side = { instances: 1, requests: 10, repeatedFailures: 0 }
+  const logged: SignalData = {
+    kind: "logs",
+    canary: { ...side, errors: { oops: 2 } },
+    baseline: { ...side, errors: {} },
+  }
+  expect([after([logged]), after([logged, logged])]).toEqual([[], ["log oops"]])
+})
+
+it("doubts high CPU usage for as long as it lasts", () => {
+  const usage = (seconds: number, busyUntil: number): SignalData[] =>
+    Array.from({ length: seconds / 5 }, (_, i) => {
+      const sample = (instance: string, cpuSeconds: number) => [
+        { instance, age: i * 5_000, requests: 10 * i, cpuSeconds },
+      ]
+      return {
+        kind: "resources",
+        canary: sample("new", 0.2 * Math.min(5 * i, busyUntil)),
+        baseline: sample("old", 0.05 * i),
+      }
+    })
+  expect([after(usage(60, 60)), after(usage(60, 20))]).toEqual([["cpu"], []])
+})

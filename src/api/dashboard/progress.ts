@@ -2,7 +2,6 @@ import { type Condition, ofKind } from "../../core/conditions/condition.ts"
 import { comparedPool } from "../../core/instances/experiment-traffic.ts"
 import { lastWeight } from "../../core/instances/schedule.ts"
 import { shortCommit } from "../../core/model/ids.ts"
-import { isRehearsed } from "../../core/rollout/rehearsal.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import type { Event, Recorded } from "../../core/state/events.ts"
 import { endsEarly, type Rollout, regionPolicy, requiredTime, underway } from "../../core/state/rollout.ts"
@@ -83,10 +82,7 @@ function planOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean): 
     )
   return [
     ...(hasGate ? [step("Approval", true)] : []),
-    step(
-      isRehearsed(rollout) ? "Start, rehearse" : "Start, test",
-      has("rollout-started") || rollout.approval !== undefined,
-    ),
+    step("Start, test", has("rollout-started") || rollout.approval !== undefined),
     ...(mirrors ? [step("Mirror", has("mirroring-started"), analysis)] : []),
     ...rollout.schedule.map((one, i) =>
       step(`${percent(one.weight)} traffic`, began(i), one.analysis ? lengthOf("shifting", analysis) : 0),

@@ -96,6 +96,9 @@ describe("a window of default length", () => {
     watch(calm, { perSecond: 20 }, 50)
     watch(doubted, { perSecond: 20, more: (second) => ({ hasDoubt: second > 30 }) }, 50)
     expect(sentenceOf(calm)).toMatch(/analysis \d+s of about 3m 5s, at most 5m/)
+    const idle = rollingOut()
+    watch(idle, { perSecond: 0 }, 12)
+    expect(sentenceOf(idle)).toMatch(/of about 15s, at most 5m/)
     expect(sentenceOf(doubted)).toMatch(/analysis \d+s\/5m/)
   })
 

@@ -27,6 +27,7 @@ const minimum = {
   afterProof: 15_000,
 } as const
 
+const never = Number.POSITIVE_INFINITY
 const fullWindow: Sufficiency = { isEnough: false }
 
 /**
@@ -41,14 +42,17 @@ export function sufficiencyOf(
 ): Sufficiency | undefined {
   const { traffic, observed } = fact
   if (!("window" in phase) || !endsEarly(rollout, phase) || !traffic) return undefined
-  const isIdle = perMinute(traffic, unseenRequests) <= budgetOf(rollout, traffic)
-  const hasNoUsers = isIdle || (rollout.hasEnoughEvidence === true && requestsIn(traffic) === 0)
+  const untilIdle = timeUntilIdle(rollout, traffic)
+  const hasNoUsers = untilIdle <= 0 || (rollout.hasEnoughEvidence === true && requestsIn(traffic) === 0)
   if (hasDoubt(rollout, phase.window, fact, verdicts)) return fullWindow
   if (verdicts.some((verdict) => isAwaited(rollout, verdict, observed, hasNoUsers))) return fullWindow
-  const isProven = rollout.hasEnoughEvidence === true
+  const untilChecked = rollout.hasEnoughEvidence ? minimum.afterProof : minimum.withTraffic
+  const hasWorkers = !rollout.hasEnoughEvidence && Boolean(rollout.policy.processes?.length)
   const remaining = Math.max(
-    minimumOf(rollout, hasNoUsers) - observed,
-    isProven && phase.name === "baking" ? 0 : timeToExclude(rollout, phase, traffic),
+    hasWorkers ? minimum.withWorkers - observed : 0,
+    hasNoUsers
+      ? 0
+      : Math.min(untilIdle, Math.max(untilChecked - observed, timeUntilDue(rollout, phase, traffic))),
   )
   if (remaining > 0)
     return remaining < phase.window.needed - observed
@@ -56,7 +60,7 @@ export function sufficiencyOf(
       : fullWindow
   const isClear = verdicts.every(({ kind }) => kind === "ok")
   if (!isClear && !undecided(rollout, phase, verdicts)?.goesOn) return fullWindow
-  return { isEnough: true, because: reasonOf(rollout, traffic, isIdle) }
+  return { isEnough: true, because: reasonOf(rollout, traffic, untilIdle <= 0) }
 }
 
 /** A doubt costs only time, so far less evidence raises one than a verdict needs. */
@@ -103,27 +107,21 @@ const latencyOf = ({ source }: MetricPolicy): Duration =>
 
 const countsRequests = ({ kind, per }: MetricPolicy): boolean => kind !== "gauge" && per !== "time"
 
-function minimumOf({ hasEnoughEvidence, policy }: Rollout, hasNoUsers: boolean): Duration {
-  if (hasEnoughEvidence) return hasNoUsers ? 0 : minimum.afterProof
-  if (policy.processes?.length) return minimum.withWorkers
-  return hasNoUsers ? 0 : minimum.withTraffic
+/** How much longer it takes, at the present rate, to know that even a total failure stays within the budget. */
+function timeUntilIdle(rollout: Rollout, traffic: StageTraffic): Duration {
+  const spare = budgetOf(rollout, traffic) - perMinute(traffic)
+  return spare > 0 ? (60_000 * unseenRequests) / spare - traffic.duration : never
 }
 
-/**
- * How much longer it takes, at the present rates, until a fault that has not shown yet cannot exceed the budget:
- * because it would have been due several times, or because there are hardly any requests that it could affect.
- */
-function timeToExclude(rollout: Rollout, phase: Underway, traffic: StageTraffic): Duration {
-  const { canary, baseline = Number.POSITIVE_INFINITY, duration } = traffic
+/** How much longer it takes, at the present rates, until a fault of the budget's size has been due several times. */
+function timeUntilDue(rollout: Rollout, phase: Underway, traffic: StageTraffic): Duration {
+  if (rollout.hasEnoughEvidence && phase.name === "baking") return 0
+  const { canary, baseline = canary, duration } = traffic
   const { weight, exposure } = weightsOf(rollout, phase)
-  const allowed = budgetOf(rollout, traffic) / exposure
-  const rate = perMinute(traffic)
-  const untilIdle = rate < allowed ? (60_000 * unseenRequests) / (allowed - rate) : Number.POSITIVE_INFINITY
+  const needed = (occurrences * perMinute(traffic) * exposure) / budgetOf(rollout, traffic)
   // One busy client on the canary is no substitute for its share of all clients.
   const compared = Math.min(canary, baseline, requestsIn(traffic) * weight)
-  const untilDue =
-    compared > 0 ? (duration * occurrences * rate) / allowed / compared : Number.POSITIVE_INFINITY
-  return Math.min(untilIdle, untilDue) - duration
+  return compared > 0 ? (duration * needed) / compared - duration : never
 }
 
 /** `exposure`: the share of the traffic that the evidence must justify. The last comparison answers for all of it. */
@@ -141,8 +139,8 @@ function budgetOf(rollout: Rollout, traffic: StageTraffic): number {
 
 const requestsIn = ({ canary, baseline = 0 }: StageTraffic): number => canary + baseline
 
-const perMinute = (traffic: StageTraffic, unseen = 0): number =>
-  (60_000 * (requestsIn(traffic) + unseen)) / Math.max(1, traffic.duration)
+const perMinute = (traffic: StageTraffic): number =>
+  (60_000 * requestsIn(traffic)) / Math.max(1, traffic.duration)
 
 function reasonOf(rollout: Rollout, traffic: StageTraffic, isIdle: boolean): string {
   const [requests, time] = [requestsIn(traffic), formatDuration(traffic.duration)]

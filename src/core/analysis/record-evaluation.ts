@@ -73,5 +73,6 @@ function withGaps({ rollout: { policy }, fact: { stage }, verdicts }: Check, dec
   const signals = stage === "shifting" ? enabledSignals(policy.signals) : []
   const gaps = describeGaps(verdicts, isCleanBake ? critical.map(({ name }) => name) : signals)
   if (gaps === "") return decision
-  return { ...decision, because: `${isCleanBake ? "no regression found" : decision.because}; ${gaps}` }
+  const reason = isCleanBake && decision.rule !== enoughEvidence ? "no regression found" : decision.because
+  return { ...decision, because: `${reason}; ${gaps}` }
 }

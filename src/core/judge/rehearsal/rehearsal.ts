@@ -132,25 +132,39 @@ const suspicionsOf = (state: RehearsalState): Tally[] =>
 
 function regressionsOf(state: RehearsalState, alpha: number): readonly Regression[] {
   const all = suspicionsOf(state)
-  const failing = all.filter(({ endpoint, path }) => path === "errors" && endpoint !== anywhere)
-  return all.flatMap((tally): readonly Regression[] => {
-    const { endpoint, path, description, raw, noise, seconds, alphaShare, isClear = false } = tally
-    const n = pairsOf(state, tally)
-    const logEvidence = pairedLogE(raw, noise) + Math.log(alphaShare)
-    const isProven = logEvidence >= -Math.log(alpha) && seconds.size >= minSeconds
+  const failing = all
+    .filter(({ endpoint, path }) => path === "errors" && endpoint !== anywhere)
+    .sort((a, b) => b.raw - a.raw)
+  const pooled = all.find(({ endpoint }) => endpoint === anywhere)
+  const others = failing.length === 2 ? "one other endpoint" : `${failing.length - 1} other endpoints`
+  const scattered =
+    pooled && failing.length > 1
+      ? regressionOf(state, pooled, alpha, `${failing[0]?.endpoint} and ${others}`)
+      : undefined
+  const single = all.flatMap((tally) => {
+    if (tally === pooled || (scattered?.isProven && failing.includes(tally))) return []
+    const regression = regressionOf(state, tally, alpha, tally.endpoint)
     // An operator may accept what is listed, so a single failure of a flaky endpoint is left out.
-    if (
-      endpoint === anywhere
-        ? !isProven || failing.length < 2
-        : !isProven && (2 * raw < n || hasGone(state, tally))
-    )
-      return []
-    const place = endpoint === anywhere ? `${failing.length} endpoints` : endpoint
-    const because = `${place}: ${outOf({ k: raw, n })} ${description} (previous release ${outOf({ k: noise, n })})`
-    return [
-      { endpoint, path, because, counts: { canary: raw, baseline: noise }, isProven, isClear, logEvidence },
-    ]
+    return regression.isProven || (2 * tally.raw >= pairsOf(state, tally) && !hasGone(state, tally))
+      ? regression
+      : []
   })
+  return scattered?.isProven ? [scattered, ...single] : single
+}
+
+function regressionOf(state: RehearsalState, tally: Tally, alpha: number, place: string): Regression {
+  const { endpoint, path, description, raw, noise, seconds, alphaShare, isClear = false } = tally
+  const n = pairsOf(state, tally)
+  const logEvidence = pairedLogE(raw, noise) + Math.log(alphaShare)
+  return {
+    endpoint,
+    path,
+    because: `${place}: ${outOf({ k: raw, n })} ${description} (previous release ${outOf({ k: noise, n })})`,
+    counts: { canary: raw, baseline: noise },
+    isProven: logEvidence >= -Math.log(alpha) && seconds.size >= minSeconds,
+    isClear,
+    logEvidence,
+  }
 }
 
 export const isProven = (state: RehearsalState, { alpha }: RehearsalSettings): boolean =>

@@ -30,6 +30,8 @@ export type Application = Visitor & {
   readonly verdict?: RegExp
   /** Runs once in production, as its owner would before the first user comes. */
   readonly install?: (page: Page) => Promise<void>
+  /** One line for each table of a database server, which changes with its rows. */
+  readonly checksums?: () => Promise<readonly string[]>
   /** Public pages. The first one shows the version. */
   readonly paths: readonly [string, ...string[]]
   /** The file with the text `version-1`, which the good release changes. */

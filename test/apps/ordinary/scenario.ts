@@ -5,6 +5,7 @@ import { sleep } from "../../../src/testing/wait.ts"
 import { progress, step } from "../../support/steps.ts"
 import { request, Traffic } from "../traffic.ts"
 import type { Application, Setup, Visitor } from "./application.ts"
+import { expectHarmlessRehearsal } from "./rehearsal.ts"
 
 const requestsPerSecond = 5
 const userCount = 2
@@ -156,9 +157,13 @@ export async function runScenario(
     })
   await measured("good release", false, async () => {
     project.replace(versionFile, "version-1", "version-2")
-    const rollout = project.expectOutcome(project.commit("Change the version"), "succeeded")
+    const commit = project.commit("Change the version")
+    const isRehearsed = project.read("immunity.yaml").includes("rehearse: true")
+    if (isRehearsed) await expectHarmlessRehearsal(application, setup, commit)
+    const rollout = project.expectOutcome(commit, "succeeded")
     await users.writeDuring(rollout, window === undefined ? 60_000 : 10_000)
     const outcome = await rollout
+    if (isRehearsed) match(outcome, /rehearsed requests/)
     await expectVersion(2)
     return outcome
   })

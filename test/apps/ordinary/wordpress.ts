@@ -10,6 +10,8 @@ const sources = "/usr/share/wordpress"
 const password = "a long password for tests"
 const plugin = "wp-content/mu-plugins/footer.php"
 
+let query: ((sql: string) => Promise<string>) | undefined
+
 export const wordpress: Application = {
   name: "wordpress",
   needs: [sources, "/usr/bin/php", "/usr/sbin/mariadbd"],
@@ -76,6 +78,12 @@ export const wordpress: Application = {
       await Promise.all(files.map(async ({ source_url }) => (await page.request.get(source_url)).text()))
     ).join(" ")
   },
+  // The table of options also holds caches and the schedule, which any visit may update.
+  async checksums() {
+    const tables = "posts postmeta comments commentmeta users usermeta terms".split(" ")
+    const sums = await query?.(`checksum table ${tables.map((name) => `wordpress.wp_${name}`).join()}`)
+    return sums?.split("\n") ?? []
+  },
   paths: ["/", "/wp-login.php", "/?p=1"],
   versionFile: plugin,
   addBug: (project) =>
@@ -100,8 +108,9 @@ async function startDatabase({ project, cleanup }: Setup): Promise<number> {
   )
   cleanup.defer(async () => void (server.kill("SIGKILL") && (await once(server, "exit"))))
   const sql = `create database wordpress; grant all on wordpress.* to wordpress@'127.0.0.1' identified by '${password}'`
-  await until("MariaDB", () =>
-    project.run("mariadb", "--no-defaults", socket, "--execute", sql).then(() => true),
-  )
+  const run = (text: string): Promise<string> =>
+    project.run("mariadb", "--no-defaults", socket, "--execute", text)
+  await until("MariaDB", () => run(sql).then(() => true))
+  query = run
   return port
 }

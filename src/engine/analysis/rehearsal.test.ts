@@ -168,6 +168,30 @@ describe("over HTTP", () => {
       false,
     ],
     ["a lost field", at("/api/item", { body: '{"name":"Chair"}' }), /lacked body.price/, false],
+    [
+      "a field of another type",
+      at("/api/item", { body: '{"name":"Chair","price":"20"}' }),
+      /a string at body.price/,
+      false,
+    ],
+    [
+      "another kind of content",
+      at("/api/item", { headers: { "content-type": "text/html" } }),
+      /HTML instead of JSON/,
+      false,
+    ],
+    [
+      "a much larger response",
+      at("/api/item", { body: `{"name":"${"x".repeat(99_999)}","price":20}` }),
+      /bytes instead of 27/,
+      false,
+    ],
+    [
+      "a page that must not be indexed",
+      (reply) => Object.assign(reply.headers, { "x-robots-tag": "noindex" }),
+      /not to index/,
+      false,
+    ],
     ["failed rendering", at("/items/1", { body: page("$NaN") }), /NaN/, false],
     ["an open back office", at("/admin", { status: 200 }), /anonymous requests succeeded/, false],
     [
@@ -286,6 +310,18 @@ describe("over time", () => {
       kind: "worse",
       critical: true,
     })
+  })
+
+  it("stops a slow release although the previous one is sometimes as slow", async () => {
+    const chance = chanceFrom(1)
+    expect(
+      (
+        await beside(
+          () => reply({ ms: 160 }),
+          () => reply({ ms: chance() < 0.2 ? 100 : 10 }),
+        )
+      ).kind,
+    ).toBe("worse")
   })
 
   it("does not blame a release for one bad moment", async () => {

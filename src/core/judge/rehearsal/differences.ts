@@ -9,6 +9,8 @@ import type { Tolerances } from "../signals/endpoint-checks.ts"
 export type Worsening = {
   /** In the syntax of `responses.accept`. */
   readonly path: string
+  /** Tells a change from its opposite at the same path, which the other direction of the comparison finds. */
+  readonly variant?: string
   /** Completes "9 of 9 ...". */
   readonly description: string
   /** A clear failure; anything else may be intended. */
@@ -95,17 +97,24 @@ function isMove({ first, last }: Visit, before: ProbedResponse): boolean {
 }
 
 function changedBody({ bytes, type }: ProbedResponse, other: ProbedResponse): readonly Worsening[] {
-  const body = (description: string, isClear = false): readonly Worsening[] => [
-    { path: "body", description: `requests returned ${description}`, margin, isClear },
+  const body = (variant: string, description: string): readonly Worsening[] => [
+    {
+      path: "body",
+      variant,
+      description: `requests returned ${description}`,
+      margin,
+      isClear: variant === "empty",
+    },
   ]
   if (bytes === undefined || other.bytes === undefined) return []
   // Dropping a body such as "OK" or "{}" loses nothing.
-  if (bytes === 0) return other.bytes > 3 ? body("200 with an empty body", true) : []
+  if (bytes === 0) return other.bytes > 3 ? body("empty", "200 with an empty body") : []
   if (type !== other.type && other.type !== "other") {
     const kind = type === "other" ? "a missing or unusual content type" : type
     return [
       {
         path: "header content-type",
+        variant: type,
         description: `requests returned ${kind} instead of ${other.type}`,
         margin,
       },
@@ -116,7 +125,10 @@ function changedBody({ bytes, type }: ProbedResponse, other: ProbedResponse): re
   const hasShrunk = bytes < 8_192 && other.bytes >= 2 * sizeFactor * bytes
   const hasGrown = bytes >= 65_536 && bytes >= 2 * sizeFactor * other.bytes
   return hasShrunk || hasGrown
-    ? body(`${formatCount(bytes)} bytes instead of ${formatCount(other.bytes)}`)
+    ? body(
+        hasShrunk ? "smaller" : "larger",
+        `${formatCount(bytes)} bytes instead of ${formatCount(other.bytes)}`,
+      )
     : []
 }
 
@@ -149,6 +161,7 @@ function lostTraits(own: Visit, other: Visit, part: keyof Visit): readonly Worse
         }
         return {
           path: rule.path,
+          variant: `${key} ${rule.describe(state)}`,
           description: rule.describe(state),
           margin,
           ...(rule.maxOnBaseline < 1 && { isUsualIn }),

@@ -30,8 +30,8 @@ export type RehearsalState = {
 
 type Endpoint = {
   readonly pairs: number
-  /** Its latest slowdown was put down to a cold instance. */
-  readonly isWarming: boolean
+  /** The prompt responses that must still follow its slowdowns, before it counts as warm. */
+  readonly untilWarm: number
   /** The canary was worse in its latest pair. */
   readonly wasWorse: boolean
   readonly baselines: readonly Visit[]
@@ -55,6 +55,8 @@ export const noRehearsal: RehearsalState = { pairs: 0, endpoints: new Map(), tal
 
 /** Requests of one moment fail together. */
 const minSeconds = 5
+/** On a busy machine, the previous release is sometimes as slow as a cold one. */
+const maxUntilWarm = 5
 const maxTallies = 500
 const maxBaselines = 12
 /** In place of an endpoint: errors that are scattered over many of them. */
@@ -65,15 +67,15 @@ export function observePair(past: RehearsalState, pair: Pair, settings: Rehearsa
   const found = (own: Visit, other: Visit): readonly Worsening[] => {
     const all = worsenings(own, other, endpoint === "GET /", settings)
     const open = all.filter(({ path }) => !isAccepted(settings.accept, endpoint, path))
-    return [...new Map(open.map((one) => [one.path, one])).values()]
+    return [...new Map(open.map((one) => [`${one.path} ${one.variant}`, one])).values()]
   }
   const isExcused = ({ path, mayBeCold }: Worsening): boolean =>
     path === "latency" && (warmth === "first" || (warmth === "cold" && mayBeCold === true))
   const [worse, better] = [found(canary, baseline), found(baseline, canary)]
-  const known = past.endpoints.get(endpoint) ?? { pairs: 0, baselines: [] }
+  const known = past.endpoints.get(endpoint) ?? { pairs: 0, untilWarm: 0, baselines: [] }
   const tallies = new Map(past.tallies)
   const count = (name: string, one: Worsening, isCanary: boolean): void => {
-    const key = `${name} ${one.path}`
+    const key = `${name} ${one.path} ${one.variant}`
     const tally = tallies.get(key)
     if (!tally && tallies.size >= maxTallies) return
     const before = one.path === "latency" ? known.pairs : 0
@@ -99,7 +101,9 @@ export function observePair(past: RehearsalState, pair: Pair, settings: Rehearsa
       count(name, one, worse.includes(one))
   const endpoints = new Map(past.endpoints).set(endpoint, {
     pairs: known.pairs + 1,
-    isWarming: worse.some(isExcused),
+    untilWarm: worse.some(isExcused)
+      ? Math.min(maxUntilWarm, known.untilWarm + 1)
+      : Math.max(0, known.untilWarm - 1),
     wasWorse: worse.length > 0,
     baselines: [...known.baselines, baseline].slice(-maxBaselines),
   })
@@ -111,7 +115,7 @@ export function endpointToRepeat(state: RehearsalState): string | undefined {
   const [strongest] = suspicionsOf(state)
     .filter((tally) => tally.endpoint !== anywhere && !hasGone(state, tally))
     .sort((a, b) => b.raw - b.noise - (a.raw - a.noise))
-  return strongest?.endpoint ?? [...state.endpoints].find(([, { isWarming }]) => isWarming)?.[0]
+  return strongest?.endpoint ?? [...state.endpoints].find(([, { untilWarm }]) => untilWarm > 0)?.[0]
 }
 
 /** A difference that is frequent enough to matter would have returned by now. */

@@ -23,14 +23,14 @@ export async function releasePackage(
     await project.immunity("app", "add", ".")
     return project.expectOutcome(commit, "succeeded")
   })
-  const release = (title: string, change: Package["good"], phase: string): Promise<void> =>
+  const release = (title: string, change: Package["good"], ...phases: readonly string[]): Promise<void> =>
     step(`${name}, ${title}`, async () => {
       change(project.folder)
       const commit = project.commit(title)
       const traffic = new Traffic(project.url, paths)
-      const outcome = await project.expectOutcome(commit, phase).finally(() => traffic.stop())
+      const outcome = await project.expectOutcome(commit, ...phases).finally(() => traffic.stop())
       return `${traffic.failures.length} of ${traffic.requests} requests failed. ${outcome}`
     })
   await release("good release", good, "succeeded")
-  await release("bad release", bad, "rolled-back")
+  await release("bad release", bad, "rolled-back", "failed")
 }

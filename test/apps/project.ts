@@ -107,10 +107,13 @@ export class Project {
     throw new Error(`timed out: ${(await plane.app(this.name)).sentence}`)
   }
 
-  /** Follows a release and throws unless it ends in `phase`. */
-  async expectOutcome(release: string, phase: string): Promise<string> {
+  /** Follows a release and throws unless it ends in one of `phases`. */
+  async expectOutcome(release: string, ...phases: readonly string[]): Promise<string> {
     const { summary } = await this.follow(release)
-    ok(summary.phase === phase, `expected ${phase}, but it is ${summary.phase}: ${summary.sentence}`)
+    ok(
+      phases.includes(summary.phase),
+      `expected ${phases.join(" or ")}, but it is ${summary.phase}: ${summary.sentence}`,
+    )
     return summary.sentence
   }
 

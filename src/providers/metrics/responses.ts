@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url"
 import type { Observation } from "../../core/model/measurement.ts"
 import type { Probe } from "../../core/responses/probe.ts"
 import type { MetricsSource } from "../../ports/metrics.ts"
-import type { Prober } from "../../ports/prober.ts"
+import type { ProbeRequest, Prober } from "../../ports/prober.ts"
 import { maxRequests } from "./responses-compare.ts"
 import type { RequestToRepeat, ToComparer, Work } from "./responses-wire.ts"
 
@@ -47,13 +47,13 @@ const probeTimeoutMs = 30_000
 /** Sends and examines the requests of rehearsals in such a process too. */
 export function responseProber(): Prober {
   const prober = new ComparisonProcess<Probe>()
-  return {
-    probe(probe) {
-      const timeout = new AbortController()
-      const timer = setTimeout(() => timeout.abort(), probeTimeoutMs)
-      return prober.run({ probe }, timeout.signal).finally(() => clearTimeout(timer))
-    },
+  const send = (probe: ProbeRequest): Promise<Probe> => {
+    const timeout = new AbortController()
+    const timer = setTimeout(() => timeout.abort(), probeTimeoutMs)
+    return prober.run({ probe }, timeout.signal).finally(() => clearTimeout(timer))
   }
+  // The process may have just exited, which must not let a release pass unrehearsed.
+  return { probe: (probe) => send(probe).catch(() => send(probe)) }
 }
 
 type Waiting<Result> = { readonly resolve: (seen: Result) => void; readonly reject: (error: Error) => void }

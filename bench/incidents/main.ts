@@ -19,6 +19,8 @@ const { values } = parseArgs({
     rates: { type: "string" },
     sets: { type: "string", default: Object.keys(sets).join(",") },
     only: { type: "string", default: "" },
+    /** `bad` or `harmless`; absent: both. */
+    kind: { type: "string" },
     size: { type: "string", default: "2" },
     /** The duration of analysis and bake; absent: the default, five minutes each. */
     window: { type: "string" },
@@ -45,8 +47,13 @@ if (!rates.every((rate) => rate <= maxTotalRate))
 const setNames = values.sets.split(",")
 if (!setNames.every((name) => Object.hasOwn(sets, name)))
   throw new Error(`--sets must list some of ${Object.keys(sets).join(",")}, not "${values.sets}"`)
+if (![undefined, "bad", "harmless"].includes(values.kind))
+  throw new Error(`--kind must be bad or harmless, not "${values.kind}"`)
 const chosen = allCases.filter(
-  ({ name, set }) => setNames.includes(set) && new RegExp(values.only).test(name),
+  ({ name, set, isBad }) =>
+    setNames.includes(set) &&
+    new RegExp(values.only).test(name) &&
+    values.kind !== (isBad ? "harmless" : "bad"),
 )
 if (chosen.length === 0) throw new Error(`--only "${values.only}" matches no case of the sets ${values.sets}`)
 const rehearse = (["on", "only"] as const).find((mode) => mode === values.rehearse)
@@ -65,15 +72,9 @@ const queue = chosen.toSorted((a, b) => Number(isQuick(a)) - Number(isQuick(b)))
 const perControlPlane = 20
 /** A control plane rolls back three releases in ten minutes, and `shared` does not count proposed ones. */
 const badSharedPerControlPlane = 3
-/** After two rollbacks, a control plane lets no window end early, which would hide what a short one misses. */
-const badErrorsPerControlPlane = 2
 const groups = [...Map.groupBy(chosen, ({ set, isBad }) => `${set} ${isBad}`).values()].flatMap((same) => {
-  const limits: Record<string, number> = {
-    shared: badSharedPerControlPlane,
-    ...(!rehearse && { errors: badErrorsPerControlPlane }),
-  }
-  const size = (same[0]?.isBad && limits[same[0].set]) || perControlPlane
-  return [...Map.groupBy(same, (_, i) => Math.floor(i / size)).values()]
+  const size = same[0]?.set === "shared" && same[0].isBad ? badSharedPerControlPlane : perControlPlane
+  return [...Map.groupBy(same, (_, i) => i % Math.ceil(same.length / size)).values()]
 })
 
 const isStopped = ({ set, outcome }: Row): boolean =>

@@ -1,4 +1,5 @@
 import type { RolloutView } from "../../src/api/contract/views.ts"
+import { defaultTable } from "../../src/core/decision/default-table.ts"
 import { sleep } from "../../src/testing/wait.ts"
 import type { Cluster } from "../../test/support/cluster.ts"
 import { sourceOf } from "./cases.ts"
@@ -44,6 +45,14 @@ export type Settings = {
   readonly rehearse?: "on" | "only" | undefined
 }
 
+/**
+ * The default decisions, with a halt for each rollback. Two rollbacks on one control plane keep all windows from ending
+ * early, which would hide what a short window misses. A halt returns the traffic just as fast.
+ */
+const haltsOnly = `decisions: ${JSON.stringify({
+  rules: defaultTable.rules.map((rule) => ({ ...rule, then: rule.then === "rollback" ? "halt" : rule.then })),
+})}\n`
+
 /** Longer than every window with its extensions, and the bake. */
 const deadline = 30 * 60_000
 export const finalPhases = [
@@ -74,18 +83,21 @@ export async function runTrial(
   cluster.commit("Open the shop", "none", {}, repository)
   await cluster.add(cluster.plane, app, repository)
   const traffic = of.app ? new StorefrontTraffic(port, rate) : new Traffic(port, rate)
+  // Long polls that began with the release would be an incident of their own, for which the rollout is held.
+  if (traffic instanceof Traffic && of.traffic === "long polls") traffic.add(of.traffic)
   try {
     const first = await outcomeOf(cluster, app, 1)
     if (first !== "succeeded") throw new Error(`the first release for "${of.name}" ended as ${first}`)
     if (traffic instanceof StorefrontTraffic && of.traffic === "campaign") traffic.addCampaign()
-    if (traffic instanceof Traffic && of.traffic && of.traffic !== "campaign") traffic.add(of.traffic)
+    if (traffic instanceof Traffic && (of.traffic === "crawler" || of.traffic === "heavy client"))
+      traffic.add(of.traffic)
     if (rehearse === "only") traffic.stop()
     cluster.commit(
       of.name,
       "none",
       {
         "change.js": of.app ? storefrontSourceOf(of) : sourceOf(of),
-        "immunity.yaml": file,
+        "immunity.yaml": of.isBad ? file + haltsOnly : file,
       },
       repository,
     )

@@ -26,7 +26,10 @@ const layers = {
   ),
   "src/providers/aws/": [...base, "src/providers/router/(routing-tables|state-file)"],
   // A rehearsal examines responses by the rules that the router applies to its samples.
-  "src/providers/metrics/": [...wire, "src/router/(samples/|http/headers|endpoints/response-features|skew/request-kind)"],
+  "src/providers/metrics/": [
+    ...wire,
+    "src/router/(samples/|http/headers|endpoints/response-features|skew/request-kind)",
+  ],
   "src/providers/notify/": [...base, "src/providers/git-host/"],
   "src/api/": [...base, storedNames, "src/engine/"],
   "src/installation/": [...base, "src/agent/", "src/providers/", "src/store/"],

@@ -157,8 +157,8 @@ export const coreMutants: readonly Mutant[] = [
       "if (!step) return",
     ],
     "tests are not waited for": [
-      "  if (phase.tests.some((test) => test.passed === undefined)) return\n",
-      "",
+      "phase.tests.some((test) => test.passed === undefined) || isRehearsing",
+      "isRehearsing",
       { needs: ['"mirror":false'] },
     ],
     "a failed test is no obstacle": [

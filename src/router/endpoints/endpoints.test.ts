@@ -70,6 +70,25 @@ describe("counting by endpoint", () => {
     expect(counts).not.toHaveProperty("target:found")
   })
 
+  it.each([
+    [404, "target:missing"],
+    [200, "target:found"],
+  ])("follows a canary's redirects on the canary, which returns %i", async (status, feature) => {
+    const baseline = await instance(({ url }, response) => response.writeHead(url === "/" ? 200 : 404).end())
+    const canary = await instance(({ url }, response) =>
+      response.writeHead(url === "/" ? 302 : status, { location: "/new" }).end(),
+    )
+    const { router, address } = await inFrontOf([baseline])
+    for (let i = 0; i < 5; i++) await fetchFrom(address)
+    await router.route(routeTo([pool("r1", 75, baseline), pool("r2", 25, canary)]))
+    for (let redirects = 0; redirects < 10; ) {
+      if ((await fetchFrom(address)).status !== 302) continue
+      redirects += 1
+      await fetchFrom(address, { path: "/new" })
+    }
+    expect((await countsOf(router))["GET /"]).toMatchObject({ [feature]: 9, "target:missing-elsewhere": 1 })
+  })
+
   it("adds up the counts of several workers", async () => {
     const { router, address } = await inFrontOf([await application()], {}, { workers: 2 })
     await router.route(routeTo([pool("r2", 50, await application()), pool("r3", 50, await application())]))

@@ -96,6 +96,15 @@ export class SplitCounters {
   }
 
   /**
+   * The pool that has just redirected here, if another release lacked that endpoint's targets. Evenly spread requests
+   * would hardly ever follow a canary's redirect on the canary.
+   */
+  redirectingPool(target: string): string | undefined {
+    const redirect = this.#redirects.size > 0 ? this.#redirects.get(hashOf(target)) : undefined
+    return redirect?.from["target:missing-elsewhere"] ? redirect.pool : undefined
+  }
+
+  /**
    * Counts a response for the endpoint that redirected to its URL. Another release need not know the URL, so its
    * 404 is kept apart, unless the redirecting release's own targets have all been missing too.
    */

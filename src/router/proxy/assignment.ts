@@ -40,6 +40,7 @@ export class Assignment {
   readonly #stickyCookie: string | undefined
   readonly #affinity: Affinity | undefined
   readonly #point: number
+  readonly #redirectingPool: string | undefined
   readonly #isByWeight: boolean
 
   constructor(route: Route, head: RequestHead, address: string | undefined, newId: () => string) {
@@ -61,6 +62,8 @@ export class Assignment {
     this.#affinity = key !== undefined && table.affinity ? { key } : session?.affinity
     const unit = key ?? this.#id
     this.#point = session?.point ?? (unit === undefined ? route.nextPoint() : route.pointOf(unit))
+    if (unit === undefined && !this.#affinity)
+      this.#redirectingPool = route.counters.endpoints.split?.redirectingPool(head.target)
     this.#isByWeight = this.#followsWeights()
     // A key that was generated for a request other than a page may never be sent back.
     const client = assign !== undefined && this.kind === "other" ? this.#id : unit
@@ -181,7 +184,9 @@ export class Assignment {
   }
 
   #forcedPool(): string | undefined {
-    return this.#key === undefined ? undefined : this.#route.forcedPool(this.#key)
+    if (this.#key !== undefined) return this.#route.forcedPool(this.#key)
+    // A retry must not follow the redirect of a release that has lost its traffic since.
+    return this.#route.counters.endpoints.split && this.#redirectingPool
   }
 
   /** As without sessions, a tab from before the rollout is no client, so that it is left out of the comparison. */

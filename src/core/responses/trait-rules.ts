@@ -76,15 +76,24 @@ export function proportionsOf(rule: TraitRule, states: Sides<Counts>): Sides<Pro
   return { canary: side(states.canary, rule.onCanary), baseline: side(states.baseline, rule.onBaseline) }
 }
 
+const minBaseline = 6
+
 /** Whether the difference is large enough to matter; whether it is more than chance is for the judge. */
 export function looksChanged(rule: TraitRule, states: Sides<Counts>): boolean {
   const { canary, baseline } = proportionsOf(rule, states)
   return (
     canary.k >= 3 &&
-    baseline.n >= 6 &&
+    baseline.n >= minBaseline &&
     rateOf(baseline) <= rule.maxOnBaseline &&
     isGross(rateOf(canary), rateOf(baseline), rule.margin)
   )
+}
+
+/** Whether even one response has shown a failure that the baseline's never did. Such names hold no user's data. */
+export function showsNewFailure({ kind, name }: TraitId, rule: TraitRule, states: Sides<Counts>): boolean {
+  if (kind !== "html" && !(kind === "error" && /^body\.[^.[]+$/.test(name))) return false
+  const { canary, baseline } = proportionsOf(rule, states)
+  return baseline.k === 0 && baseline.n >= minBaseline && rateOf(canary) > rule.margin
 }
 
 const is =

@@ -1,4 +1,4 @@
-import { looksChanged, rulesFor } from "../../core/responses/trait-rules.ts"
+import { looksChanged, rulesFor, showsNewFailure } from "../../core/responses/trait-rules.ts"
 import { absent, maxTraits, type TraitId, type Traits, traitFeature } from "../../core/responses/traits.ts"
 import { type FeatureCounts, increment } from "../endpoints/feature-counts.ts"
 
@@ -100,7 +100,10 @@ const isChanged = (entry: Entry, baseline: FeatureCounts): boolean =>
     (canary) =>
       canary !== baseline &&
       !hasOneState(canary, baseline) &&
-      rulesFor(entry).some((rule) => looksChanged(rule, { canary, baseline })),
+      rulesFor(entry).some(
+        (rule) =>
+          looksChanged(rule, { canary, baseline }) || showsNewFailure(entry, rule, { canary, baseline }),
+      ),
   )
 
 const hasOneState = (canary: FeatureCounts, baseline: FeatureCounts): boolean =>

@@ -39,6 +39,16 @@ it("doubts a field that was missing three times", () => {
   )
 })
 
+it("doubts one error in a body until many responses have none, unless the baseline has such errors too", () => {
+  const bodies = (errors: number, others: number) => ({
+    "trait:error:body.error=present": errors,
+    "trait:error:body.error=absent": others,
+  })
+  expect(after([checkout(bodies(1, 4), bodies(0, 12))])).toEqual(["POST /checkout body.error"])
+  expect(after([checkout(bodies(1, 24), bodies(0, 70))])).toEqual([])
+  expect(after([checkout(bodies(1, 4), bodies(1, 11))])).toEqual([])
+})
+
 it("doubts a new error in the log from its second interval", () => {
   const side = { instances: 1, requests: 10, repeatedFailures: 0 }
   const logged: SignalData = {

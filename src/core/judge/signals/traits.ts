@@ -6,6 +6,7 @@ import {
   maxRulesPerTrait,
   proportionsOf,
   rulesFor,
+  showsNewFailure,
   type TraitRule,
 } from "../../responses/trait-rules.ts"
 import { examined, maxTraits, signalOf, type TraitId, traitOf } from "../../responses/traits.ts"
@@ -108,7 +109,7 @@ export const doubtedTraits = ({ traits }: TraitsState, signal: keyof typeof exam
     .filter(({ kind }) => signalOf(kind) === signal)
     .flatMap((trait) =>
       rulesFor(trait)
-        .filter((rule) => logEOf(trait, rule) >= 2 * hint)
+        .filter((rule) => showsNewFailure(trait, rule, trait.total) || logEOf(trait, rule) >= 2 * hint)
         .map(({ path }) => ({ endpoint: trait.endpoint, path })),
     )
 

@@ -9,7 +9,9 @@ export type Undecided = { readonly goesOn: boolean; readonly because: string }
 export const doubtful = Math.log(2)
 
 export const leansTowardsWorse = (verdicts: readonly Verdict[]): boolean =>
-  verdicts.some(({ kind, logEvidence }) => kind !== "nodata" && logEvidence >= leaning)
+  verdicts.some(
+    ({ kind, logEvidence, exceeds }) => kind !== "nodata" && (logEvidence >= leaning || exceeds === "wholly"),
+  )
 
 /**
  * Advances if nothing suggests a regression and the worst case fits the budget, because small services never

@@ -74,6 +74,13 @@ export function growthWhenSlower(wide: WideBuckets, edge: number, slower: number
   return shareOf(then) / shareOf(current)
 }
 
+/** The log likelihood ratio per request of an observed share against a lower expected one; otherwise 0. */
+export function excessOf(share: number, expected: number): number {
+  if (share <= expected) return 0
+  const rest = share < 1 ? (1 - share) * Math.log((1 - share) / (1 - expected)) : 0
+  return share * Math.log(share / expected) + rest
+}
+
 const shareOf = (odds: number): number => 1 / (1 + Math.exp(-odds))
 
 /** The width in octaves of the bucket that ends at this edge; infinite for the first one. */

@@ -304,6 +304,7 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
       control: summary.control,
       difference: summary.difference,
       limit: summary.limit,
+      ...(summary.exceeds && !doubt ? { exceeds: summary.exceeds } : {}),
       ...(summary.harm ? { harm: summary.harm } : {}),
       ...(split.requests ? { assignedPerRequest: Math.min(1, split.all / split.requests) } : {}),
       ...(doubt ? { advisory: doubt.because } : {}),

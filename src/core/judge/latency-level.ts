@@ -1,7 +1,8 @@
 import type { Bets } from "./bets.ts"
 import { bettingRules, openBets, settle } from "./bets.ts"
+import { roundBound } from "./bucket-ranges.ts"
 import type { WideBuckets } from "./coarse-buckets.ts"
-import { edgeFor, growthWhenSlower, inWideBuckets, movedBound } from "./coarse-buckets.ts"
+import { edgeFor, excessOf, growthWhenSlower, inWideBuckets, movedBound } from "./coarse-buckets.ts"
 import { addToDecidingRow, boundOf, describeDecidingCounts, noDecidingCounts } from "./deciding-counts.ts"
 import type { DenseHistogram } from "./dense-histogram.ts"
 import { countBeyond, quantileBuckets } from "./dense-histogram.ts"
@@ -58,13 +59,10 @@ export const scatterAtLevel = (rows: LevelRows, place: number): number =>
   scatterOf(rows, place * levelWidth + dispersionAt)
 
 /** The deciding counts of a level; undefined where they show nothing. */
-export const describeLevel = (rows: LevelRows, place: number): string | undefined => {
+export const describeLevel = (rows: LevelRows, place: number, isWide: boolean): string | undefined => {
   const at = place * levelWidth + decidingAt
-  return describeDecidingCounts(
-    rows,
-    at,
-    `took longer than ${formatMilliseconds(upperEdge(boundOf(rows, at)))}`,
-  )
+  const ms = (isWide ? roundBound : upperEdge)(boundOf(rows, at))
+  return describeDecidingCounts(rows, at, `took longer than ${formatMilliseconds(ms)}`)
 }
 
 /** The same rows with no log e-value above this. */
@@ -88,22 +86,37 @@ type Bounds = {
 function boundsAt(
   level: number,
   quantile: number | undefined,
-  past: DenseHistogram,
+  past: Compared["before"],
   policy: Widened,
   wide: WideBuckets | undefined,
 ): Bounds | undefined {
-  if (past.total * (1 - level) < enoughBeyond) return undefined
+  if (past.reference.total * (1 - level) < enoughBeyond) return undefined
   if (quantile === undefined || (wide && !wide.edges.includes(quantile))) return undefined
   const reference = wide ? edgeFor(wide, level, quantile) : quantile
-  const edge = upperEdge(reference)
-  const late = edge * (1 + policy.tolerateRatio) + policy.tolerateDelta
+  const late = toleratedFrom(reference, policy)
   const moved = movedBound(reference, late, bucketAtOrAbove(late), wide?.edges)
-  return {
+  const below = {
     reference,
     praised: quantile,
     worse: moved.bound,
     tolerated: wide ? { r: growthWhenSlower(wide, reference, moved.short), d: 0 } : asMany,
   }
+  const next = wide?.edges.find((edge) => edge >= bucketAtOrAbove(toleratedFrom(quantile, policy)))
+  if (next === undefined) return below
+  // The edge below the tolerated value cannot tell a request at 3s from one at 101ms, and the edge above it misses
+  // small slowdowns. Only earlier intervals choose between them, so the choice costs no alpha.
+  const above = { reference: quantile, praised: quantile, worse: next, tolerated: asMany }
+  return promiseOf(above, past) > promiseOf(below, past) ? above : below
+}
+
+const toleratedFrom = (bucket: number, { tolerateRatio, tolerateDelta }: Widened): number =>
+  upperEdge(bucket) * (1 + tolerateRatio) + tolerateDelta
+
+/** The evidence per request that these bounds would have found so far. */
+function promiseOf(bounds: Bounds, { suspect, reference }: Compared["before"]): number {
+  if (suspect.total === 0) return 0
+  const usual = (countBeyond(reference, bounds.reference) + 0.5) / (reference.total + 1)
+  return excessOf(countBeyond(suspect, bounds.worse) / suspect.total, usual * bounds.tolerated.r)
 }
 
 /** The suspect's bound for showing that it is fine, no lower than the reference's. */
@@ -117,11 +130,11 @@ const guessOf = (k: number, n: number, level: number): number => (k + nominal * 
 
 const asMany: Margin = { r: 1, d: 0 }
 
-/** The requests of one interval on both sides, and the earlier ones of the reference. */
+/** The requests of one interval on both sides, and the earlier ones. */
 type Compared = {
   readonly suspect: Tails
   readonly reference: Tails
-  readonly before: DenseHistogram
+  readonly before: { readonly suspect: DenseHistogram; readonly reference: DenseHistogram }
   readonly edges: readonly number[] | undefined
 }
 
@@ -154,8 +167,8 @@ export function foldLevels(
   const n1 = totalOf(suspect)
   const n0 = totalOf(reference)
   if (n1 <= 0 || n0 <= 0) return past
-  const quantiles = quantileBuckets(before, levels)
-  const wide = edges && inWideBuckets(before, edges)
+  const quantiles = quantileBuckets(before.reference, levels)
+  const wide = edges && inWideBuckets(before.reference, edges)
   const rows = past.rows.slice()
   const taught = strict
     ? (past.taught?.slice() ?? levels.map(() => openTrialBets(worseHouse)))
@@ -188,7 +201,10 @@ export function foldLevels(
       const { reference: accused, praised } = bounds
       const k1 = countAbove(suspect, praisedBound(praised, tested))
       const tally = { n1, k1, n0, k0: countAbove(reference, praised) }
-      const share = praised === accused ? guess : guessOf(countBeyond(before, praised), before.total, level)
+      const share =
+        praised === accused
+          ? guess
+          : guessOf(countBeyond(before.reference, praised), before.reference.total, level)
       const praise = exactBernoulliLogEs(tally, excludedAbove(1 - level), share, fineBy, phi)
       fine = settle(fine, fineHouse, praise, pace.praise, pace.praiseCeiling)
     }

@@ -1,5 +1,7 @@
 import type { MetricPolicy } from "../model/policy.ts"
+import type { Summary } from "../model/verdict.ts"
 import type { Bets } from "./bets.ts"
+import { exceedsTolerance, formatRange, rangeOf } from "./bucket-ranges.ts"
 import type { DenseHistogram } from "./dense-histogram.ts"
 import { addHistogram, emptyHistogram } from "./dense-histogram.ts"
 import { differenceOf, quantileInterval } from "./display-interval.ts"
@@ -85,8 +87,18 @@ export function foldLatency(
   const edges = edgesOf(seen.control)
   const lately = edges ?? past.edges
   const compared = up
-    ? { suspect: canary, reference: baseline, before: past.control, edges }
-    : { suspect: baseline, reference: canary, before: past.canary, edges }
+    ? {
+        suspect: canary,
+        reference: baseline,
+        before: { suspect: past.canary, reference: past.control },
+        edges,
+      }
+    : {
+        suspect: baseline,
+        reference: canary,
+        before: { suspect: past.control, reference: past.canary },
+        edges,
+      }
   const phi = scatterAtLevel(past.rows, past.levels.indexOf(ownLevel(policy)))
   const evidence = foldLevels(past, past.levels, ownLevel(policy), compared, tolerances, pace, seen.phase)
   return {
@@ -121,20 +133,25 @@ export function summariseLatency(
   policy: MetricPolicy,
   options: JudgeOptions,
 ): MetricSummary {
-  const { canary, control: baseline } = state
+  const { canary, control: baseline, edges } = state
   const q = ownLevel(policy)
   const targets = summariseTargets(policy, state.guards, options)
   const canaryInterval = quantileInterval(canary, q)
   const baselineInterval = quantileInterval(baseline, q)
-  const canarySummary = canaryInterval && { value: canaryInterval.estimate, samples: canary.total }
-  const baselineSummary = baselineInterval && { value: baselineInterval.estimate, samples: baseline.total }
+  const summaryOf = (side: DenseHistogram, value: number): Summary => ({
+    value,
+    samples: side.total,
+    ...(edges && { range: rangeOf(side, q, edges) }),
+  })
+  const canarySummary = canaryInterval && summaryOf(canary, canaryInterval.estimate)
+  const baselineSummary = baselineInterval && summaryOf(baseline, baselineInterval.estimate)
   const tolerated = baselineSummary && baselineSummary.value * policy.tolerateRatio + policy.tolerateDelta
   const up = policy.worse === "up"
   const phrases = [
     canarySummary &&
-      `${quantileName(q)} ${formatMilliseconds(canarySummary.value)} over ${formatCount(canarySummary.samples)} requests`,
+      `${quantileName(q)} ${formatQuantile(canarySummary)} over ${formatCount(canarySummary.samples)} requests`,
     baselineSummary &&
-      `baseline ${formatMilliseconds(baselineSummary.value)} over ${formatCount(baselineSummary.samples)}`,
+      `baseline ${formatQuantile(baselineSummary)} over ${formatCount(baselineSummary.samples)}`,
   ].filter((part) => part !== undefined)
   const worst =
     baselineSummary && tolerated !== undefined
@@ -145,11 +162,17 @@ export function summariseLatency(
     canarySummary !== undefined &&
     canarySummary.value > worst &&
     formatMilliseconds(canarySummary.value) !== formatMilliseconds(worst)
+  const scatter = scatterAtLevel(state.rows, state.levels.indexOf(q))
+  const exceeds =
+    up && isSeen && edges ? exceedsTolerance({ canary, baseline }, q, edges, worst, scatter) : undefined
+  // The quantile's bucket may begin below the tolerated value, and then explains no failure.
+  const isEvident = isSeen && (canarySummary.range?.low ?? canarySummary.value) > worst
   return {
     unit: "ms",
     canary: canarySummary,
     control: baselineSummary,
     difference: canaryInterval && baselineInterval && differenceOf(canaryInterval, baselineInterval),
+    exceeds,
     limit: canarySummary ? tolerated : undefined,
     comparison: options.solo ? undefined : evidenceOf(state, q),
     targets,
@@ -158,10 +181,13 @@ export function summariseLatency(
       worst === undefined
         ? undefined
         : `at ${up ? "most" : "least"} ${formatMilliseconds(worst)} is tolerated`,
-    elsewhere: up && !isSeen ? decisive(state, q) : undefined,
-    promotion: promotionOf(state, options, targets, up && isSeen ? worst : undefined),
+    elsewhere: up && !isEvident ? decisive(state, q) : undefined,
+    promotion: promotionOf(state, options, targets, up && isSeen ? { worst, isEvident } : undefined),
   }
 }
+
+const formatQuantile = ({ value, range }: Summary): string =>
+  range ? formatRange(range) : formatMilliseconds(value)
 
 /** The state without the canary's requests and the evidence from them. The baseline and targets keep theirs. */
 export const restartComparison = ({ taught: _, ...state }: LatencyState): LatencyState => ({
@@ -198,15 +224,17 @@ function decisive(state: LatencyState, own: number): string | undefined {
   const { lesson } = evidenceOf(state, own)
   const logs = state.levels.map((_, place) => logEValue(evidenceAt(state, place), lesson))
   const places = state.levels.map((_, place) => place).sort((a, b) => (logs[b] ?? 0) - (logs[a] ?? 0))
-  return places.map((place) => describeLevel(state.rows, place)).find((words) => words !== undefined)
+  return places
+    .map((place) => describeLevel(state.rows, place, state.edges !== undefined))
+    .find((words) => words !== undefined)
 }
 
 function promotionOf(
   { canary, control: baseline, fine }: LatencyState,
   options: JudgeOptions,
   targets: TargetSummary,
-  /** The tolerated value, where the canary exceeds it. */
-  exceeded: number | undefined,
+  /** The tolerated value, where the canary exceeds it or may do so. */
+  exceeded: { readonly worst: number; readonly isEvident: boolean } | undefined,
 ): Promotion {
   const few = tooFewRequests(canary.total, options.minSamples)
   if (few) return few
@@ -215,7 +243,9 @@ function promotionOf(
   if (exceeded !== undefined)
     return {
       enough: false,
-      because: `above the tolerated ${formatMilliseconds(exceeded)}, but not yet significantly`,
+      because: exceeded.isEvident
+        ? `above the tolerated ${formatMilliseconds(exceeded.worst)}, but not yet significantly`
+        : `the histogram cannot show whether that is within the tolerated ${formatMilliseconds(exceeded.worst)}; add a bucket near this value`,
     }
   const excluded = "twice as many slow requests as the baseline"
   return fine.log >= -Math.log(options.promotionAlpha)

@@ -4,7 +4,10 @@ import type { TargetSummary } from "./targets.ts"
 import type { Evidence } from "./warm-up-learning.ts"
 
 /** The state of one metric, before all metrics are judged together. */
-export type MetricSummary = Pick<Verdict, "unit" | "canary" | "control" | "difference" | "limit" | "harm"> & {
+export type MetricSummary = Pick<
+  Verdict,
+  "unit" | "canary" | "control" | "difference" | "limit" | "harm" | "exceeds"
+> & {
   /** Evidence that the canary is worse than the baseline; undefined when they are not compared. */
   readonly comparison: Evidence | undefined
   readonly targets: TargetSummary

@@ -23,7 +23,12 @@ export const verdictLabels: Readonly<Record<VerdictKind, string>> = {
 export type Summary = {
   readonly value: number
   readonly samples: number
+  /** For a quantile from wide buckets: its bucket, of which `value` is only the upper end. */
+  readonly range?: BucketRange | undefined
 }
+
+/** In ms. The last bucket has no upper bound. */
+export type BucketRange = { readonly low: number; readonly high?: number | undefined }
 
 export type Verdict = {
   readonly metric: string
@@ -41,6 +46,8 @@ export type Verdict = {
   readonly difference?: { readonly estimate: number; readonly low: number; readonly high: number } | undefined
   /** The margin: how much worse than the baseline is tolerated, in the unit above. */
   readonly limit?: number | undefined
+  /** How much of a quantile's wide bucket lies above the tolerated value, if chance is an unlikely reason. */
+  readonly exceeds?: "wholly" | "partly" | undefined
   /** Natural logarithm of the evidence that the canary is worse (an e-value); 0 means none. */
   readonly logEvidence: number
   /**

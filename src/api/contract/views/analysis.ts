@@ -1,6 +1,13 @@
 import { type Static, Type } from "typebox"
 import { maybe } from "./common.ts"
 
+const SummaryView = Type.Object({
+  value: Type.Number(),
+  samples: Type.Number(),
+  /** For a quantile from wide buckets: its bucket in ms. The last bucket has no `high`. */
+  range: maybe(Type.Object({ low: Type.Number(), high: maybe(Type.Number()) })),
+})
+
 export const VerdictView = Type.Object({
   metric: Type.String(),
   kind: Type.Union([
@@ -12,8 +19,8 @@ export const VerdictView = Type.Object({
   critical: Type.Boolean(),
   because: Type.String(),
   unit: Type.String(),
-  canary: maybe(Type.Object({ value: Type.Number(), samples: Type.Number() })),
-  control: maybe(Type.Object({ value: Type.Number(), samples: Type.Number() })),
+  canary: maybe(SummaryView),
+  control: maybe(SummaryView),
   difference: maybe(Type.Object({ estimate: Type.Number(), low: Type.Number(), high: Type.Number() })),
   limit: maybe(Type.Number()),
   /** Why the comparison is unreliable; the metric is then never `ok`. */

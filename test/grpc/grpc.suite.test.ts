@@ -1,6 +1,6 @@
 import { once } from "node:events"
 import { join } from "node:path"
-import { Client, credentials, type ServiceError, status } from "@grpc/grpc-js"
+import { type CallOptions, Client, credentials, type ServiceError, status } from "@grpc/grpc-js"
 import { build } from "rolldown"
 import { afterAll, describe, expect, it } from "vitest"
 import { checkHealth } from "../../src/lib/health-check.ts"
@@ -28,11 +28,17 @@ const failures: ServiceError[] = []
 const releases: string[] = []
 let calls = 0
 let isRunning = true
+let deadlineMs = 60_000
 
-const unary = (method: string): Promise<string> =>
+const unary = (method: string, options: CallOptions = {}): Promise<string> =>
   new Promise((resolve, reject) => {
-    client.makeUnaryRequest(`/shop.v1.Orders/${method}`, same, same, Buffer.from("order"), (error, reply) =>
-      error ? reject(error) : resolve(String(reply)),
+    client.makeUnaryRequest(
+      `/shop.v1.Orders/${method}`,
+      same,
+      same,
+      Buffer.from("order"),
+      options,
+      (error, reply) => (error ? reject(error) : resolve(String(reply))),
     )
   })
 
@@ -78,7 +84,11 @@ describe("a @grpc/grpc-js service under calls from one client connection", () =>
   })
 
   it("splits the calls during a good release, and fails none", async () => {
-    for (const call of [chat, () => unary("Place"), async () => releases.push(await unary("Get"))])
+    for (const call of [
+      chat,
+      () => unary("Place", { deadline: Date.now() + deadlineMs }),
+      async () => releases.push(await unary("Get")),
+    ])
       void keepCalling(call)
     expect(await outcomeOf(cluster.commit("good", "none"))).toBe("succeeded")
     expect(failures).toEqual([])
@@ -103,5 +113,17 @@ describe("a @grpc/grpc-js service under calls from one client connection", () =>
       return lines.length >= failures.length && lines
     })
     expect(logged).toHaveLength(failures.length)
+  })
+
+  it("rolls back a release that hangs under a deadline of one second", async () => {
+    await commandLineOf(cluster)("lock", "release", "papi", "--reason", "fixed", "--finding", "bad", "--yes")
+    deadlineMs = 1_000
+    failures.length = 0
+    for (let n = 0; n < 4; n++) void keepCalling(() => unary("Place", { deadline: Date.now() + deadlineMs }))
+    expect(await outcomeOf(cluster.commit("hanging", "hangs"))).toBe("rolled-back")
+    expect([...new Set(failures.map(({ code }) => code))]).toEqual([status.DEADLINE_EXCEEDED])
+    progress(
+      `hanging release: ${failures.length} calls failed. ${(await cluster.rollout(4)).summary.sentence}`,
+    )
   })
 })

@@ -21,9 +21,10 @@ unary("/grpc.health.v1.Health/Check", (request, reply) =>
   reply(null, Buffer.from([8, request.subarray(2).toString() === "shop.v1.Orders" ? 1 : 2])),
 )
 unary("/shop.v1.Orders/Get", (_, reply) => reply(null, Buffer.from(subject)))
-unary("/shop.v1.Orders/Place", (request, reply) =>
-  flaw === "errors" ? reply({ code: status.INTERNAL }) : reply(null, request),
-)
+unary("/shop.v1.Orders/Place", (request, reply) => {
+  if (flaw === "errors") reply({ code: status.INTERNAL })
+  else if (flaw !== "hangs") reply(null, request)
+})
 server.register(
   "/shop.v1.Orders/Chat",
   (call: ServerDuplexStream<Buffer, Buffer>) =>

@@ -1,40 +1,29 @@
+import { type GrpcStatus, grpcStatusOf } from "../../core/model/grpc-status.ts"
 import { type Header, headerValue } from "../http/headers.ts"
 
-/** `httpStatus`: the status that the call counts as. `feature`: its name in the counts by endpoint. */
-export type GrpcStatus = { readonly name: string; readonly httpStatus: number; readonly feature: string }
-
-/** In the order of their codes. An unimplemented method counts like a missing page. */
-const httpStatuses = {
-  OK: 200,
-  CANCELLED: 499,
-  UNKNOWN: 500,
-  INVALID_ARGUMENT: 400,
-  DEADLINE_EXCEEDED: 504,
-  NOT_FOUND: 404,
-  ALREADY_EXISTS: 409,
-  PERMISSION_DENIED: 403,
-  RESOURCE_EXHAUSTED: 429,
-  FAILED_PRECONDITION: 400,
-  ABORTED: 409,
-  OUT_OF_RANGE: 400,
-  UNIMPLEMENTED: 404,
-  INTERNAL: 500,
-  UNAVAILABLE: 503,
-  DATA_LOSS: 500,
-  UNAUTHENTICATED: 401,
-}
-
-const statusOf = (name: string, httpStatus: number): GrpcStatus => ({
-  name,
-  httpStatus,
-  feature: `grpc:${name}`,
-})
-const statuses = Object.entries(httpStatuses).map(([name, httpStatus]) => statusOf(name, httpStatus))
-
-/** A missing or invalid status is UNKNOWN, because the call fails for its client. */
 export const grpcStatus = (metadata: readonly Header[]): GrpcStatus =>
-  statuses[Number.parseInt(headerValue(metadata, "grpc-status") ?? "", 10)] ?? statusOf("UNKNOWN", 500)
+  grpcStatusOf(headerValue(metadata, "grpc-status"))
 
 /** False for gRPC-Web, whose status is in the body. */
 export const isGrpc = (headers: readonly Header[]): boolean =>
   /^application\/grpc(?:$|[+;])/.test(headerValue(headers, "content-type") ?? "")
+
+const msPerUnit: Readonly<Record<string, number>> = {
+  H: 3_600_000,
+  M: 60_000,
+  S: 1_000,
+  m: 1,
+  u: 1e-3,
+  n: 1e-6,
+}
+/** No instance could meet a shorter deadline, such as the rest of one that was passed along. */
+const shortestTimeoutMs = 10
+
+/** Whether a client that cancels its call after this time has probably reached its deadline. */
+export function hasExpired(metadata: readonly Header[], elapsedMs: number): boolean {
+  const [, amount, unit = ""] =
+    /^(\d{1,8})([HMSmun])$/.exec(headerValue(metadata, "grpc-timeout") ?? "") ?? []
+  const timeoutMs = Number(amount) * (msPerUnit[unit] ?? Number.NaN)
+  // The router's clock started later than the client's.
+  return timeoutMs >= shortestTimeoutMs && elapsedMs >= 0.9 * timeoutMs
+}

@@ -5,7 +5,7 @@ import type { Socket } from "node:net"
 import { text } from "node:stream/consumers"
 import { describe, expect, it } from "vitest"
 import { checkHealth } from "../../lib/health-check.ts"
-import { until } from "../../testing/wait.ts"
+import { sleep, until } from "../../testing/wait.ts"
 import {
   canned,
   fetchFrom,
@@ -259,6 +259,29 @@ describe("an HTTP/2 instance", () => {
     })
     const [a, b] = [await router.counted("r1", "r1-0"), await router.counted("r2", "r2-0")]
     expect([a.requests + b.requests, a.errors["5xx"] + b.errors["5xx"]]).toEqual([24, 8])
+  })
+
+  it.each([
+    ["before the response, at its deadline", "100m", false, 1],
+    ["after the headers, at its deadline", "100000u", true, 1],
+    ["long before its deadline", "1H", false, 0],
+  ])("has a gRPC call that is cancelled %s counted", async (_, timeout, hasHeaders, errors) => {
+    let [hasArrived, isClosed] = [false, false]
+    const { router, client } = await inFrontOfHttp2((stream) => {
+      hasArrived = true
+      stream.resume().on("close", () => {
+        isClosed = true
+      })
+      if (hasHeaders) stream.respond({})
+    })
+    const headers = { ":method": "POST", ":path": "/shop.v1.Users/Get", "content-type": "application/grpc" }
+    const call = client.request({ ...headers, "grpc-timeout": timeout }).end("x")
+    await (hasHeaders ? once(call, "response") : until("the call", () => hasArrived))
+    await sleep(100)
+    call.close(constants.NGHTTP2_CANCEL)
+    await until("the cancellation", () => isClosed)
+    const [a, b] = [await router.counted("r1", "r1-0"), await router.counted("r2", "r2-0")]
+    expect([a.requests + b.requests, a.errors["5xx"] + b.errors["5xx"]]).toEqual([errors, errors])
   })
 
   it("is checked in its own protocol, and the wrong one names the setting", async () => {

@@ -1,3 +1,4 @@
+import { type GrpcStatus, grpcStatusOf } from "../../core/model/grpc-status.ts"
 import { CountedRequest } from "../endpoints/counted-request.ts"
 import type { Template } from "../endpoints/path-templates.ts"
 import type { RequestEndpoints } from "../endpoints/request-endpoints.ts"
@@ -5,7 +6,7 @@ import { type Header, headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import type { Origin } from "../http/write-head.ts"
-import { type GrpcStatus, grpcStatus, isGrpc } from "../http2/grpc.ts"
+import { grpcStatus, hasExpired, isGrpc } from "../http2/grpc.ts"
 import type { BodyCapture } from "../samples/body-capture.ts"
 import type { AccessEntry } from "./access-log.ts"
 import type { Assignment } from "./assignment.ts"
@@ -15,6 +16,17 @@ import type { ProxyContext } from "./proxy-context.ts"
 import type { Member, Route } from "./route.ts"
 
 type Unit = Pick<Assignment, "client" | "randomized">
+
+const noResponse: Omit<ResponseHead, "status"> = {
+  reason: "",
+  minor: 1,
+  headers: [],
+  framing: { kind: "none" },
+  length: undefined,
+  connection: [],
+  keepAlive: true,
+  upgrade: undefined,
+}
 
 /** Records the outcome of one request: in the counters of its instance and endpoint, and in the access log. */
 export class RequestRecord implements AccessEntry {
@@ -162,6 +174,7 @@ export class RequestRecord implements AccessEntry {
   /** That is an error only after a long wait at an endpoint that always responded promptly. */
   clientLeft(when: "early" | "after-long-wait" | "during-response"): void {
     this.error = "client-closed"
+    if (this.#countExpiry()) return
     if (
       when === "after-long-wait" &&
       this.route.counters.endpoints.expectsPromptResponse(this.request.target)
@@ -170,6 +183,18 @@ export class RequestRecord implements AccessEntry {
     else if (when !== "during-response") this.aborted()
     this.mirrored?.primary("gone")
     this.#counted?.abandoned()
+  }
+
+  /** At its deadline, a gRPC client cancels the call and makes up the status itself, so none passes the router. */
+  #countExpiry(): boolean {
+    const now = this.#context.now()
+    const isUncounted = this.#deferred !== undefined || this.status === 499
+    if (!this.isGrpc || !isUncounted || !hasExpired(this.request.headers, now - this.startedAt)) return false
+    this.grpc = grpcStatusOf("DEADLINE_EXCEEDED")
+    this.#deferred = undefined
+    this.#latency = now - this.#attemptAt
+    this.#count({ ...noResponse, status: this.grpc.httpStatus })
+    return true
   }
 
   /** Logs only one of many such responses. */

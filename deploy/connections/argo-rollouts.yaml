@@ -4,13 +4,15 @@ kind: AnalysisTemplate
 metadata: { name: immunity }
 spec:
   args:
-    - name: canary-hash
-    - name: stable-hash
+    - { name: canary-hash, value: "" }
+    - { name: stable-hash, value: "" }
+    # The start of each selector, to which its hash is appended. For a proxy's series, which have no hash, pass
+    # whole selectors and no hashes.
+    - { name: canary, value: rollouts_pod_template_hash= }
+    - { name: baseline, value: rollouts_pod_template_hash= }
     # The image built by `npm run image`, in your registry.
     - { name: image, value: registry.example.com/immunity }
     - { name: prometheus, value: "http://prometheus.monitoring:9090" }
-    - { name: preset, value: otel }
-    - { name: label, value: rollouts_pod_template_hash }
   metrics:
     - name: immunity
       provider:
@@ -27,15 +29,22 @@ spec:
               spec:
                 restartPolicy: Never
                 automountServiceAccountToken: false
+                # Meets the Pod Security Standard "restricted".
+                securityContext:
+                  runAsNonRoot: true
+                  runAsUser: 10001
+                  seccompProfile: { type: RuntimeDefault }
                 containers:
                   - name: analyze
                     image: "{{args.image}}"
+                    securityContext:
+                      allowPrivilegeEscalation: false
+                      capabilities: { drop: [ALL] }
                     args:
                       - analyze
                       - --prometheus={{args.prometheus}}
-                      - --preset={{args.preset}}
-                      - --canary={{args.label}}={{args.canary-hash}}
-                      - --baseline={{args.label}}={{args.stable-hash}}
+                      - --canary={{args.canary}}{{args.canary-hash}}
+                      - --baseline={{args.baseline}}{{args.stable-hash}}
                       - --warmup=1m
                       - --for=5m
                     # May hold IMMUNITY_METRICS_KEY, or IMMUNITY_SERVER and IMMUNITY_TOKEN.

@@ -18,7 +18,7 @@ spec:
         url: https://flagger:TOKEN@immunity.example.com/v1/apps/shop/flagger/confirm-rollout
         timeout: 5s
         retries: 1
-      # Starts the analysis. A retry joins the running one.
+      # Starts the analysis, once the application is not locked. A retry joins the running one.
       - name: immunity-pre-rollout
         type: pre-rollout
         url: https://flagger:TOKEN@immunity.example.com/v1/apps/shop/flagger/pre-rollout

@@ -25,7 +25,7 @@ export const delayWarnings = ({ metrics, regions }: Policy): readonly string[] =
       : []
   })
 
-function metricsOf(file: File): readonly MetricPolicy[] {
+export function metricsOf(file: Pick<File, "metrics"> & Partial<Pick<File, "run">>): readonly MetricPolicy[] {
   const { metrics } = file
   // Workers never receive requests.
   const defaults =

@@ -247,7 +247,7 @@ function unguarded(yaml: Yaml, policy: Policy): void {
   })
 }
 
-function metricReferences(yaml: Yaml, file: Pick<File, "metrics">): void {
+export function metricReferences(yaml: Yaml, file: Pick<File, "metrics">): void {
   if (typeof file.metrics !== "object") return
   for (const [name, source] of Object.entries(file.metrics.sources ?? {})) {
     const wrong = sourceProblem(source)

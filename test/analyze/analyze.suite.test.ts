@@ -18,7 +18,7 @@ import { openSite, type Ran } from "./site.ts"
 const traefik = join(fetchedPrograms("traefik", "IMMUNITY_TRAEFIK"), "traefik")
 const isInstalled = existsSync(traefik) && !spawnSync("prometheus", ["--version"]).error
 const pace = "--interval 2s --delay 2s"
-const [live = "", past = "", protect = "", ciStep = "", unlock = ""] = stepsOf(
+const [live = "", past = "", , protect = "", ciStep = "", unlock = ""] = stepsOf(
   readFileSync("docs/guides/analyze.md", "utf8"),
 ).map(({ commands }) => commands.trim().replace("--for 5m", `--for 20s ${pace}`))
 const connection = (name: string) => parse(readFileSync(`deploy/connections/${name}.yaml`, "utf8"))
@@ -67,7 +67,7 @@ describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () 
   it("a wrong selector lists the labels, and missing credentials are reported", async () => {
     assert.match(
       (await run(exit.noData, live.replace("canary@", "typo@"))).stdout,
-      /service: canary@file, stable@file/,
+      /service=VERSION: canary@file, stable@file/,
     )
     assert.match((await run(exit.noData, live, { IMMUNITY_METRICS_KEY: "" })).stdout, /HTTP 401/)
   })
@@ -91,19 +91,20 @@ describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () 
       )
     })
 
-  it("the command of the AnalysisTemplate passes a good release", async () => {
-    const values: Record<string, string> = {
+  it.each([
+    ["hashes", { "canary-hash": "good", "stable-hash": "old", canary: "version=", baseline: "version=" }],
+    ["a proxy's selectors", { canary: "service=canary@file", baseline: "service=stable@file" }],
+  ])("the command of the AnalysisTemplate passes a good release with %s", async (_, given) => {
+    const { args: declared, metrics } = connection("argo-rollouts").spec
+    const values = {
+      ...Object.fromEntries(declared.map(({ name, value }: Record<string, string>) => [name, value])),
+      ...given,
       prometheus: "$PROMETHEUS",
-      preset: "otel",
-      label: "version",
-      "canary-hash": "good",
-      "stable-hash": "old",
     }
-    const args: string =
-      connection("argo-rollouts").spec.metrics[0].provider.job.spec.template.spec.containers[0].args.join(" ")
+    const args: string = metrics[0].provider.job.spec.template.spec.containers[0].args.join(" ")
     await run(
       exit.ok,
-      `immunity ${args.replaceAll(/\{\{args\.(.+?)\}\}/g, (_, name) => values[name] ?? "")} --from ${iso(startedAt - 60_000)} --for 20s ${pace}`,
+      `immunity ${args.replaceAll(/\{\{args\.(.+?)\}\}/g, (_, name) => values[name])} --from ${iso(startedAt - 60_000)} --for 20s ${pace}`,
     )
   })
 
@@ -129,7 +130,10 @@ describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () 
     await until("the notification", async () =>
       site.received.some((call) => /^\/slack .*Rolled back bad-4/.test(call)),
     )
-    assert.match(await (await fetch(`${site.plane.url}/a/shop/r/1`)).text(), /#1 bad-4.*Rolled back bad-4/s)
+    assert.match(
+      await (await fetch(`${site.plane.url}/a/shop/r/1`)).text(),
+      /#1 bad-4.*Rolled back bad-4.*error_rate over time/s,
+    )
     for (const tab of ["record", "timeline", "settings", "logs", "configuration", "servers"])
       assert.equal((await fetch(`${site.plane.url}/a/shop/${tab}`)).status, 200, tab)
   })
@@ -151,7 +155,7 @@ describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () 
       0,
       `immunity app protect shop --prometheus $PROMETHEUS --key prometheus --preset istio --mode manual ${pace}`,
     )
-    const call = async (path: string): Promise<boolean> => {
+    const call = async (path: string, checksum: string): Promise<boolean> => {
       const { status } = await fetch(`${site.plane.url}${path}`, {
         method: "POST",
         headers: {
@@ -162,24 +166,30 @@ describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () 
           name: "shop",
           namespace: "shop",
           phase: "Progressing",
-          checksum: "85d557f47b",
+          checksum,
           metadata: { canary: "version=slow", baseline: "version=old" },
         }),
       })
       assert.ok([200, 409].includes(status), `${path}: ${status}`)
       return status === 200
     }
-    const approving = async (): Promise<string> => {
+    const approving = async (checksum = "85d557f47b"): Promise<string> => {
       const types: string[] = []
       for (const { type, url } of connection("flagger").spec.analysis.webhooks)
-        if (await call(new URL(url).pathname)) types.push(type)
+        if (await call(new URL(url).pathname, checksum)) types.push(type)
       return types.join(" ")
     }
     assert.equal(await approving(), "confirm-rollout pre-rollout rollout confirm-traffic-increase")
     await until("the result", async () => (await newest())?.outcome)
-    assert.equal(await approving(), "rollout")
+    assert.equal(await approving(), "pre-rollout rollout")
+    // A fix that is pushed now skips confirm-rollout, and must wait at weight 0 without a failed check.
+    assert.equal(await approving("fix"), "pre-rollout")
+    assert.equal((await newest())?.release, "85d557f47b")
     await run(0, "immunity analysis rollback shop --reason slow --yes")
-    assert.equal(await approving(), "rollback")
+    assert.equal(await approving(), "pre-rollout rollback")
+    await run(0, unlock)
+    assert.equal(await approving("fix"), "confirm-rollout pre-rollout rollout confirm-traffic-increase")
+    await until("the result of the fix", async () => (await newest())?.outcome)
     await run(0, unlock)
   })
 

@@ -54,7 +54,7 @@ export function AppPage(props: PageProps<"app">): VNode {
         <>
           <Notices app={app} now={now} />
           {app.external ? (
-            <Analyses external={app.external} now={now} />
+            <Analyses {...props} external={app.external} />
           ) : (
             <>
               <Pipeline {...props} />

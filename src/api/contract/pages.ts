@@ -23,6 +23,8 @@ export type PageData = {
     urls: ReadonlyMap<string, string>
     traffic: { region: string; charts: readonly Chart[] }
     releases: readonly ReleaseRow[]
+    /** For an application that another system deploys: the newest analysis, or the requested one. */
+    shownAnalysis?: { number: number; signals: SignalTable } | undefined
   }
   rollout: {
     app: AppView

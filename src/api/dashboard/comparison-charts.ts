@@ -24,8 +24,6 @@ export function periodsOf(
     ({ stage, from }) =>
       partOf(stage) === partOf(lastEvaluation?.stage) && (stage !== "watching" || from >= recomparedAt),
   )
-  const size = Math.max(1, Math.ceil(intervals.length / maxPoints))
-  const groups = [...Map.groupBy(intervals, (_, i) => Math.floor(i / size)).values()]
   const labels = intervals.map(({ stage, step, from }) => ({
     at: from,
     label: {
@@ -36,9 +34,14 @@ export function periodsOf(
       watching: "Experiment",
     }[stage],
   }))
+  return { ...pointsOf(intervals), markers: labels.filter(({ label }, i) => label !== labels[i - 1]?.label) }
+}
+
+export function pointsOf(intervals: readonly Interval[]): Omit<Periods, "markers"> {
+  const size = Math.max(1, Math.ceil(intervals.length / maxPoints))
+  const groups = [...Map.groupBy(intervals, (_, i) => Math.floor(i / size)).values()]
   return {
     times: groups.map((group) => group.at(-1)?.to ?? 0),
-    markers: labels.filter(({ label }, i) => label !== labels[i - 1]?.label),
     measurements: groups.map((group) => group.flatMap(({ measurements }) => measurements)),
   }
 }

@@ -10,10 +10,9 @@ import { sumOf } from "../../core/model/counts.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
 import type { Sides } from "../../core/model/signals.ts"
 import { wholeRoute } from "../../core/model/visits.ts"
-import type { Rollout } from "../../core/state/rollout.ts"
 import type { SignalRow, SignalTable } from "../contract/dashboard.ts"
 import { comparisonChart, type Periods, type Side } from "./comparison-charts.ts"
-import { type EndpointFinding, findingsByEndpoint } from "./findings.ts"
+import { type EndpointFinding, findingsByEndpoint, type Judged } from "./findings.ts"
 import { stepsByEndpoint } from "./funnel.ts"
 import { shareOfVisitors, visitsIn } from "./visits.ts"
 
@@ -26,13 +25,13 @@ const minFailures = 3
 
 /** Endpoints with findings or errors, then the busiest ones. `checked`: the measurements of the newest check. */
 export function endpointTable(
-  rollout: Rollout,
+  judged: Judged,
   periods: Periods,
   checked: readonly Measurement[],
 ): SignalTable {
-  const { policy } = rollout
+  const { policy } = judged
   const visits = visitsIn(checked)
-  const findings = findingsByEndpoint(rollout, checked, visits)
+  const findings = findingsByEndpoint(judged, checked, visits)
   const all = periods.measurements.flat()
   // Other signals store these counts too, but then nothing has compared them.
   const compared = policy.signals?.enabled.includes("endpoints") ? byImportance(all) : []

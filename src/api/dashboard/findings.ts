@@ -3,14 +3,20 @@ import { noTraits, observeTraits } from "../../core/judge/signals/traits.ts"
 import type { Visits } from "../../core/judge/signals/visits.ts"
 import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
+import type { Policy } from "../../core/model/policy.ts"
 import type { Sides } from "../../core/model/signals.ts"
 import type { DifferingPath, Verdict } from "../../core/model/verdict.ts"
 import { wholeRoute } from "../../core/model/visits.ts"
 import { coversEndpoint } from "../../core/responses/accepted.ts"
 import { looksChanged, proportionsOf, rulesFor } from "../../core/responses/trait-rules.ts"
 import { isTraitFeature } from "../../core/responses/traits.ts"
-import type { Rollout } from "../../core/state/rollout.ts"
 import { endpointDataIn } from "./visits.ts"
+
+/** A rollout, or the analysis of a deployment that another system runs. */
+export type Judged = {
+  readonly policy: Pick<Policy, "metrics" | "signals">
+  readonly lastEvaluation?: { readonly verdicts: readonly Verdict[] } | undefined
+}
 
 /** Something that the newest check found at one endpoint. */
 export type Finding = Pick<DifferingPath, "endpoint" | "path" | "state"> & {
@@ -26,7 +32,7 @@ const stateRanks: Readonly<Record<Finding["state"], number>> = { proven: 0, susp
 
 /** The findings of all signals and business metrics by endpoint, worst first. `checked`: the check's measurements. */
 export function findingsByEndpoint(
-  { lastEvaluation, policy }: Rollout,
+  { lastEvaluation, policy }: Judged,
   checked: readonly Measurement[],
   visits: Visits,
 ): ReadonlyMap<string, readonly EndpointFinding[]> {

@@ -18,6 +18,7 @@ import type { Tone } from "../contract/views.ts"
 import { numberOf, toleratedBy } from "../views/series.ts"
 import { comparisonChart, type Periods, periodsOf, type Side } from "./comparison-charts.ts"
 import { endpointTable } from "./endpoints.ts"
+import type { Judged } from "./findings.ts"
 import { checkedIntervals, measurementsIn, successRate, visitsIn } from "./visits.ts"
 
 /** A failing endpoint says more than the overall metric that it moves; an unused one says least. */
@@ -46,23 +47,27 @@ export function signalTable(rollout: Rollout, intervals: readonly Interval[]): S
   const checked = checkedIntervals(rollout, intervals)
   const checkedPeriods = periodsOf(rollout, checked)
   const endpoints = endpointTable(rollout, periods, measurementsIn(checked))
-  const signals = (rollout.lastEvaluation?.verdicts ?? [])
-    .filter(({ metric }) => metric !== "endpoints" || endpoints.rows.length === 0)
-    .map(
-      (verdict): SignalRow => ({
-        ...verdict,
-        ...statusOf(rollout, verdict),
-        name: verdict.metric,
-        ...labelsOf(rollout, verdict),
-        charts: visitChartsOf(rollout, verdict, checkedPeriods) ?? chartsOf(rollout, verdict, periods),
-        verdict,
-      }),
-    )
+  const signals = (rollout.lastEvaluation?.verdicts ?? []).map(
+    (verdict): SignalRow => ({
+      ...verdict,
+      ...statusOf(rollout, verdict),
+      name: verdict.metric,
+      ...labelsOf(rollout, verdict),
+      charts: visitChartsOf(rollout, verdict, checkedPeriods) ?? chartsOf(rollout, verdict, periods),
+      verdict,
+    }),
+  )
+  return withEndpoints(signals, endpoints)
+}
+
+/** The rows of endpoints replace that of their signal. */
+export function withEndpoints(all: readonly SignalRow[], endpoints: SignalTable): SignalTable {
+  const signals = all.filter(({ name }) => name !== "endpoints" || endpoints.rows.length === 0)
   const rank = ({ tone, verdict }: SignalRow): number => (verdict ? signalRanks : endpointRanks)[tone]
   return { ...endpoints, rows: [...signals, ...endpoints.rows].sort((a, b) => rank(a) - rank(b)) }
 }
 
-const metricOf = ({ policy }: Rollout, name: string): MetricPolicy | undefined =>
+const metricOf = ({ policy }: Judged, name: string): MetricPolicy | undefined =>
   policy.metrics.find((one) => one.name === name)
 
 function labelsOf(rollout: Rollout, verdict: Verdict): Labels {
@@ -77,6 +82,14 @@ function labelsOf(rollout: Rollout, verdict: Verdict): Labels {
   return { detail: [detail, severity].filter(Boolean).join(", "), sampleUnit }
 }
 
+export const sampleUnits: Readonly<Record<MetricPolicy["kind"], SignalRow["sampleUnit"]>> = {
+  "error-proportion": "requests",
+  "latency-quantile": "requests",
+  answers: "requests",
+  events: "events",
+  gauge: "readings",
+}
+
 /** The thing that a verdict's `samples` counts. */
 function sampleUnitOf(
   rollout: Rollout,
@@ -84,8 +97,7 @@ function sampleUnitOf(
   { assignedPerRequest }: Verdict,
 ): SignalRow["sampleUnit"] {
   if (isEndpointMetric(metric)) return "visitors"
-  if (metric.kind === "events") return "events"
-  if (metric.kind === "gauge") return "readings"
+  if (sampleUnits[metric.kind] !== "requests") return sampleUnits[metric.kind]
   // A sticky client's requests are not independent, so a comparison counts only some of them.
   const isSticky = assignedPerRequest !== undefined || regionPolicy(rollout).sticky.by !== "none"
   const isCompared = metric.source.type === "router" && metric.max === undefined && rollout.from !== undefined
@@ -136,9 +148,9 @@ function soFar(read: (visits: Visits) => Sides<number>): Reader {
   }
 }
 
-function chartsOf(rollout: Rollout, verdict: Verdict, periods: Periods): readonly Chart[] {
+export function chartsOf(judged: Judged, verdict: Verdict, periods: Periods): readonly Chart[] {
   const { metric: name, unit } = verdict
-  const metric = metricOf(rollout, name)
+  const metric = metricOf(judged, name)
   if (metric)
     return comparisonChart(
       periods,

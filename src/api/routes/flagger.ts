@@ -18,9 +18,10 @@ export function flaggerRoute(api: Api, parts: ApiParts): void {
     handler: async (request) => {
       const { app, id: type } = request.params
       const { checksum: release, metadata: { canary = "", baseline = "" } = {} } = request.body
-      if (type === "pre-rollout")
+      const [state, now] = [presentState(parts, app), parts.clock.now()]
+      if (type === "pre-rollout" && !(state.external && deploymentBlocker(state, now)))
         return submit(parts, request, app, { type: "start-analysis", release, canary, baseline })
-      const refusal = refusalOf(presentState(parts, app), type, release, parts.clock.now())
+      const refusal = refusalOf(state, type, release, now)
       if (refusal !== undefined) throw new ApiError("wrong-phase", refusal)
       return { ok: true, version: parts.engine.version(app) }
     },
@@ -45,6 +46,9 @@ function refusalOf(app: Application, type: string, release: string, now: Instant
   const isAcceptable =
     isDryRun || analysis?.outcome === "pass" || (analysis?.outcome === "fail" && !analysis.rollback)
   switch (type) {
+    // A refusal would be a failed check. Flagger repeats this call while `confirm-traffic-increase` holds it at 0.
+    case "pre-rollout":
+      return undefined
     case "confirm-rollout":
     case "confirm-traffic-increase":
       return blocked

@@ -6,6 +6,7 @@ import { check } from "../check.ts"
 import type { PathParameters } from "../contract/definition.ts"
 import type { PageData, PageName } from "../contract/pages.ts"
 import { changesReader } from "../dashboard/changes.ts"
+import { analysisTable } from "../dashboard/external-analysis.ts"
 import { funnelView } from "../dashboard/funnel.ts"
 import { readLogsView } from "../dashboard/logs.ts"
 import { progressOf } from "../dashboard/progress.ts"
@@ -53,7 +54,7 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
       const { app, n } = request.params
       // Locks and the metric record link to the analysis of an external deployment by its number.
       if (name === "rollout" && parts.engine.state(app)?.external)
-        return reply.redirect(`/a/${app}#analysis-${Number(n)}`)
+        return reply.redirect(`/a/${app}?analysis=${Number(n)}#analysis-${Number(n)}`)
       return showPage(parts, request, reply, name, await read(request.params, request))
     })
   }
@@ -68,6 +69,7 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
     urls: liveUrls(parts, app, hostname),
     releases: releaseHistory(stateOf(parts, app), parts.clock.now()),
     traffic: trafficView(stateOf(parts, app), await parts.traffic.read(app), query.region),
+    shownAnalysis: await readAnalysis(parts, app, Number(query.analysis)),
   }))
   page("rollout", "/a/:app/r/:n", async ({ app, n }) => {
     const { view, state, rollout, events, intervals } = await readRollout(parts, app, n)
@@ -130,6 +132,21 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
     if (!asset) throw new ApiError("not-found", "there is no such file")
     return reply.type(asset.type).header("cache-control", "no-cache").send(asset.body)
   })
+}
+
+async function readAnalysis(
+  parts: ApiParts,
+  app: string,
+  number: number,
+): Promise<PageData["app"]["shownAnalysis"]> {
+  const { analyses = [] } = stateOf(parts, app).external ?? {}
+  const shown = analyses.find((one) => one.number === number) ?? analyses[0]
+  return (
+    shown && {
+      number: shown.number,
+      signals: analysisTable(shown, await parts.evidence.intervals(app, shown.number)),
+    }
+  )
 }
 
 /** The router redirects to HTTPS where it has a certificate. A wildcard address is reached at the dashboard's host. */

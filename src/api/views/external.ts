@@ -28,6 +28,7 @@ function analysisView(analysis: ExternalAnalysis): ExternalAnalysisView {
     release,
     canary: spec.canary,
     baseline: spec.baseline,
+    series: analysis.series,
     from: spec.from,
     intervals,
     totalIntervals: intervalCount(spec),

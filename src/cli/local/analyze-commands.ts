@@ -7,8 +7,8 @@ import { gather } from "./command-options.ts"
 
 export function addAnalyzeCommands(program: Command): void {
   const analyze = base(program, "analyze", "Compare a canary with its baseline, wherever they are deployed")
-    .requiredOption("--canary <labels>", "the series of the new version, such as app=shop,version=v2")
-    .requiredOption("--baseline <labels>", "the series of the old version")
+    .option("--canary <selector>", "the new version, such as 2.0 or app=shop,version=v2")
+    .option("--baseline <selector>", "the old version; omit both to list the versions that exist")
   withSettings(analyze)
     .addOption(
       new Option("--from <time>", "analyze the past, from a time such as 2026-12-01T14:30Z").conflicts("app"),
@@ -48,12 +48,13 @@ export function addAnalyzeCommands(program: Command): void {
 function withSettings(command: Command): Command {
   const options = [
     new Option("--prometheus <url>", "the URL of Prometheus, Mimir, Thanos or VictoriaMetrics"),
-    new Option("--preset <name>", "the source of the HTTP metrics").choices(presetNames),
-    new Option("--tenant <id>", "sent as X-Scope-OrgID"),
-    new Option("--for <duration>", "the length of the analysis").default("5m"),
-    new Option("--interval <duration>", "the time between evaluations; at least the scrape interval").default(
-      "30s",
+    new Option("--preset <name>", "the source of the request metrics (default: detected)").choices(
+      presetNames,
     ),
+    new Option("--tenant <id>", "sent as X-Scope-OrgID"),
+    new Option("--for <duration>", "the length of the analysis (default: 5m)"),
+    new Option("--file <path>", "also compare the entries of metrics.list in this file"),
+    new Option("--interval <duration>", "the shortest time between evaluations").default("30s"),
     new Option("--delay <duration>", "how long samples take to arrive").default("10s"),
     new Option("--warmup <duration>", "time to skip at the start").default("0s"),
     new Option("--tolerate-errors <amounts>", "the tolerated increase over the baseline").default(

@@ -2,7 +2,12 @@ import { setTimeout as sleep } from "node:timers/promises"
 import type { AppView } from "../../api/contract/views.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print, safe } from "../../lib/terminal.ts"
-import { type AnalyzeOptions, type ProtectOptions, settingsOf } from "../../tools/analyze/options.ts"
+import {
+  type AnalyzeOptions,
+  type ProtectOptions,
+  selectorsOf,
+  settingsOf,
+} from "../../tools/analyze/options.ts"
 import { note, reportProgress, reportResult } from "../../tools/analyze/report.ts"
 import { send } from "../remote/declared.ts"
 import { client } from "../remote/target.ts"
@@ -16,7 +21,7 @@ export async function protect(app: string, options: ProtectOptions): Promise<voi
   const done = await send(options, "protect", { ...options, app, settings: settingsOf(options) })
   print(options, done, () =>
     line(
-      `Saved ${app} in ${options.mode} mode. In your pipeline, run: immunity analyze --app ${app} --release VERSION --canary LABELS --baseline LABELS`,
+      `Saved ${app} in ${options.mode} mode. In your pipeline, run: immunity analyze --app ${app} --release VERSION --canary NEW --baseline OLD`,
     ),
   )
 }
@@ -25,7 +30,10 @@ export async function protect(app: string, options: ProtectOptions): Promise<voi
 export async function analyzeOnServer(app: string, options: AnalyzeOptions): Promise<void> {
   if (!options.release)
     throw new Stop(exit.usage, "--app requires the name of the new version; add --release VERSION")
-  const { version } = await send<{ readonly version: number }>(options, "start-analysis", options)
+  const { version } = await send<{ readonly version: number }>(options, "start-analysis", {
+    ...options,
+    ...selectorsOf(options),
+  })
   let [shown, runningAt] = [0, Date.now()]
   let number: number | undefined
   for (; ; await sleep(pollMs)) {

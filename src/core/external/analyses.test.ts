@@ -11,7 +11,7 @@ import type { Command, Fact } from "../state/input.ts"
 import type { Limits } from "../state/limits.ts"
 import { conclude } from "./conclude.ts"
 import { rollbackCalls } from "./rollback.ts"
-import { matchersOf } from "./settings.ts"
+import { matchersOf } from "./selectors.ts"
 
 function apply(app: Application, input: Command | Fact, limits?: Limits): Application {
   const decided = decide(app, { ...input, at: 0, by: "ci" }, limits)
@@ -100,7 +100,11 @@ it("retries a failed hook after a delay, until the lock is released or the attem
 })
 
 it("keeps the values of a selector as text", () => {
-  expect(matchersOf('{a=b@file, c=~"x,\\"}", d!=""}')).toEqual(['a="b@file"', 'c=~"x,\\"}"', 'd!=""'])
+  expect(matchersOf('{a=b@file, c=~"x,\\"}", d.e!=""}')).toEqual([
+    { label: "a", operator: "=", value: "b@file" },
+    { label: "c", operator: "=~", value: 'x,"}' },
+    { label: "d.e", operator: "!=", value: "" },
+  ])
   for (const text of ["", "a", "a=", 'a="b"} or up{c="d"', "__name__=up"])
     expect(matchersOf(text)).toBeUndefined()
 })
@@ -110,6 +114,6 @@ it.each([
   [1, "inconclusive"],
 ])("an inconclusive latency with evidence %i gives %s", (logEvidence, outcome) => {
   const ok = progress("ok")
-  const latency = progress("unsure").verdicts.map((one) => ({ ...one, unit: "ms" as const, logEvidence }))
+  const latency = progress("unsure").verdicts.map((one) => ({ ...one, metric: "latency_p95", logEvidence }))
   expect(conclude(settings, { ...ok, verdicts: [...ok.verdicts, ...latency] })?.outcome).toBe(outcome)
 })

@@ -7,7 +7,8 @@ import type { Application } from "../state/application.ts"
 import type { External, ExternalAnalysis, ExternalFact, Protection, Selectors } from "../state/external.ts"
 import { type Conclusion, conclude } from "./conclude.ts"
 import { requestRollback } from "./rollback.ts"
-import { intervalCount, selectorsProblem, settingsProblem } from "./settings.ts"
+import { selectorsProblem } from "./selectors.ts"
+import { intervalCount, settingsProblem } from "./settings.ts"
 
 export const runningAnalysis = ({ external }: Application): ExternalAnalysis | undefined =>
   external?.analyses.find(({ outcome }) => outcome === undefined)

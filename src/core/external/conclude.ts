@@ -13,7 +13,7 @@ const maxEmptyIntervals = 4
 /** Applies the decision table; undefined while the analysis continues. A release passes only at the end. */
 export function conclude(
   settings: AnalysisSettings,
-  { verdicts, intervals, measured }: Progress,
+  { verdicts, intervals, measured, waiting = 0 }: Progress,
 ): Conclusion | undefined {
   const relevant = verdicts.filter((one) => one.kind !== "unsure" || preventsPass(one))
   const chosen = decideAction(
@@ -25,20 +25,24 @@ export function conclude(
     return { ...chosen, outcome, because: cause ? `${cause.metric}: ${cause.because}` : chosen.because }
   }
   if (chosen.action === "rollback" || chosen.action === "halt") return end("fail", "worse")
-  if (intervals < (measured === 0 ? maxEmptyIntervals : intervalCount(settings))) return undefined
+  const isEmpty = measured === 0 && intervals - waiting >= maxEmptyIntervals
+  if (intervals < intervalCount(settings) && !isEmpty) return undefined
   if (chosen.action === "hold") return end("no-data", "nodata")
   if (measured < 0.4 * intervals)
     return {
       action: "hold",
       rule: "coverage",
       outcome: "no-data",
-      because: `only ${measured} of ${intervals} intervals had data; check the source, and that --interval is at least its scrape interval`,
+      because: `only ${measured} of ${intervals} intervals had data; check that Prometheus was available and that both versions reported`,
     }
   return chosen.action === "advance"
     ? { ...chosen, outcome: "pass", because: "no regression found" }
     : end("inconclusive", "unsure")
 }
 
-/** As in a rollout, an inconclusive latency counts only with some evidence against it; errors must be ruled out. */
+/** Errors must be ruled out. As in a rollout, another inconclusive metric counts only with some sign of a regression. */
 const preventsPass = (verdict: Verdict): boolean =>
-  verdict.unit !== "ms" || (verdict.critical ? verdict.logEvidence >= doubtful : leansTowardsWorse([verdict]))
+  verdict.metric === "error_rate" ||
+  verdict.metric === "endpoints" ||
+  verdict.exceeds !== undefined ||
+  (verdict.critical ? verdict.logEvidence >= doubtful : leansTowardsWorse([verdict]))

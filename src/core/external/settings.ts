@@ -1,4 +1,7 @@
-import type { AnalysisSettings, Selectors } from "../state/external.ts"
+import { formatDuration } from "../model/durations.ts"
+import type { Duration } from "../model/time.ts"
+import type { AnalysisSettings } from "../state/external.ts"
+import { metricsOf } from "./metrics.ts"
 
 export const intervalCount = ({ windowMs, intervalMs }: AnalysisSettings): number =>
   Math.floor(windowMs / intervalMs)
@@ -10,30 +13,25 @@ export function settingsProblem(settings: AnalysisSettings): string | undefined 
     return "--prometheus must be an HTTP or HTTPS URL without credentials or a query, such as http://prometheus:9090"
   if (intervalMs < 1_000 || intervalMs > 300_000)
     return `--interval is ${intervalMs / 1_000}s; use a value from 1s to 5m`
+  const names = [...metricsOf(settings).map(({ name }) => name), "endpoints"]
+  const repeated = names.find((name, i) => names.indexOf(name) !== i)
+  if (repeated !== undefined)
+    return `the analysis already has a metric named ${repeated}; rename yours, and set the default tolerances with --tolerate-errors and --tolerate-latency`
   const count = intervalCount(settings)
   return count >= 5 && count <= 1_000
     ? undefined
     : `an analysis of ${windowMs / 1_000}s has ${count} intervals of ${intervalMs / 1_000}s, but needs 5 to 1,000; change its length or --interval`
 }
 
-export function selectorsProblem({ canary, baseline }: Selectors): string | undefined {
-  for (const [side, text] of Object.entries({ canary, baseline }))
-    if (!matchersOf(text))
-      return `the ${side} selector ${JSON.stringify(text.slice(0, 100))} is invalid; use labels such as app=shop,version=v2 or pod=~"shop-.*"`
-  return canary === baseline
-    ? `both selectors are ${canary}; use a label that distinguishes the versions`
-    : undefined
-}
+/** The first sample only shows the baseline's latency, and a proof takes three more. */
+const minSamples = 4
 
-/** Converts `a=b,c=~"d.*"` to PromQL matchers. Values are quoted again, so they cannot alter a query. */
-export function matchersOf(selector: string): readonly string[] | undefined {
-  const text = selector.trim().replace(/^\{(.*)\}$/, "$1")
-  const found = [
-    ...text.matchAll(/\s*([a-zA-Z]\w*)\s*(=~|!~|!=|=)\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"'{}=~]+))\s*(?:,|$)/gy),
-  ]
-  if (found.length === 0 || found.map(([all]) => all).join("") !== text) return undefined
-  return found.map(
-    ([, label, operator, quoted, bare]) =>
-      `${label}${operator}${JSON.stringify(quoted?.replace(/\\(["\\])/g, "$1") ?? bare)}`,
-  )
-}
+/** Why an analysis cannot reach a verdict if its samples are this far apart. */
+export const spacingProblem = (settings: AnalysisSettings, spacing: Duration): string | undefined =>
+  settings.windowMs < minSamples * spacing
+    ? `samples arrive every ${formatDuration(spacing)}, so an analysis of ${formatDuration(settings.windowMs)} has too few; use --for ${((minSamples + 1) * spacing) / 1_000}s or more`
+    : undefined
+
+/** The length of an analysis, extended for rare samples. */
+export const windowFor = ({ windowMs }: AnalysisSettings, spacing: Duration): Duration =>
+  Math.max(windowMs, (minSamples + 1) * spacing)

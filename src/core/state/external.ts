@@ -1,19 +1,28 @@
 import type { RolloutNumber } from "../model/ids.ts"
-import type { Autonomy, Credentials, NotifyPolicy } from "../model/policy.ts"
+import type { Autonomy, Credentials, MetricPolicy, NotifyPolicy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
 import type { Decision } from "./rollout.ts"
 
 export const presetNames = ["otel", "istio", "ingress-nginx", "traefik"] as const
+export type PresetName = (typeof presetNames)[number]
 export const outcomes = ["pass", "fail", "inconclusive", "no-data", "superseded"] as const
 export type Outcome = (typeof outcomes)[number]
 
 type Tolerance = { readonly ratio: number; readonly delta: number }
 
+/** One of the team's own metrics, with its PromQL queries. */
+export type OwnMetric = Omit<MetricPolicy, "source"> & {
+  readonly query: string
+  readonly bad?: string | undefined
+  readonly unit?: "ms" | "s" | "bytes" | undefined
+}
+
 /** How to analyze a deployment that another system runs. */
 export type AnalysisSettings = Credentials & {
   readonly url: string
-  readonly preset: (typeof presetNames)[number]
+  /** Absent: the first preset in which both selectors match. */
+  readonly preset?: PresetName | undefined
   readonly windowMs: Duration
   readonly intervalMs: Duration
   /** How long after its end an interval is queried. */
@@ -21,8 +30,10 @@ export type AnalysisSettings = Credentials & {
   readonly warmupMs: Duration
   readonly errors: Tolerance
   readonly latency: Tolerance
+  readonly metrics?: readonly OwnMetric[] | undefined
 }
 
+/** Either label matchers or two version names. */
 export type Selectors = { readonly canary: string; readonly baseline: string }
 
 /** `from` is the end of the warm-up. */
@@ -40,6 +51,10 @@ export type Progress = {
   readonly intervals: number
   /** Intervals with data for both sides. */
   readonly measured: number
+  /** The latest intervals, whose samples are not due yet. */
+  readonly waiting?: number | undefined
+  /** Describes the series that were found. */
+  readonly series?: string | undefined
   readonly verdicts: readonly Verdict[]
 }
 

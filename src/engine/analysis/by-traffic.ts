@@ -57,7 +57,7 @@ export const followsTraffic = ({ kind, source, per }: MetricPolicy): boolean =>
  * Divides the instance time of both sides by their share of requests: rates stay per instance, and a side
  * with a tenth of the requests is expected to have a tenth of the events.
  */
-export function byTraffic(measurement: Measurement, traffic: Traffic): Measurement {
+export function byTraffic(measurement: Measurement, traffic: Pick<Traffic, "between">): Measurement {
   const { canary, control: baseline, from, to } = measurement
   if (canary?.kind !== "events" || baseline?.kind !== "events") return measurement
   const mine = traffic.between(from, to, "canary", canary.of)

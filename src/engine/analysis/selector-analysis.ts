@@ -1,31 +1,44 @@
-import { httpMetrics } from "../../core/model/http-metrics.ts"
-import type { Measurement, Observation } from "../../core/model/measurement.ts"
-import type { Sides } from "../../core/model/signals.ts"
-import type { Instant } from "../../core/model/time.ts"
+import { metricsOf } from "../../core/external/metrics.ts"
+import { spacingProblem } from "../../core/external/settings.ts"
+import type { Measurement } from "../../core/model/measurement.ts"
+import type { Duration, Instant } from "../../core/model/time.ts"
 import type { AnalysisSpec, Progress } from "../../core/state/external.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Interval } from "../../ports/evidence.ts"
-import type { RequestMetrics, Requests } from "../../ports/request-metrics.ts"
+import { NoData } from "../../ports/metrics.ts"
+import type { ComparedSeries, RequestMetrics } from "../../ports/request-metrics.ts"
 import { Comparison } from "./comparison.ts"
-import { comparable } from "./external-metrics.ts"
+import { measure } from "./selector-measurements.ts"
 
-const requestMetrics = httpMetrics.filter(({ source }) => source.type === "router")
+/** How far before an analysis its series are searched. */
+export const lookbackMs: Duration = 300_000
 
-/** Compares two label selectors. Intervals depend only on the spec, so live, resumed and past analyses agree. */
+/** In units of the time between two samples: when a side's next sample is due, overdue, and given up. */
+const waits = { due: 0.9, overdue: 1.5, lost: 2.5 }
+
+/**
+ * Compares two label selectors. Intervals depend only on the spec, so live, resumed and past analyses agree. Where
+ * samples are rarer than intervals, an interval stays empty and a later one measures its requests too.
+ */
 export class SelectorAnalysis {
   readonly #spec: AnalysisSpec
   readonly #comparison: Comparison
+  #series: ComparedSeries | undefined
+  #description: string | undefined
   #intervals = 0
   #measured = 0
+  /** The ends of the last interval that was not empty, and of the last one with data. */
+  #reportedUntil: Instant
+  #countedUntil: Instant
 
-  constructor(spec: AnalysisSpec) {
+  /** `series`: where they were already found. */
+  constructor(spec: AnalysisSpec, series?: ComparedSeries) {
     this.#spec = spec
-    const metrics = requestMetrics.map((metric) => {
-      const { ratio, delta } = metric.kind === "error-proportion" ? spec.errors : spec.latency
-      return { ...metric, tolerateRatio: ratio, tolerateDelta: delta }
-    })
+    this.#series = series
+    this.#reportedUntil = spec.from
+    this.#countedUntil = spec.from
     this.#comparison = new Comparison({
-      metrics,
+      metrics: metricsOf(spec),
       signals: { enabled: ["endpoints"], accept: [] },
       minSamples: 100,
       compared: true,
@@ -44,49 +57,60 @@ export class SelectorAnalysis {
 
   /** Reads the next interval without adding it. A failure of the source becomes missing data. */
   async read(source: RequestMetrics, signal: AbortSignal): Promise<Interval> {
-    const range = { from: this.#cursor, to: this.#cursor + this.#spec.intervalMs }
-    const found = await source
-      .read(this.#spec, range.from, range.to, signal)
-      .then(measurementsOf, (error: unknown) =>
-        requestMetrics.map(({ name }) => ({ metric: name, blind: errorText(error) })),
-      )
-    return {
-      stage: "shifting",
-      step: 0,
-      judged: true,
-      ...range,
-      measurements: found.map((one) => ({ ...one, ...range })),
+    const [from, to] = [this.#cursor, this.#cursor + this.#spec.intervalMs]
+    const found = await this.#measure(source, to, signal).catch((error: unknown) => {
+      this.#series = undefined
+      return metricsOf(this.#spec).map(({ name }) => ({ metric: name, blind: errorText(error) }))
+    })
+    const measurements = found.map((one) => ({ ...one, from: this.#reportedUntil, to }))
+    return { stage: "shifting", step: 0, judged: true, from, to, measurements }
+  }
+
+  async #measure(
+    source: RequestMetrics,
+    to: Instant,
+    signal: AbortSignal,
+  ): Promise<readonly Omit<Measurement, "from" | "to">[]> {
+    const spec = this.#spec
+    const series = this.#series ?? (await source.find(spec, this.#cursor - lookbackMs, to, signal))
+    const { spacing, description } = series
+    this.#series = series
+    this.#description = description
+    const problem = spacingProblem(spec, spacing)
+    if (problem) throw new Error(problem)
+    const waited = to - this.#countedUntil
+    if (waited < waits.due * spacing) return []
+    const length = Math.min(waited, Math.max(spec.intervalMs, waits.lost * spacing))
+    try {
+      return await measure(spec, series, { from: to - length, to }, signal)
+    } catch (error) {
+      if (error instanceof NoData && waited < waits.overdue * spacing) return []
+      throw error
     }
   }
 
   /** Ignores an interval that was already added. */
   add(interval: Interval): void {
-    if (interval.from !== this.#cursor) return
+    const { from, to, measurements } = interval
+    if (from !== this.#cursor) return
     this.#comparison.observe(interval)
     this.#intervals++
-    if (interval.measurements.some(({ canary }) => canary)) this.#measured++
+    if (measurements.some(({ canary }) => canary)) {
+      this.#measured += (to - this.#reportedUntil) / this.#spec.intervalMs
+      this.#countedUntil = to
+    }
+    if (measurements.length > 0) this.#reportedUntil = to
   }
 
   progress(): Progress {
-    return { intervals: this.#intervals, measured: this.#measured, verdicts: this.#comparison.verdicts() }
+    const waiting = (this.#cursor - this.#reportedUntil) / this.#spec.intervalMs
+    const isFirstWait = waiting > 0 && waiting === this.#intervals
+    return {
+      intervals: this.#intervals,
+      measured: this.#measured,
+      waiting,
+      ...(this.#description && { series: this.#description }),
+      verdicts: isFirstWait ? [] : this.#comparison.verdicts(),
+    }
   }
-}
-
-function measurementsOf({ canary, baseline }: Sides<Requests>): readonly Omit<Measurement, "from" | "to">[] {
-  const errors = ({ total, failed }: Requests): Observation => ({ kind: "proportion", total, bad: failed })
-  const latency = comparable(canary.latency, baseline.latency)
-    ? { canary: canary.latency, control: baseline.latency }
-    : { blind: "canary and baseline use different histogram buckets" }
-  // The configured weight is unknown, so intervals are grouped by the observed one.
-  const weight = Math.round((10 * canary.total) / Math.max(1, canary.total + baseline.total)) / 10
-  return [
-    ...requestMetrics.map(({ name, kind }) => ({
-      metric: name,
-      ...(kind === "error-proportion" ? { canary: errors(canary), control: errors(baseline) } : latency),
-    })),
-    {
-      metric: "endpoints",
-      signal: { kind: "endpoints", weight, canary: canary.endpoints, baseline: baseline.endpoints },
-    },
-  ]
 }

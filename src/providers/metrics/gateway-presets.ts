@@ -3,9 +3,10 @@ import type { Duration, Instant } from "../../core/model/time.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Counters, GatewayCounters } from "../../ports/counters.ts"
 import { plus, serviceIn } from "./gateway.ts"
-import { requestsOf, type Sample } from "./preset-requests.ts"
-import { queryAt } from "./preset-source.ts"
-import { presets } from "./presets.ts"
+import { queryAt, type Sample } from "./instant-query.ts"
+import { histograms, outcomeLabels, type RequestHistogram } from "./presets/histograms.ts"
+import { earlier, growth } from "./presets/promql.ts"
+import { requestsOf } from "./presets/requests.ts"
 
 type Pools = {
   /** The label that names a pool's Service. */
@@ -60,13 +61,13 @@ export function presetCounters(
     if (until <= last.until) return last
     const isFresh = until - last.until > longestGap
     const { label, matchers, service = (value) => value } = pools[preset]
-    const { histogram, status } = presets[preset]
-    const series = `${histogram}_bucket{${matchers(namespace)}}`
+    const histogram = histograms[preset]
+    const series = `${histogram.name}_bucket{${matchers(namespace)}}`
     const latest = `last_over_time(${series}[2m])`
-    const before = `last_over_time(${series}[10m] offset ${isFresh ? period : until - last.until}ms)`
+    const before = earlier(series, isFresh ? period : until - last.until)
     // A new or reset series counts from zero, unless all are new, as after a long outage of scraping.
     const samples = await query(
-      `sum by (le, ${status}, ${label}) ((${latest} - ${before}) >= 0 or (${latest} and on() count(${before})))`,
+      `sum by (le, ${outcomeLabels(histogram)}, ${label}) ${growth(latest, before, `(${latest} and on() count(${before}))`)}`,
       until,
       signal,
     )
@@ -74,7 +75,7 @@ export function presetCounters(
     for (const [name, own] of Map.groupBy(samples, ({ labels }) => service(labels[label], namespace))) {
       if (name === undefined) continue
       const known = isFresh ? undefined : last.services.get(name)
-      const added = countersOf(own, preset)
+      const added = countersOf(own, histogram)
       services.set(name, known ? plus(added, known) : added)
     }
     return { boot: isFresh ? String(until) : last.boot, until, services }
@@ -97,15 +98,7 @@ export function presetCounters(
   }
 }
 
-function countersOf(samples: readonly Sample[], preset: GatewayMetrics["preset"]): Counters {
-  const byStatus = Map.groupBy(samples, ({ labels }) => `${labels[presets[preset].status]} ${labels.le}`)
-  // Traefik has a series for each listener and position in the HTTPRoute.
-  const summed = [...byStatus.values()].map((all) => ({
-    labels: all[0]?.labels ?? {},
-    value: all.reduce((sum, { value }) => sum + value, 0),
-  }))
-  const { total, failed, latency } = requestsOf(summed, presets[preset], "baseline")
-  const histogram =
-    latency.kind === "histogram" ? { latency: latency.buckets, edges: latency.edges } : { latency: [] }
-  return { requests: total, bad: failed, ...histogram }
+function countersOf(samples: readonly Sample[], histogram: RequestHistogram): Counters {
+  const { total, failed, latency } = requestsOf(samples, histogram, "baseline")
+  return { requests: total, bad: failed, latency: latency.buckets, edges: latency.edges }
 }

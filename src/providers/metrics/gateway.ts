@@ -3,6 +3,8 @@ import { mergeHistograms } from "../../core/judge/histogram.ts"
 import type { Counters, GatewayCounters } from "../../ports/counters.ts"
 import { readExposition, type Sample } from "./exposition.ts"
 import { type Cumulative, histogramOf } from "./le-histogram.ts"
+import { histograms } from "./presets/histograms.ts"
+import { outcomeOf } from "./presets/requests.ts"
 import { sendRequest } from "./source-request.ts"
 
 const [byService, byRoute] = ["traefik_service_requests_total", "traefik_router_requests_total"]
@@ -104,7 +106,7 @@ function countersOf(all: readonly Sample[]): Counters {
   const latencies = buckets.length > 0 ? histogramOf(buckets, 1_000) : undefined
   return {
     requests: sum(counted) + gaveUp,
-    bad: sum(counted.filter(({ labels }) => Number(labels.code) >= 500)) + gaveUp,
+    bad: sum(counted.filter(({ labels }) => outcomeOf(labels, histograms.traefik).isFailure)) + gaveUp,
     latency: latencies?.kind === "histogram" ? latencies.buckets : [],
     ...(latencies?.kind === "histogram" ? { edges: latencies.edges } : {}),
   }

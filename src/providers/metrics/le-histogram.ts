@@ -1,5 +1,6 @@
+import type { WideHistogram } from "../../core/judge/common-edges.ts"
 import { bucketOf } from "../../core/judge/histogram.ts"
-import { bucketsPerOctave, type Observation } from "../../core/model/measurement.ts"
+import { bucketsPerOctave } from "../../core/model/measurement.ts"
 
 /** The number of values up to `le`, as in Prometheus' classic histogram; `le` is Infinity for all values. */
 export type Cumulative = readonly { readonly le: number; readonly count: number }[]
@@ -8,7 +9,7 @@ export type Cumulative = readonly { readonly le: number; readonly count: number 
  * Puts each bucket's values at its upper bound, and those above the last finite bound an octave higher.
  * Throws when counts decrease, or without a total or a finite bound.
  */
-export function histogramOf(cumulative: Cumulative, msPerUnit: number): Observation {
+export function histogramOf(cumulative: Cumulative, msPerUnit: number): WideHistogram {
   const sorted = [...cumulative].sort((a, b) => a.le - b.le)
   const edges = sorted.flatMap(({ le }) => (Number.isFinite(le) ? [bucketOf(le * msPerUnit)] : []))
   const last = edges.at(-1)

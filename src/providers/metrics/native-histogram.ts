@@ -12,8 +12,11 @@ const [shortestMs, longestMs] = [1, 120_000]
  * Converts exponential buckets to cumulative ones, with the same bounds for all histograms of a resolution.
  * Throws on other buckets, whose unused ones cannot be known.
  */
-export function cumulativeOf(buckets: readonly NativeBucket[], msPerUnit: number): Cumulative {
-  const perDoubling = Math.min(maxPerDoubling, ...buckets.flatMap(perDoublingOf))
+export function cumulativeOf(
+  buckets: readonly NativeBucket[],
+  msPerUnit: number,
+  perDoubling: number = resolutionOf(buckets),
+): Cumulative {
   const first = Math.floor(Math.log2(shortestMs / msPerUnit)) * perDoubling
   const last = Math.ceil(Math.log2(longestMs / msPerUnit)) * perDoubling
   const bounds = Array.from({ length: last - first + 1 }, (_, i) => 2 ** ((first + i) / perDoubling))
@@ -23,6 +26,10 @@ export function cumulativeOf(buckets: readonly NativeBucket[], msPerUnit: number
     count: buckets.reduce((sum, { right, count }) => (right <= le * 1.0001 ? sum + count : sum), 0),
   }))
 }
+
+/** The buckets for each doubling that all of these can be combined to. */
+export const resolutionOf = (buckets: readonly NativeBucket[]): number =>
+  buckets.flatMap(perDoublingOf).reduce((a, b) => Math.min(a, b), maxPerDoubling)
 
 /** Empty for the bucket around zero, which has a width of its own. */
 function perDoublingOf({ left, right }: NativeBucket): readonly number[] {

@@ -1,6 +1,7 @@
 import { instanceLabel } from "../../core/model/instance-label.ts"
 import type { SeriesByName, SeriesQuery } from "../../ports/metrics.ts"
 import { credentialHeaders } from "./credentials.ts"
+import { wordOf } from "./promql-query.ts"
 import type { KeyOf } from "./query-system.ts"
 import { isRecord, jsonOf, type RequestLimits, readBaseUrl, sendRequest } from "./source-request.ts"
 
@@ -95,6 +96,3 @@ function nameOf(labels: Record<string, unknown>, instances: readonly string[]): 
   if (name.startsWith('"')) return `{${[name, ...written].join(",")}}`
   return `${name}${written.length === 0 ? "" : `{${written.join(",")}}`}`
 }
-
-/** Prometheus 3 takes names of any characters, in quotes. */
-const wordOf = (name: string): string => (/^[a-zA-Z_:][\w:]*$/.test(name) ? name : JSON.stringify(name))

@@ -26,6 +26,7 @@ const stepMs = 15_000
 export function prometheusMetrics(
   changed: Partial<RequestLimits> = {},
   keyOf: KeyOf = noKeys,
+  rewrite: (query: string) => string = (query) => query,
 ): MetricsSource {
   const limits = { ...defaultLimits, ...changed }
   return {
@@ -41,7 +42,7 @@ export function prometheusMetrics(
       const window = windowOf(metricQuery)
       const factor = factorOf(kind, measuredBy(source.query), source.unit)
       const points = async (text: string): Promise<readonly Point[]> => {
-        const query = fillIn(text, metricQuery)
+        const query = fillIn(rewrite(text), metricQuery)
         const response = await queryAt(
           `${url}/api/v1`,
           credentialHeaders(source, keyOf),

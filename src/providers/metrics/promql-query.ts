@@ -62,4 +62,8 @@ function anyWriting(
 }
 
 /** A character class instead of a backslash, since it means the same in every kind of PromQL string. */
-const literal = (text: string): string => text.replace(/[.+]/g, "[$&]")
+export const literal = (text: string): string => text.replace(/[.+]/g, "[$&]")
+
+/** Prometheus 3 takes names of any characters, in quotes. */
+export const wordOf = (name: string): string =>
+  /^[a-zA-Z_:][\w:]*$/.test(name) ? name : JSON.stringify(name)

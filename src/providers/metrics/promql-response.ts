@@ -109,7 +109,7 @@ function point(value: unknown, labels: Labels): ParsedSample {
 }
 
 /** `[time, { count, buckets: [[rule, left, right, count], …] }]`, with numbers as text. */
-function nativePoint(sample: unknown, labels: Labels): ParsedSample {
+export function nativeSampleOf(sample: unknown): Omit<ParsedSample, keyof Labels> {
   const [seconds, histogram] = Array.isArray(sample) ? sample : []
   if (typeof seconds !== "number" || !isRecord(histogram))
     throw new Error("the response has a malformed histogram")
@@ -119,8 +119,13 @@ function nativePoint(sample: unknown, labels: Labels): ParsedSample {
       throw new Error("the response has a malformed histogram bucket")
     return { left, right, count }
   })
-  return { seconds, text: String(histogram.count), ...labels, buckets }
+  return { seconds, text: String(histogram.count), buckets }
 }
+
+const nativePoint = (sample: unknown, labels: Labels): ParsedSample => ({
+  ...nativeSampleOf(sample),
+  ...labels,
+})
 
 const edgeOf = (text: unknown): number => (text === "-Inf" ? Number.NEGATIVE_INFINITY : boundOf(String(text)))
 

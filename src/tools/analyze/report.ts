@@ -27,7 +27,7 @@ export const note = (text: string): void => void process.stderr.write(`${text}\n
 
 export const reportProgress = ({ intervals, verdicts }: Evaluated, total: number): void =>
   note(
-    `[${intervals}/${total}] ${verdicts.map(({ metric, kind }) => `${metric} ${verdictLabels[kind]}`).join(", ")}`,
+    `[${intervals}/${total}] ${verdicts.map(({ metric, kind }) => `${metric} ${verdictLabels[kind]}`).join(", ") || "waiting for samples"}`,
   )
 
 /** Prints the result and sets the exit code. */
@@ -36,7 +36,7 @@ export function reportResult(options: { readonly json?: boolean }, result: Resul
   print(options, result, () => {
     if (outcome !== "no-data")
       for (const { metric, kind, because } of verdicts)
-        line(`  ${metric.padEnd(13)}${verdictLabels[kind].padEnd(14)}${because}`)
+        line(`  ${`${metric} `.padEnd(13)}${verdictLabels[kind].padEnd(14)}${because}`)
     line(`${outcomeLabels[outcome]}: ${result.because}`)
     if (outcome === "inconclusive")
       line("Use a longer --for, send more traffic to the canary, or raise the tolerances.")

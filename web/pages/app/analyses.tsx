@@ -1,56 +1,35 @@
 import type { VNode } from "preact"
+import type { PageProps } from "../../../src/api/contract/pages.ts"
 import type { ExternalView } from "../../../src/api/contract/views.ts"
-import { Badge, Card, Rows, Time } from "../../components/basics.tsx"
+import { Badge, Card, Time } from "../../components/basics.tsx"
+import { SignalRows } from "../../components/signal-rows.tsx"
 
-const badges = {
-  ok: { tone: "ok", word: "ok" },
-  worse: { tone: "bad", word: "worse" },
-  unsure: { tone: "wait", word: "inconclusive" },
-  nodata: { tone: "none", word: "no data" },
-} as const
-
-/** The analyses of an application that another system deploys. */
+/** The analyses of an application that another system deploys. One of them shows its measurements. */
 export const Analyses = ({
   external,
+  app: { app },
+  shownAnalysis,
   now,
-}: {
-  readonly external: ExternalView
-  readonly now: number
-}): VNode => (
+}: PageProps<"app"> & { readonly external: ExternalView }): VNode => (
   <>
     <p class="muted">Another system deploys this application. Mode: {external.mode}.</p>
-    {external.analyses.map(
-      ({
-        number,
-        release,
-        tone,
-        word,
-        canary,
-        baseline,
-        from,
-        intervals,
-        totalIntervals,
-        rollback,
-        verdicts,
-      }) => (
-        <Card title={`#${number} ${release}`} aside={<Badge tone={tone} word={word} />}>
-          <p class="muted" id={`analysis-${number}`}>
-            <code>{canary}</code> compared with <code>{baseline}</code> from <Time at={from} now={now} />,{" "}
-            {intervals} of {totalIntervals} intervals
-          </p>
-          {rollback && <p>{rollback.sentence}</p>}
-          <Rows
-            rows={verdicts.map(({ metric, kind, because }) => (
-              <li>
-                <span class="grow">
-                  <strong>{metric}</strong> {because}
-                </span>
-                <Badge {...badges[kind]} />
-              </li>
-            ))}
-          />
-        </Card>
-      ),
-    )}
+    {external.analyses.map(({ number, release, tone, word, from, rollback, ...analysis }) => (
+      <Card title={`#${number} ${release}`} aside={<Badge tone={tone} word={word} />}>
+        <p class="muted" id={`analysis-${number}`}>
+          <code>{analysis.canary}</code> compared with <code>{analysis.baseline}</code> from{" "}
+          <Time at={from} now={now} />, {analysis.intervals} of {analysis.totalIntervals} intervals
+        </p>
+        {analysis.outcome && <p>{analysis.because}</p>}
+        {rollback && <p>{rollback.sentence}</p>}
+        {number === shownAnalysis?.number ? (
+          <>
+            <SignalRows {...shownAnalysis.signals} />
+            {analysis.series && <small>Comparing {analysis.series}.</small>}
+          </>
+        ) : (
+          <a href={`/a/${app}/r/${number}`}>View measurements</a>
+        )}
+      </Card>
+    ))}
   </>
 )

@@ -11,16 +11,39 @@ const Tolerance = Type.Object(
   },
   strict,
 )
-const Selector = Type.String({ maxLength: 1_000, description: "labels such as app=shop,version=v2" })
+const Selector = Type.String({
+  maxLength: 1_000,
+  description: "a version such as 2.0, or labels such as app=shop,version=v2",
+})
 const Release = Type.String({
   pattern: "^[A-Za-z0-9][A-Za-z0-9_.:/@+-]{0,199}$",
   description: "a version, tag or commit, such as v1.2.0",
 })
 
+const PromQl = Type.String({ maxLength: 4_000 })
+const OwnMetric = Type.Object(
+  {
+    name: Type.String({ minLength: 1, maxLength: 100 }),
+    kind: Type.Enum(["error-proportion", "latency-quantile", "events", "gauge"]),
+    worse: Type.Enum(["up", "down"]),
+    critical: Type.Boolean(),
+    tolerateRatio: Type.Number({ minimum: 0 }),
+    tolerateDelta: Type.Number({ minimum: 0 }),
+    per: Type.Optional(Type.Literal("time")),
+    quantile: Type.Optional(Type.Number({ exclusiveMinimum: 0, exclusiveMaximum: 1 })),
+    max: Type.Optional(Type.Number()),
+    min: Type.Optional(Type.Number()),
+    query: PromQl,
+    bad: Type.Optional(PromQl),
+    unit: Type.Optional(Type.Enum(["ms", "s", "bytes"])),
+  },
+  strict,
+)
+
 export const Settings = Type.Object(
   {
     url: Type.String({ maxLength: 1_000 }),
-    preset: Type.Enum(presetNames),
+    preset: Type.Optional(Type.Enum(presetNames)),
     key: Type.Optional(Name),
     tenant: Type.Optional(
       Type.String({ pattern: "^[A-Za-z0-9_.|-]{1,150}$", description: "a tenant ID such as team-a" }),
@@ -31,6 +54,7 @@ export const Settings = Type.Object(
     warmupMs: duration,
     errors: Tolerance,
     latency: Tolerance,
+    metrics: Type.Optional(Type.Array(OwnMetric, { maxItems: 20 })),
   },
   strict,
 )

@@ -8,6 +8,8 @@ const ExternalAnalysisView = Type.Object({
   release: Type.String(),
   canary: Type.String(),
   baseline: Type.String(),
+  /** The metrics and labels that the selectors led to. */
+  series: maybe(Type.String()),
   from: Type.Number(),
   intervals: Type.Number(),
   totalIntervals: Type.Number(),

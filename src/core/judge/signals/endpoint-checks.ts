@@ -41,7 +41,12 @@ const anyOf = (...sets: readonly Features[]): Features => new Set(sets.flatMap((
 const bitsIn = (family: string, from = 0, to = 32): Features =>
   is(...range(from, to).map((bits) => `${family}${bits}`))
 const statuses = (codes: readonly number[]): Features => is(...codes.map((code) => `status:${code}`))
-const statusIn = (from: number, below: number): Features => statuses(range(from, below - 1))
+/** Also the classes, such as `5xx`, which are all that some external sources report. */
+const statusIn = (from: number, below: number): Features =>
+  anyOf(
+    statuses(range(from, below - 1)),
+    is(...range(from / 100, below / 100 - 1).map((n) => `status:${n}xx`)),
+  )
 
 const grpc = (...names: readonly string[]): Features => is(...names.map((name) => `grpc:${name}`))
 

@@ -10,7 +10,7 @@
 #                             PgBouncer, nginx, Apache, Podman, a registry, a certificate authority, Git LFS, Gitea,
 #                             Redis)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
-#   scripts/setup.sh analyze  also Prometheus and Traefik, for test:analyze
+#   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for test:analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of test:apps, Chromium and Podman
 #   scripts/setup.sh aws      also moto, an emulator of AWS, for test:aws
 #   scripts/setup.sh browsers  also Chromium and nginx, for test:frontends
@@ -145,6 +145,14 @@ fetch_program() { # folder, a program that must be in it, packages
     "python=$(/usr/bin/python3 -c 'import sysconfig; print(sysconfig.get_python_version())')" fastapi uvicorn python-multipart itsdangerous
 [ "$what" != kubernetes ] && [ "$what" != analyze ] ||
   fetch_program "${IMMUNITY_TRAEFIK:-$cache/traefik}" traefik traefik=3.7
+if [ "$what" = analyze ]; then
+  fetch_program "${IMMUNITY_OTEL_PYTHON:-$cache/otel-python}" python \
+    python=3.12 opentelemetry-sdk=1.40 opentelemetry-exporter-otlp-proto-http opentelemetry-exporter-prometheus
+  [ -d "$cache/otel-node/node_modules/@opentelemetry/sdk-node" ] ||
+    npm install --prefix "$cache/otel-node" --ignore-scripts --no-audit --no-fund --loglevel=error \
+      @opentelemetry/sdk-node@0.302.0 @opentelemetry/instrumentation-http@0.302.0 >&2
+  scripts/fetch-metrics-servers.sh "${IMMUNITY_PROMETHEUS:-$cache/prometheus}"
+fi
 [ "$what" != kubernetes ] ||
   fetch_program "${IMMUNITY_KUBERNETES:-$cache/kubernetes}" coredns \
     kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 kubernetes-helm etcd coredns

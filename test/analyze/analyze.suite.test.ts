@@ -96,7 +96,7 @@ describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () 
     ["a proxy's selectors", { canary: "service=canary@file", baseline: "service=stable@file" }],
   ])("the command of the AnalysisTemplate passes a good release with %s", async (_, given) => {
     const { args: declared, metrics } = connection("argo-rollouts").spec
-    const values = {
+    const values: Record<string, string> = {
       ...Object.fromEntries(declared.map(({ name, value }: Record<string, string>) => [name, value])),
       ...given,
       prometheus: "$PROMETHEUS",
@@ -104,7 +104,7 @@ describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () 
     const args: string = metrics[0].provider.job.spec.template.spec.containers[0].args.join(" ")
     await run(
       exit.ok,
-      `immunity ${args.replaceAll(/\{\{args\.(.+?)\}\}/g, (_, name) => values[name])} --from ${iso(startedAt - 60_000)} --for 20s ${pace}`,
+      `immunity ${args.replaceAll(/\{\{args\.(.+?)\}\}/g, (_, name) => values[name] ?? "")} --from ${iso(startedAt - 60_000)} --for 20s ${pace}`,
     )
   })
 

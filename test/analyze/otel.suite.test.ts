@@ -83,7 +83,7 @@ describe.skipIf(!isInstalled)("analysis of OpenTelemetry's metrics", () => {
   it("waits for a canary that has not reported yet", async () => {
     const ran = await live
     progress(ran.stderr + ran.stdout)
-    expect(ran, exit.badEnd, /Waiting up to \d+s for samples.*sampled every 60s.*Failed: latency/s)
+    expect(ran, exit.badEnd, /Waiting up to \d+s for samples.*Failed: latency/s)
   })
 
   for (const { service, server } of services)

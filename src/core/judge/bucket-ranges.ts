@@ -9,9 +9,9 @@ import { bucketOf, upperEdge } from "./histogram.ts"
 export function roundBound(bucket: number): number {
   if (bucket === bucketOf(0)) return 0
   const ms = upperEdge(bucket)
-  const rounded = [1, 2, 3].map((digits) => {
-    const unit = 10 ** (Math.floor(Math.log10(ms)) + 1 - digits)
-    return Number((Math.floor(ms / unit + 1e-9) * unit).toPrecision(digits))
+  const rounded = [1, 0.5, 0.1, 0.01].map((step) => {
+    const unit = step * 10 ** Math.floor(Math.log10(ms))
+    return Number((Math.floor(ms / unit + 1e-9) * unit).toPrecision(3))
   })
   return rounded.find((one) => bucketOf(one) === bucket) ?? ms
 }

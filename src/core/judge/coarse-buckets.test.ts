@@ -130,7 +130,7 @@ describe("wide buckets", () => {
     const verdict = verdictsOn(latency, quickOnesSlower, 1.6, 7).at(-1)
     expect(verdict?.kind).toBe("worse")
     expect(verdict?.because).toMatch(
-      /95(\.\d)?% of [\d,]+ requests took longer than 10\.2ms, baseline 74(\.\d)?%/,
+      /95(\.\d)?% of [\d,]+ requests took longer than 10ms, baseline 74(\.\d)?%/,
     )
   })
 })

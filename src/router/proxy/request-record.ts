@@ -26,6 +26,7 @@ const noResponse: Omit<ResponseHead, "status"> = {
   connection: [],
   keepAlive: true,
   upgrade: undefined,
+  size: 0,
 }
 
 /** Records the outcome of one request: in the counters of its instance and endpoint, and in the access log. */

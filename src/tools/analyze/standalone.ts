@@ -12,6 +12,8 @@ import { type AnalyzeOptions, missingSelectors, periodOf, selectorsOf } from "./
 import { note, type Result, reportProgress, reportResult } from "./report.ts"
 
 const { signal } = new AbortController()
+/** The default of Prometheus and of OpenTelemetry, for a baseline that has only one sample so far. */
+const usualSpacingMs = 60_000
 
 /** Runs an analysis in this process, without a server. */
 export async function analyze(options: AnalyzeOptions): Promise<void> {
@@ -66,7 +68,8 @@ async function findSeries(spec: AnalysisSpec, source: RequestMetrics): Promise<C
     try {
       return await source.find(spec, ...searchRange(spec), signal)
     } catch (error) {
-      const deadline = spec.from + (error instanceof NoCanary ? error.spacing + spec.delayMs : 0)
+      const deadline =
+        spec.from + (error instanceof NoCanary ? (error.spacing || usualSpacingMs) + spec.delayMs : 0)
       const remaining = deadline - Date.now()
       if (!(error instanceof NoData) || remaining <= 0) throw error
       if (attempt === 0) note(`Waiting up to ${Math.ceil(remaining / 1_000)}s for samples of both versions.`)

@@ -25,7 +25,7 @@ export type Release = {
   readonly env?: Readonly<Record<string, string>>
 }
 
-const requestsPerSecond = 5
+const requestsPerSecond = 10
 
 /** The releases under load, and servers with default intervals that scrape them or receive their metrics. */
 export async function openFleet(releases: readonly Release[]) {

@@ -55,7 +55,7 @@ function describeAbsence(presets: readonly Preset[]): string {
 const some = (values: readonly string[]): string =>
   values
     .slice(0, 8)
-    .map((value) => value.slice(0, 120))
+    .map((value) => value.slice(0, 120).replace(/\s+/g, " "))
     .join(", ") + (values.length > 8 ? ` and ${values.length - 8} more` : "")
 
 const indented = (lines: readonly string[]): string =>

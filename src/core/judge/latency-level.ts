@@ -73,7 +73,7 @@ export const levelsAtMost = (rows: LevelRows, ceiling: number): LevelRows =>
 type Bounds = {
   readonly reference: number
   /** The bound for an ok: at most 1 − level of the reference's requests so far lie above it. */
-  readonly praised: number
+  readonly ok: number
   readonly worse: number
   /** The tolerance above the regression threshold, for buckets that are too coarse to move it. */
   readonly tolerated: Margin
@@ -81,7 +81,7 @@ type Bounds = {
 
 /**
  * The bounds at a level; undefined while the reference has too little data. Bucket edges are rounded in the
- * suspect's favour here, and against it in `praisedBound`.
+ * suspect's favour here, and against it in `okBound`.
  */
 function boundsAt(
   level: number,
@@ -97,7 +97,7 @@ function boundsAt(
   const moved = movedBound(reference, late, bucketAtOrAbove(late), wide?.edges)
   const below = {
     reference,
-    praised: quantile,
+    ok: quantile,
     worse: moved.bound,
     tolerated: wide ? { r: growthWhenSlower(wide, reference, moved.short), d: 0 } : asMany,
   }
@@ -105,7 +105,7 @@ function boundsAt(
   if (next === undefined) return below
   // The edge below the tolerated value cannot tell a request at 3s from one at 101ms, and the edge above it misses
   // small slowdowns. Only earlier intervals choose between them, so the choice costs no alpha.
-  const above = { reference: quantile, praised: quantile, worse: next, tolerated: asMany }
+  const above = { reference: quantile, ok: quantile, worse: next, tolerated: asMany }
   return promiseOf(above, past) > promiseOf(below, past) ? above : below
 }
 
@@ -120,7 +120,7 @@ function promiseOf(bounds: Bounds, { suspect, reference }: Compared["before"]): 
 }
 
 /** The suspect's bound for showing that it is fine, no lower than the reference's. */
-function praisedBound(reference: number, policy: Widened): number {
+function okBound(reference: number, policy: Widened): number {
   const late = upperEdge(reference) * (1 + 2 * ratioToExclude(policy)) + 2 * policy.tolerateDelta
   return Math.max(reference, bucketAtOrBelow(late))
 }
@@ -198,13 +198,13 @@ export function foldLevels(
       taught[place] = settleAfterTrial(pupil, worseHouse, logEs, pace)
     }
     if (level === own && phase === "judged") {
-      const { reference: accused, praised } = bounds
-      const k1 = countAbove(suspect, praisedBound(praised, tested))
-      const tally = { n1, k1, n0, k0: countAbove(reference, praised) }
+      const { ok } = bounds
+      const k1 = countAbove(suspect, okBound(ok, tested))
+      const tally = { n1, k1, n0, k0: countAbove(reference, ok) }
       const share =
-        praised === accused
+        ok === bounds.reference
           ? guess
-          : guessOf(countBeyond(before.reference, praised), before.reference.total, level)
+          : guessOf(countBeyond(before.reference, ok), before.reference.total, level)
       const praise = exactBernoulliLogEs(tally, excludedAbove(1 - level), share, fineBy, phi)
       fine = settle(fine, fineHouse, praise, pace.praise, pace.praiseCeiling)
     }

@@ -6,20 +6,10 @@ import { bucketOf } from "../../core/judge/histogram.ts"
 import type { AnalysisSpec } from "../../core/state/external.ts"
 import { NoData } from "../../ports/metrics.ts"
 import type { RequestMetrics, Requests } from "../../ports/request-metrics.ts"
+import { analysisSettings } from "../../testing/analysis-settings.ts"
 import { SelectorAnalysis } from "./selector-analysis.ts"
 
-const spec: AnalysisSpec = {
-  url: "http://prometheus",
-  canary: "2.0",
-  baseline: "1.0",
-  from: 0,
-  windowMs: 300_000,
-  intervalMs: 30_000,
-  delayMs: 0,
-  warmupMs: 0,
-  errors: { ratio: 0.2, delta: 0.005 },
-  latency: { ratio: 0.25, delta: 20 },
-}
+const spec: AnalysisSpec = { ...analysisSettings, canary: "2.0", baseline: "1.0", from: 0 }
 const istio = [0.5, 1, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000]
 const traefik = [100, 300, 1_200, 5_000]
 

@@ -1,4 +1,4 @@
-# Control plane, agent, router and PostgreSQL. See docs/guides/image.md.
+# Control plane, agent, router and PostgreSQL. See docs/operate/compose.md.
 # Each container can be replaced independently. Instances run as sibling containers on the same engine.
 name: immunity
 

@@ -1,4 +1,4 @@
-# Runs `immunity analyze` as an analysis step. See docs/guides/analyze.md.
+# Runs `immunity analyze` as an analysis step. See docs/start/analyze.md.
 apiVersion: argoproj.io/v1alpha1
 kind: AnalysisTemplate
 metadata: { name: immunity }

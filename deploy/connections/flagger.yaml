@@ -1,4 +1,4 @@
-# Copy the webhooks into your Canary. See docs/guides/analyze.md.
+# Copy the webhooks into your Canary. See docs/start/analyze.md.
 apiVersion: flagger.app/v1beta1
 kind: Canary
 metadata: { name: shop }

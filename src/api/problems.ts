@@ -196,7 +196,7 @@ export const problems = {
   "wrong-shape": {
     status: 422,
     means: "The measurement's fields do not match the metric's kind.",
-    next: "Send the fields named in the error detail. See docs/guides/metrics.md for all kinds.",
+    next: "Send the fields named in the error detail. See docs/analysis/metrics.md for all kinds.",
   },
   "wrong-time": {
     status: 422,

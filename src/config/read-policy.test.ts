@@ -542,7 +542,7 @@ describe("metrics from outside", () => {
 
 describe("the guides", () => {
   it("show metrics that are valid as they stand", () => {
-    const guide = readFileSync("docs/guides/metrics.md", "utf8")
+    const guide = readFileSync("docs/analysis/metrics.md", "utf8")
     const [business, policy] = [...guide.matchAll(/```yaml\n(metrics:[\s\S]*?)```/g)]
       .slice(0, 2)
       .map(([, shown = ""]) => policyOf(read(short.replace("metrics: http\n", shown))))
@@ -554,7 +554,7 @@ describe("the guides", () => {
   })
 
   it("show a choice of Kayenta's judge that is valid as it stands", () => {
-    const guide = readFileSync("docs/guides/kayenta.md", "utf8")
+    const guide = readFileSync("docs/analysis/kayenta.md", "utf8")
     const shown = /```yaml\n(judge:[\s\S]*?)```/.exec(guide)?.[1]
     expect(policyOf(read(short + shown)).judge).toMatchObject({
       groups: { errors: 60 },

@@ -49,7 +49,7 @@ export async function connectGitHost(
   if (kind === undefined)
     throw new Stop(
       exit.usage,
-      `${known === undefined ? "standard input" : `the webhook ${name}`} must contain a repository's API URL, such as https://TOKEN@api.github.com/repos/OWNER/NAME; see docs/guides/git-hosts.md`,
+      `${known === undefined ? "standard input" : `the webhook ${name}`} must contain a repository's API URL, such as https://TOKEN@api.github.com/repos/OWNER/NAME; see docs/deploy/git-hosts.md`,
     )
   if (known === undefined) writeSecret(folders.webhooks, name, address)
   await gitHostBehind(folders, app, name)

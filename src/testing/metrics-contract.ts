@@ -23,7 +23,7 @@ export const latencyBounds = [25, 50] as const
 /** An instance's counts at one time: since its process began, and since the previous time. */
 export type Shown = { readonly total: Counted; readonly since: Counted }
 
-/** Faults of an external system, by their rows in docs/guides/metrics.md. */
+/** Faults of an external system, by their rows in docs/analysis/metrics.md. */
 export const faults = [
   "timeout",
   "500",

@@ -1,4 +1,4 @@
-// Runs the commands of docs/guides/analyze.md with shorter durations. The tests build on each other.
+// Runs the commands of docs/start/analyze.md with shorter durations. The tests build on each other.
 
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
@@ -19,7 +19,7 @@ const traefik = join(fetchedPrograms("traefik", "IMMUNITY_TRAEFIK"), "traefik")
 const isInstalled = existsSync(traefik) && !spawnSync("prometheus", ["--version"]).error
 const pace = "--interval 2s --delay 2s"
 const [live = "", past = "", , protect = "", ciStep = "", unlock = ""] = stepsOf(
-  readFileSync("docs/guides/analyze.md", "utf8"),
+  readFileSync("docs/start/analyze.md", "utf8"),
 ).map(({ commands }) => commands.trim().replace("--for 5m", `--for 20s ${pace}`))
 const connection = (name: string) => parse(readFileSync(`deploy/connections/${name}.yaml`, "utf8"))
 describe.skipIf(!isInstalled)("analysis of Traefik's metrics in Prometheus", () => {

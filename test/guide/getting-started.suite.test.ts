@@ -6,12 +6,12 @@ import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts
 import { PageShell } from "./page-shell.ts"
 import { stepsOf } from "./read-page.ts"
 
-it("the commands of docs/getting-started.md print what the page shows", async () => {
+it("the commands of docs/start/getting-started.md print what the page shows", async () => {
   const dir = temporaryFolder("immunity-guide")
   onTestFinished(() => removeFolder(dir))
   const shell = new PageShell({ dir, env: readerEnvironment(dir) })
   onTestFinished(() => shell.end())
-  await shell.follow(stepsOf(readFileSync("docs/getting-started.md", "utf8")))
+  await shell.follow(stepsOf(readFileSync("docs/start/getting-started.md", "utf8")))
 })
 
 /** Replaces the clone of the page by the published package, since not every machine can reach its Git host. */

@@ -3,7 +3,7 @@ import { expect, it } from "vitest"
 import { missingIn, stepsOf } from "./read-page.ts"
 
 it("the first steps have commands, and outputs that a program can look for", () => {
-  const steps = stepsOf(readFileSync("docs/getting-started.md", "utf8"))
+  const steps = stepsOf(readFileSync("docs/start/getting-started.md", "utf8"))
   expect(steps.length).toBeGreaterThan(8)
   expect(steps.filter(({ printed }) => printed.length > 0).length).toBeGreaterThan(6)
   for (const { commands } of steps) expect(commands.trim()).not.toBe("")

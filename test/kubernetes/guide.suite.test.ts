@@ -12,7 +12,7 @@ import { programs, type RealCluster, realCluster } from "../support/kubernetes.t
 import { login, realRegistry } from "../support/registry.ts"
 import { Shop } from "../support/shop.ts"
 
-const page = "docs/guides/kubernetes.md"
+const page = "docs/platforms/kubernetes.md"
 const [username = "", password = ""] = login.split(":")
 
 type Place = {

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // A driver for Immunity that runs instances as plain processes of this machine. It needs nothing but Node and a
-// shell, and shows every verb of docs/guides/writing-a-driver.md:
+// shell, and shows every verb of docs/platforms/writing-a-driver.md:
 //   immunity driver check examples/drivers/processes/driver.mjs
 //   immunity serve --compute script --driver examples/drivers/processes/driver.mjs
 import { spawn } from "node:child_process"

@@ -11,7 +11,7 @@ export function addDriverCommand(program: Command): void {
     .command("driver")
     .description("Work with drivers, which run instances on other platforms")
     .command("check <driver>")
-    .description("Test a driver against the contract in docs/guides/writing-a-driver.md")
+    .description("Test a driver against the contract in docs/platforms/writing-a-driver.md")
     .option(
       "--only <families>",
       "a comma-separated list of protocol, start, stop, end, survival, drift, refusal, forget",

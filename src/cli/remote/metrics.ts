@@ -74,7 +74,7 @@ function printCheck({ app, commit, metrics }: MetricsCheckView, file: string | u
   }
   const unreadable = metrics.filter(({ state }) => state === "unreadable").length
   line()
-  if (metrics.length === 0) line("  No metrics are configured; see docs/guides/metrics.md")
+  if (metrics.length === 0) line("  No metrics are configured; see docs/analysis/metrics.md")
   else if (unreadable === 0) line("  All queried sources responded.")
   else {
     const until = unreadable === 1 ? "it" : "them"

@@ -46,7 +46,7 @@ export function adoptionOf(
       own.length > 0
         ? `${own.length} custom metrics in addition to errors and latency`
         : "only errors, latency and crashes",
-      "add a metric that reflects user impact: see immunity metrics mine and docs/guides/metrics.md",
+      "add a metric that reflects user impact: see immunity metrics mine and docs/analysis/metrics.md",
     ),
     step(
       "decisions on record",

@@ -46,7 +46,7 @@ function describe({ app, rollouts }: Application, condition: Condition): Descrip
     case "sessions-ignored":
       return [
         "Sessions held in memory may be lost",
-        "Restart that server's agent and router on this version; see docs/guides/upgrading.md.",
+        "Restart that server's agent and router on this version; see docs/operate/upgrading.md.",
       ]
     case "job-blocked":
       return [`Job ${condition.job} cannot start`, checkServer]

@@ -32,7 +32,7 @@ const [lower, upper] = latencyBounds
 
 /** A column of the guide's table: the suite holds each source to what the guide promises. */
 function promisedTo(column: string): MetricsSourceUnderTest["promised"] {
-  const rows = readFileSync("docs/guides/metrics.md", "utf8")
+  const rows = readFileSync("docs/analysis/metrics.md", "utf8")
     .split("\n")
     .filter((line) => line.startsWith("|"))
     .map((line) => line.split("|").map((cell) => cell.trim()))

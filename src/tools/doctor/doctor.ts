@@ -167,7 +167,7 @@ function failOver(timeline: Timeline): readonly Finding[] {
           about,
           state: "problem",
           says: "this URL points to a read-only standby",
-          next: "use a URL that always points to the primary (docs/guides/scaling-out.md)",
+          next: "use a URL that always points to the primary (docs/operate/scaling-out.md)",
         },
       ]
     default:

@@ -1,7 +1,7 @@
 import { type Static, type TSchema, Type } from "typebox"
 import { Value } from "typebox/value"
 
-/** Schemas of a driver's responses; docs/guides/writing-a-driver.md shows an example of each. */
+/** Schemas of a driver's responses; docs/platforms/writing-a-driver.md shows an example of each. */
 const version = Type.Literal(1)
 const id = Type.String({ pattern: "^[a-z0-9][a-z0-9-]{0,150}$" })
 const moment = Type.String({

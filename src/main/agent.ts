@@ -11,6 +11,7 @@ import type { ComputeChoice } from "../installation/compute-choice.ts"
 import { containerProviders } from "../installation/container-providers.ts"
 import { agentFolderMode, keyIn, makeFolder, ownArgv, toolPath } from "../installation/folders.ts"
 import { localProviders } from "../installation/local-providers.ts"
+import { recordPlatform } from "../installation/platform-record.ts"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
 import { program } from "../lib/version.ts"
@@ -90,6 +91,7 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
   const dir = resolve(options.dir)
   makeFolder(dir, agentFolderMode())
   for (const own of ["artifacts", "jobs", "logs", "sources"]) makeFolder(join(dir, own), 0o700)
+  recordPlatform(dir, options.compute)
   const path = toolPath()
   const { loadBalancer, ...providers } = await providersFor(
     options.compute,

@@ -1,8 +1,7 @@
-import { commitOf } from "../../core/model/configuration.ts"
 import type { CommitId } from "../../core/model/ids.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import type { Application } from "../../core/state/application.ts"
-import { newestRelease } from "../../core/state/newest-release.ts"
+import { newestPolicy } from "../../core/state/newest-policy.ts"
 import { checkMetrics } from "../../engine/analysis/metrics-check.ts"
 import type { Api } from "../api.ts"
 import { commands } from "../contract/commands.ts"
@@ -32,13 +31,9 @@ export function metricsCheckRoute(api: Api, parts: ApiParts): void {
 
 type CheckRequest = { readonly policy: Policy; readonly commit?: CommitId }
 
-/** The policy of the newest commit whose immunity.yaml is valid. */
 function newestOf(state: Application): CheckRequest {
-  for (const { id, state: now } of state.commits.toReversed()) {
-    const policy =
-      "policy" in now ? now.policy : newestRelease(state, (release) => commitOf(release.id) === id)?.policy
-    if (policy) return { policy, commit: id }
-  }
+  const newest = newestPolicy(state)
+  if (newest) return newest
   throw new ApiError(
     "wrong-phase",
     `${state.app} has no commit with a valid immunity.yaml yet; see: immunity status ${state.app}`,

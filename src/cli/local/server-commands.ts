@@ -13,20 +13,14 @@ import type { AgentOptions } from "../../main/agent.ts"
 import type { ServeOptions } from "../../main/serve.ts"
 import type { DemoOptions } from "../../tools/demo/demo.ts"
 import { addChartCommands } from "./chart-commands.ts"
-import { inClusterHelp } from "./command-options.ts"
+import {
+  kubeconfigHelp,
+  namespaceHelp,
+  registryHelp,
+  withComputeOptions,
+  withGatewayOptions,
+} from "./compute-options.ts"
 import { addRouterCommand } from "./router-command.ts"
-
-const engineHelp =
-  "the Docker or Podman socket, or none (default: found automatically; /var/run/docker.sock with --compute)"
-const registryHelp =
-  "the repository that images are pushed to and pulled from: registry.example.com:5000/team/images"
-const kubeconfigHelp =
-  "the kubeconfig for --compute kubernetes (default: the pod's service account, or ~/.kube/config)"
-const namespaceHelp = "the namespace for pods (default: from the kubeconfig)"
-const gatewayHelp = "the Gateway for `router: gateway`, such as traefik/web"
-const gatewayMetricsHelp = "the URL of Traefik's metrics, or of Prometheus for `gateway.preset`"
-const podFieldsHelp =
-  "allow run.pod in immunity.yaml; commits can then use every Secret and service account of the namespace"
 
 type ServeFlags = Omit<ServeOptions, "port" | "compute" | keyof AgentLimits | "falseAlarms"> &
   ComputeFlags & { readonly port: string; readonly falseAlarms?: string }
@@ -67,7 +61,7 @@ export function addServerCommands(program: Command): void {
       const { demo } = await import("../../tools/demo/demo.ts")
       await demo(options)
     })
-  withComputeOptions(program.command("serve"))
+  withGatewayOptions(withComputeOptions(program.command("serve")))
     .description("Run the control plane: API, dashboard and rollout engine")
     .option("--dir <folder>", "the data folder", dataDir())
     .option("--host <address>", "where the API and dashboard listen", "127.0.0.1")
@@ -98,8 +92,6 @@ export function addServerCommands(program: Command): void {
       "--secrets-key-file <file>",
       "a file with the encryption key for secrets that several control planes share",
     )
-    .option("--gateway <name>", gatewayHelp)
-    .option("--gateway-metrics <address>", gatewayMetricsHelp)
     .option("--false-alarms <count>", "the budget of false alarms per 30 days, across all applications (5)")
     .option("--no-supervise", "do not start the agent, because systemd or another supervisor does")
     .action(async (options: ServeFlags) => {
@@ -128,13 +120,11 @@ export function addServerCommands(program: Command): void {
       process.once("SIGTERM", stop)
       process.once("SIGINT", stop)
     })
-  const agent = withComputeOptions(program.command("agent"))
+  const agent = withGatewayOptions(withComputeOptions(program.command("agent")))
     .description("Run the agent of a server, which runs instances, builds and tests")
     .option("--dir <folder>", "the data folder")
     .option("--router-dir <folder>", "the router's data folder; omit it on a server that has joined")
     .option("--server <name>", "the server's name, unless it joined under another", "local")
-    .option("--gateway <name>", gatewayHelp)
-    .option("--gateway-metrics <address>", gatewayMetricsHelp)
     .option("--no-supervise", "do not start the router, because systemd or another supervisor does")
     .action(async (options: AgentFlags) => {
       const { startAgent } = await import("../../main/agent.ts")
@@ -173,37 +163,6 @@ export function addServerCommands(program: Command): void {
     })
   addRouterCommand(program)
   addChartCommands(program)
-}
-
-function withComputeOptions(command: Command): Command {
-  return command
-    .option(
-      "--compute <kind>",
-      "how instances run: process, docker, kubernetes, aws, or script with --driver",
-      "process",
-    )
-    .option("--engine <socket>", engineHelp)
-    .option("--driver <file>", "the executable that runs instances, for --compute script")
-    .option("--registry <repository>", registryHelp)
-    .option("--registry-login <file>", "a file with user:password, readable only by its owner")
-    .option("--kubeconfig <file>", kubeconfigHelp)
-    .option("--namespace <name>", namespaceHelp)
-    .option("--pod-fields", podFieldsHelp)
-    .option("--aws-regions <list>", "the AWS Regions for --compute aws, such as eu-west-1,us-east-1")
-    .option(
-      "--aws-owner <name>",
-      "the tag that marks this installation's AWS resources (default: a random key)",
-    )
-    .option("--aws-poll <seconds>", "the interval between reads of the AWS APIs (default: 5)")
-    .option("--in-cluster <folder>", inClusterHelp)
-    .option(
-      "--max-instances, --most-instances <count>",
-      "the maximum number of instances on this server, across all applications",
-    )
-    .option(
-      "--job-slots <count>",
-      "how many builds and tests run at once on this server; a test or hotfix may use one more (2)",
-    )
 }
 
 function needed(value: string | undefined, option: string): string {

@@ -1,6 +1,8 @@
 import type { Command } from "commander"
 import type { Where } from "../../installation/backup.ts"
+import type { DoctorOptions } from "../../tools/doctor/doctor.ts"
 import { onDataFolder } from "./command-options.ts"
+import { withComputeOptions, withGatewayOptions } from "./compute-options.ts"
 
 /** Commands on the store itself; read-only ones work while a server runs. Modules are loaded on demand. */
 export function addStoreCommands(program: Command): void {
@@ -15,10 +17,11 @@ export function addStoreCommands(program: Command): void {
   on("restore <file>", "Restore a backup into an empty store, atomically").action(
     async (file: string, where: Where) => (await import("../../installation/backup.ts")).restore(file, where),
   )
-  on("doctor", "Check git, secrets, store, disk and server, and suggest fixes; changes nothing")
+  const doctor = on("doctor", "Check this server, and its access to AWS or Kubernetes; changes nothing")
     .option("--server <url>", "the control plane's URL")
     .option("--json", "the findings as JSON")
-    .action(async (where: Where & { server?: string; json?: boolean }) =>
-      (await import("../../tools/doctor/doctor.ts")).doctor(where),
-    )
+    .option("--file <file>", "the immunity.yaml to check against AWS or Kubernetes (default: this folder's)")
+  withGatewayOptions(withComputeOptions(doctor)).action(async (options: DoctorOptions) =>
+    (await import("../../tools/doctor/doctor.ts")).doctor(options),
+  )
 }

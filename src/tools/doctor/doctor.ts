@@ -17,16 +17,21 @@ import type { Store, StoreHealth } from "../../store/store.ts"
 import { browserFinding } from "./browser.ts"
 import type { Finding } from "./finding.ts"
 import { instanceFindings } from "./instances.ts"
+import { type PreflightOptions, preflight } from "./preflight.ts"
 import { units } from "./units.ts"
 
 const run = promisify(execFile)
 const minFreeBytes = 512 * 1024 * 1024
 
+export type DoctorOptions = PreflightOptions & { readonly server?: string; readonly json?: boolean }
+
 /**
  * Checks everything that a server depends on, without changing anything. Exits with code 1 when there is a
  * problem.
  */
-export async function doctor(where: Where & { readonly server?: string; readonly json?: boolean }) {
+export async function doctor(where: DoctorOptions): Promise<void> {
+  // It runs first because it rejects invalid flags.
+  const ofPlatform = await preflight(where)
   const findings = [
     await git(),
     await browserFinding(),
@@ -34,6 +39,7 @@ export async function doctor(where: Where & { readonly server?: string; readonly
     ...(await folder(where)),
     ...(await instanceFindings(where.dir)),
     ...(await server(where.server)),
+    ...ofPlatform,
   ]
   if (where.json) process.stdout.write(`${JSON.stringify(findings)}\n`)
   else for (const finding of findings) print(finding)

@@ -71,6 +71,21 @@ it("turns autoscale.cpu into a metric of an autoscaler", () => {
   })
 })
 
+it("rounds a step that the weights of a gateway cannot express, so that the analysis expects the real split", () => {
+  const behindGateway = (canary: readonly string[]) =>
+    read({ router: "gateway", regions: [{ name: "live", host: "shop.example.com", canary }] })
+  expect(behindGateway(["0.01%", "0.05%", "5%", "99.95%", "100%"])).toMatchObject({
+    policy: { regions: [{ weights: [0.001, 0.05, 0.999, 1] }] },
+    warnings: mentioning("at least 0.1%"),
+  })
+  expect(behindGateway(["0.1%", "99.9%", "100%"])).not.toMatchObject({
+    warnings: mentioning("at least 0.1%"),
+  })
+  expect(read({ regions: [{ ...region, canary: "0.05%" }] })).toMatchObject({
+    policy: { regions: [{ weights: [0.0005, 1] }] },
+  })
+})
+
 it("keeps only the static site in the artifact, unless a command runs there", () => {
   expect(read(site("./dist/"))).toMatchObject({ policy: { build: { output: "dist", static: "." } } })
   expect(read({ ...site("dist"), test: "npm test" })).toMatchObject({

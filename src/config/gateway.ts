@@ -1,5 +1,6 @@
 import { type Static, Type } from "typebox"
 import type { GatewayMetrics, MetricPolicy } from "../core/model/policy.ts"
+import { maxGatewayWeight } from "../core/model/routers.ts"
 import { durationOf } from "./units.ts"
 import { duration, maybe, strict } from "./values.ts"
 
@@ -26,3 +27,9 @@ export function withGatewayDelay(
   const source = { type: "router", every: 5_000, delay: settings.delay } as const
   return metrics.map((metric) => (metric.source.type === "router" ? { ...metric, source } : metric))
 }
+
+const smallestShare = 1 / (maxGatewayWeight + 1)
+
+/** The nearest share that the weights of a Gateway can express. */
+export const gatewayShare = (share: number): number =>
+  share === 1 ? 1 : Math.min(1 - smallestShare, Math.max(smallestShare, share))

@@ -18,7 +18,7 @@ import { awsPlatform, usesAws, withLoadBalancerDelay } from "./aws.ts"
 import { withEarlyEnds } from "./early-ends.ts"
 import { drillOf, failuresOf } from "./failures.ts"
 import { freezeTimes } from "./freeze.ts"
-import { gatewayMetricsOf, withGatewayDelay } from "./gateway.ts"
+import { gatewayMetricsOf, gatewayShare, withGatewayDelay } from "./gateway.ts"
 import { hooksPolicy } from "./hooks.ts"
 import { judgePolicy } from "./judge.ts"
 import { metricsPolicy } from "./metrics.ts"
@@ -181,7 +181,9 @@ function regionsOf(file: File, tests: readonly string[]): readonly RegionPolicy[
   const gateway = gatewayMetricsOf(file.gateway)
   return file.regions.map((region, i) => {
     const own = regionOf(region, counted[i] ?? { production: false }, i === firstProduction, tests)
-    const policy = gateway ? { ...own, platform: { gateway } } : own
+    const isBehindGateway = file.router === "gateway" && own.hosts !== undefined
+    const weights = isBehindGateway ? [...new Set(own.weights.map(gatewayShare))] : own.weights
+    const policy = { ...own, weights, ...(gateway && { platform: { gateway } }) }
     const holdsBack = isJudgedLate && region.holdback !== "none" && canHoldBack(policy)
     return holdsBack ? { ...policy, holdback: true } : policy
   })

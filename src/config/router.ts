@@ -1,5 +1,7 @@
 import { tokenForHaproxy } from "../core/model/http-token.ts"
-import type { File } from "./schema.ts"
+import { gatewayShare } from "./gateway.ts"
+import type { File, RegionFile } from "./schema.ts"
+import { weightsOf } from "./units.ts"
 
 type Warning = {
   readonly path: readonly (string | number)[]
@@ -62,7 +64,18 @@ function gatewayWarnings({ regions, timeouts }: File): readonly Warning[] {
     ]
   })
   const limits = "these timeouts apply only to regions without a host; configure the others on the gateway"
-  return timeouts === undefined ? errors : [...errors, warning("timeouts", limits)]
+  return [
+    ...errors,
+    ...regions.flatMap(shareWarnings),
+    ...(timeouts === undefined ? [] : [warning("timeouts", limits)]),
+  ]
+}
+
+function shareWarnings({ host, canary = [] }: RegionFile, index: number): readonly Warning[] {
+  const isExact = weightsOf(canary).every((share) => Math.abs(gatewayShare(share) - share) < 1e-9)
+  const message =
+    "a gateway gives each release at least 0.1% of the traffic, so steps are rounded to between 0.1% and 99.9%; use such weights, or router: embedded"
+  return host === undefined || isExact ? [] : [{ path: ["regions", index, "canary"], message }]
 }
 
 function haproxyWarnings(file: File): readonly Warning[] {

@@ -29,7 +29,8 @@ const reference = (kind: string, kindGroup: string) => ({
   properties: {
     group: { type: "string", default: kindGroup },
     kind: { type: "string", default: kind },
-    weight: { type: "integer", minimum: 0, maximum: 1_000_000, default: 1 },
+    // The definition allows a million, but the AWS Load Balancer Controller rejects a route with more than this.
+    weight: { type: "integer", minimum: 0, maximum: 999, default: 1 },
   },
 })
 const list = (max: number, items: object, more: object = {}) => ({

@@ -20,6 +20,9 @@ export type RouterFeatures = {
 /** The built-in router. */
 export const defaultRouter = "embedded"
 
+/** The largest weight of a backend that every Gateway accepts; it is the limit of AWS's controller. */
+export const maxGatewayWeight = 999
+
 const none: RouterFeatures = {
   belongsToPlatform: false,
   http2: false,

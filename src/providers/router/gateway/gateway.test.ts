@@ -1,8 +1,8 @@
 import { expect, it } from "vitest"
 import type { RouteSpec } from "../../../core/state/effects.ts"
 import { serviceOf } from "../../../lib/kubernetes-names.ts"
-import { covers, objectsFor, pathOf, routeProblem } from "./objects.ts"
-import { type HttpRoute, obstacleOf, readyPods } from "./status.ts"
+import { backendWeights, covers, objectsFor, pathOf, routeProblem } from "./objects.ts"
+import { growingServices, type HttpRoute, obstacleOf, readyPods } from "./status.ts"
 
 const gateway = { namespace: "traefik", name: "web" }
 const route: RouteSpec = {
@@ -33,13 +33,41 @@ it("a route is a Service for each pool, and an HTTPRoute with their shares", () 
     rules: [
       {
         backendRefs: [
-          { name: "shop-production-r1", port: 80, weight: 99_500 },
-          { name: "shop-production-r2", port: 80, weight: 500 },
+          { name: "shop-production-r1", port: 80, weight: 995 },
+          { name: "shop-production-r2", port: 80, weight: 5 },
         ],
       },
     ],
   })
   expect(objectsFor([{ ...route, pools: [] }], gateway, "key")).toEqual([])
+})
+
+it("keeps every share from 0.1% to 99.9% within 0.1% of itself, with whole weights up to 999", () => {
+  for (let hundredths = 10; hundredths <= 9_990; hundredths++) {
+    const percents = [100 - hundredths / 100, hundredths / 100] as const
+    const [stable = 0, canary = 0, idle] = backendWeights([...percents, 0])
+    expect([stable, canary].every((weight) => Number.isInteger(weight) && weight <= 999) && idle === 0).toBe(
+      true,
+    )
+    expect(Math.abs(canary / stable / (percents[1] / percents[0]) - 1)).toBeLessThan(0.0011)
+  }
+})
+
+it("writes whole percentages as they are, and never rounds a share to zero", () => {
+  expect(backendWeights([100, 0])).toEqual([100, 0])
+  expect(backendWeights([99.99, 0.01])).toEqual([999, 1])
+})
+
+it("finds the Services that get more traffic, whatever the scale of the weights", () => {
+  const weighted = (r1: number, r2: number) => ({
+    spec: {
+      rules: [{ backendRefs: Object.entries({ r1, r2 }).map(([name, weight]) => ({ name, weight })) }],
+    },
+  })
+  expect([...growingServices(weighted(95_000, 5_000), weighted(75, 25))]).toEqual(["r2"])
+  expect([...growingServices(weighted(99, 1), weighted(995, 5))]).toEqual(["r1"])
+  expect([...growingServices(weighted(99_500, 500), weighted(995, 5))]).toEqual([])
+  expect([...growingServices(undefined, weighted(100, 0))]).toEqual(["r1"])
 })
 
 it("truncates a long Service name and keeps it unique", () => {

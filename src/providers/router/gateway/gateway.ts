@@ -214,7 +214,7 @@ export class Gateway implements RouterConnection {
       ),
     )
     await Promise.all(members.map(([id, service]) => this.#join(id, service, until)))
-    await Promise.all(routes.map((route) => this.#objects.ready(route, until)))
+    await Promise.all(routes.map((route) => this.#objects.ready(route, paths, until)))
     await Promise.all(paths.map((one) => this.#objects.apply(one, until)))
     await Promise.all(paths.map((one) => this.#objects.accept(pathOf(one), until)))
     await this.#removeUnused(signal)

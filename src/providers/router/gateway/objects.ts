@@ -1,3 +1,4 @@
+import { maxGatewayWeight } from "../../../core/model/routers.ts"
 import type { RouteSpec } from "../../../core/state/effects.ts"
 import { poolLabel, serviceOf } from "../../../lib/kubernetes-names.ts"
 import { agentLabel } from "../../../ports/cluster-api.ts"
@@ -54,6 +55,7 @@ export function objectsFor(
       return { apiVersion: "v1", kind: "Service", metadata: { name, labels }, spec }
     })
     const { namespace, name, listener } = gateway
+    const weights = backendWeights(pools.map(({ weight }) => weight))
     const parent = { group, kind: "Gateway", namespace, name }
     return [
       ...services,
@@ -66,13 +68,12 @@ export function objectsFor(
           hostnames: hosts,
           rules: [
             {
-              backendRefs: pools.map(({ pool, weight }) => ({
+              backendRefs: pools.map(({ pool }, index) => ({
                 group: "",
                 kind: "Service",
                 name: serviceOf(route, pool),
                 port: 80,
-                // Shares are percent with up to three places; weights are whole numbers.
-                weight: Math.round(weight * 1_000),
+                weight: weights[index],
               })),
             },
           ],
@@ -80,6 +81,14 @@ export function objectsFor(
       },
     ]
   })
+}
+
+/** Whole numbers in the ratio of these percentages. The smallest share sets the scale, so it is not rounded. */
+export function backendWeights(percents: readonly number[]): readonly number[] {
+  if (percents.every(Number.isInteger)) return percents
+  const smallest = Math.min(...percents.filter((percent) => percent > 0))
+  const units = Math.max(1, Math.floor((maxGatewayWeight * smallest) / Math.max(...percents)))
+  return percents.map((percent) => Math.min(maxGatewayWeight, Math.round((percent / smallest) * units)))
 }
 
 /** Whether an object of the cluster has each wanted field; the server adds others. */

@@ -15,7 +15,7 @@ import {
   httpRoutes,
   pathOf,
 } from "./objects.ts"
-import { type EndpointSlice, type HttpRoute, obstacleOf, readyPods, weightsIn } from "./status.ts"
+import { type EndpointSlice, growingServices, type HttpRoute, obstacleOf, readyPods } from "./status.ts"
 
 /** How long a new instance may take to be ready before the pool's other instances serve alone, in ms. */
 const longestDelay = 1_500
@@ -77,11 +77,15 @@ export class RoutingObjects {
   }
 
   /** Waits until the pools that are to get more traffic can serve them. */
-  async ready({ route, pools }: RouteSpec, signal: AbortSignal): Promise<void> {
-    const before = weightsIn(this.#found.get(httpRouteOf(route)) as HttpRoute)
-    const growing = pools.filter(
-      ({ pool, weight }) => weight * 1_000 > (before.get(serviceOf(route, pool)) ?? 0),
-    )
+  async ready(
+    { route, pools }: RouteSpec,
+    wanted: readonly ClusterObject[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const path = httpRouteOf(route)
+    const next = wanted.find((one) => pathOf(one) === path)
+    const services = growingServices(this.#found.get(path) as HttpRoute | undefined, next)
+    const growing = pools.filter(({ pool }) => services.has(serviceOf(route, pool)))
     const begun = performance.now()
     await Promise.all(
       growing.map(async ({ pool, instances }) => {

@@ -23,13 +23,23 @@ export type HttpRoute = {
   }
 }
 
-/** The weight of each Service of an HTTPRoute; empty without one. */
-export const weightsIn = (route: HttpRoute | undefined): ReadonlyMap<string, number> =>
-  new Map(
-    route?.spec.rules?.flatMap(({ backendRefs = [] }) =>
-      backendRefs.map(({ name, weight = 1 }) => [name, weight] as const),
-    ),
-  )
+type Weighted = Pick<HttpRoute, "spec">
+
+/** The Services whose share of the traffic is larger in `wanted` than in the present HTTPRoute, if there is one. */
+export function growingServices(
+  present: Weighted | undefined,
+  wanted: Weighted | undefined,
+): ReadonlySet<string> {
+  const before = sharesIn(present)
+  const growing = [...sharesIn(wanted)].filter(([name, share]) => share > (before.get(name) ?? 0))
+  return new Set(growing.map(([name]) => name))
+}
+
+function sharesIn(route: Weighted | undefined): ReadonlyMap<string, number> {
+  const backends = route?.spec.rules?.flatMap(({ backendRefs = [] }) => backendRefs) ?? []
+  const total = backends.reduce((sum, { weight = 1 }) => sum + weight, 0)
+  return new Map(backends.map(({ name, weight = 1 }) => [name, weight / Math.max(1, total)]))
+}
 
 /** Why the gateway does not use the present HTTPRoute yet; undefined when it does. */
 export function obstacleOf(route: HttpRoute, gateway: GatewayName): string | undefined {

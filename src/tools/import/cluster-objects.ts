@@ -12,6 +12,8 @@ const paths: Readonly<Record<string, string>> = {
   Canary: "apis/flagger.app/v1beta1 canaries",
   MetricTemplate: "apis/flagger.app/v1beta1 metrictemplates",
   ConfigMap: "configmaps",
+  Service: "services",
+  [autoscalerKind]: "apis/autoscaling/v2 horizontalpodautoscalers",
 }
 const timeout = 10_000
 
@@ -36,15 +38,25 @@ export async function readWorkload(
     found.push(...more)
     open.push(...referencesIn(more))
   }
-  const path = "apis/autoscaling/v2 horizontalpodautoscalers"
-  const list = await api.call({ method: "GET", path, signal }).catch(() => ({ items: [] }))
+  const others = await Promise.all([
+    list(api, { apiVersion: "autoscaling/v2", kind: autoscalerKind }, signal),
+    list(api, { apiVersion: "v1", kind: "Service" }, signal),
+  ])
+  return [...found, ...others.flat()]
+}
+
+/** Empty if the objects may not be listed. */
+async function list(
+  api: ClusterApi,
+  type: { readonly apiVersion: string; readonly kind: string },
+  signal: AbortSignal,
+): Promise<readonly KubernetesObject[]> {
+  const found = await api
+    .call({ method: "GET", path: `${paths[type.kind]}`, signal })
+    .catch(() => ({ items: [] }))
   // The items of a list have no kind of their own.
-  const items = (list as { readonly items: readonly object[] }).items.map((item) => ({
-    apiVersion: "autoscaling/v2",
-    kind: autoscalerKind,
-    ...item,
-  }))
-  return [...found, ...readObjects(JSON.stringify({ kind: "List", items }))]
+  const items = (found as { readonly items: readonly object[] }).items.map((item) => ({ ...type, ...item }))
+  return readObjects(JSON.stringify({ kind: "List", items }))
 }
 
 async function get(

@@ -339,6 +339,28 @@ describe("a Deployment", () => {
     expect(dropped).toContainEqual(expect.stringContaining("labels.app: the old workload's Service"))
   })
 
+  it("leaves out the labels of selector expressions, and of each Service that selects its pods", () => {
+    const service = (selector?: object) => ({
+      apiVersion: "v1",
+      kind: "Service",
+      metadata: { name: "a" },
+      spec: { selector },
+    })
+    const { policy } = fromWeb(
+      ({ spec }) => {
+        Object.assign(spec, { selector: { matchExpressions: [{ key: "app", operator: "Exists" }] } })
+        Object.assign(spec.template.metadata, { labels: { app: "web", tier: "front", team: "shop" } })
+      },
+      {},
+      [
+        service({ tier: "front", "rollouts-pod-template-hash": "1" }),
+        service({ team: "shop", app: "cache" }),
+        service(),
+      ],
+    )
+    expect(policy.run.pod).toEqual({ labels: { team: "shop" } })
+  })
+
   it("names images without their tags", () => {
     expect(fromWeb().mapped[0]).toContain("--image registry.example.com:5000/team/web@sha256:…")
   })

@@ -6,6 +6,7 @@ import { deploymentStrategy } from "./deployment.ts"
 import { flaggerStrategy } from "./flagger.ts"
 import { Manifest } from "./manifest.ts"
 import { type KubernetesObject, objectNamed, type WorkloadName, workloads } from "./objects.ts"
+import { selectedLabels } from "./pod-metadata.ts"
 import { podTemplateOf } from "./pod-template.ts"
 import { durationText } from "./quantity.ts"
 import { independentWorkloads } from "./references.ts"
@@ -36,13 +37,12 @@ export function importKubernetes(objects: readonly KubernetesObject[], options: 
   const app = appName(chosen.name, report)
   const { manifest: owner, prefix } = ownerOfPods(main, chosen, objects)
   const servicePort = chosen.kind === "Canary" ? flaggerPort(main) : undefined
-  const selector = owner.peek("spec.selector.matchLabels", Type.Record(Type.String(), Type.String())) ?? {}
   const template = podTemplateOf(
     owner.part("spec.template"),
     {
       app,
       objects,
-      selector,
+      selectedBy: selectedLabels(owner, objects),
       start: options.start,
       container: options.container,
       servicePort: servicePort?.target,

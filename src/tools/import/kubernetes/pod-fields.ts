@@ -14,7 +14,7 @@ export type PodFieldsOptions = {
   /** The container of the application, without the fields that have keys of their own. */
   readonly container: Manifest
   readonly image: string | undefined
-  readonly selector: Readonly<Record<string, string>>
+  readonly selectedBy: ReadonlySet<string>
   /** The port that the application no longer listens on. */
   readonly moved: number | undefined
   /** Variables that refer to objects of the cluster. */
@@ -71,7 +71,7 @@ export function podFieldsOf(
     ...adapt(rest, spec.path),
     ...(initContainers.length > 0 ? { initContainers } : {}),
     ...(containers.length > 0 ? { containers } : {}),
-    ...podMetadataOf(template, options.selector, options.moved, report),
+    ...podMetadataOf(template, options.selectedBy, options.moved, report),
   }
   if (Object.keys(pod).length === 0) return undefined
   report.changed(

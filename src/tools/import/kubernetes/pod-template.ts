@@ -20,8 +20,8 @@ export type PodTemplate = {
 export type PodOptions = {
   readonly app: string
   readonly objects: readonly KubernetesObject[]
-  /** The labels by which the workload selects its pods. */
-  readonly selector: Readonly<Record<string, string>>
+  /** The names of the labels by which the workload and its Services select their pods. */
+  readonly selectedBy: ReadonlySet<string>
   /** The command of the image, where the manifest names none. */
   readonly start: string | undefined
   /** The container that receives traffic; by default the one that the pod names, or the first. */
@@ -66,7 +66,7 @@ export function podTemplateOf(template: Manifest, options: PodOptions, report: R
   reportPorts(template, container, moved, report)
   const pod = podFieldsOf(
     template,
-    { app, container, image, references, selector: options.selector, moved },
+    { app, container, image, references, selectedBy: options.selectedBy, moved },
     report,
   )
   return {

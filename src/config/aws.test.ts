@@ -32,6 +32,14 @@ it("reads the Packer example, with the load balancer as its router and source of
   })
 })
 
+it("autoscale.cpu measures the whole instance, which has no containers", () => {
+  const regions = [staging, { ...production, autoscale: { max: 9, cpu: "60%" } }]
+  const metrics = [{ resource: { name: "cpu", target: { averageUtilization: 60 } } }]
+  expect(readPolicy(JSON.stringify({ ...example, regions }), { file: "immunity.yaml" })).toMatchObject({
+    policy: { regions: [{}, { autoscale: { metrics } }] },
+  })
+})
+
 it.each([
   [{ release: "migrate" }, {}, {}, "error: release is not supported on AWS"],
   [{ drill: { every: "24h" } }, {}, {}, "error: drill is not supported on AWS"],

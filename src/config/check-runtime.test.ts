@@ -62,13 +62,27 @@ it.each([
   expect(read(recreate(), pins)).toEqual({ problems: mentioning("`strategy: recreate` would bypass") })
 })
 
-it("turns autoscale.cpu into a metric of an autoscaler", () => {
-  const metrics = [{ resource: { name: "cpu", target: { averageUtilization: 70 } } }]
-  expect(
-    read({ run: { cpus: 1 }, regions: [{ ...region, autoscale: { max: 5, cpu: "70%" } }] }),
-  ).toMatchObject({
+it.each([
+  [{ cpu: "70%" }, 70],
+  [{}, 80],
+])("autoscale with %j measures the CPU of the application's container alone", (keys, averageUtilization) => {
+  const metrics = [{ containerResource: { name: "cpu", container: "app", target: { averageUtilization } } }]
+  expect(read({ run: { cpus: 1 }, regions: [{ ...region, autoscale: { max: 5, ...keys } }] })).toMatchObject({
     policy: { regions: [{ autoscale: { max: 5, metrics } }] },
   })
+})
+
+it.each([
+  [{ containers: [{ name: "proxy" }] }, true],
+  [{ containers: [{ name: "proxy", resources: { requests: { memory: "1Mi" } } }] }, true],
+  [{ initContainers: [{ name: "proxy", restartPolicy: "Always" }] }, true],
+  [{ containers: [{ name: "proxy", resources: { limits: { cpu: 1 } } }] }, false],
+  [{ containers: [{ name: "app" }], initContainers: [{ name: "proxy" }] }, false],
+])("a metric of the whole pod with %j is kept, and has a warning: %s", (pod, warns) => {
+  const metrics = [{ type: "Resource", resource: { name: "cpu", target: { type: "Utilization" } } }]
+  const found = read({ run: { cpus: 1, pod }, regions: [{ ...region, autoscale: { max: 5, metrics } }] })
+  expect(found).toMatchObject({ policy: { regions: [{ autoscale: { metrics } }] } })
+  expect(JSON.stringify(found).includes("proxy of run.pod requests no cpu")).toBe(warns)
 })
 
 it("rounds a step that the weights of a gateway cannot express, so that the analysis expects the real split", () => {

@@ -1,3 +1,5 @@
+import { Type } from "typebox"
+import { Value } from "typebox/value"
 import { maxima } from "../core/model/maxima.ts"
 import {
   applicationContainer,
@@ -54,7 +56,8 @@ function sizeWithin(whole: unknown, limit: number): "fits" | "deep" | "large" {
 }
 
 /** Fields of `run.pod` without effect, with what decides instead. */
-export function podWarnings({ run }: File): readonly Finding[] {
+export function podWarnings(file: File): readonly Finding[] {
+  const { run } = file
   const { pod } = run ?? {}
   const at = ["run", "pod"]
   const ignored = (path: Finding["path"], fields: object, own: Readonly<Record<string, string>>) =>
@@ -90,5 +93,30 @@ export function podWarnings({ run }: File): readonly Finding[] {
     ...ignored([...path, "lifecycle"], app?.lifecycle ?? {}, {
       preStop: "the router drains an instance before it is stopped",
     }),
+    ...utilizationWarnings(file),
   ]
+}
+
+const PodUtilization = Type.Object({
+  resource: Type.Object({ name: Type.String(), target: Type.Object({ type: Type.Literal("Utilization") }) }),
+})
+
+/** Kubernetes cannot compute the utilization of a pod in which one container lacks the request. */
+function utilizationWarnings({ run, regions }: File): readonly Finding[] {
+  const { containers = [], initContainers = [] } = run?.pod ?? {}
+  const sidecars = [
+    ...containers.filter(({ name }) => name !== applicationContainer),
+    ...initContainers.filter((container) => "restartPolicy" in container),
+  ]
+  return regions.flatMap(({ autoscale }, i) =>
+    (autoscale?.metrics ?? []).flatMap((metric, j) => {
+      if (!Value.Check(PodUtilization, metric)) return []
+      const { name } = metric.resource
+      const lacking = sidecars.find(
+        ({ resources }) => !(name in { ...resources?.limits, ...resources?.requests }),
+      )
+      const message = `this metric has no effect while the container ${lacking?.name} of run.pod requests no ${name}; add a request, or use a ContainerResource metric for the container ${applicationContainer}`
+      return lacking ? [{ code: "C313", path: ["regions", i, "autoscale", "metrics", j], message }] : []
+    }),
+  )
 }

@@ -12,6 +12,7 @@ import type {
   RegionPolicy,
   StickyPolicy,
 } from "../core/model/policy.ts"
+import { applicationContainer } from "../ports/pod-fields.ts"
 import { renameKey } from "./aliases.ts"
 import { autoscaleOf } from "./autoscale.ts"
 import { awsPlatform, usesAws, withLoadBalancerDelay } from "./aws.ts"
@@ -243,7 +244,9 @@ function regionOf(
     name: region.name,
     servers,
     size: region.size ?? servers.length,
-    ...(region.autoscale && { autoscale: autoscaleOf(region.autoscale) }),
+    ...(region.autoscale && {
+      autoscale: autoscaleOf(region.autoscale, region.aws ? undefined : applicationContainer),
+    }),
     listen: region.listen === undefined ? nowhere : listenOf(region.listen),
     ...(region.host === undefined ? {} : { hosts: hostsOf(region.host) }),
     ...counted,

@@ -20,7 +20,7 @@ rules:
   - { apiGroups: [apps], resources: [replicasets], verbs: [list, watch, create, patch, delete] }
   - { apiGroups: [batch], resources: [jobs], verbs: [create, delete] }
   - { apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [create, patch] }
-  - { apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: [create, patch] }
+  - { apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: [list, watch, create, patch] }
   - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, patch, delete] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -15,7 +15,7 @@ import { ControlPlane, phaseOf } from "../support/control-plane.ts"
 import { programs, type RealCluster } from "../support/kubernetes.ts"
 import { Shop } from "../support/shop.ts"
 import { progress, step } from "../support/steps.ts"
-import { externalMetric } from "./external-metric.ts"
+import { externalMetric } from "./metrics-apis.ts"
 import { endAll, leftIn, onCluster, openPlace } from "./place.ts"
 import { checkRefusedRights, checkUsedRights } from "./rights.ts"
 

@@ -1,6 +1,7 @@
 import { type Static, Type } from "typebox"
 import { groupLabel, objectName, poolLabel, serviceOf } from "../../../lib/kubernetes-names.ts"
 import type { GroupRequest } from "../../../ports/compute.ts"
+import { ownMetadata } from "../../../ports/pod-fields.ts"
 import { type PodRequest, podOf } from "./pod-spec.ts"
 
 /** The fields of a ReplicaSet that are read here. */
@@ -12,6 +13,7 @@ export const ReplicaSet = Type.Object({
     resourceVersion: Type.String(),
     labels: Type.Record(Type.String(), Type.String()),
     annotations: Type.Record(Type.String(), Type.String()),
+    ownerReferences: Type.Optional(Type.Array(Type.Object({ kind: Type.String(), name: Type.String() }))),
   }),
   spec: Type.Object({ replicas: Type.Integer() }),
   status: Type.Object({
@@ -33,15 +35,14 @@ export const annotations = {
 } as const
 
 /** The ReplicaSet of a group, without pods until its Secret and budget exist. */
-export function replicaSetOf(request: PodRequest & { readonly spec: GroupRequest }): object {
+export function replicaSetOf(request: PodRequest & { readonly spec: GroupRequest }) {
   const { id, serves, run } = request.spec
   const selector = { [groupLabel]: objectName(id) }
   const pod = podOf({ ...request, isMember: true })
   const service = serves && { [poolLabel]: serviceOf(serves.route, serves.pool) }
+  // A Deployment would adopt the ReplicaSet if it selected one of the pod's other labels.
   const own = <T>(all: Readonly<Record<string, T>>) =>
-    Object.fromEntries(
-      Object.entries(all).filter(([name]) => /^(immunity\.|app\.kubernetes\.io\/)/.test(name)),
-    )
+    Object.fromEntries(Object.entries(all).filter(([name]) => ownMetadata.test(name)))
   return {
     apiVersion: "apps/v1",
     kind: "ReplicaSet",

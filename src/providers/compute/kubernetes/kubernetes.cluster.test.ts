@@ -1,40 +1,19 @@
-import { mkdtempSync, readFileSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join } from "node:path"
-import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest"
+import { readFileSync } from "node:fs"
+import { afterEach, beforeEach, describe, expect, it } from "vitest"
+import {
+  computeCluster,
+  groupsOf,
+  restrictedContext as securityContext,
+} from "../../../../test/kubernetes/compute-cluster.ts"
 import { leftIn } from "../../../../test/kubernetes/place.ts"
-import { realEngine } from "../../../../test/support/engine.ts"
-import { realCluster } from "../../../../test/support/kubernetes.ts"
-import { login, realRegistry } from "../../../../test/support/registry.ts"
 import type { ClusterApi } from "../../../ports/cluster-api.ts"
-import { type Compute, type GroupRequest, InsufficientCapacity } from "../../../ports/compute.ts"
+import { type Compute, InsufficientCapacity } from "../../../ports/compute.ts"
 import { computeContract } from "../../../testing/compute-contract.ts"
 import { groupsContract } from "../../../testing/groups-contract.ts"
 import { until } from "../../../testing/wait.ts"
-import { removeFolder } from "../../../tools/demo/leftovers.ts"
 import { specOf } from "../../../tools/driver-check/compute-world.ts"
-import { addressesIn, provenancesIn } from "../../builder/index.ts"
-import { systemClock } from "../../clock/system.ts"
-import { kubernetesCompute } from "./kubernetes.ts"
 
-const folder = mkdtempSync(join(tmpdir(), "immunity-registry-"))
-// Where all tests are skipped, nothing is closed afterwards, so the others start only beside a cluster.
-const cluster = await realCluster()
-const registry = cluster && (await realRegistry(folder))
-const engine =
-  registry &&
-  (await realEngine({ repository: `${registry.host}/team/images`, login }, ["/usr/bin/sh", "/usr/bin/cp"]))
-if (!engine) {
-  cluster?.close()
-  await registry?.stop()
-  removeFolder(folder)
-}
-afterAll(async () => {
-  cluster?.close()
-  await engine?.close()
-  await registry?.stop()
-  removeFolder(folder)
-})
+const world = await computeCluster()
 
 /** Retries a start until there is capacity, as the control plane does. */
 const patient = (compute: Compute): Compute => ({
@@ -70,36 +49,10 @@ require("http").createServer((q, a) => {
   a.end("well")
 }).listen(9000, "127.0.0.1")`
 const preparing = 'require("fs").writeFileSync("/shared/state", "ready")'
-/** The fields that the "restricted" pod security level requires of every container. */
-const securityContext = {
-  runAsNonRoot: true,
-  runAsUser: 60_601,
-  allowPrivilegeEscalation: false,
-  capabilities: { drop: ["ALL"] },
-  seccompProfile: { type: "RuntimeDefault" },
-}
 
-describe.skipIf(!engine)("with a real cluster", () => {
-  if (!cluster || !engine || !registry) return
-  const origins = provenancesIn(engine.images)
-  const imageAt = addressesIn(origins, { publish: async () => undefined })
-  const computeFor = (
-    dir: string,
-    api: ClusterApi,
-    ending: AbortSignal,
-    key = "abcdefabcdef",
-    podFields = false,
-  ): Compute =>
-    kubernetesCompute({
-      dir,
-      api,
-      clock: systemClock,
-      key,
-      ending,
-      imageAt,
-      podFields,
-      workingFolderOf: async () => "/app",
-    })
+describe.skipIf(!world)("with a real cluster", () => {
+  if (!world) return
+  const { cluster, registry, engine, computeFor, groupOf } = world
   let count = 0
 
   computeContract("pods", async () => {
@@ -119,20 +72,6 @@ describe.skipIf(!engine)("with a real cluster", () => {
       patienceMs: 60_000,
     }
   })
-
-  const groupOf = (id: string, more: Partial<GroupRequest> = {}): GroupRequest => ({
-    ...specOf(id, engine.digest),
-
-    serves: { route: "papi/prod", pool: "r1" },
-    revision: 1,
-    size: 1,
-    min: 1,
-    without: [],
-    reason: "a test",
-    configuration: { version: 1, values: { KEY: { plain: "secret" } } },
-    ...more,
-  })
-  const groupsOf = (compute: Compute) => compute.groups ?? expect.fail("the provider has no groups")
 
   groupsContract("ReplicaSets", async () => {
     const ending = new AbortController()

@@ -1,4 +1,5 @@
 import { posix } from "node:path"
+import { isDeepStrictEqual } from "node:util"
 import type { Digest } from "../../../core/model/ids.ts"
 import { payloadFor } from "../../../core/state/configuration-payload.ts"
 import { objectName } from "../../../lib/kubernetes-names.ts"
@@ -57,7 +58,9 @@ export class Namespace {
       throw new Error(
         `run.data: ${data.join(", ")} is not supported on Kubernetes, where pod storage is temporary; remove run.data from immunity.yaml and use an external storage service`,
       )
-    if (pod !== undefined && !podFields)
+    // Earlier versions set this label on every pod, so restoring it needs no permission.
+    const isNameOnly = isDeepStrictEqual(pod, { labels: { "app.kubernetes.io/name": by.app } })
+    if (pod !== undefined && !podFields && !isNameOnly)
       throw new Error(
         `run.pod: ${Object.keys(pod).join(", ")} is disabled because it gives commits access to every Secret and service account in the namespace ${api.namespace}; start the agent with --pod-fields to allow it, or remove run.pod from immunity.yaml`,
       )

@@ -61,6 +61,11 @@ export class ObjectCache<T extends Named> {
       )
     }
     await this.#first
+    return this.known
+  }
+
+  /** Empty until `all` has been called. */
+  get known(): readonly T[] {
     return [...this.#objects.values()]
   }
 
@@ -89,7 +94,7 @@ export class ObjectCache<T extends Named> {
   }
 
   find(matches: (object: T) => boolean): T | undefined {
-    return [...this.#objects.values()].find(matches)
+    return this.known.find(matches)
   }
 
   /** Takes the response to a change of ours, which the watch may bring later. */

@@ -17,6 +17,12 @@ export const groupPermissions: readonly Permission[] = [
   ...all("events", "create"),
 ]
 
+export const autoscalerPermissions: readonly Permission[] = all(
+  "horizontalpodautoscalers.autoscaling",
+  "list",
+  "watch",
+)
+
 export const nodePermissions: readonly Permission[] = all("nodes", "list", "watch")
 
 /** Permissions that a feature needs. They may be granted while the agent runs, and are then assumed to stay. */

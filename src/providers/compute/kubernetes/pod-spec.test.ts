@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest"
 import { specOf } from "../../../tools/driver-check/compute-world.ts"
+import { replicaSetOf } from "./group-objects.ts"
 import { podOf } from "./pod-spec.ts"
 
 type Fields = Readonly<Record<string, unknown>>
@@ -18,6 +19,26 @@ const specWith = (pod?: Fields, run: object = {}) => {
 const appWith = (app: Fields, run: object = {}) =>
   specWith({ containers: [{ name: "app", ...app }] }, run).containers[0]
 const own = specWith()
+
+it("other workloads can select a pod only by the labels of run.pod, and its ReplicaSet by none of them", () => {
+  const labelsWith = (run: object) => {
+    const spec = {
+      ...specOf("papi-prod-1", "sha256:1", run),
+      revision: 1,
+      size: 1,
+      min: 1,
+      without: [],
+      reason: "",
+    }
+    const set = replicaSetOf({ spec, by, image, key: "abc", isConfigured: false })
+    return [set, set.spec.template].map(({ metadata }) =>
+      Object.keys(metadata.labels).filter((name) => !name.startsWith("immunity.")),
+    )
+  }
+  const [name, managedBy] = ["app.kubernetes.io/name", "app.kubernetes.io/managed-by"]
+  expect(labelsWith({})).toEqual([[], [managedBy]])
+  expect(labelsWith({ pod: { labels: { [name]: "papi" } } })).toEqual([[], [name, managedBy]])
+})
 
 describe("a pod with run.pod", () => {
   it("has its fields, and is otherwise the pod of an instance", () => {

@@ -152,8 +152,8 @@ export function podOf({ spec, by, image, key, isConfigured, writable = [], isMem
     metadata: {
       name: ownName,
       finalizers: [finalizer],
+      // There is no default app.kubernetes.io/name, because the Services of other workloads select by it.
       labels: {
-        "app.kubernetes.io/name": label(by.app),
         ...unreserved(labels),
         "app.kubernetes.io/managed-by": "immunity",
         ...pool,

@@ -3,6 +3,8 @@ import { groupLabel, objectName } from "../../../lib/kubernetes-names.ts"
 import { agentLabel, type ClusterRequest } from "../../../ports/cluster-api.ts"
 import type { GroupRequest, Groups, Member, RunningGroup } from "../../../ports/compute.ts"
 import type { Fence } from "../../../ports/router.ts"
+import { legacyLabelsOf, ownerProblemOf } from "./adoption.ts"
+import { Autoscaler, scalingProblemOf } from "./autoscaler-status.ts"
 import {
   annotations,
   autoscalerOf,
@@ -15,7 +17,7 @@ import {
 import { isDraining, memberOf, Node, obstacleOf } from "./member.ts"
 import type { Namespace } from "./namespace.ts"
 import { ObjectCache } from "./object-cache.ts"
-import { nodePermissions, Permissions } from "./permissions.ts"
+import { autoscalerPermissions, nodePermissions, Permissions } from "./permissions.ts"
 import { idAnnotation, isCutOff, type Pod } from "./pod.ts"
 
 const replicaSets = "apis/apps/v1 replicasets"
@@ -24,6 +26,7 @@ const autoscalers = "apis/autoscaling/v2 horizontalpodautoscalers"
 
 /** The ReplicaSet controller learns of a pod's deletion cost through a watch of its own. */
 const controllerLagMs = 500
+const relabelRetryMs = 30_000
 
 /** Runs each group as a ReplicaSet, which owns its Secret, disruption budget and autoscaler. */
 export class ReplicaSets implements Groups {
@@ -31,10 +34,13 @@ export class ReplicaSets implements Groups {
   readonly #sets: ObjectCache<ReplicaSet>
   readonly #nodes: ObjectCache<Node>
   readonly #nodePermissions: Permissions
+  readonly #autoscalers: ObjectCache<Autoscaler>
+  readonly #autoscalerPermissions: Permissions
   /** Pods that have been ready. Pods created before `#since` may have been, too; the others are still starting. */
   readonly #since: number
   readonly #wereReady = new Set<string>()
   #followed: ReadonlySet<string> = new Set()
+  #relabelledAt = Number.NEGATIVE_INFINITY
 
   constructor(namespace: Namespace) {
     const { api, clock, key } = namespace.parts
@@ -43,17 +49,26 @@ export class ReplicaSets implements Groups {
     this.#sets = ObjectCache.of(namespace.parts, replicaSets, `${agentLabel}=${key}`, ReplicaSet)
     this.#nodes = ObjectCache.of(namespace.parts, "/api/v1/nodes", "", Node)
     this.#nodePermissions = new Permissions(api, clock, "", nodePermissions)
+    this.#autoscalers = ObjectCache.of(namespace.parts, autoscalers, `${agentLabel}=${key}`, Autoscaler)
+    this.#autoscalerPermissions = new Permissions(api, clock, api.namespace, autoscalerPermissions)
   }
 
   warnings(): readonly string[] {
     const { missing } = this.#nodePermissions
     const drains = `draining a node interrupts pools of one instance, because the agent may not ${missing.join(", ")}; apply the ClusterRole in deploy/kubernetes/namespace.yaml`
-    return [this.#sets.problem, missing.length > 0 ? drains : undefined].filter((one) => one !== undefined)
+    const now = this.#namespace.parts.clock.now()
+    return [
+      this.#sets.problem,
+      missing.length > 0 ? drains : undefined,
+      ...this.#sets.known.map(ownerProblemOf),
+      ...this.#autoscalers.known.map((autoscaler) => scalingProblemOf(autoscaler, now)),
+    ].filter((one) => one !== undefined)
   }
 
   async list(signal: AbortSignal): Promise<readonly RunningGroup[] | undefined> {
     if (!(await this.#namespace.permissions.areGranted(signal))) return undefined
     if (await this.#nodePermissions.areGranted(signal)) await this.#nodes.all(signal)
+    if (await this.#autoscalerPermissions.areGranted(signal)) await this.#autoscalers.all(signal)
     const [sets, pods] = await Promise.all([this.#sets.all(signal), this.#namespace.pods.all(signal)])
     const podsOf = Map.groupBy(pods, (pod) => pod.metadata.labels?.[groupLabel])
     // The pods of a deleted ReplicaSet keep its group in the list.
@@ -62,7 +77,23 @@ export class ReplicaSets implements Groups {
       name === undefined ? [] : [this.#describe(this.#sets.get(name), podsOf.get(name) ?? [])],
     )
     this.#followLogs(groups.flatMap(({ members }) => members.map(({ id }) => id)))
+    this.#removeLegacyLabels(sets).catch(() => undefined)
     return groups
+  }
+
+  /** A Deployment releases a ReplicaSet that it no longer selects. The pods keep their labels and keep running. */
+  async #removeLegacyLabels(sets: readonly ReplicaSet[]): Promise<void> {
+    const { parts, claim } = this.#namespace
+    const labelled = sets.filter((set) => legacyLabelsOf(set).length > 0)
+    if (labelled.length === 0 || parts.clock.mono() - this.#relabelledAt < relabelRetryMs) return
+    this.#relabelledAt = parts.clock.mono()
+    const signal = AbortSignal.timeout(relabelRetryMs)
+    await claim.check(undefined, signal)
+    for (const set of labelled) {
+      const labels = Object.fromEntries(legacyLabelsOf(set).map((name) => [name, null]))
+      const path = `${replicaSets}/${set.metadata.name}`
+      await this.#namespace.unlessGone({ method: "PATCH", path, body: { metadata: { labels } }, signal })
+    }
   }
 
   #describe(set: ReplicaSet | undefined, pods: readonly Pod[]): RunningGroup {

@@ -12,7 +12,7 @@
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for test:analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of test:apps, Chromium and Podman
-#   scripts/setup.sh aws      also moto, an emulator of AWS, for test:aws
+#   scripts/setup.sh aws      also moto, an emulator of AWS, and systemd, for test:aws
 #   scripts/setup.sh browsers  also Chromium and nginx, for test:frontends
 #   scripts/setup.sh jvm      also Java and Tomcat, for test:cold-start
 #   scripts/setup.sh incidents  also PostgreSQL and Redis, for bench:incidents
@@ -87,9 +87,11 @@ if [ "$what" = tests ]; then
   command -v pebble >/dev/null 2>&1 || missing="$missing pebble"
   command -v openssl >/dev/null 2>&1 || missing="$missing openssl"
   command -v ip >/dev/null 2>&1 || missing="$missing iproute2"
-  command -v systemd-analyze >/dev/null 2>&1 || missing="$missing systemd"
   command -v git-lfs >/dev/null 2>&1 || missing="$missing git-lfs"
   command -v pgbouncer >/dev/null 2>&1 || [ -x /usr/sbin/pgbouncer ] || missing="$missing pgbouncer"
+fi
+if [ "$what" = tests ] || [ "$what" = aws ]; then
+  command -v systemd-analyze >/dev/null 2>&1 || missing="$missing systemd"
 fi
 if [ "$what" = tests ] || [ "$what" = kubernetes ]; then
   command -v docker-registry >/dev/null 2>&1 || missing="$missing docker-registry"

@@ -10,13 +10,17 @@ const maxParameterLength = 4_096
 
 const startFile = "/etc/immunity/start"
 
-/** An exit shuts the instance down, which is how Auto Scaling and Immunity learn of a crash without an agent. */
-const unit = (drainSeconds: number): string => `[Unit]
+/**
+ * An exit shuts the instance down, which is how Auto Scaling and Immunity learn of a crash without an agent.
+ * systemd would do the same for a restart, such as one after a package update, so the unit refuses those.
+ */
+export const serviceUnit = (drainSeconds: number): string => `[Unit]
 Description=The application that Immunity deployed
 Wants=network-online.target
 After=network-online.target
 SuccessAction=poweroff
 FailureAction=poweroff
+RefuseManualStop=yes
 
 [Service]
 ExecStart=${startFile}
@@ -64,7 +68,11 @@ export function userData(
     merge_how: "list(append)+dict(no_replace,recurse_list)+str()",
     write_files: [
       file(startFile, "0755", startScript(group, settings, parameters)),
-      file("/etc/systemd/system/immunity-app.service", "0644", unit(Math.ceil(group.run.drain / 1_000) || 1)),
+      file(
+        "/etc/systemd/system/immunity-app.service",
+        "0644",
+        serviceUnit(Math.ceil(group.run.drain / 1_000) || 1),
+      ),
     ],
     runcmd: [
       ["systemctl", "daemon-reload"],

@@ -40,6 +40,11 @@ it("autoscale.cpu measures the whole instance, which has no containers", () => {
   })
 })
 
+it("passes aws.healthCodes to the provider", () => {
+  const read = readPolicy(`${text}      healthCodes: 200-299\n`, { file: "immunity.yaml" })
+  expect(read).toMatchObject({ policy: { regions: [{}, { platform: { aws: { healthCodes: "200-299" } } }] } })
+})
+
 it.each([
   [{ release: "migrate" }, {}, {}, "error: release is not supported on AWS"],
   [{ drill: { every: "24h" } }, {}, {}, "error: drill is not supported on AWS"],
@@ -63,6 +68,8 @@ it.each([
   [{}, {}, { rule: staging.aws.rule }, 'error: region "staging" already uses this listener rule'],
   [{}, {}, { region: "us-east-1" }, "error: aws.region is us-east-1, but aws.rule is in eu-west-1"],
   [{}, {}, { stickiness: "200h" }, "error: aws.stickiness is 200h"],
+  [{}, {}, { healthCodes: "200-599" }, "HTTP statuses from 200 to 499"],
+  [{}, {}, { healthCodes: "299-200" }, "error: aws.healthCodes is 299-200"],
   [{}, {}, { tags: { team: "a;b" } }, 'error: the tag team has the value "a;b"'],
   [{}, {}, { tags: { "immunity:owner": "x" } }, "not starting with aws: or immunity:"],
 ])("names what does not work: %j %j %j", (keys, region, aws, message) => {

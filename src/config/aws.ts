@@ -33,6 +33,12 @@ export const AwsSchema = Type.Object(
       }),
     ),
     port: maybe(Type.Integer({ minimum: 1, maximum: 65_535 })),
+    healthCodes: maybe(
+      Type.String({
+        pattern: "^[2-4][0-9]{2}(-[2-4][0-9]{2}|(,[2-4][0-9]{2})*)$",
+        description: 'HTTP statuses from 200 to 499 as a string, such as 200-299, "200" or "200,204"',
+      }),
+    ),
     stickiness: maybe(duration),
     metricsDelay: maybe(duration),
     tags: maybe(
@@ -65,6 +71,7 @@ export function awsPlatform(aws: AwsFile | undefined, deadline: Duration): Pick<
     subnets: aws.subnets,
     ...(aws.rule === undefined ? {} : { rule: aws.rule }),
     port: aws.port ?? 8080,
+    ...(aws.healthCodes === undefined ? {} : { healthCodes: aws.healthCodes }),
     ...(aws.stickiness === undefined ? {} : { stickiness: durationOf(aws.stickiness) }),
     metricsDelay: metricsDelayOf(aws),
     startTimeout: deadline,

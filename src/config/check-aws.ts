@@ -161,7 +161,8 @@ function regionErrors(region: RegionFile, file: File): readonly Check[] {
 }
 
 function settingsErrors(aws: AwsFile, file: File, index: number): readonly Check[] {
-  const { rule, region, stickiness, metricsDelay } = aws
+  const { rule, region, stickiness, metricsDelay, healthCodes = "" } = aws
+  const [lowest = 0, highest = lowest] = healthCodes.split("-").map(Number)
   const isWorker = file.run?.health === "none"
   const ruleRegion = rule?.split(":")[3]
   const other = file.regions.slice(0, index).find((one) => rule !== undefined && one.aws?.rule === rule)
@@ -193,6 +194,7 @@ function settingsErrors(aws: AwsFile, file: File, index: number): readonly Check
       sticky < 1_000 || sticky > 604_800_000,
       `aws.stickiness is ${stickiness}; use a value from 1s to 168h`,
     ],
+    ["healthCodes", lowest > highest, `aws.healthCodes is ${healthCodes}; write the lower status first`],
     [
       "metricsDelay",
       durationOf(metricsDelay ?? 0) > 600_000,

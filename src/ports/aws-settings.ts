@@ -18,6 +18,8 @@ export const AwsSettings = Type.Object({
       /** The ARN of the listener rule; absent for an application that serves no HTTP. */
       rule: Type.Optional(Type.String()),
       port: Type.Integer(),
+      /** The HTTP statuses that pass the health check; absent: 200-399, as on other platforms. */
+      healthCodes: Type.Optional(Type.String()),
       stickiness: Type.Optional(Type.Integer()),
       metricsDelay: Type.Integer(),
       /** How long a new instance may fail its health check. */

@@ -1,17 +1,17 @@
-import { readFileSync } from "node:fs"
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest"
 import { autoscaleOf } from "../../src/config/autoscale.ts"
 import { type GroupRequest, InsufficientCapacity, type Member } from "../../src/ports/compute.ts"
 import { allInstances } from "../../src/ports/counters.ts"
-import { readMemberId } from "../../src/providers/aws/names.ts"
+import { readMemberId, tagsOf } from "../../src/providers/aws/names.ts"
 import { groupsContract } from "../../src/testing/groups-contract.ts"
 import { sleep, until } from "../../src/testing/wait.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { startScriptIn } from "./emulator/boot.ts"
 import { errorReply } from "./emulator/call.ts"
 import { Emulator } from "./emulator/emulator.ts"
+import { shippedPolicy } from "./emulator/iam.ts"
 import { hasMoto } from "./emulator/moto.ts"
-import { ProviderBench, type Providers, region } from "./providers.ts"
+import { cognitoAction, ProviderBench, type Providers, region, unavailableAction } from "./providers.ts"
 import { get, servedBy } from "./shop.ts"
 
 const patience = { timeout: 60_000, interval: 200 }
@@ -76,6 +76,7 @@ describe.skipIf(!hasMoto)("on the emulator", () => {
     })
     afterEach(async () => {
       emulator.intercept = () => undefined
+      emulator.policy = undefined
       await removeAll()
       await bench.close()
       expect(await emulator.resources(region)).toEqual([])
@@ -141,33 +142,145 @@ describe.skipIf(!hasMoto)("on the emulator", () => {
     })
 
     it("revert external changes of the rule, and leave the user's own target group in it", async () => {
-      const { elb, ec2 } = aws()
-      const VpcId = (await ec2.describeSubnets({ SubnetIds: bench.site.aws.subnets })).Subnets?.[0]?.VpcId
-      const created = await elb.createTargetGroup({ Name: "legacy", Protocol: "HTTP", Port: 80, VpcId })
-      const TargetGroupArn = created.TargetGroups?.[0]?.TargetGroupArn ?? ""
-      const toLegacy = () =>
-        emulator.change(region, () =>
-          elb.modifyRule({ RuleArn: bench.site.aws.rule, Actions: [{ Type: "forward", TargetGroupArn }] }),
-        )
+      const TargetGroupArn = await bench.forwardToLegacy()
       const weights = () =>
         [...bench.site.balancer.weights].map(([arn, weight]) => `${arn.split("/")[1]?.slice(0, 6)} ${weight}`)
-      await toLegacy()
       await start(await bench.request(1))
       expect(weights()).toEqual(["legacy 1", "papi-p 0"])
       await route({ 1: 100 })
-      await toLegacy()
+      await bench.setActions([{ Type: "forward", TargetGroupArn }])
       await expect.poll(weights, patience).toEqual(["papi-p 100", "legacy 0"])
       await removeAll()
       expect(weights()).toEqual(["legacy 1"])
-      await emulator.change(region, () =>
-        elb.modifyRule({
-          RuleArn: bench.site.aws.rule,
-          Actions: [
-            { Type: "fixed-response", FixedResponseConfig: { StatusCode: "503", ContentType: "text/plain" } },
-          ],
-        }),
-      )
-      await elb.deleteTargetGroup({ TargetGroupArn })
+    })
+
+    it("refuse sticky sessions before they create anything, and name the fix", async () => {
+      const legacy = await bench.forwardToLegacy({ "stickiness.enabled": "true" })
+      const request = await bench.request(1)
+      await expect(apply(request)).rejects.toThrow(`--target-group-arn ${legacy}`)
+      expect(await emulator.resources(region)).toEqual([])
+      await bench.setAttributes(legacy, { "stickiness.enabled": "false" })
+      await start(request)
+    })
+
+    it("roll back although sticky sessions were turned on during the split", async () => {
+      await start(await bench.request(1))
+      await start(await bench.request(2))
+      const sticky = { stickiness: 3_600_000 }
+      await route({ 1: 50, 2: 50 }, sticky)
+      const [stable = ""] = bench.site.balancer.weights.keys()
+      await bench.setAttributes(stable, { "stickiness.enabled": "true" })
+      await route({ 1: 100, 2: 0 }, sticky)
+      expect([...bench.site.balancer.weights]).toEqual([[stable, 100]])
+      await expect
+        .poll(async () => (await providers.router.state(signal)).degraded, patience)
+        .toContain("turn off sticky sessions")
+      await bench.setAttributes(stable, { "stickiness.enabled": "false" })
+    })
+
+    it("give a new target group the algorithm and slow start of the one with the traffic", async () => {
+      const [algorithm, slowStart] = ["load_balancing.algorithm.type", "slow_start.duration_seconds"]
+      const crossZone = "load_balancing.cross_zone.enabled"
+      const arnOf = (pool: string) =>
+        [...bench.site.balancer.weights.keys()].find((arn) => arn.includes(pool)) ?? ""
+      const attributesOf = async (pool: string) =>
+        tagsOf((await aws().elb.describeTargetGroupAttributes({ TargetGroupArn: arnOf(pool) })).Attributes)
+      await bench.forwardToLegacy({ [algorithm]: "least_outstanding_requests", [crossZone]: "false" })
+      await start(await bench.request(1))
+      expect(await attributesOf("-r1-")).toMatchObject({
+        [algorithm]: "least_outstanding_requests",
+        [crossZone]: "use_load_balancer_configuration",
+      })
+      await route({ 1: 100 })
+      const changed = { [algorithm]: "round_robin", [slowStart]: "60" }
+      await bench.setAttributes(arnOf("-r1-"), changed)
+      await start(await bench.request(2))
+      expect(await attributesOf("-r2-")).toMatchObject(changed)
+    })
+
+    it("change a rule that authenticates with Cognito", async () => {
+      await bench.setActions([cognitoAction, unavailableAction])
+      await start(await bench.request(1))
+      expect(bench.site.balancer.actions).toMatchObject([cognitoAction, { Type: "forward" }])
+    })
+
+    it("take the root volume from the release's image, and other volumes from the template", async () => {
+      const { ec2 } = aws()
+      const { VolumeId } = await ec2.createVolume({ AvailabilityZone: `${region}a`, Size: 8 })
+      const { SnapshotId } = await ec2.createSnapshot({ VolumeId })
+      const data = { DeviceName: "/dev/sdf", Ebs: { SnapshotId } }
+      const version = await bench.addTemplateVersion({
+        BlockDeviceMappings: [{ DeviceName: "/dev/sda1", Ebs: { SnapshotId, VolumeSize: 30 } }, data],
+        IamInstanceProfile: { Name: "shop" },
+      })
+      const { id } = await start(await bench.request(1, { platform: bench.platform(version) }))
+      const { LaunchTemplateVersions } = await ec2.describeLaunchTemplateVersions({ LaunchTemplateName: id })
+      expect(LaunchTemplateVersions?.[0]?.LaunchTemplateData?.BlockDeviceMappings).toEqual([
+        { DeviceName: "/dev/sda1", Ebs: { VolumeSize: 30 } },
+        data,
+      ])
+    })
+
+    it("accept a health path that redirects, unless aws.healthCodes excludes it", async () => {
+      const base = await bench.request(1)
+      const run = { ...base.run, health: { ...base.run.health, path: "/moved" } }
+      await start({ ...base, run })
+      const strict = await bench.request(2, { run, platform: bench.platform({ healthCodes: "200-299" }) })
+      await apply(strict)
+      const address = async () => (await members(strict.id))[0]?.address
+      await until("the instance", async () => (await fetch(`http://${await address()}/`)).ok)
+      await sleep(2_000)
+      expect(await members(strict.id)).toMatchObject([{ health: "starting", probe: "Health checks failed" }])
+    })
+
+    it("say why the load balancer does not use an instance, also after a restart", async () => {
+      const platform = bench.platform({ subnets: [await bench.addUnservedSubnet()], startTimeout: 1_000 })
+      const request = await bench.request(1, { platform })
+      await apply(request)
+      const unused = [{ health: "starting", probe: "Its zone is not enabled" }]
+      await expect.poll(() => members(request.id), patience).toMatchObject(unused)
+      await sleep(2_000)
+      providers = bench.open()
+      expect(await members(request.id)).toMatchObject(unused)
+    })
+
+    it("assume after a restart that a standby group outside the rule is ready", async () => {
+      const platform = bench.platform({ startTimeout: 1_000 })
+      const { id } = await start(await bench.request(1, { platform }))
+      await bench.setActions([unavailableAction])
+      await sleep(2_000)
+      providers = bench.open()
+      expect(await members(id)).toMatchObject([{ health: "ready" }])
+    })
+
+    const groupMetrics = { Granularity: "1Minute", Metrics: ["GroupInServiceInstances"] }
+
+    it("give the next group the group metrics of the last one", async () => {
+      const { autoScaling } = aws()
+      const first = await start(await bench.request(1))
+      await autoScaling.enableMetricsCollection({ AutoScalingGroupName: first.id, ...groupMetrics })
+      const { id } = await start(await bench.request(2))
+      const { AutoScalingGroups } = await autoScaling.describeAutoScalingGroups({
+        AutoScalingGroupNames: [id],
+      })
+      expect(AutoScalingGroups).toMatchObject([{ EnabledMetrics: [{ Metric: "GroupInServiceInstances" }] }])
+    })
+
+    it("deploy without the permissions that only inheritance needs, and warn about lost metrics", async () => {
+      const without = [
+        "autoscaling:EnableMetricsCollection",
+        "elasticloadbalancing:DescribeTargetGroupAttributes",
+      ]
+      emulator.policy = shippedPolicy({ without })
+      await bench.forwardToLegacy()
+      const first = await start(await bench.request(1))
+      await aws().autoScaling.enableMetricsCollection({ AutoScalingGroupName: first.id, ...groupMetrics })
+      await start(await bench.request(2))
+      await route({ 1: 0, 2: 100 })
+      expect(await servedBy(bench.site)).toEqual(["r2"])
+      expect(providers.warnings()).toEqual([expect.stringContaining("autoscaling:EnableMetricsCollection")])
+      await removeAll()
+      expect(providers.warnings()).toEqual([])
     })
 
     it("give the next group the scaling policies, alarms and maximum of the last one", async () => {
@@ -363,22 +476,9 @@ describe.skipIf(!hasMoto)("on the emulator", () => {
     })
   })
 
-  it("the IAM policy allows exactly the calls of the tests above, and what AWS requires for them", () => {
-    const { Statement } = JSON.parse(readFileSync("deploy/aws/policy.json", "utf8")) as {
-      Statement: readonly { Action: string[] }[]
-    }
-    const implied: Readonly<Record<string, readonly string[]>> = {
-      "autoscaling:CreateAutoScalingGroup": [
-        "ec2:RunInstances",
-        "iam:PassRole",
-        "iam:CreateServiceLinkedRole",
-      ],
-      "ec2:CreateLaunchTemplate": ["ec2:CreateTags"],
-      "elasticloadbalancing:CreateTargetGroup": ["elasticloadbalancing:AddTags"],
-      "ssm:PutParameter": ["ssm:AddTagsToResource"],
-      "cloudwatch:PutMetricAlarm": ["cloudwatch:TagResource"],
-    }
-    const needed = new Set(emulator.calls.flatMap(({ action }) => [action, ...(implied[action] ?? [])]))
-    expect([...new Set(Statement.flatMap(({ Action }) => Action))].sort()).toEqual([...needed].sort())
+  it("the IAM policy allows no more than the tests above and immunity doctor need", () => {
+    const forReleases = shippedPolicy().filter(({ Sid }) => Sid !== "OnlyForDoctor")
+    const allowed = new Set(forReleases.flatMap(({ Action }) => Action))
+    expect([...allowed].sort()).toEqual([...emulator.checkedActions].sort())
   })
 })

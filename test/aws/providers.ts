@@ -1,10 +1,13 @@
 import { mkdtempSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import type { RequestLaunchTemplateData } from "@aws-sdk/client-ec2"
+import type { Action } from "@aws-sdk/client-elastic-load-balancing-v2"
 import type { RouteSpec } from "../../src/core/state/effects.ts"
 import { type AwsSettings, machineImagesFile } from "../../src/ports/aws-settings.ts"
 import type { GroupRequest, Groups } from "../../src/ports/compute.ts"
 import type { RouterConnection } from "../../src/ports/router.ts"
 import { awsProviders } from "../../src/providers/aws/index.ts"
+import { tagList } from "../../src/providers/aws/names.ts"
 import { systemClock } from "../../src/providers/clock/system.ts"
 import type { Emulator, Site } from "./emulator/emulator.ts"
 import { awsEnvironment } from "./emulator/moto.ts"
@@ -12,7 +15,27 @@ import { writeImage } from "./shop.ts"
 
 export const region = "eu-west-1"
 
-export type Providers = { readonly groups: Groups; readonly router: RouterConnection }
+export const cognitoAction: Action = {
+  Type: "authenticate-cognito",
+  Order: 1,
+  AuthenticateCognitoConfig: {
+    UserPoolArn: `arn:aws:cognito-idp:${region}:123456789012:userpool/eu-west-1_shop`,
+    UserPoolClientId: "shop",
+    UserPoolDomain: "shop",
+  },
+}
+
+export const unavailableAction: Action = {
+  Type: "fixed-response",
+  Order: 2,
+  FixedResponseConfig: { StatusCode: "503", ContentType: "text/plain" },
+}
+
+export type Providers = {
+  readonly warnings: () => readonly string[]
+  readonly groups: Groups
+  readonly router: RouterConnection
+}
 
 /** The providers in the test's own process, for one site of the route `papi/prod`. */
 export class ProviderBench {
@@ -42,7 +65,7 @@ export class ProviderBench {
     })
     if (!compute.groups) throw new Error("the provider manages no groups")
     this.#routers.push(router)
-    return { groups: compute.groups, router }
+    return { groups: compute.groups, router, warnings: () => compute.warnings?.() ?? [] }
   }
 
   platform(settings: Partial<AwsSettings> = {}): { readonly aws: AwsSettings } {
@@ -107,6 +130,51 @@ export class ProviderBench {
         instances: [],
       })),
     }
+  }
+
+  /** Replaces the rule's actions, as an operator would. */
+  async setActions(Actions: Action[]): Promise<void> {
+    const { elb } = this.#emulator.moto.clients(region)
+    await this.#emulator.change(region, () => elb.modifyRule({ RuleArn: this.site.aws.rule, Actions }))
+  }
+
+  /** Creates a target group of the user, and forwards the rule to it. Returns its ARN. */
+  async forwardToLegacy(attributes: Readonly<Record<string, string>> = {}): Promise<string> {
+    const { elb } = this.#emulator.moto.clients(region)
+    const Name = `legacy-${this.site.aws.launchTemplate}`
+    const created = await elb.createTargetGroup({ Name, Protocol: "HTTP", Port: 80, VpcId: this.site.vpc })
+    const TargetGroupArn = created.TargetGroups?.[0]?.TargetGroupArn ?? ""
+    await this.setAttributes(TargetGroupArn, attributes)
+    await this.setActions([{ Type: "forward", TargetGroupArn }])
+    return TargetGroupArn
+  }
+
+  async setAttributes(TargetGroupArn: string, attributes: Readonly<Record<string, string>>): Promise<void> {
+    const Attributes = tagList({ "stickiness.enabled": "false", ...attributes })
+    await this.#emulator.moto.clients(region).elb.modifyTargetGroupAttributes({ TargetGroupArn, Attributes })
+  }
+
+  /** Adds a version to the user's launch template, and returns the setting that pins it. */
+  async addTemplateVersion(
+    data: RequestLaunchTemplateData,
+  ): Promise<Pick<AwsSettings, "launchTemplateVersion">> {
+    const { LaunchTemplateVersion } = await this.#emulator.moto
+      .clients(region)
+      .ec2.createLaunchTemplateVersion({
+        LaunchTemplateName: this.site.aws.launchTemplate,
+        LaunchTemplateData: { InstanceType: "t3.micro", ...data },
+      })
+    return { launchTemplateVersion: String(LaunchTemplateVersion?.VersionNumber) }
+  }
+
+  /** Creates a subnet in a zone that the load balancer does not serve. */
+  async addUnservedSubnet(): Promise<string> {
+    const { Subnet } = await this.#emulator.moto.clients(region).ec2.createSubnet({
+      VpcId: this.site.vpc,
+      CidrBlock: `${this.site.network}.9.0/24`,
+      AvailabilityZone: `${region}c`,
+    })
+    return Subnet?.SubnetId ?? ""
   }
 
   async close(): Promise<void> {

@@ -13,6 +13,7 @@ export function writeImage(folder: string, name: string, errorRate = 0): string 
 const file = env.IMMUNITY_CONFIGURATION_FILE
 require("node:http").createServer({ keepAliveTimeout: 600000 }, ({ url }, response) => {
   if (url === "/crash") process.exit(1)
+  if (url === "/moved") return response.writeHead(302, { location: "/" }).end()
   if (url === "/env") return response.end(JSON.stringify({ env, file: file && require("node:fs").readFileSync(file, "utf8") }))
   response.statusCode = url !== "/healthz" && Math.random() < ${errorRate} ? 500 : 200
   setTimeout(() => response.end(${JSON.stringify(name)}), url === "/slow" ? 2000 : 0)

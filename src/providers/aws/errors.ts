@@ -2,7 +2,7 @@ import { errorText } from "../../lib/error-text.ts"
 import { InsufficientCapacity } from "../../ports/compute.ts"
 
 /** AWS's error code. For some codes, the SDK's class name adds a suffix. */
-const codeOf = (error: unknown): string =>
+export const codeOf = (error: unknown): string =>
   error instanceof Error ? error.name.replace(/(Exception|Fault)$/, "") : ""
 
 /** A handler for `catch` that turns the errors with these codes into undefined. */
@@ -12,6 +12,16 @@ export const ignoring =
     if (codes.includes(codeOf(error))) return undefined
     throw error
   }
+
+/** Whether IAM refused the call. */
+export const isDenied = (error: unknown): boolean =>
+  ["AccessDenied", "UnauthorizedOperation"].includes(codeOf(error))
+
+/** For calls that the IAM policy of earlier versions lacks, and that a release can do without. */
+export function ignoringDenied(error: unknown): undefined {
+  if (isDenied(error)) return undefined
+  throw error
+}
 
 /** Auto Scaling has no code for a missing group or instance, only a ValidationError with this text. */
 export function ignoringMissing(error: unknown): undefined {

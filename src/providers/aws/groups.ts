@@ -16,6 +16,7 @@ import type { ListenerRules } from "./listener-rules.ts"
 import { readMemberId, settingsOf, type Tags, tag } from "./names.ts"
 import { createParameters, deleteParameters, parameterNames } from "./parameters.ts"
 import {
+  copyGroupMetrics,
   createScalingGroup,
   deleteScalingGroup,
   findScalingGroup,
@@ -24,6 +25,7 @@ import {
 } from "./scaling-group.ts"
 import { copyPolicies, deleteAlarms, inheritablePolicies, putDeclaredPolicies } from "./scaling-policies.ts"
 import { createTargetGroup, deleteTargetGroup, findTargetGroup } from "./target-group.ts"
+import { inheritedAttributes } from "./target-group-attributes.ts"
 import { parameterValues } from "./user-data.ts"
 
 export type GroupParts = {
@@ -44,7 +46,7 @@ export class AutoScalingGroups implements Groups {
   readonly #parts: GroupParts
   readonly #queue = new KeyedQueue()
   readonly #removals = new Map<GroupId, Removal>()
-  readonly #removalProblems = new Map<GroupId, string>()
+  readonly #problems = new Map<GroupId, string>()
 
   constructor(parts: GroupParts) {
     this.#parts = parts
@@ -73,14 +75,14 @@ export class AutoScalingGroups implements Groups {
         await this.#remove(id)
       } catch (error) {
         const failure = translated(error, `the group ${id} could not be removed yet`)
-        this.#removalProblems.set(id, errorText(failure))
+        this.#problems.set(id, errorText(failure))
         throw failure
       }
     })
   }
 
   problems(): readonly string[] {
-    return [...this.#removalProblems.values()]
+    return [...this.#problems.values()]
   }
 
   async #apply(group: GroupRequest, app: string): Promise<void> {
@@ -123,6 +125,7 @@ export class AutoScalingGroups implements Groups {
     const { account, rules } = this.#parts
     const rule = group.serves && settings.rule
     if (rule && group.serves) await rules.checkAllowed(rule, group.serves.route)
+    const attributes = rule ? await inheritedAttributes(clients, rule) : {}
     const secrets = parameterValues(app, group)
     const tags: Tags = {
       ...settings.tags,
@@ -143,16 +146,20 @@ export class AutoScalingGroups implements Groups {
     const earlier = account.inventory.get(group.id)?.targetGroup
     account.inventory.written({ ...partial, targetGroup: earlier }, this.#now())
     await createParameters(clients, tags, secrets)
-    const targetGroup = rule ? await createTargetGroup(clients, group, settings, tags) : undefined
+    const targetGroup = rule ? await createTargetGroup(clients, group, settings, tags, attributes) : undefined
     const known = { ...partial, targetGroup }
     account.inventory.written(known, this.#now())
     if (rule) await rules.sync(rule)
     const previous = this.#predecessorOf(group, app, settings.region)
     const policies = previous ? await inheritablePolicies(clients, previous.id) : []
-    const inheritedMax =
-      previous && policies.length > 0 ? (await findScalingGroup(clients, previous.id))?.MaxSize : 0
-    const max = group.autoscale?.max ?? inheritedMax ?? 0
+    const before = previous && (await findScalingGroup(clients, previous.id))
+    const max = group.autoscale?.max ?? (policies.length > 0 ? before?.MaxSize : 0) ?? 0
     const isNew = await createScalingGroup(clients, { group, settings, tags, targetGroup, max })
+    if (before && !(await copyGroupMetrics(clients, before, group.id)))
+      this.#problems.set(
+        group.id,
+        `${group.id} has no group metrics, so scaling policies that read them have no data; allow autoscaling:EnableMetricsCollection, and run: aws autoscaling enable-metrics-collection --auto-scaling-group-name ${group.id} --granularity 1Minute`,
+      )
     await putDeclaredPolicies(clients, group, known)
     if (previous) await copyPolicies(clients, policies, previous, known)
     return { known, isNew }
@@ -204,7 +211,7 @@ export class AutoScalingGroups implements Groups {
       targetGroup !== undefined,
     ]
     if (targetGroup) await deleteTargetGroup(clients, targetGroup)
-    this.#removalProblems.delete(id)
+    this.#problems.delete(id)
     if (found.includes(true)) removal.foundAt = now
     // A part that was just created may be missing from a read, and could not be found without the template.
     if (now - removal.foundAt <= account.settleTime) return

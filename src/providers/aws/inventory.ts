@@ -113,7 +113,7 @@ export class Inventory {
   }
 
   #mergeMembers({ members }: Entry, reading: GroupReading, at: Instant): void {
-    const { scalingGroup, instances, targets, tags } = reading
+    const { scalingGroup, instances, targets, tags, isOutsideRule = false } = reading
     const listed = new Map(scalingGroup?.Instances?.map((one) => [one.InstanceId ?? "", one]))
     const known = [...members.keys()].map((id) => readMemberId(id)?.instance ?? "")
     for (const instance of new Set([...known, ...listed.keys()])) {
@@ -127,6 +127,7 @@ export class Inventory {
           inGroup,
           instance: instances.get(instance),
           target: targets.get(instance),
+          isOutsideRule,
           port: Number(tags[tag.port]),
           isWorker: tags[tag.rule] === undefined,
           startTimeout: (scalingGroup?.HealthCheckGracePeriod ?? 0) * 1_000,

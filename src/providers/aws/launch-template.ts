@@ -1,4 +1,9 @@
-import type { _InstanceType, RequestLaunchTemplateData } from "@aws-sdk/client-ec2"
+import type {
+  _InstanceType,
+  LaunchTemplateBlockDeviceMapping,
+  RequestLaunchTemplateData,
+  ResponseLaunchTemplateData,
+} from "@aws-sdk/client-ec2"
 import type { AwsSettings } from "../../ports/aws-settings.ts"
 import type { GroupRequest } from "../../ports/compute.ts"
 import type { Clients } from "./clients.ts"
@@ -21,11 +26,7 @@ export type TemplateRequest = {
 export async function createLaunchTemplate(clients: Clients, request: TemplateRequest): Promise<void> {
   const { group, settings, image, tags, parameters } = request
   const { launchTemplate: source, launchTemplateVersion: version, instanceType } = settings
-  const { LaunchTemplateVersions } = await clients.ec2.describeLaunchTemplateVersions({
-    ...(/^lt-[0-9a-f]{8,17}$/.test(source) ? { LaunchTemplateId: source } : { LaunchTemplateName: source }),
-    Versions: [version],
-  })
-  const base = LaunchTemplateVersions?.[0]?.LaunchTemplateData
+  const base = await readLaunchTemplate(clients, settings)
   if (!base)
     throw new Error(
       `the launch template ${source} has no version ${version}; correct aws.launchTemplateVersion`,
@@ -46,6 +47,7 @@ export async function createLaunchTemplate(clients: Clients, request: TemplateRe
   const LaunchTemplateData = {
     ...inherited,
     ImageId: image,
+    BlockDeviceMappings: base.BlockDeviceMappings?.flatMap(withoutRootSnapshot),
     InstanceType,
     UserData: userData(group, settings, parameters, base.UserData),
     TagSpecifications: [
@@ -69,6 +71,32 @@ export async function createLaunchTemplate(clients: Clients, request: TemplateRe
     throw new Error(
       `a launch template named ${group.id} already exists and belongs to another installation or release; delete it, or rename the application`,
     )
+}
+
+/** The version of the user's launch template that the settings name. */
+export async function readLaunchTemplate(
+  { ec2 }: Clients,
+  settings: AwsSettings,
+): Promise<ResponseLaunchTemplateData | undefined> {
+  const { LaunchTemplateVersions } = await ec2.describeLaunchTemplateVersions({
+    ...launchTemplateOf(settings),
+    Versions: [settings.launchTemplateVersion],
+  })
+  return LaunchTemplateVersions?.[0]?.LaunchTemplateData
+}
+
+export const launchTemplateOf = ({
+  launchTemplate: source,
+}: AwsSettings): { readonly LaunchTemplateId: string } | { readonly LaunchTemplateName: string } =>
+  /^lt-[0-9a-f]{8,17}$/.test(source) ? { LaunchTemplateId: source } : { LaunchTemplateName: source }
+
+/** EC2 reserves these device names for the root volume, and refuses any snapshot there but the AMI's own. */
+function withoutRootSnapshot(
+  mapping: LaunchTemplateBlockDeviceMapping,
+): readonly LaunchTemplateBlockDeviceMapping[] {
+  const { SnapshotId, ...Ebs } = mapping.Ebs ?? {}
+  if (SnapshotId === undefined || !/^(\/dev\/)?(sda1|xvda)$/.test(mapping.DeviceName ?? "")) return [mapping]
+  return Object.keys(Ebs).length > 0 ? [{ ...mapping, Ebs }] : []
 }
 
 export async function deleteLaunchTemplate(clients: Clients, name: string, owner: string): Promise<void> {

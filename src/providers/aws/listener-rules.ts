@@ -1,10 +1,13 @@
+import type { Action } from "@aws-sdk/client-elastic-load-balancing-v2"
 import type { Instant } from "../../core/model/time.ts"
 import type { RouteSpec } from "../../core/state/effects.ts"
+import { errorText } from "../../lib/error-text.ts"
 import { KeyedQueue } from "../../lib/serial-queue.ts"
 import type { Account } from "./account.ts"
-import { translated } from "./errors.ts"
+import type { Clients } from "./clients.ts"
+import { codeOf, translated } from "./errors.ts"
 import { regionOfArn, settingsOf, tag, tagsOf } from "./names.ts"
-import { type RulePlan, routingOf, ruleActions } from "./rule-actions.ts"
+import { type RulePlan, routingOf, ruleActions, withoutIdleGroups } from "./rule-actions.ts"
 
 /** The only writer of listener rules. It combines the weights of the routes with the groups that exist. */
 export class ListenerRules {
@@ -30,10 +33,7 @@ export class ListenerRules {
     const { elb } = await this.#account.clients(regionOfArn(rule))
     const { TagDescriptions } = await elb.describeTags({ ResourceArns: [rule] })
     const value = tagsOf(TagDescriptions?.[0]?.Tags)[tag.route]
-    if (value !== route)
-      throw new Error(
-        `aws.rule ${value === undefined ? "is not tagged for Immunity" : `belongs to ${value}`}; to let ${route} control it, run: aws elbv2 add-tags --resource-arns ${rule} --tags Key=${tag.route},Value=${route}`,
-      )
+    if (value !== route) throw new Error(`${untaggedRule.problem(value)}; ${untaggedRule.fix(rule, route)}`)
   }
 
   /** Updates the rule if its plan has changed, and reverts external changes every few polls. */
@@ -63,7 +63,7 @@ export class ListenerRules {
     const Actions = ruleActions(current.Actions ?? [], plan)
     // A new plan is always written, because a stale read may look like it.
     if (last?.plan !== text || routingOf(Actions) !== routingOf(current.Actions ?? []))
-      await elb.modifyRule({ RuleArn: rule, Actions })
+      await modifyRule(elb, rule, current.Actions ?? [], Actions)
     this.#synced.set(rule, { plan: text, at: clock.now() })
   }
 
@@ -87,5 +87,30 @@ export class ListenerRules {
       detached: targetGroups(true),
       stickiness: settingsOf(route?.platform)?.stickiness,
     }
+  }
+}
+
+export const untaggedRule = {
+  problem: (route: string | undefined): string =>
+    `aws.rule ${route === undefined ? "is not tagged for Immunity" : `belongs to ${route}`}`,
+  fix: (rule: string, route: string): string =>
+    `to let ${route} control it, run: aws elbv2 add-tags --resource-arns ${rule} --tags Key=${tag.route},Value=${route}`,
+}
+
+/** Sticky sessions can be turned on while traffic is split, and must not keep a rollback from ending the split. */
+async function modifyRule(
+  elb: Clients["elb"],
+  RuleArn: string,
+  current: readonly Action[],
+  Actions: Action[],
+): Promise<void> {
+  try {
+    await elb.modifyRule({ RuleArn, Actions })
+  } catch (error) {
+    if (codeOf(error) !== "InvalidLoadBalancerAction") throw error
+    const reduced = withoutIdleGroups(current, Actions)
+    if (!reduced)
+      throw new Error(`${errorText(error)}; turn off sticky sessions if a target group of the rule has them`)
+    await elb.modifyRule({ RuleArn, Actions: reduced })
   }
 }

@@ -13,6 +13,7 @@ export type MemberReading = {
   readonly inGroup: GroupInstance | undefined
   readonly instance: Instance | undefined
   readonly target: TargetHealth | undefined
+  readonly isOutsideRule: boolean
   readonly port: number
   readonly isWorker: boolean
   readonly startTimeout: Duration
@@ -57,7 +58,7 @@ function exitOf(
 }
 
 function healthOf(
-  { inGroup, target, isWorker }: MemberReading,
+  { inGroup, target, isWorker, isOutsideRule }: MemberReading,
   previous: Member | undefined,
   isOld: boolean,
 ): Pick<Member, "health" | "probe"> {
@@ -69,7 +70,9 @@ function healthOf(
     return { health: wasReady ? "unready" : "starting", probe: describe(target) }
   }
   // A standby group is not checked while it is out of the rule, which a new agent cannot tell from the group.
-  if (target?.Reason === "Target.NotInUse" && !previous && isOld) return { health: "ready" }
+  if (isOutsideRule && target?.Reason === "Target.NotInUse" && !previous && isOld) return { health: "ready" }
+  if (target?.State === "unused" && unchanged.health === "starting")
+    return { health: "starting", probe: describe(target) }
   return unchanged
 }
 

@@ -5,6 +5,7 @@ import type { GroupId } from "../../core/model/ids.ts"
 import { allPages, type Clients } from "./clients.ts"
 import { ignoring, ignoringMissing } from "./errors.ts"
 import { type Tags, tag, tagsOf } from "./names.ts"
+import { weightsIn } from "./rule-actions.ts"
 
 /** One group as AWS reported it; each part may be out of date. */
 export type GroupReading = {
@@ -15,6 +16,8 @@ export type GroupReading = {
   /** By instance ID. */
   readonly instances: ReadonlyMap<string, Instance>
   readonly targets: ReadonlyMap<string, TargetHealth>
+  /** Its targets are unused because its rule does not name it, rather than because of their zone. */
+  readonly isOutsideRule?: boolean
   /** AWS's message about the last launch, if it failed and the group lacks instances. */
   readonly launchFailure: string | undefined
 }
@@ -53,11 +56,14 @@ export async function readGroups(clients: Clients, owner: string): Promise<reado
   return Promise.all(
     [...groups].map(async ([id, tags]): Promise<GroupReading> => {
       const scalingGroup = scalingGroups.find(({ AutoScalingGroupName }) => AutoScalingGroupName === id)
+      const targetGroup = scalingGroup?.TargetGroupARNs?.[0]
       const [targets, launchFailure] = await Promise.all([
-        readTargets(clients, scalingGroup?.TargetGroupARNs?.[0]),
+        readTargets(clients, targetGroup),
         scalingGroup && readLaunchFailure(clients, scalingGroup),
       ])
-      return { id, tags, scalingGroup, instances: byId, targets, launchFailure }
+      const isUnused = [...targets.values()].some(({ Reason }) => Reason === "Target.NotInUse")
+      const isOutsideRule = isUnused && !(await isInRule(clients, tags[tag.rule] ?? "", targetGroup ?? ""))
+      return { id, tags, scalingGroup, instances: byId, targets, isOutsideRule, launchFailure }
     }),
   )
 }
@@ -74,6 +80,11 @@ async function readTargets(
       TargetHealth,
     ]),
   )
+}
+
+async function isInRule({ elb }: Clients, rule: string, targetGroup: string): Promise<boolean> {
+  const response = await elb.describeRules({ RuleArns: [rule] }).catch(ignoring("RuleNotFound"))
+  return weightsIn(response?.Rules?.[0]?.Actions ?? []).has(targetGroup)
 }
 
 async function readLaunchFailure(

@@ -37,6 +37,23 @@ export function routingOf(actions: readonly Action[]): string {
   return JSON.stringify([[...weightsIn(actions)].sort(), Enabled ? Number(DurationSeconds) : 0])
 }
 
+/**
+ * The wanted actions without their idle target groups, if they move all traffic to one group. AWS accepts a single
+ * target group even if it has sticky sessions.
+ */
+export function withoutIdleGroups(
+  current: readonly Action[],
+  wanted: readonly Action[],
+): Action[] | undefined {
+  const serving = (actions: readonly Action[]) => [...weightsIn(actions)].filter(([, weight]) => weight > 0)
+  const [only, ...others] = serving(wanted)
+  if (!only || others.length > 0 || serving(current).every(([arn]) => arn === only[0])) return undefined
+  const TargetGroups = [{ TargetGroupArn: only[0], Weight: only[1] }]
+  return wanted.map((action) =>
+    isFinal(action) ? { ...action, ForwardConfig: { ...action.ForwardConfig, TargetGroups } } : action,
+  )
+}
+
 /** A cookie outranks the weights, even a weight of 0. Stickiness ends with the split, so a rollback reaches everyone. */
 const isSticky = ({ stickiness, weights }: RulePlan): boolean =>
   stickiness !== undefined && [...weights.values()].filter((weight) => weight > 0).length > 1
@@ -67,7 +84,8 @@ function scaled(percents: ReadonlyMap<string, number>): readonly (readonly [stri
   ])
 }
 
-function weightsIn(actions: readonly Action[]): ReadonlyMap<string, number> {
+/** The weights of the target groups that these actions forward to, by ARN. */
+export function weightsIn(actions: readonly Action[]): ReadonlyMap<string, number> {
   const forward = actions.find(({ Type }) => Type === "forward")
   const single = forward?.TargetGroupArn ? [{ TargetGroupArn: forward.TargetGroupArn, Weight: 1 }] : []
   const listed = forward?.ForwardConfig?.TargetGroups ?? []

@@ -2,7 +2,7 @@ import type { AutoScalingGroup } from "@aws-sdk/client-auto-scaling"
 import type { AwsSettings } from "../../ports/aws-settings.ts"
 import type { GroupRequest } from "../../ports/compute.ts"
 import type { Clients } from "./clients.ts"
-import { ignoring, ignoringMissing } from "./errors.ts"
+import { ignoring, ignoringDenied, ignoringMissing } from "./errors.ts"
 import { type Tags, tag, tagList, tagsOf } from "./names.ts"
 
 export type ScalingGroupRequest = {
@@ -38,6 +38,18 @@ export async function createScalingGroup(clients: Clients, request: ScalingGroup
       `an Auto Scaling group named ${group.id} already exists and was not created by this installation; delete it, or rename the application`,
     )
   return false
+}
+
+/** Enables the group metrics of another group, which scaling policies may read. Returns false if IAM refuses. */
+export async function copyGroupMetrics(
+  { autoScaling }: Clients,
+  { EnabledMetrics = [] }: AutoScalingGroup,
+  AutoScalingGroupName: string,
+): Promise<boolean> {
+  const Metrics = EnabledMetrics.flatMap(({ Metric }) => Metric ?? [])
+  if (Metrics.length === 0) return true
+  const request = { AutoScalingGroupName, Metrics, Granularity: "1Minute" }
+  return (await autoScaling.enableMetricsCollection(request).catch(ignoringDenied)) !== undefined
 }
 
 export type Resize = {

@@ -10,8 +10,9 @@ import { type Tags, tag, tagList, tagsOf, targetGroupName } from "./names.ts"
 export async function createTargetGroup(
   clients: Clients,
   { id, run }: GroupRequest,
-  { subnets, port }: AwsSettings,
+  { subnets, port, healthCodes = "200-399" }: AwsSettings,
   tags: Tags,
+  attributes: Tags,
 ): Promise<string> {
   const { ec2, elb } = clients
   const owner = tags[tag.owner] ?? ""
@@ -24,6 +25,7 @@ export async function createTargetGroup(
       Port: port,
       VpcId: Subnets?.[0]?.VpcId,
       ...healthCheckOf(run),
+      Matcher: { HttpCode: healthCodes },
       Tags: tagList(tags),
     })
     .catch(ignoring("DuplicateTargetGroupName"))
@@ -34,7 +36,7 @@ export async function createTargetGroup(
   const drainSeconds = within(0, Math.ceil(run.drain / 1_000), 3_600)
   await elb.modifyTargetGroupAttributes({
     TargetGroupArn,
-    Attributes: [{ Key: "deregistration_delay.timeout_seconds", Value: String(drainSeconds) }],
+    Attributes: tagList({ ...attributes, "deregistration_delay.timeout_seconds": String(drainSeconds) }),
   })
   return TargetGroupArn
 }
@@ -69,7 +71,6 @@ function healthCheckOf({ health }: RunPolicy): Partial<CreateTargetGroupInput> {
     HealthCheckIntervalSeconds: within(Math.max(5, timeout + 1), Math.ceil(health.every / 1_000), 300),
     HealthyThresholdCount: within(2, health.healthy, 10),
     UnhealthyThresholdCount: within(2, health.unhealthy, 10),
-    Matcher: { HttpCode: "200-299" },
   }
 }
 

@@ -12,12 +12,18 @@ import type { Action } from "@aws-sdk/client-elastic-load-balancing-v2"
 import type { Fleet, Machine } from "./fleet.ts"
 import type { MetricStore } from "./metric-store.ts"
 
+type Listener = { readonly rule: string; readonly targetPort: number; readonly zones: readonly string[] }
+
 /** Serves one listener rule: checks its targets, forwards requests by its weights, and records the metrics. */
 export class Balancer {
   readonly rule: string
+  /** Targets in other Availability Zones get neither checks nor requests. */
+  readonly zones: readonly string[]
   /** The rule's actions in moto. */
   actions: readonly Action[] = []
   readonly #targetPort: number
+  /** The parameters of CreateTargetGroup, by name. */
+  readonly #healthChecks = new Map<string, URLSearchParams>()
   readonly #fleet: Fleet
   readonly #metrics: MetricStore
   readonly #agent = new Agent({ keepAlive: true })
@@ -26,7 +32,8 @@ export class Balancer {
   )
   readonly #timer = setInterval(() => this.#check(), 500)
 
-  constructor(rule: string, targetPort: number, fleet: Fleet, metrics: MetricStore) {
+  constructor({ rule, targetPort, zones }: Listener, fleet: Fleet, metrics: MetricStore) {
+    this.zones = zones
     this.rule = rule
     this.#targetPort = targetPort
     this.#fleet = fleet
@@ -47,6 +54,10 @@ export class Balancer {
     )
   }
 
+  addHealthCheck(targetGroup: URLSearchParams): void {
+    this.#healthChecks.set(targetGroup.get("Name") ?? "", targetGroup)
+  }
+
   async listen(): Promise<void> {
     await once(this.#server.listen(0, "127.0.0.1"), "listening")
   }
@@ -62,12 +73,19 @@ export class Balancer {
     for (const arn of this.weights.keys()) {
       const targets = this.#targetsOf(arn)
       if (targets.length > 0) this.#record("HealthyHostCount", arn, targets.filter(isHealthy).length)
+      const check = this.#healthChecks.get(arn.split("/")[1] ?? "")
+      const path = check?.get("HealthCheckPath") ?? "/"
+      const passes = (status = 0): boolean =>
+        (check?.get("Matcher.HttpCode") ?? "200").split(",").some((range) => {
+          const [from = 0, to = from] = range.split("-").map(Number)
+          return status >= from && status <= to
+        })
       for (const target of targets) {
         const report = (passed: boolean): void => {
           if (target.health !== "draining") target.health = passed ? "healthy" : "unhealthy"
         }
-        request({ host: target.address, port: this.#targetPort, path: "/healthz", agent: this.#agent })
-          .on("response", (response) => report(response.resume().statusCode === 200))
+        request({ host: target.address, port: this.#targetPort, path, agent: this.#agent })
+          .on("response", (response) => report(passes(response.resume().statusCode)))
           .on("error", () => report(false))
           .end()
       }
@@ -118,7 +136,7 @@ export class Balancer {
 
   #targetsOf(arn: string): readonly Machine[] {
     return [...this.#fleet.machines.values()].filter(
-      (one) => one.targetGroup === arn && one.health !== "draining",
+      (one) => one.targetGroup === arn && one.health !== "draining" && this.zones.includes(one.zone),
     )
   }
 

@@ -30,7 +30,7 @@ export async function readCall(request: IncomingMessage): Promise<Call> {
     form,
     isJson: target !== undefined,
     action: `${signed === "monitoring" ? "cloudwatch" : signed}:${name}`,
-    isMutating: !/^(Describe|List|Get)/.test(name ?? ""),
+    isMutating: !/^(Describe|List|Get)/.test(name ?? "") && form.get("DryRun") !== "true",
     headers: Object.fromEntries(
       kept.flatMap((key) => (request.headers[key] ? [[key, String(request.headers[key])]] : [])),
     ),
@@ -44,6 +44,16 @@ export function errorReply({ action, isJson }: Call, code: string, message: stri
   if (action.startsWith("ec2:"))
     return { status: 400, body: `<Response><Errors>${error}</Errors></Response>` }
   return { status: 400, body: `<ErrorResponse>${error}</ErrorResponse>` }
+}
+
+/** IAM's refusal, whose code differs between services. */
+export function deniedReply(call: Call, action: string): Reply {
+  const code = call.isJson
+    ? "AccessDeniedException"
+    : call.action.startsWith("ec2:")
+      ? "UnauthorizedOperation"
+      : "AccessDenied"
+  return { ...errorReply(call, code, `the role may not perform ${action}`), status: 403 }
 }
 
 /** A successful response of Auto Scaling or Elastic Load Balancing. */

@@ -5,9 +5,11 @@ import { errorText } from "../../../src/lib/error-text.ts"
 import { KeyedQueue } from "../../../src/lib/serial-queue.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { Balancer } from "./balancer.ts"
-import { type Call, errorReply, type Reply, readCall, resultReply } from "./call.ts"
+import { type Call, deniedReply, errorReply, type Reply, readCall, resultReply } from "./call.ts"
+import { conflictOf } from "./conflicts.ts"
 import { Faults } from "./faults.ts"
 import { Fleet, type Machine } from "./fleet.ts"
+import { allows, requestsOf, type Statement, shippedPolicy } from "./iam.ts"
 import { violationOf } from "./limits.ts"
 import { MetricStore } from "./metric-store.ts"
 import { type Moto, motoTimeoutMs, startMoto } from "./moto.ts"
@@ -17,11 +19,14 @@ export type Site = {
   readonly aws: { launchTemplate: string; subnets: string[]; rule: string; port: number }
   readonly region: string
   readonly balancer: Balancer
+  readonly vpc: string
+  /** The first two numbers of the VPC's addresses. */
+  readonly network: string
 }
 
 /**
  * An AWS endpoint on loopback. moto holds the resources; this front adds what moto lacks: running instances,
- * health checks, traffic, load balancer metrics, limits and faults.
+ * health checks, traffic, load balancer metrics, IAM, limits and faults.
  */
 export class Emulator {
   readonly moto: Moto
@@ -31,12 +36,17 @@ export class Emulator {
   readonly calls: Call[] = []
   /** Calls that AWS would reject, and errors of the emulator itself. */
   readonly violations: string[] = []
+  /** Replaces the shipped IAM policy, whose refusals are violations. */
+  policy: readonly Statement[] | undefined
+  /** The actions that IAM has checked. */
+  readonly checkedActions = new Set<string>()
   /** Replaces the response to a call, which then has no effect. */
   intercept: (call: Call) => Reply | undefined = () => undefined
   /** Runs when a change has taken effect. If it returns true, the response is lost. */
   afterChange: (call: Call) => boolean | Promise<boolean> = () => false
   /** AWS's message for launches that fail; groups then get no new instances. */
   launchFailure: string | undefined
+  readonly #shippedPolicy = shippedPolicy()
   readonly #balancers: Balancer[] = []
   readonly #changes = new KeyedQueue()
   /** The desired sizes that `launchFailure` kept groups from reaching. */
@@ -69,13 +79,14 @@ export class Emulator {
     const { ec2, elb } = this.moto.clients(region)
     const name = `${route.replace("/", "-").slice(0, 20)}-base${this.#balancers.length}`
     const network = `127.${this.#balancers.length + 77}`
-    const VpcId = (await ec2.createVpc({ CidrBlock: `${network}.0.0/16` })).Vpc?.VpcId
+    const VpcId = (await ec2.createVpc({ CidrBlock: `${network}.0.0/16` })).Vpc?.VpcId ?? ""
     const subnets: string[] = []
-    for (const [i, zone] of ["a", "b"].entries()) {
+    const zones = [`${region}a`, `${region}b`]
+    for (const [i, zone] of zones.entries()) {
       const { Subnet } = await ec2.createSubnet({
         VpcId,
         CidrBlock: `${network}.${i}.0/24`,
-        AvailabilityZone: region + zone,
+        AvailabilityZone: zone,
       })
       subnets.push(Subnet?.SubnetId ?? "")
     }
@@ -110,10 +121,10 @@ export class Emulator {
     })
     const rule = Rules?.[0]?.RuleArn ?? ""
     const [port = 0] = await freePorts(1)
-    const balancer = new Balancer(rule, port, this.fleet, this.metrics)
+    const balancer = new Balancer({ rule, targetPort: port, zones }, this.fleet, this.metrics)
     await balancer.listen()
     this.#balancers.push(balancer)
-    return { region, balancer, aws: { launchTemplate: name, subnets, rule, port } }
+    return { region, balancer, vpc: VpcId, network, aws: { launchTemplate: name, subnets, rule, port } }
   }
 
   /** Registers a folder as an AMI; an instance runs its start command there. */
@@ -164,7 +175,7 @@ export class Emulator {
     this.#unfulfilled.clear()
   }
 
-  /** Every resource of the kinds that Immunity creates, except those of `createSite`, as `kind name`. */
+  /** Every resource of the kinds that Immunity creates, except the user's own of a site, as `kind name`. */
   async resources(region: string): Promise<readonly string[]> {
     const { ec2, autoScaling, elb, ssm, cloudWatch } = this.moto.clients(region)
     const { LaunchTemplates = [] } = await ec2.describeLaunchTemplates({})
@@ -175,9 +186,7 @@ export class Emulator {
     const running = [{ Name: "instance-state-name", Values: ["running"] }]
     const { Reservations = [] } = await ec2.describeInstances({ Filters: running })
     return [
-      ...LaunchTemplates.map((one) => `template ${one.LaunchTemplateName}`).filter(
-        (one) => !/-base\d+$/.test(one),
-      ),
+      ...LaunchTemplates.map((one) => `template ${one.LaunchTemplateName}`),
       ...AutoScalingGroups.map((one) => `group ${one.AutoScalingGroupName}`),
       ...TargetGroups.map((one) => `target-group ${one.TargetGroupName}`),
       ...Parameters.map((one) => `parameter ${one.Name}`),
@@ -185,7 +194,9 @@ export class Emulator {
       ...Reservations.flatMap(({ Instances = [] }) => Instances).map(
         ({ Tags }) => `instance ${Tags?.find(({ Key }) => Key === "immunity:group")?.Value}`,
       ),
-    ].sort()
+    ]
+      .filter((one) => !/-base\d+$/.test(one))
+      .sort()
   }
 
   async close(): Promise<void> {
@@ -201,12 +212,21 @@ export class Emulator {
       this.calls.push(call)
       const violation = violationOf(call)
       if (violation !== undefined) throw new Error(violation)
-      const reply = this.intercept(call) ?? (await this.faults.apply(call, () => this.#perform(call)))
+      const refusal = this.intercept(call) ?? (await this.#denial(call))
+      const reply = refusal ?? (await this.faults.apply(call, () => this.#perform(call)))
       return call.isMutating && reply.status === 200 && (await this.afterChange(call)) ? undefined : reply
     } catch (error) {
       if (this.#server.listening) this.violations.push(`${call.action}: ${errorText(error)}`)
       return errorReply(call, "ValidationError", errorText(error))
     }
+  }
+
+  async #denial(call: Call): Promise<Reply | undefined> {
+    const requests = await requestsOf(call, this.moto.clients(call.region))
+    for (const { action } of requests) this.checkedActions.add(action)
+    const denied = requests.find((request) => !allows(this.policy ?? this.#shippedPolicy, request))
+    if (denied && !this.policy) this.violations.push(`${call.action}: the policy denies ${denied.action}`)
+    return denied && deniedReply(call, denied.action)
   }
 
   async #perform(call: Call): Promise<Reply> {
@@ -229,10 +249,14 @@ export class Emulator {
     return { ...reply, body: this.#corrected(action, reply.body) }
   }
 
-  /** Adds the rules of Auto Scaling that moto lacks. */
+  /** Adds the rules that moto lacks. */
   async #mutate(call: Call): Promise<Reply> {
     const { action, form, region } = call
     const { autoScaling } = this.moto.clients(region)
+    const conflict = await conflictOf(call, this.moto.clients(region))
+    if (conflict) return conflict
+    if (action.endsWith(":CreateTargetGroup"))
+      for (const balancer of this.#balancers) balancer.addHealthCheck(form)
     const name = form.get("AutoScalingGroupName") ?? ""
     const groups = action.startsWith("autoscaling:")
       ? (await autoScaling.describeAutoScalingGroups({})).AutoScalingGroups
@@ -296,13 +320,14 @@ export class Emulator {
 
   #targetHealth(call: Call): Reply {
     const arn = call.form.get("TargetGroupArn") ?? ""
-    const isInUse = this.#balancers.some(({ weights }) => weights.has(arn))
+    const balancer = this.#balancers.find(({ weights }) => weights.has(arn))
     const targets = [...this.fleet.machines.values()].filter(({ targetGroup }) => targetGroup === arn)
-    const members = targets.map(({ id, health }) => {
+    const members = targets.map(({ id, health, zone }) => {
       const reason = health === "unhealthy" ? "<Description>Health checks failed</Description>" : ""
-      const state = isInUse
+      const unused = balancer ? "Its zone is not enabled" : "No rule names its target group"
+      const state = balancer?.zones.includes(zone)
         ? `<State>${health}</State>${reason}`
-        : "<State>unused</State><Reason>Target.NotInUse</Reason>"
+        : `<State>unused</State><Reason>Target.NotInUse</Reason><Description>${unused}</Description>`
       return `<member><Target><Id>${id}</Id></Target><TargetHealth>${state}</TargetHealth></member>`
     })
     return resultReply(call, `<TargetHealthDescriptions>${members.join("")}</TargetHealthDescriptions>`)

@@ -8,6 +8,7 @@ export type Machine = {
   readonly region: string
   readonly group: string
   readonly address: string
+  readonly zone: string
   readonly targetGroup: string | undefined
   readonly process: ChildProcess
   health: "initial" | "healthy" | "unhealthy" | "draining"
@@ -53,7 +54,7 @@ export class Fleet {
       const image = this.images.get(ImageId)
       if (image === undefined) continue
       const { Reservations } = await ec2.describeInstances({ InstanceIds: [id] })
-      const address = Reservations?.[0]?.Instances?.[0]?.PrivateIpAddress ?? ""
+      const { PrivateIpAddress: address = "", Placement } = Reservations?.[0]?.Instances?.[0] ?? {}
       if (!address.startsWith("127."))
         throw new Error(`${id} has the address ${address}, which is not on loopback`)
       const dir = join(this.#dir, id)
@@ -70,6 +71,7 @@ export class Fleet {
         region,
         address,
         process,
+        zone: Placement?.AvailabilityZone ?? "",
         health: "initial",
         inFlight: 0,
         group: group.AutoScalingGroupName ?? "",

@@ -11,10 +11,8 @@ const ranges: readonly Range[] = [
   [/^MaxRecords$/, 1, 100],
 ]
 
-const creating = /:(Create(LaunchTemplate|TargetGroup|AutoScalingGroup)|PutParameter|PutMetricAlarm)$/
-
-/** A documented limit of AWS, or a condition of the IAM policy, that the call violates and that moto does not check. */
-export function violationOf({ action, form, body, isJson }: Call): string | undefined {
+/** A documented limit of AWS that the call violates and that moto does not check. */
+export function violationOf({ action, form, body }: Call): string | undefined {
   for (const [key, value] of form) {
     const range = ranges.find(([parameter]) => parameter.test(key))
     if (range && !(Number.isInteger(Number(value)) && Number(value) >= range[1] && Number(value) <= range[2]))
@@ -23,11 +21,6 @@ export function violationOf({ action, form, body, isJson }: Call): string | unde
       return `${key} is ${value}`
     if (key.includes("ForwardConfig.TargetGroups.member.6.")) return "more than five target groups"
   }
-  if (
-    creating.test(action) &&
-    !decodeURIComponent(isJson ? encodeURIComponent(body) : body).includes("immunity:owner")
-  )
-    return "the resource has no owner tag"
   const number = (key: string): number => Number(form.get(key) ?? Number.NaN)
   if (action.endsWith(":CreateTargetGroup")) {
     if (!/^(?!internal-)(?!-)[A-Za-z0-9-]{1,32}(?<!-)$/.test(form.get("Name") ?? ""))

@@ -1,7 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
+import { freePort } from "../../src/testing/http-server.ts"
 import { until } from "../../src/testing/wait.ts"
 import { Users } from "../hosts/users.ts"
-import { hasMoto } from "./emulator/moto.ts"
+import { immunity } from "../support/run.ts"
+import { awsEnvironment, hasMoto } from "./emulator/moto.ts"
 import { Installation } from "./installation.ts"
 import { errorResponses, get } from "./shop.ts"
 
@@ -30,6 +32,17 @@ describe.skipIf(!hasMoto)("an installation on AWS", () => {
       .toContain(emulator.launchFailure)
     await emulator.restoreCapacity()
     expect(await installation.outcome("papi", commit, "production")).toBe("succeeded")
+
+    const doctor = (env: Readonly<Record<string, string>> = {}) =>
+      immunity(["doctor", "--dir", plane.options.dir, "--server", plane.url], {
+        ...awsEnvironment(emulator.url),
+        ...env,
+      })
+    expect((await doctor()).stdout).toMatch(
+      /checks papi as described.*\nhealthy +aws .*\n.* aws +papi\/production: /,
+    )
+    const unreachable = await doctor({ AWS_ENDPOINT_URL: `http://127.0.0.1:${await freePort()}` })
+    expect(unreachable.stdout).toMatch(/unknown +aws +eu-west-1: AWS cannot be reached/)
 
     const users = new Users(site.balancer.port, 20)
     const machines = (): readonly string[] =>

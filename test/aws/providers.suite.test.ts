@@ -476,7 +476,7 @@ describe.skipIf(!hasMoto)("on the emulator", () => {
     })
   })
 
-  it("the IAM policy allows no more than the tests above and immunity doctor need", () => {
+  it("the IAM policy allows releases no more than the tests above need", () => {
     const forReleases = shippedPolicy().filter(({ Sid }) => Sid !== "OnlyForDoctor")
     const allowed = new Set(forReleases.flatMap(({ Action }) => Action))
     expect([...allowed].sort()).toEqual([...emulator.checkedActions].sort())

@@ -8,7 +8,7 @@ import { emptyApplication } from "../../core/state/empty-application.ts"
 import { newestPolicy } from "../../core/state/newest-policy.ts"
 import { storeAt, type Where } from "../../installation/backup.ts"
 import { type ComputeFlags, computeOf } from "../../installation/compute-choice.ts"
-import { isPlatform, type PlatformChoice, recordedPlatform } from "../../installation/platform-record.ts"
+import { isPlatform, recordedPlatform } from "../../installation/platform-record.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import type { Finding } from "./finding.ts"
@@ -37,15 +37,11 @@ export async function preflight(options: PreflightOptions): Promise<readonly Fin
   }
   const file = options.file ?? (isPlatform(given) && existsSync(defaultFile) ? defaultFile : undefined)
   const { policies, findings } = file === undefined ? await fromStore(options) : fromFile(file)
-  return [...findings, ...(await platformFindings(platform, policies))]
-}
-
-async function platformFindings(
-  platform: PlatformChoice,
-  policies: readonly Policy[],
-): Promise<readonly Finding[]> {
-  if (platform.kind === "aws") return []
-  return (await import("./kubernetes.ts")).kubernetesFindings(platform, policies)
+  const checked =
+    platform.kind === "aws"
+      ? await (await import("./aws/aws.ts")).awsFindings(platform, policies, isPlatform(given))
+      : await (await import("./kubernetes.ts")).kubernetesFindings(platform, policies)
+  return [...findings, ...checked]
 }
 
 function fromFile(file: string): Subject {
@@ -74,7 +70,9 @@ async function storedPolicies(where: Where): Promise<readonly Policy[]> {
     for (const name of await store.journal.streams()) {
       const app = (await store.journal.read(name, 0)).reduce(evolve, emptyApplication(name))
       const newest = app.removed ? undefined : newestPolicy(app)
-      if (newest) policies.push(newest.policy)
+      // Joined servers have platforms of their own.
+      const regions = newest?.policy.regions.filter(({ servers }) => servers.includes("local")) ?? []
+      if (newest && regions.length > 0) policies.push({ ...newest.policy, regions })
     }
     return policies
   } finally {

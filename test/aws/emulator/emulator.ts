@@ -234,6 +234,8 @@ export class Emulator {
     if (call.isMutating) return this.change(region, () => this.#mutate(call))
     if (action === "cloudwatch:GetMetricData")
       return { status: 200, body: JSON.stringify(this.metrics.query(JSON.parse(call.body))) }
+    // Only a dry run gets here, and only if IAM allows it.
+    if (action === "ec2:RunInstances") return errorReply(call, "DryRunOperation", "the launch would succeed")
     if (action.endsWith(":DescribeTargetHealth")) return this.#targetHealth(call)
     if (
       action.endsWith(":DescribeScalingActivities") &&

@@ -52,10 +52,11 @@ export async function requestsOf(call: Call, clients: Clients): Promise<readonly
     resource,
     keys: { [`${name.split(":")[0]}:CreateAction`]: action.split(":")[1] ?? "" },
   })
-  const launching = async (prefix: string): Promise<readonly Request[]> => {
+  const launching = async (): Promise<readonly Request[]> => {
     const { LaunchTemplateVersions = [] } = await clients.ec2.describeLaunchTemplateVersions({
-      LaunchTemplateName: form.get(`${prefix}.LaunchTemplateName`) ?? undefined,
-      LaunchTemplateId: form.get(`${prefix}.LaunchTemplateId`) ?? undefined,
+      LaunchTemplateName: form.get("LaunchTemplate.LaunchTemplateName") ?? undefined,
+      LaunchTemplateId: form.get("LaunchTemplate.LaunchTemplateId") ?? undefined,
+      Versions: [form.get("LaunchTemplate.Version") ?? "$Default"],
     })
     const role = LaunchTemplateVersions[0]?.LaunchTemplateData?.IamInstanceProfile?.Name
     const passing = {
@@ -72,14 +73,10 @@ export async function requestsOf(call: Call, clients: Clients): Promise<readonly
   switch (action) {
     case "autoscaling:CreateAutoScalingGroup": {
       const service = { "iam:AWSServiceName": "autoscaling.amazonaws.com" }
-      return [
-        own,
-        ...(await launching("LaunchTemplate")),
-        { action: "iam:CreateServiceLinkedRole", keys: service },
-      ]
+      return [own, ...(await launching()), { action: "iam:CreateServiceLinkedRole", keys: service }]
     }
     case "ec2:RunInstances":
-      return launching("LaunchTemplate")
+      return launching()
     case "ec2:CreateLaunchTemplate":
       return [own, tagging("ec2:CreateTags")]
     case "elasticloadbalancing:CreateTargetGroup":

@@ -30,7 +30,7 @@ function boot(dir: string, script: string): Instance {
   const units = join(dir, "systemd/user")
   mkdirSync(units, { recursive: true })
   writeFileSync(join(dir, "start"), `#!/bin/sh\ncd ${dir}\n${script}\n`, { mode: 0o755 })
-  const unit = serviceUnit(1).replaceAll("=poweroff", "=exit").replace("/etc/immunity", dir)
+  const unit = serviceUnit(30).replaceAll("=poweroff", "=exit").replace("/etc/immunity", dir)
   writeFileSync(join(units, "immunity-app.service"), unit)
   const cgroup = join(cgroups ?? "", basename(dir))
   mkdirSync(cgroup)
@@ -83,7 +83,7 @@ describe.skipIf(!canRun)("the application's unit under systemd", () => {
 
   it("lets a shutdown stop the application with SIGTERM", async () => {
     const dir = testFolder()
-    const instance = boot(dir, "trap 'touch stopped; exit' TERM; touch started; sleep 600 & wait")
+    const instance = boot(dir, "trap ': >stopped; exit' TERM; touch started; sleep 600 & wait")
     await until("the application", () => existsSync(join(dir, "started")) && instance.systemctl(...isActive))
     instance.systemctl("exit")
     await expect.poll(instance.isPoweredOff).toBe(true)

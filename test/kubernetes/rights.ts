@@ -16,9 +16,9 @@ type AccessRequest = { readonly group: string; readonly resource: string; readon
 const named = ({ group, resource, verb }: AccessRequest): string =>
   `${verb} ${resource}${group ? `.${group}` : ""}`
 
-/** The rights that deploy/kubernetes/namespace.yaml gives to the agent. */
-function granted(): ReadonlySet<string> {
-  const objects = parseAllDocuments(readFileSync("deploy/kubernetes/namespace.yaml", "utf8"))
+/** The rights that a manifest in deploy/kubernetes gives to the agent. */
+export function granted(manifest = "namespace.yaml"): ReadonlySet<string> {
+  const objects = parseAllDocuments(readFileSync(`deploy/kubernetes/${manifest}`, "utf8"))
   const roles = objects.map((document) => document.toJS() as { kind: string; rules?: readonly Rule[] })
   const rules = roles.flatMap(({ rules = [] }) => rules)
   return new Set(

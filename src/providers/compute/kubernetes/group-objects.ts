@@ -69,8 +69,10 @@ export function replicaSetOf(request: PodRequest & { readonly spec: GroupRequest
   }
 }
 
+type Owner = { readonly metadata: Pick<ReplicaSet["metadata"], "name" | "uid" | "labels"> }
+
 /** The metadata of an object that is deleted together with the ReplicaSet. */
-export const ownedBy = ({ metadata: { name, uid, labels } }: ReplicaSet) => ({
+export const ownedBy = ({ metadata: { name, uid, labels } }: Owner) => ({
   name,
   labels,
   ownerReferences: [{ apiVersion: "apps/v1", kind: "ReplicaSet", name, uid }],
@@ -88,7 +90,7 @@ export const budgetOf = (set: ReplicaSet, isGuarded: boolean): object => ({
 })
 
 export const autoscalerOf = (
-  set: ReplicaSet,
+  set: Owner,
   min: number,
   policy: NonNullable<GroupRequest["autoscale"]>,
 ): object => ({

@@ -1,5 +1,4 @@
 import { posix } from "node:path"
-import { isDeepStrictEqual } from "node:util"
 import type { Digest } from "../../../core/model/ids.ts"
 import { payloadFor } from "../../../core/state/configuration-payload.ts"
 import { objectName } from "../../../lib/kubernetes-names.ts"
@@ -12,10 +11,11 @@ import { writableFolders } from "../instance-folders.ts"
 import { NamespaceClaim } from "./claim.ts"
 import { outputStateOf } from "./member.ts"
 import { type CacheParts, ObjectCache } from "./object-cache.ts"
-import { groupPermissions, Permissions } from "./permissions.ts"
+import { agentPermissions, Permissions } from "./permissions.ts"
 import { isCutOff, Pod } from "./pod.ts"
 import { PodOutput } from "./pod-output.ts"
 import type { PodRequest } from "./pod-spec.ts"
+import { unsupportedIn } from "./unsupported.ts"
 
 export type NamespaceParts = CacheParts & {
   /** Holds `logs/<instance>.log`. */
@@ -47,23 +47,14 @@ export class Namespace {
     this.claim = new NamespaceClaim(api, key)
     this.output = new PodOutput(api, clock, (pod) => outputStateOf(this.pods.get(pod)))
     this.logs = new ContainerLogs(parts.dir, this.output)
-    this.permissions = new Permissions(api, clock, api.namespace, groupPermissions)
+    this.permissions = new Permissions(api, clock, api.namespace, agentPermissions.groups)
   }
 
   /** Everything that the pod of a spec needs. Throws if the spec cannot run here. */
   async podRequest(spec: ComputeSpec, by: Fence, signal: AbortSignal): Promise<PodRequest> {
-    const { api, key, imageAt, podFields } = this.parts
-    const { data = [], pod } = spec.run
-    if (data.length > 0)
-      throw new Error(
-        `run.data: ${data.join(", ")} is not supported on Kubernetes, where pod storage is temporary; remove run.data from immunity.yaml and use an external storage service`,
-      )
-    // Earlier versions set this label on every pod, so restoring it needs no permission.
-    const isNameOnly = isDeepStrictEqual(pod, { labels: { "app.kubernetes.io/name": by.app } })
-    if (pod !== undefined && !podFields && !isNameOnly)
-      throw new Error(
-        `run.pod: ${Object.keys(pod).join(", ")} is disabled because it gives commits access to every Secret and service account in the namespace ${api.namespace}; start the agent with --pod-fields to allow it, or remove run.pod from immunity.yaml`,
-      )
+    const { key, imageAt, podFields } = this.parts
+    const refusal = unsupportedIn(spec.run, by.app, podFields)
+    if (refusal !== undefined) throw new Error(refusal)
     const image = await imageAt(spec.digest, signal)
     const writable = await this.#writablePaths(spec, signal)
     return { spec, by, image, key, writable, isConfigured: spec.configuration !== undefined }

@@ -2,28 +2,36 @@ import type { Clock } from "../../../ports/clock.ts"
 import type { ClusterApi } from "../../../ports/cluster-api.ts"
 
 /** A verb on a resource, as `kubectl auth can-i` takes them: `create replicasets.apps`. */
-type Permission = `${string} ${string}`
+export type Permission = `${string} ${string}`
 
 const recheckMs = 30_000
 
 const all = (resource: string, ...verbs: readonly string[]): readonly Permission[] =>
   verbs.map((verb): Permission => `${verb} ${resource}`)
 
-export const groupPermissions: readonly Permission[] = [
-  ...all("replicasets.apps", "list", "watch", "create", "patch", "delete"),
-  ...all("poddisruptionbudgets.policy", "create", "patch"),
-  ...all("horizontalpodautoscalers.autoscaling", "create", "patch"),
-  ...all("jobs.batch", "create", "delete"),
-  ...all("events", "create"),
-]
-
-export const autoscalerPermissions: readonly Permission[] = all(
-  "horizontalpodautoscalers.autoscaling",
-  "list",
-  "watch",
-)
-
-export const nodePermissions: readonly Permission[] = all("nodes", "list", "watch")
+/** Every permission that the agent uses, by feature. The Roles in deploy/kubernetes grant exactly these. */
+export const agentPermissions = {
+  pods: [
+    ...all("pods", "list", "watch", "create", "patch", "delete"),
+    ...all("pods/log", "get"),
+    ...all("secrets", "create", "delete"),
+    ...all("leases.coordination.k8s.io", "get", "create", "patch", "delete"),
+  ],
+  groups: [
+    ...all("replicasets.apps", "list", "watch", "create", "patch", "delete"),
+    ...all("poddisruptionbudgets.policy", "create", "patch"),
+    ...all("horizontalpodautoscalers.autoscaling", "create", "patch"),
+    ...all("jobs.batch", "create", "delete"),
+    ...all("events", "create"),
+  ],
+  autoscalerStatus: all("horizontalpodautoscalers.autoscaling", "list", "watch"),
+  nodes: all("nodes", "list", "watch"),
+  gateway: [
+    ...all("httproutes.gateway.networking.k8s.io", "get", "list", "create", "patch", "delete"),
+    ...all("services", "list", "create", "patch", "delete"),
+    ...all("endpointslices.discovery.k8s.io", "list"),
+  ],
+} as const
 
 /** Permissions that a feature needs. They may be granted while the agent runs, and are then assumed to stay. */
 export class Permissions {
@@ -63,23 +71,30 @@ export class Permissions {
   }
 
   async #review(signal: AbortSignal): Promise<void> {
+    const check = (permission: Permission) => isAllowed(this.#api, this.#namespace, permission, signal)
     const [first] = this.#missing
     // One request is enough while nothing has changed.
-    if (this.#isKnown && first && !(await this.#isAllowed(first, signal))) return
-    const allowed = await Promise.all(this.#missing.map((permission) => this.#isAllowed(permission, signal)))
+    if (this.#isKnown && first && !(await check(first))) return
+    const allowed = await Promise.all(this.#missing.map(check))
     this.#missing = this.#missing.filter((_, index) => !allowed[index])
     this.#isKnown = true
   }
+}
 
-  async #isAllowed(permission: Permission, signal: AbortSignal): Promise<boolean> {
-    const [verb, resource, group = ""] = permission.split(/[ .]/)
-    const body = {
-      apiVersion: "authorization.k8s.io/v1",
-      kind: "SelfSubjectAccessReview",
-      spec: { resourceAttributes: { namespace: this.#namespace, verb, resource, group } },
-    }
-    const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
-    const review = await this.#api.call({ method: "POST", path, body, signal })
-    return (review as { readonly status: { readonly allowed: boolean } }).status.allowed
+/** `namespace` is empty for resources of the whole cluster. */
+export async function isAllowed(
+  api: ClusterApi,
+  namespace: string,
+  permission: Permission,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const [, verb, resource, group, subresource] = /^(\w+) (\w+)(?:\.(.+)|\/(.+))?$/.exec(permission) ?? []
+  const body = {
+    apiVersion: "authorization.k8s.io/v1",
+    kind: "SelfSubjectAccessReview",
+    spec: { resourceAttributes: { namespace, verb, resource, group, subresource } },
   }
+  const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
+  const review = await api.call({ method: "POST", path, body, signal })
+  return (review as { readonly status: { readonly allowed: boolean } }).status.allowed
 }

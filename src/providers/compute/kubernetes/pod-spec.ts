@@ -7,7 +7,6 @@ import { applicationContainer, ownMetadata, PodFields } from "../../../ports/pod
 import type { Fence } from "../../../ports/router.ts"
 import { wordsOf } from "../container-command.ts"
 import { containerEnvironment } from "../container-environment.ts"
-import { dockerfileUnsupported } from "../no-dockerfiles.ts"
 import { idAnnotation, imageAnnotation } from "./pod.ts"
 import { laidOver } from "./pod-overlay.ts"
 import { readAs } from "./read-as.ts"
@@ -41,7 +40,6 @@ export type PodRequest = {
 
 /** The pod of one instance, within the pod security level "restricted" unless `run.pod` says otherwise. */
 export function podOf({ spec, by, image, key, isConfigured, writable = [], isMember }: PodRequest) {
-  if (spec.run.fromDockerfile) throw new Error(dockerfileUnsupported("kubernetes"))
   const ownName = objectName(spec.id)
   const { labels, annotations, ...fields } = readAs(PodFields, spec.run.pod ?? {}, "run.pod")
   const copies = writable.map((mountPath, index) => ({ name: `writable-${index}`, mountPath }))

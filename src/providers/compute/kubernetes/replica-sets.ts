@@ -17,7 +17,7 @@ import {
 import { isDraining, memberOf, Node, obstacleOf } from "./member.ts"
 import type { Namespace } from "./namespace.ts"
 import { ObjectCache } from "./object-cache.ts"
-import { autoscalerPermissions, nodePermissions, Permissions } from "./permissions.ts"
+import { agentPermissions, Permissions } from "./permissions.ts"
 import { idAnnotation, isCutOff, type Pod } from "./pod.ts"
 
 const replicaSets = "apis/apps/v1 replicasets"
@@ -48,9 +48,14 @@ export class ReplicaSets implements Groups {
     this.#since = clock.now() - 1_000
     this.#sets = ObjectCache.of(namespace.parts, replicaSets, `${agentLabel}=${key}`, ReplicaSet)
     this.#nodes = ObjectCache.of(namespace.parts, "/api/v1/nodes", "", Node)
-    this.#nodePermissions = new Permissions(api, clock, "", nodePermissions)
+    this.#nodePermissions = new Permissions(api, clock, "", agentPermissions.nodes)
     this.#autoscalers = ObjectCache.of(namespace.parts, autoscalers, `${agentLabel}=${key}`, Autoscaler)
-    this.#autoscalerPermissions = new Permissions(api, clock, api.namespace, autoscalerPermissions)
+    this.#autoscalerPermissions = new Permissions(
+      api,
+      clock,
+      api.namespace,
+      agentPermissions.autoscalerStatus,
+    )
   }
 
   warnings(): readonly string[] {

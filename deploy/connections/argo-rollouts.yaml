@@ -39,6 +39,7 @@ spec:
                     image: "{{args.image}}"
                     securityContext:
                       allowPrivilegeEscalation: false
+                      readOnlyRootFilesystem: true
                       capabilities: { drop: [ALL] }
                     args:
                       - analyze

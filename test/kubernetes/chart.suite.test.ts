@@ -6,6 +6,7 @@ import { startEngine } from "../../src/tools/containers/own-engine.ts"
 import type { RealCluster } from "../support/kubernetes.ts"
 import { realRegistry } from "../support/registry.ts"
 import { progress, step } from "../support/steps.ts"
+import { runAnalysisJob } from "./analysis-job.ts"
 import { availabilityScenario } from "./chart-availability.ts"
 import type { Stage } from "./chart-checks.ts"
 import { loadImages } from "./chart-images.ts"
@@ -64,11 +65,17 @@ function exposeToPods(port: number, gateway: string): Server {
   }).listen(port, gateway)
 }
 
+/** The Job shares this cluster, because building and loading the image takes minutes. */
+async function withAnalysisJob(stage: Stage): Promise<void> {
+  await step("a restricted namespace runs the Job for Argo Rollouts", () => runAnalysisJob(stage.cluster))
+  await availabilityScenario(stage)
+}
+
 const twoNodes = { nodes: ["a", "b"], hasClusterIps: true }
 
 describe("the Helm chart on two nodes under traffic", () => {
   it("keeps its availability while its parts fail", ({ skip }) =>
-    onCluster(skip, (cluster, dir) => testChart(cluster, dir, availabilityScenario), twoNodes))
+    onCluster(skip, (cluster, dir) => testChart(cluster, dir, withAnalysisJob), twoNodes))
 
   it("survives an upgrade from the first chart", ({ skip }) =>
     onCluster(skip, (cluster, dir) => testChart(cluster, dir, upgradeScenario), twoNodes))

@@ -13,6 +13,8 @@ export class Traffic {
   rate = 0.3
   /** Whether a dependency of all instances is broken. */
   isUnhealthy = false
+  /** By pool: the share of its requests that fail for a reason other than its release. */
+  readonly errorRates = new Map<string, number>()
   /** The share of requests that fail while all pools are affected. */
   sharedErrorRate = 0.33
   /** Whether a release is harming all pools of a route. */
@@ -69,7 +71,7 @@ export class Traffic {
         const share = (sent * pool.weight) / 100 / takers.length
         const nature = this.#behind(id)?.nature
         const first = this.#firstUsers.get(`${route.route}|${pool.pool}`) ?? now
-        const own = failing(nature, pool.weight, now - first)
+        const own = Math.max(failing(nature, pool.weight, now - first), this.errorRates.get(pool.pool) ?? 0)
         const fails = alive.length === 0 ? 1 : isShared ? Math.max(own, this.sharedErrorRate) : own
         if (fails > 0) this.failedAt.set(route.route, now)
         this.#add(this.#counts, `${route.route}|${pool.pool}|${id}`, share, share * fails)

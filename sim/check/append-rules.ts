@@ -159,6 +159,10 @@ export class AppendRules {
         const commit = state?.commits.find(({ id }) => id === event.commit)
         if (commit?.state.name === "superseded" && !event.bisects)
           report("I31", `${event.commit.slice(0, 7)} is built although it was put aside`)
+        const later = commit ? (state?.commits.slice(state.commits.indexOf(commit) + 1) ?? []) : []
+        const isOvertaken = later.some((newer) => newer.state.name === "waiting" && !newer.withdrawn)
+        if (isOvertaken && !event.bisects && !isCommanded)
+          report("I31", `${event.commit.slice(0, 7)} is built although a newer commit is waiting`)
         return
       }
       case "commit-superseded": {

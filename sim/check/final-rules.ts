@@ -282,7 +282,9 @@ function checkAutomaticRollback({ check, source, scenario, store }: Cluster, pas
         event.rollout === past.number &&
         event.automatic &&
         event.then !== "not-proven") ||
-      (event.type === "held" && event.rollout === past.number && event.hold.why !== "unsure"),
+      (event.type === "held" &&
+        event.rollout === past.number &&
+        !["unsure", "baseline-unhealthy"].includes(event.hold.why)),
   )
   if (!seen)
     check.violated("L1", `${past.app}: rollout ${past.number} is bad, and nobody but a person said so`)

@@ -66,7 +66,7 @@ export const coreMutants: readonly Mutant[] = [
     "goes back to what is quarantined": [
       "if (block && receivedTraffic(app, block)) return undefined",
       "if (block && false) return undefined",
-      { needs: ['"releases":[{"at":0', '"errors"'] },
+      { scenario: "a rollout is rolled back after its predecessor has failed in the next region" },
     ],
     "goes back to a pool that is gone": [
       "return isPresent(region, from) ? from : undefined",
@@ -241,7 +241,7 @@ export const coreMutants: readonly Mutant[] = [
     "an unhealthy baseline is the release's fault": [
       '  const baselineMeetsTarget =\n    baseline === "none" ||',
       '  const baselineMeetsTarget =\n    true || baseline === "none" ||',
-      { needs: ['"sick-world"'], scenario: "all instances fail while there is no baseline" },
+      { scenario: "the baseline recovers from a mild shared outage before the canary" },
     ],
   }),
   ...mutantsOf("src/core/decision/decide-action.ts", {

@@ -186,7 +186,7 @@ export const engineMutants: readonly Mutant[] = [
     "the old pool is measured as the new one": [
       'const baseline = side(spec.control, "control")',
       'const baseline = side(spec.canary, "control")',
-      { needs: ['"errors"', '"bursts":[]'] },
+      { scenario: "a bad release runs beside a good one" },
     ],
     "a restart begins with no evidence": [
       "    for (const interval of await parts.evidence.intervals(app, spec.rollout, spec.stage))\n      if (interval.from >= (spec.since ?? interval.from)) watch.#observe(interval)\n",

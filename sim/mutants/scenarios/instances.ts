@@ -117,22 +117,22 @@ export const instanceScenarios = {
   "the router cannot be read when a step begins": {
     scenario: world("good", [{ at: 28_500, kind: "metrics", lie: "blind", forMs: 3_000 }]),
   },
-  "all instances fail while there is no baseline": {
+  "a bad release runs beside a good one": { scenario: world("errors") },
+
+  "the baseline recovers from a mild shared outage before the canary": {
     scenario: world("good", [unusual]),
-    also: (cluster) => {
+    variations: [12_000, 15_000],
+    also: (cluster, forMs) => {
       const { server, timeline } = cluster
       const shared = (): boolean => shareOf(cluster, rollout(cluster, 2)) > 0
-      const turn = (isUnhealthy: boolean) => (): void => {
+      const fail = (baseline: number, canary: number) => (): void => {
         server.traffic.advance(timeline.now)
-        server.traffic.isUnhealthy = isUnhealthy
+        server.traffic.errorRates.set(`r${rollout(cluster, 1)?.number}`, baseline)
+        server.traffic.errorRates.set(`r${rollout(cluster, 2)?.number}`, canary)
       }
-      const fails = (): void => {
-        for (const instance of running(cluster, stablePool(cluster)))
-          instance.unreadyUntil = timeline.now + 32_000
-      }
-      when(cluster, shared, fails, 100)
-      when(cluster, shared, turn(true), 2_500)
-      when(cluster, shared, turn(false), 30_000)
+      when(cluster, shared, fail(0.21, 0.26), 100)
+      when(cluster, shared, fail(0.17, 0.25), forMs)
+      when(cluster, shared, fail(0, 0), forMs + 4_000)
     },
   },
 

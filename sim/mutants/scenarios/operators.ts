@@ -147,6 +147,25 @@ export const operatorScenarios = {
       ),
   },
 
+  "a rollout is rolled back after its predecessor has failed in the next region": {
+    scenario: planned(world("good", [unusual]), {
+      strategy: "blue-green",
+      secondRegion: true,
+      releases: [good(0), good(30_000), good(60_000)],
+    }),
+    also: (cluster) => {
+      const bakes = (): boolean => rollout(cluster, 3)?.phase.name === "baking"
+      const rollBack = (nth: number, region: string) => (): void =>
+        submitCommand(
+          cluster,
+          { type: "rollback", rollout: rollout(cluster, nth, region)?.number ?? 0, reason },
+          region,
+        )
+      when(cluster, bakes, rollBack(2, "prod2"))
+      when(cluster, bakes, rollBack(3, "prod"), 500)
+    },
+  },
+
   "five applications fail during their bake": {
     scenario: {
       ...failsInBake,

@@ -1,5 +1,6 @@
 import { type Condition, isProblem, labelOf } from "../../core/conditions/condition.ts"
 import { nextDrillAt } from "../../core/drills/drill.ts"
+import { keptUntil } from "../../core/instances/kept-pools.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import type { Instant } from "../../core/model/time.ts"
@@ -142,9 +143,10 @@ const usesNode = ({ run, build }: Policy): boolean =>
   )
 
 function reachableReleases(app: Application, region: Region, at: Instant): RegionView["reachable"] {
+  const stopsAt = keptUntil(app, region) ?? Number.POSITIVE_INFINITY
   const reachable = (regionRoute(app, region)?.skew?.kept ?? [])
     .filter(({ until, instances }) => until > at && instances.length > 0)
-    .map(({ release = "", until }) => ({ commit: shortCommit(release), until }))
+    .map(({ release = "", until }) => ({ commit: shortCommit(release), until: Math.min(until, stopsAt) }))
   return reachable.length > 0 ? reachable : undefined
 }
 

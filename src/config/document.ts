@@ -202,6 +202,8 @@ export class Yaml {
     }
     const value = valueAt(this.value, path)
     const shown = shownAs(value)
+    const invalid = (): string =>
+      `${shown} is invalid: ${choicesAt(error, this.#schema) ?? mustBe(error, value)}`
     const wrong = wrongValue(error, this.#schema, value, shown)
     if (wrong) return report(wrong.code, path, wrong.message)
     switch (error.keyword) {
@@ -221,7 +223,7 @@ export class Yaml {
       }
       case "const": {
         const words = literalsOf(error.schemaPath, this.#schema)
-        if (words.length < 2) return report("C102", path, `${shown} is invalid: ${mustBe(error, value)}`)
+        if (words.length < 2) return report("C102", path, invalid())
         const near = didYouMean(String(value), words)
         return report("C102", path, `${shown} is not an allowed value.${near}`)
       }
@@ -230,11 +232,7 @@ export class Yaml {
       default:
         if (path.length === 0 && this.#document.contents === null)
           return report("C102", path, "the file is empty")
-        return report(
-          "C102",
-          path,
-          `${shown} is invalid: ${choicesAt(error, this.#schema) ?? mustBe(error, value)}`,
-        )
+        return report("C102", path, invalid())
     }
   }
 

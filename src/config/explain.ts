@@ -51,20 +51,31 @@ export function literalsOf(schemaPath: string, schema: unknown): readonly string
   return (choice?.anyOf ?? []).flatMap((one) => (typeof one.const === "string" ? [one.const] : []))
 }
 
-type Choice = { readonly const?: unknown; readonly type?: string; readonly description?: string }
+type Choice = {
+  readonly const?: unknown
+  readonly type?: string
+  readonly description?: string
+  readonly properties?: object
+}
 
 /** Whether the error is only the type mismatch of a string literal. */
 export const isLiteralTypeError = ({ keyword, schemaPath }: SchemaError, schema: unknown): boolean =>
   keyword === "type" && typeof (resolvePointer(schema, schemaPath) as Choice | undefined)?.const === "string"
 
-/** For a value of the wrong type where words are among the choices: `must be none or keys with values`. */
+/** Where words are among the choices: `must be none or a mapping such as { path: … }`. */
 export function choicesAt({ keyword, schemaPath }: SchemaError, schema: unknown): string | undefined {
   const union = resolvePointer(schema, schemaPath.replace(/(\/anyOf\/\d+)+$/, "")) as
     | { readonly anyOf?: readonly Choice[] }
     | undefined
-  if (keyword !== "type" || !union?.anyOf?.some((one) => typeof one.const === "string")) return undefined
-  const choices = union.anyOf.flatMap((one) => one.const ?? one.description ?? kinds[one.type ?? ""] ?? [])
+  if (!["type", "const"].includes(keyword) || !union?.anyOf?.some((one) => typeof one.const === "string"))
+    return undefined
+  const choices = union.anyOf.flatMap((one) => one.const ?? one.description ?? formOf(one) ?? [])
   return `must be ${[...new Set(choices)].join(" or ")}`
+}
+
+function formOf({ type = "", properties = {} }: Choice): string | undefined {
+  const [key] = Object.keys(properties)
+  return key === undefined ? kinds[type] : `a mapping such as { ${key}: … }`
 }
 
 /** The message for a key that a map does not have, or whose name has another form. */

@@ -117,7 +117,8 @@ it("errors are counted in good grammar", () => {
 })
 
 it.each([
-  ["signals: false", "must be none or a mapping of keys to values"],
+  ["signals: false", "must be none or a mapping such as { endpoints: … }"],
+  ["run: { health: /up }", "must be none or a mapping such as { path: … }"],
   ["signals: { endpoint: false }", 'unknown key "endpoint"'],
   ["skewProtection: false", "must be none or a duration"],
   ["skewProtection: 5", "5m for minutes"],

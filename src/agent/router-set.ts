@@ -125,6 +125,7 @@ export async function openRouterSet(
       )
       return {
         pid: some.pid,
+        version: some.version,
         apps: all.map((state) => state.apps).reduce(mergeApps),
         listeners: Object.assign({}, ...all.map((state) => state.listeners)),
         inFlight: all.map((state) => state.inFlight).reduce(addCounts),

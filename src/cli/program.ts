@@ -36,7 +36,7 @@ export async function createProgram(args: readonly string[] = []): Promise<Comma
 
 const emptyProgram = (): Command =>
   new Command("immunity")
-    .version(version(), "--version")
+    .version(version, "--version")
     // Options after a subcommand belong to the subcommand.
     .enablePositionalOptions()
     .exitOverride()

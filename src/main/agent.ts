@@ -103,7 +103,7 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
     server: identity?.server ?? options.server ?? "local",
     identity,
     network: pod?.network,
-    version: program(),
+    version: program,
     mostInstances: options.mostInstances,
     jobSlots: options.jobSlots,
     dir: options.dir,

@@ -10,6 +10,8 @@ export type Fence = { readonly app: AppName; readonly epoch: number; readonly ge
 export type RouterState = {
   /** Undefined where the router is not a process of ours. */
   readonly pid: number | undefined
+  /** The version of Immunity that the built-in router runs; absent for other routers. */
+  readonly version?: string | undefined
   /** The last applied table of each application. */
   readonly apps: Readonly<
     Record<

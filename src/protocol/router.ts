@@ -192,6 +192,8 @@ export type MirrorJson = {
 export type StateWire = {
   readonly pid: number
   readonly startedAt: number
+  /** Absent before 0.2.0. */
+  readonly version?: string
   readonly workers: readonly number[]
   readonly apps: Readonly<
     Record<

@@ -131,6 +131,10 @@ describe("CLI commands", () => {
     const well = await run("doctor", "--dir", where)
     expect(well.stdout).toMatch(/healthy +store +intact/)
     expect(well.stdout).toMatch(/healthy +server +http/)
+    for (const part of ["control plane", "agent", "router"])
+      expect(well.stdout).toMatch(
+        new RegExp(`healthy +version .*the ${part} runs \\d+\\.\\d+\\.\\d+\\+[0-9a-f]{7}`),
+      )
     expect(well.code).toBe(0)
     chmodSync(join(where, "token"), 0o644)
     const ill = await run("doctor", "--dir", where)

@@ -101,6 +101,12 @@ export class Installation {
     await this.#responds()
   }
 
+  /** The kinds of component that the control plane reports as outdated. */
+  async outdated(): Promise<readonly string[]> {
+    const servers = await this.#plane.call<readonly ServerView[]>("GET", "/v1/servers")
+    return servers.flatMap((one) => [one.outdated ? "agent" : [], one.routerOutdated ? "router" : []].flat())
+  }
+
   /** Takes a commit through both servers, then checks that the journal has only grown. */
   async release(subject: string): Promise<void> {
     await this.#responds()

@@ -29,7 +29,8 @@ it.for(chosen === undefined ? [...released, ...lastPublished()] : [chosen])(
       site = await Installation.open(workspace, oldProgram)
       await site.release("first")
       await site.receiveUsers(Number(suiteOption("rate") ?? 50))
-      await switchTo(site, "this checkout", workspace.program)
+      const outdated = await switchTo(site, "this checkout", workspace.program)
+      if (released.includes(from)) expect(outdated).toEqual(expect.arrayContaining(["agent", "router"]))
       await switchTo(site, from, oldProgram)
       const findings = await site.findings()
       progress(JSON.stringify({ from, ...findings }))
@@ -45,13 +46,16 @@ it.for(chosen === undefined ? [...released, ...lastPublished()] : [chosen])(
 )
 
 /** Restarts one part after the other with the program. Each combination of versions must deploy a release. */
-async function switchTo(site: Installation, version: string, program: string): Promise<void> {
+async function switchTo(site: Installation, version: string, program: string): Promise<readonly string[]> {
+  const reportedAsOutdated: string[] = []
   site.install(program)
   for (const parts of site.order)
     await step(`a release with ${parts.map(({ name }) => name).join(" and ")} of ${version}`, async () => {
       for (const part of parts) await site.restart(part)
       await site.release(`${parts[0]?.name} of ${version}`)
+      reportedAsOutdated.push(...(await site.outdated()))
     })
+  return reportedAsOutdated
 }
 
 /** The published branch, unless it is this commit or a listed release. */

@@ -67,7 +67,7 @@ function Instance(props: InstanceView & { readonly app: string; readonly now: nu
 }
 
 function Server(props: ServerView & { readonly now: number }): VNode {
-  const { drained, outdated } = props
+  const { drained, outdated, routerOutdated } = props
   const facts = [
     props.address ?? "Control plane's machine",
     props.version && `agent ${props.version}`,
@@ -81,7 +81,9 @@ function Server(props: ServerView & { readonly now: number }): VNode {
         Drained by {drained.by} at <Time at={drained.at} now={props.now} />: {drained.because}
       </>
     ),
-    outdated && `Version mismatch: ${outdated.says}. Next step: ${outdated.next}.`,
+    ...[outdated, routerOutdated].map(
+      (mismatch) => mismatch && `Version mismatch: ${mismatch.says}. Next step: ${mismatch.next}.`,
+    ),
     props.problem,
   ]
   return (

@@ -170,7 +170,7 @@ export const reads = {
   health: {
     method: "get",
     path: "/healthz",
-    summary: "Check the control plane's health; responds with 503 if it is unhealthy",
+    summary: "Get the control plane's health and version; responds with 503 if it is unhealthy",
   },
   metrics: {
     method: "get",

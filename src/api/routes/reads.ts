@@ -45,7 +45,7 @@ export function readRoutes(api: Api, parts: ApiParts, lists: Lists): void {
     handler: async (_, reply) => {
       const health = await parts.health()
       const publiclyReadable = parts.exposure?.isUnprotected() || undefined
-      return reply.code(health.ok ? 200 : 503).send({ ...health, publiclyReadable })
+      return reply.code(health.ok ? 200 : 503).send({ ...health, version: parts.program, publiclyReadable })
     },
   })
   api.route({

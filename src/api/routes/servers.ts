@@ -7,7 +7,7 @@ import { reads } from "../contract/reads.ts"
 import type { InvitationView, ServerView } from "../contract/views.ts"
 import type { Lists } from "../lists.ts"
 import { ApiError, type ApiParts } from "../parts.ts"
-import { outdated } from "../views/outdated.ts"
+import { outdated, routerOutdated } from "../views/outdated.ts"
 import { routeOf } from "./route.ts"
 
 const patience = 1_500
@@ -84,6 +84,7 @@ export async function readFleet(parts: ApiParts, lists: Lists): Promise<readonly
         problem: errorText(error),
       }))
       const responses = "instances" in seen
+      const routerVersion = responses ? seen.router?.version : undefined
       return {
         server,
         address: known?.address,
@@ -91,6 +92,8 @@ export async function readFleet(parts: ApiParts, lists: Lists): Promise<readonly
         problem: responses ? seen.routerProblem : seen.problem,
         version: responses ? seen.version : undefined,
         outdated: responses ? outdated(seen, parts.program, known === undefined) : undefined,
+        routerVersion,
+        routerOutdated: routerOutdated(routerVersion, parts.program),
         room: responses && seen.capacity ? describeCapacity(seen.capacity) : undefined,
         routes: agent.instancesOnly !== true || (responses && seen.router?.pid !== undefined),
         drained: parts.fleet.drained(server),

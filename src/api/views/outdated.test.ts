@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { outdated } from "./outdated.ts"
+import { outdated, routerOutdated } from "./outdated.ts"
 
 const program = "0.2.0 on Node 24.21.0"
 
@@ -48,4 +48,23 @@ it("a pre-release is older than its release, and newer than the one before", () 
   expect(kind("0.2.0-rc.10 on Node 24.21.0", "0.2.0-rc.9 on Node 24.21.0")).toBe("newer")
   expect(kind(program, "0.2.0-rc.1 on Node 24.21.0")).toBe("newer")
   expect(kind("0.3.0-rc.1 on Node 24.21.0")).toBe("newer")
+})
+
+it("an agent of another commit of the same version must be restarted", () => {
+  const own = "0.2.0+4e2a91c on Node 24.21.0"
+  expect(outdated({ version: "0.2.0+7be2d4e on Node 24.21.0" }, own, true)?.kind).toBe("older")
+  expect(outdated({ version: "0.2.0+4e2a91c on Node 24.21.3" }, own, true)?.kind).toBe("patch")
+})
+
+it("a router is compared by its version and commit", () => {
+  const own = "0.2.0+4e2a91c on Node 24.21.0"
+  expect(routerOutdated("0.1.0", own)).toMatchObject({
+    kind: "older",
+    says: "its router runs 0.1.0, but this control plane runs 0.2.0+4e2a91c",
+    next: expect.stringMatching(/^restart the router/),
+  })
+  expect(routerOutdated("0.2.0+7be2d4e", own)?.kind).toBe("older")
+  expect(routerOutdated("0.3.0+7be2d4e", own)?.kind).toBe("newer")
+  expect(routerOutdated("0.2.0+4e2a91c", own)).toBeUndefined()
+  expect(routerOutdated(undefined, own)).toBeUndefined()
 })

@@ -28,12 +28,26 @@ export function outdated(seen: Seen, program: string, isOwn: boolean): VersionMi
   }
 }
 
-/** Compares versions, then Node's versions; an unreadable one counts as older. */
+/** The same for the built-in router, which keeps running through an upgrade of its agent. */
+export function routerOutdated(version: string | undefined, program: string): VersionMismatch | undefined {
+  const own = partsOf(program)?.version
+  if (version === undefined || own === undefined || version === own) return undefined
+  const kind = kindOfOrder(precedence(version, own) || undefined)
+  const restart = "restart the router on this version; see docs/operate/upgrading.md"
+  return {
+    kind,
+    says: `its router runs ${version}, but this control plane runs ${own}`,
+    next: kind === "newer" ? `upgrade this control plane to ${version}, or ${restart}` : restart,
+  }
+}
+
+/** Compares versions, then Node's versions. An unreadable one counts as older, and so does another commit. */
 function kindOf(theirs: string | undefined, ours: string): VersionMismatch["kind"] {
   const [their, our] = [partsOf(theirs), partsOf(ours)]
   if (!their || !our) return "older"
   const order = precedence(their.version, our.version)
   if (order !== 0) return kindOfOrder(order)
+  if (areOtherCommits(their.version, our.version)) return "older"
   if (lineOf(their.node) === lineOf(our.node)) return "patch"
   return kindOfOrder(precedence(their.node, our.node))
 }
@@ -44,6 +58,11 @@ const kindOfOrder = (order: number | undefined): VersionMismatch["kind"] =>
 function partsOf(program: string | undefined) {
   const [, version, node] = program?.match(/^(\S+) on Node (\S+)$/) ?? []
   return version !== undefined && node !== undefined ? { version, node } : undefined
+}
+
+function areOtherCommits(...versions: readonly string[]): boolean {
+  const [first, second] = versions.map((version) => version.split("+")[1])
+  return first !== undefined && second !== undefined && first !== second
 }
 
 /** Major and minor. */

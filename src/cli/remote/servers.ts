@@ -46,7 +46,7 @@ function inWords(one: ServerView): string {
     one.room && `free: ${one.room}`,
     one.drained && `drained by ${one.drained.by}: ${one.drained.because}`,
     one.problem,
-    one.outdated && `${one.outdated.says}; ${one.outdated.next}`,
+    ...[one.outdated, one.routerOutdated].map((mismatch) => mismatch && `${mismatch.says}; ${mismatch.next}`),
   ].filter(Boolean)
   return [
     one.server.padEnd(16),

@@ -59,7 +59,7 @@ export async function listenApi(basics: Basics, wiring: ApiWiring): Promise<stri
   const own = telemetry({
     engine,
     clock,
-    version: version(),
+    version,
     agents,
     appends,
     health: store.health,
@@ -78,7 +78,7 @@ export async function listenApi(basics: Basics, wiring: ApiWiring): Promise<stri
     agents,
     fleet: fleet,
     clock,
-    program: program(),
+    program,
     token,
     users,
     exposure,

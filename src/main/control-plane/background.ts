@@ -21,7 +21,7 @@ type Collector = ReturnType<typeof collectorIn>
 /** Where traces are sent; undefined if they are not. */
 export function collectorOf(env: NodeJS.ProcessEnv): Collector {
   try {
-    return collectorIn(env, version())
+    return collectorIn(env, version)
   } catch (error) {
     throw new Stop(exit.settings, errorText(error))
   }

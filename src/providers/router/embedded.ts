@@ -69,6 +69,7 @@ function routerOver(control: Connection, stats: Connection): Omit<EmbeddedRouter
       const state = await call(control, controlMethods.state, undefined, signal)
       return {
         pid: state.pid,
+        version: state.version ?? "0.1.0",
         apps: mapValues(state.apps, ({ epoch, generation, routes }) => ({
           epoch,
           generation,

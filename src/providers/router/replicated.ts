@@ -172,6 +172,7 @@ function mergeStates(
   const degraded = new Set([own.degraded, ...others.map((other) => other.degraded), ...problems])
   return {
     ...own,
+    version: others.find(({ version }) => version !== own.version)?.version ?? own.version,
     apps,
     inFlight,
     refusing: [...new Set(others.flatMap(({ refusing = [] }) => refusing))],

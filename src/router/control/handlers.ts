@@ -1,3 +1,4 @@
+import { version } from "../../lib/version.ts"
 import { controlMethods, type StateWire, statsMethods } from "../../protocol/router.ts"
 import { type BoundMethod, bind } from "../../protocol/rpc.ts"
 import type { DataPlane } from "../workers/data-plane.ts"
@@ -65,6 +66,7 @@ async function stateOf(controller: Controller, dataPlane: DataPlane, startedAt: 
   return {
     pid: process.pid,
     startedAt,
+    version,
     workers: dataPlane.pids,
     apps: Object.fromEntries(apps),
     listeners: Object.fromEntries(dataPlane.addresses),

@@ -19,6 +19,7 @@ import type { Finding } from "./finding.ts"
 import { instanceFindings } from "./instances.ts"
 import { type PreflightOptions, preflight } from "./preflight.ts"
 import { units } from "./units.ts"
+import { controlPlaneVersion, ownVersion, versionsOnServer } from "./versions.ts"
 
 const run = promisify(execFile)
 const minFreeBytes = 512 * 1024 * 1024
@@ -33,6 +34,7 @@ export async function doctor(where: DoctorOptions): Promise<void> {
   // It runs first because it rejects invalid flags.
   const ofPlatform = await preflight(where)
   const findings = [
+    ownVersion,
     await git(),
     await browserFinding(),
     ...(await units()),
@@ -241,29 +243,14 @@ function notices({ deadLetters, noticesWaitFor }: StoreHealth): readonly Finding
   return [...(noticesWaitFor === undefined ? [] : [late]), ...(deadLetters === 0 ? [] : [dead])]
 }
 
-function machine({ server, problem, outdated }: ServerView): readonly Finding[] {
-  const about = "agent"
+function machine(view: ServerView): readonly Finding[] {
+  const { server, problem } = view
+  const next = "fix this problem; until then, instances keep running but no changes are applied"
   return [
     ...(problem === undefined
       ? []
-      : [
-          {
-            about,
-            state: "problem",
-            says: `${server}: ${problem}`,
-            next: "fix this problem; until then, instances keep running but no changes are applied",
-          } as const,
-        ]),
-    ...(outdated
-      ? [
-          {
-            about,
-            state: outdated.kind === "patch" ? "note" : "problem",
-            says: `${server}: ${outdated.says}`,
-            next: outdated.next,
-          } as const,
-        ]
-      : []),
+      : [{ about: "agent", state: "problem", says: `${server}: ${problem}`, next } as const]),
+    ...versionsOnServer(view),
   ]
 }
 
@@ -278,12 +265,18 @@ async function server(given: string | undefined): Promise<readonly Finding[]> {
   const url = serverUrl(given)
   const client = new Client(url)
   try {
-    const health = await client.get<{ ok: boolean; detail: string; publiclyReadable?: true }>("/healthz")
+    const health = await client.get<{
+      ok: boolean
+      detail: string
+      version?: string
+      publiclyReadable?: true
+    }>("/healthz")
     const apps = await client.get<readonly { app: string }[]>("/v1/apps")
     const ofApps = await Promise.all(apps.map(({ app }) => application(client, app)))
     const servers = await client.get<readonly ServerView[]>("/v1/servers")
     return [
       { about: "server", state: health.ok ? "well" : "problem", says: `${url}: ${health.detail}` },
+      controlPlaneVersion(health.version),
       ...(health.publiclyReadable ? [publiclyReadable] : []),
       ...servers.flatMap(machine),
       ...ofApps.flat(),

@@ -1,6 +1,13 @@
 import { type Static, Type } from "typebox"
 import { maybe } from "./common.ts"
 
+const VersionMismatch = Type.Object({
+  /** `patch`: only Node's patch version differs, which is no problem. */
+  kind: Type.Union([Type.Literal("older"), Type.Literal("newer"), Type.Literal("patch")]),
+  says: Type.String(),
+  next: Type.String(),
+})
+
 /** A server's reachability, instances and drain state. */
 export const ServerView = Type.Object({
   server: Type.String(),
@@ -12,14 +19,11 @@ export const ServerView = Type.Object({
   /** The version of the agent. */
   version: maybe(Type.String()),
   /** Set where the agent's version differs from the control plane's: how, and the remedy. */
-  outdated: maybe(
-    Type.Object({
-      /** `patch`: only Node's patch version differs, which is no problem. */
-      kind: Type.Union([Type.Literal("older"), Type.Literal("newer"), Type.Literal("patch")]),
-      says: Type.String(),
-      next: Type.String(),
-    }),
-  ),
+  outdated: maybe(VersionMismatch),
+  /** The version of the built-in router, where one runs and the agent reports it. */
+  routerVersion: maybe(Type.String()),
+  /** The same as `outdated`, for the router. */
+  routerOutdated: maybe(VersionMismatch),
   /** The server's free capacity; absent while it is unknown. */
   room: maybe(Type.String()),
   /** Whether a router on this server accepts users' requests. */

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process"
-import { mkdirSync, readFileSync, realpathSync } from "node:fs"
+import { chmodSync, mkdirSync, readFileSync, realpathSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
 import { promisify } from "node:util"
 import { afterAll, expect, it } from "vitest"
@@ -10,11 +10,21 @@ import { progress } from "../support/steps.ts"
 const run = promisify(execFile)
 const checkout = resolve(".")
 const dir = temporaryFolder("immunity-install")
+chmodSync(dir, 0o755)
 afterAll(() => removeFolder(dir))
+
+const textOf = async (program: string, ...args: readonly string[]) => (await run(program, args)).stdout.trim()
+const commit = await textOf("git", "rev-parse", "HEAD")
+
+/** Root installs and runs everything as `nobody`, who needs a home and the registry. */
+const nobody = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined
+const home = join(dir, "home")
+mkdirSync(home)
 
 /** The environment of a user, without the programs of this checkout and the settings that npm passes on. */
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
+  ...(nobody && { HOME: home, npm_config_registry: await textOf("npm", "config", "get", "registry") }),
   PATH: (process.env.PATH ?? "")
     .split(":")
     .filter((folder) => !folder.startsWith(checkout))
@@ -22,24 +32,28 @@ const env = {
 }
 
 async function packed(): Promise<string> {
-  const { stdout } = await run("npm", ["pack", "--silent", "--pack-destination", dir])
-  return join(dir, stdout.trim().split("\n").at(-1) ?? "")
+  const names = await textOf("npm", "pack", "--silent", "--pack-destination", dir)
+  return join(dir, names.split("\n").at(-1) ?? "")
 }
 
 async function committed(): Promise<string> {
-  const { stdout } = await run("git", ["rev-parse", "HEAD"])
-  return `git+file://${checkout}#${stdout.trim()}`
+  const repository = join(home, "immunity.git")
+  await run("git", ["init", "--quiet", "--bare", "--initial-branch=main", repository])
+  await run("git", ["-C", repository, "fetch", "--quiet", "--depth=1", `file://${checkout}`, "HEAD:main"])
+  return `git+file://${repository}#${commit}`
 }
 
 it.each([
   ["tarball", packed],
   ["git", committed],
-])("installs from %s into an empty folder, and runs the demo there", async (name, source) => {
-  const cwd = join(dir, name)
+])("installs from %s into an empty folder without root, and runs the demo there", async (name, source) => {
+  const cwd = join(home, name)
   mkdirSync(cwd)
+  const from = await source()
+  if (nobody) await run("chown", ["-R", `${nobody.uid}:${nobody.gid}`, home])
   const output = async (file: string, ...args: readonly string[]): Promise<string> =>
-    (await run(file, args, { cwd, env, maxBuffer: 2 ** 26 })).stdout
-  await output("npm", "install", "--no-audit", "--no-fund", await source())
+    (await run(file, args, { cwd, env, maxBuffer: 2 ** 26, ...nobody })).stdout
+  await output("npm", "install", "--no-audit", "--no-fund", from)
   const program = join(cwd, "node_modules/.bin/immunity")
   expect(realpathSync(program).startsWith(realpathSync(cwd) + sep), "the program is in its folder").toBe(true)
 
@@ -48,7 +62,8 @@ it.each([
   for (const [library, wanted] of Object.entries(dependencies))
     expect(tree).toContain(` ${library}@${wanted}`)
   expect(tree).not.toContain(" vitest@")
-  expect((await output(program, "--version")).trim()).toBe(version)
+  expect(await output(program, "--version")).toContain(`${version}+${commit.slice(0, 7)}`)
+  expect(JSON.parse(await output(program, "schema")).properties.app.examples).toEqual(["shop"])
   if ("executable" in findBrowser(env))
     expect(await output(program, "doctor", "--server", "http://127.0.0.1:0")).toMatch(/^healthy +browser/m)
 

@@ -8,6 +8,7 @@ import { createProgram } from "../src/cli/program.ts"
 import { exit, exitMeanings } from "../src/lib/exit.ts"
 import { type OwnMetric, ownMetrics } from "../src/telemetry/metric-list.ts"
 import { type Input, inputs } from "../test/limits/inputs.ts"
+import { yamlReference } from "./yaml-reference.ts"
 
 type Row = readonly string[]
 
@@ -39,8 +40,14 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
       ]),
     ],
   }
-  const pages = ["access", "cli", "http-api", "limits", "metrics"].map((name) => `docs/reference/${name}.md`)
-  return new Map(pages.map((page) => [page, filled(readFileSync(page, "utf8"), tables)]))
+  const parts = {
+    ...Object.fromEntries(Object.entries(tables).map(([name, rows]) => [name, table(rows)])),
+    keys: yamlReference(),
+  }
+  const pages = ["access", "cli", "http-api", "immunity-yaml", "limits", "metrics"].map(
+    (name) => `docs/reference/${name}.md`,
+  )
+  return new Map(pages.map((page) => [page, filled(readFileSync(page, "utf8"), parts)]))
 }
 
 const limitOf = ({ name, unit, max, bring }: Input): readonly Promise<Row>[] =>
@@ -58,10 +65,10 @@ function accessTo(operation: Operation & Pick<Definition, "label">): Row {
   return [...allowed, operation.role ?? "none needed", operation.label === undefined ? "none" : "signed in"]
 }
 
-const filled = (page: string, tables: Readonly<Record<string, readonly Row[]>>): string =>
+const filled = (page: string, parts: Readonly<Record<string, string>>): string =>
   page.replace(
     /(<!-- generated: (.+?) -->\n).*?(<!-- end -->)/gs,
-    (_, start: string, name: string, end: string) => `${start}${table(tables[name] ?? [])}${end}`,
+    (_, start: string, name: string, end: string) => `${start}${parts[name]}${end}`,
   )
 
 const table = ([head = [], ...rows]: readonly Row[]): string =>

@@ -1,4 +1,5 @@
 import type { Yaml } from "./document.ts"
+import type { Schema } from "./schema-keys.ts"
 
 /** Undocumented spellings from earlier versions, applied in this order. `*` matches any key or index. */
 const aliases: readonly {
@@ -56,19 +57,8 @@ function mapsAt(
   )
 }
 
-type Schema = {
-  properties?: Record<string, Schema>
-  patternProperties?: Record<string, Schema>
-  required?: string[]
-  items?: Schema
-  anyOf?: Schema[]
-  allOf?: Schema[]
-  const?: string
-  deprecated?: true
-}
-
 /** A copy of a JSON Schema that also accepts the old spellings, for editors and validators. */
-export function withAliases(schema: object): object {
+export function withAliases(schema: object): Schema {
   const root: Schema = JSON.parse(JSON.stringify(schema))
   for (const { at, key, value, now } of aliases)
     for (const parent of schemasAt(root, at === "" ? [] : at.split("."))) {

@@ -544,7 +544,7 @@ describe("the guides", () => {
   it("show metrics that are valid as they stand", () => {
     const guide = readFileSync("docs/analysis/metrics.md", "utf8")
     const [business, policy] = [...guide.matchAll(/```yaml\n(metrics:[\s\S]*?)```/g)]
-      .slice(0, 2)
+      .slice(1, 3)
       .map(([, shown = ""]) => policyOf(read(short.replace("metrics: http\n", shown))))
     expect(business?.metrics.filter(({ source }) => source.type === "visitors")).toHaveLength(2)
     expect(policy?.metrics.map(({ source }) => source.type)).toEqual(

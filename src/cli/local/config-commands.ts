@@ -1,9 +1,8 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import type { Command } from "commander"
-import { withAliases } from "../../config/aliases.ts"
 import { printProblems } from "../../config/problem.ts"
+import { publishedSchema } from "../../config/published-schema.ts"
 import { readPolicy } from "../../config/read-policy.ts"
-import { FileSchema } from "../../config/schema.ts"
 import { unavailableProtections } from "../../config/signals.ts"
 import { decodeText } from "../../core/model/decode-text.ts"
 import type { Policy } from "../../core/model/policy.ts"
@@ -27,7 +26,7 @@ export function addConfigCommands(program: Command): void {
     .description("Print the JSON Schema of immunity.yaml")
     .option("--out <file>", "write to this file")
     .action((options: { out?: string }) => {
-      const text = `${JSON.stringify(withAliases(FileSchema), null, 2)}\n`
+      const text = `${JSON.stringify(publishedSchema(), null, 2)}\n`
       if (options.out) writeFileSync(options.out, text)
       else process.stdout.write(text)
     })

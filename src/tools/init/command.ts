@@ -3,6 +3,7 @@ import { basename } from "node:path"
 import { isCancel, text } from "@clack/prompts"
 import type { Command } from "commander"
 import { findBrowser, installBrowser } from "../../agent/browser/find-browser.ts"
+import { publishedSchema } from "../../config/published-schema.ts"
 import { readPolicy } from "../../config/read-policy.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { exit, Stop } from "../../lib/exit.ts"
@@ -22,6 +23,9 @@ type Options = {
   readonly build?: string
   readonly trial: boolean
 }
+
+/** Editors read it for completion. A hidden file is never served as part of a static site. */
+const schemaFile = ".immunity.schema.json"
 
 const enableBrowserCheck = `to check pages in a browser before each release, ${installBrowser}; then add "browser: { pages: [/] }" to immunity.yaml`
 
@@ -70,7 +74,8 @@ async function init(options: Options): Promise<void> {
     : options.trial
       ? await chooseByTrial([first, ...others], fallback, { app, folder: process.cwd(), project, policyOf })
       : chooseWithoutTrial([first, ...others])
-  writeFileSync("immunity.yaml", fileOf(found))
+  writeFileSync("immunity.yaml", `# yaml-language-server: $schema=${schemaFile}\n${fileOf(found)}`)
+  writeFileSync(schemaFile, `${JSON.stringify(publishedSchema())}\n`)
   const notes = [
     ...found.notes,
     ...(found.doubts ?? []),

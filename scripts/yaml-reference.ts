@@ -1,0 +1,67 @@
+import { readFileSync } from "node:fs"
+import { Document, isSeq, visit } from "yaml"
+import { defaultOf, type KeyDescription } from "../src/config/key-descriptions.ts"
+import { PinsSchema } from "../src/config/schema.ts"
+import { keysOf, type Schema, type SchemaKey } from "../src/config/schema-keys.ts"
+import { descriptions, documentedKeys, fragmentWith } from "./yaml-examples.ts"
+
+const pinnable = new Set(
+  keysOf(PinsSchema as Schema).map(({ path }) => path.replace("regions.NAME", "regions[]")),
+)
+
+/** The keys of immunity.yaml as Markdown: an index, and a section for each key. */
+export function yamlReference(): string {
+  const topLevel = [...documentedKeys.keys()].filter((path) => !path.includes("."))
+  const sections = [...documentedKeys].map(([path, keys]) => {
+    const described = descriptions[path]
+    if (!described) throw new Error(`the key ${path} has no description; add it to src/config/keys.yaml`)
+    return sectionOf(path, keys, described)
+  })
+  const index = topLevel.toSorted().map((key) => `[\`${key}\`](#${key.toLowerCase()})`)
+  return `${[index.join(", "), ...sections].join("\n\n")}\n`
+}
+
+function sectionOf(path: string, keys: readonly SchemaKey[], described: KeyDescription): string {
+  const { about, see, example } = described
+  const isRequired = keys.every(({ required }) => required.includes(path.split(".").at(-1) ?? ""))
+  const fallback = defaultOf(described) ?? (isRequired ? "none; the key is required" : "none")
+  const choices = choicesOf(keys[0]?.schema ?? {})
+  const facts = [
+    `Default: ${fallback}.`,
+    choices.length > 1 && `Values: ${choices.map((choice) => `\`${choice}\``).join(", ")}.`,
+    canBePinned(path) && "A server can pin it.",
+  ]
+  return [
+    `${path.includes(".") ? "###" : "##"} \`${path}\``,
+    see === undefined ? about : `${about} See [${titleOf(see)}](../${see}).`,
+    facts.filter(Boolean).join(" "),
+    `\`\`\`yaml\n${compactYaml(fragmentWith(path, example, described))}\`\`\``,
+  ].join("\n\n")
+}
+
+/** Stated only for the outermost key of which everything can be pinned. */
+const canBePinned = (path: string): boolean =>
+  path === "build.network" || (pinnable.has(path) && path !== "build" && !path.includes("."))
+
+/** Empty unless the value is one of a list of words. */
+function choicesOf({ anyOf, items }: Schema): readonly string[] {
+  const forms = anyOf ?? items?.anyOf ?? []
+  return forms.every((form) => "const" in form) ? [...new Set(forms.map((form) => String(form.const)))] : []
+}
+
+const titleOf = (link: string): string =>
+  /^# (.+)/.exec(readFileSync(`docs/${link.split("#")[0]}`, "utf8"))?.[1] ?? link
+
+const maxInlineLength = 90
+
+/** A value is written on one line if it is short. The items of a top-level list get a line each. */
+function compactYaml(fragment: object): string {
+  const document = new Document(fragment, { aliasDuplicateObjects: false })
+  visit(document, {
+    Collection(_, node, ancestors) {
+      const depth = isSeq(node) ? 3 : 1
+      node.flow = ancestors.length > depth && JSON.stringify(node).length <= maxInlineLength
+    },
+  })
+  return document.toString({ lineWidth: 0 }).replaceAll(/\[ (.*?) \]/g, "[$1]")
+}

@@ -1,0 +1,28 @@
+import { readFileSync } from "node:fs"
+import { parse } from "yaml"
+
+export type KeyDescription = {
+  readonly about: string
+  /** The value that applies without the key. A test checks that writing it changes nothing. */
+  readonly default?: unknown
+  /** The default in words, where it is not one value. */
+  readonly otherwise?: string
+  /** A page of the manual, relative to docs/. */
+  readonly see?: string
+  readonly example: unknown
+  /** Keys of the same map that the example needs, apart from the required ones. */
+  readonly beside?: Readonly<Record<string, unknown>>
+  /** Top-level keys that the example needs. */
+  readonly with?: Readonly<Record<string, unknown>>
+  /** The example belongs in a region before production. */
+  readonly region?: "sandbox"
+  /** Another system defines the keys inside the value. */
+  readonly isForeign?: true
+}
+
+/** By the paths of `keysOf`. */
+export const keyDescriptions = (): Readonly<Record<string, KeyDescription>> =>
+  parse(readFileSync(new URL("keys.yaml", import.meta.url), "utf8"))
+
+export const defaultOf = ({ default: value, otherwise }: KeyDescription): string | undefined =>
+  value === undefined ? otherwise : `\`${Array.isArray(value) ? `[${value.join(", ")}]` : value}\``

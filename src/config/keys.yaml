@@ -1,0 +1,1154 @@
+# The description of each key of immunity.yaml, for the published schema and the reference.
+# key-descriptions.ts explains the fields. After a change, run: node scripts/references.ts
+
+version:
+  about: The version of the file format.
+  example: 1
+app:
+  about: The application's name, with up to 40 lowercase letters, digits and `-`. It starts with a letter.
+  example: shop
+
+build:
+  about: How a commit becomes an artifact.
+  otherwise: the files of the commit are the artifact
+  example: { command: npm ci && npm run build, network: allowed }
+build.command:
+  about: The command that builds the application, in a fresh checkout.
+  example: make
+build.dockerfile:
+  about: Builds an image from this file in `build.output`, and runs it as the Dockerfile says, on any server with Docker or Podman. Not available on Kubernetes.
+  see: platforms/containers.md#an-ordinary-dockerfile
+  example: Dockerfile
+build.output:
+  about: The folder that becomes the artifact.
+  default: .
+  example: dist
+build.network:
+  about: Whether the build can use the network, as it must to download dependencies.
+  default: none
+  example: allowed
+build.timeout:
+  about: The time after which the build fails.
+  default: 10m
+  example: 20m
+build.env:
+  about: Environment variables for the build. `NODE_VERSION` chooses the version of Node.
+  see: deploy/repositories.md#the-version-of-node
+  example: { NODE_ENV: production }
+build.config:
+  about: The configuration keys and secrets that the build receives as environment variables.
+  see: deploy/runtime-configuration.md#build-time-variables
+  example: [NPM_TOKEN]
+build.by:
+  about: Waits for an image that CI has built, instead of building one.
+  see: platforms/containers.md#images-that-ci-builds
+  example: ci
+
+start:
+  about: The command that starts an instance inside the artifact. It must listen on `$PORT`.
+  otherwise: required, unless the file has `static` or `build.dockerfile`
+  example: node server.js
+
+static:
+  about: Serves a folder of `build.output` as a static site, in place of `start`. A folder name is short for `static.root`.
+  see: deploy/static-sites.md
+  example: dist
+static.root:
+  about: The folder of the site.
+  example: dist
+static.fallback:
+  about: The page that is served with status 200 in place of a missing one, or `none`.
+  otherwise: "`index.html`, unless the site has a `404.html`"
+  example: index.html
+static.image:
+  about: The base image, where the site runs as a container. It must have `node` on its `PATH`.
+  otherwise: "`docker.io/library/node:24-alpine`"
+  example: node:24-slim
+
+release:
+  about: The release command, which runs once per release and region before instances start. A command is short for `release.run`.
+  see: deploy/database-changes.md#run-migrations
+  example: node migrate.js
+release.run:
+  about: The command. It has the application's environment, secrets and data folders.
+  example: node migrate.js
+release.timeout:
+  about: The time after which the command fails, from `1s` to `24h`.
+  default: 30m
+  example: 2h
+release.interruptible:
+  about: Whether an operator's rollback stops the command. With `false`, it does so only during an override.
+  default: true
+  see: deploy/database-changes.md#stop-a-running-migration
+  example: false
+
+processes:
+  about: Up to 20 process types, which run from the same artifact as the web server. A command is short for `start`.
+  see: deploy/processes.md
+  example: { worker: node worker.js }
+processes.NAME.start:
+  about: The command that starts the process.
+  example: node worker.js
+processes.NAME.size:
+  about: The number of instances in each region.
+  default: 1
+  example: 2
+processes.NAME.strategy:
+  about: Stops the previous release's process before the new one starts, so that two releases never run at the same time.
+  otherwise: the previous process stops once the new one is healthy
+  see: deploy/processes.md#singletons
+  example: recreate
+processes.NAME.memory:
+  about: The memory limit of each instance.
+  otherwise: "`run.memory`"
+  example: 512MB
+processes.NAME.drain:
+  about: The time that the process has after SIGTERM to finish its work.
+  otherwise: "`run.drain`"
+  example: 10m
+processes.NAME.schedule:
+  about: Makes the process type a scheduled command, which has no `size`, `strategy` or `drain`. The fields are minute, hour, day, month and weekday, with `*`, lists, ranges and steps. If both day and weekday are restricted, either is enough. `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` also work.
+  see: deploy/scheduled-commands.md
+  example: 30 3 * * Mon-Fri
+processes.NAME.zone:
+  about: The time zone of `schedule`.
+  default: UTC
+  example: Europe/Berlin
+  beside: { schedule: "@daily" }
+processes.NAME.timeout:
+  about: The longest run of a scheduled command, from `1s` to `24h`. The run then gets SIGTERM, and SIGKILL two seconds later, and counts as failed.
+  default: 1h
+  example: 2h
+  beside: { schedule: "@daily" }
+processes.NAME.regions:
+  about: The regions that run a scheduled command. Each runs it separately, on one of its servers.
+  otherwise: the first production region
+  example: [production]
+  beside: { schedule: "@daily" }
+
+router:
+  about: The router that serves the traffic. `embedded` is the built-in one, `gateway` a Kubernetes Gateway, and `alb` an AWS Application Load Balancer.
+  otherwise: "`embedded`, or `alb` if the regions have `aws`"
+  see: platforms/haproxy.md
+  example: haproxy
+
+gateway:
+  about: Measures the traffic of a Gateway through Prometheus.
+  otherwise: Traefik's own page of metrics
+  see: platforms/kubernetes.md#through-a-gateway
+  example: { preset: istio }
+  with: &gateway { router: gateway }
+gateway.preset:
+  about: The names and labels of the request metrics.
+  example: istio
+  with: *gateway
+gateway.delay:
+  about: How long after its end an interval is queried.
+  default: 15s
+  example: 30s
+  with: *gateway
+
+run:
+  about: How instances run.
+  example: { config: env, memory: 512MB }
+run.protocol:
+  about: The protocol that instances accept. Anything but `http1` needs the built-in router.
+  default: http1
+  see: deploy/grpc.md
+  example: grpc
+run.health:
+  about: The health check. `none` is for an application that serves no HTTP, which is healthy while its process runs.
+  otherwise: "`GET /healthz`, or with `build.dockerfile` the image's `HEALTHCHECK`"
+  see: deploy/processes.md#an-application-without-a-port
+  example: { path: /up }
+run.health.path:
+  about: The path that is requested. A status from 200 to 399 passes.
+  default: /healthz
+  example: /up
+run.health.host:
+  about: The `Host` header of the request.
+  otherwise: the instance's address
+  example: shop.example.com
+run.health.service:
+  about: The service that a gRPC health check names.
+  otherwise: the whole server
+  example: shop.v1.Orders
+  with: { run: { protocol: grpc } }
+run.health.every:
+  about: The interval between checks.
+  default: 1s
+  example: 5s
+run.health.timeout:
+  about: The time after which a check fails.
+  default: 2s
+  example: 5s
+run.health.healthy:
+  about: The number of consecutive passes after which an instance is healthy.
+  default: 2
+  example: 1
+run.health.unhealthy:
+  about: The number of consecutive failures after which an instance is unhealthy.
+  default: 3
+  example: 5
+run.drain:
+  about: The time that requests in progress have to finish before an instance stops.
+  default: 20s
+  example: 1m
+run.memory:
+  about: The memory limit of an instance. Pages that its processes share count once. An instance that exceeds the limit is killed, and counts as crashed.
+  otherwise: no limit for processes, and `1GB` for containers
+  example: 512MB
+run.cpus:
+  about: The CPU limit of a container. It is not enforced for processes.
+  otherwise: "`2`"
+  example: 0.5
+run.env:
+  about: Environment variables, passed as written, so that `1.10` stays `1.10`. A name cannot start with `LD_`. Keep secrets in the runtime configuration instead.
+  see: deploy/runtime-configuration.md
+  example: { LOG_LEVEL: info }
+run.config:
+  about: Passes the runtime configuration and secrets as environment variables.
+  otherwise: they are not in the environment
+  see: deploy/runtime-configuration.md#environment-variables
+  example: env
+run.keep:
+  about: The number of previous pools that keep running for an instant rollback.
+  otherwise: "`1`, or `0` with `run.health: none`"
+  see: operate/rolling-back.md#kept-pools
+  example: 2
+run.keepFor:
+  about: Stops kept pools this long after the rollout has succeeded. A rollback then starts from the stored artifact, and open tabs cannot reach the previous release.
+  otherwise: no limit
+  example: 1h
+run.pod:
+  about: Fields of a Kubernetes pod's `spec`, plus `labels` and `annotations`. The server must allow them with `--pod-fields`.
+  see: platforms/kubernetes.md#fields-of-the-pod
+  example: { serviceAccountName: shop }
+  isForeign: true
+run.data:
+  about: Folders that persist across releases. With `build.dockerfile`, a path may be absolute.
+  see: deploy/data-folders.md
+  example: [data, public/uploads]
+run.writable:
+  about: Folders that each instance may change. They start with the artifact's content, are removed with the instance, and must not overlap `run.data`.
+  see: deploy/data-folders.md#caches-and-build-output
+  example: [.next/cache]
+
+test:
+  about: A command that tests a release before it receives traffic. `$IMMUNITY_URL` reaches only the new instances. Use `tests` for several, or for options.
+  example: npm run smoke
+tests:
+  about: Named tests, which run as `test` does.
+  example: { smoke: { run: npm run smoke } }
+tests.NAME.run:
+  about: The command. Exit code 0 passes.
+  example: npm run smoke
+tests.NAME.timeout:
+  about: The time after which the test fails.
+  default: 5m
+  example: 10m
+tests.NAME.in:
+  about: Runs the test in the release's image, on Kubernetes or with `build.dockerfile`.
+  otherwise: the test runs on the server, in the files of the build
+  see: platforms/containers.md#an-ordinary-dockerfile
+  example: job
+
+browser:
+  about: Loads pages of a release in Chromium before it receives traffic.
+  see: analysis/browser-check.md
+  example: { pages: [/] }
+browser.pages:
+  about: From 1 to 20 paths.
+  example: [/, /pricing]
+
+hooks:
+  about: Calls a URL or runs a command at a stage of a release. Each hook has either `webhook` or `run`.
+  see: deploy/hooks.md
+  example: { purge-cdn: { at: after-success, run: ./purge.sh } }
+hooks.NAME.at:
+  about: The stage. `before-build` supports only `webhook`.
+  example: after-success
+  beside: &hook { run: ./purge.sh }
+hooks.NAME.webhook:
+  about: A URL, or the name of one that the server stores. A 2xx response passes.
+  example: cdn
+hooks.NAME.run:
+  about: A command that runs in the release's artifact. Exit code 0 passes.
+  example: ./purge.sh
+hooks.NAME.timeout:
+  about: The time after which an attempt fails.
+  otherwise: "`20s` for `webhook`, and `5m` for `run`"
+  example: 2m
+  beside: *hook
+hooks.NAME.regions:
+  about: The regions to which the hook applies.
+  otherwise: the production regions
+  example: [production]
+  beside: *hook
+
+previews:
+  about: The limits and the host name of branch previews.
+  see: deploy/previews.md
+  example: { for: 1d, max: 10 }
+previews.for:
+  about: How long a preview lasts, at most `30d`.
+  default: 3d
+  example: 1d
+previews.max:
+  about: The number of previews that may exist at the same time.
+  default: 5
+  example: 10
+previews.host:
+  about: The host name of a preview, in which `*` is replaced with the branch.
+  otherwise: a port on the server's loopback interface
+  example: "*.preview.example.com"
+
+regions:
+  about: The stages of the pipeline, in the order in which a release passes them. Each has its own instances.
+  see: deploy/regions.md
+  example: [{ name: sandbox, listen: 8101 }, { name: production, listen: 8102, size: 2 }]
+regions[].name:
+  about: The region's name, in the same form as `app`.
+  example: production
+regions[].listen:
+  about: "The address that the router listens on: `8102` or `localhost:8102` for loopback, `:8102` for all interfaces, or `IP:PORT`."
+  otherwise: "required, unless the region has `host` or the file has `run.health: none`"
+  example: ":8102"
+regions[].host:
+  about: One or more host names on ports 80 and 443, in addition to `listen` or in its place. `*` stands for one label.
+  see: deploy/host-names.md
+  example: [shop.example.com, "*.shop.example.com"]
+regions[].servers:
+  about: The joined servers that run the region's instances. `local` is the control plane's machine.
+  default: [local]
+  see: platforms/several-servers.md
+  example: [a, b]
+regions[].routers:
+  about: The servers of the region that run a router.
+  otherwise: the control plane's machine
+  see: platforms/several-servers.md#several-routers
+  example: [a, b]
+  beside: { servers: [a, b] }
+regions[].trustedProxies:
+  about: The IP addresses and ranges of load balancers whose forwarding headers are accepted.
+  see: deploy/host-names.md#behind-a-load-balancer
+  example: [10.0.0.0/24]
+regions[].size:
+  about: The number of instances.
+  otherwise: one for each of `servers`
+  example: 3
+regions[].aws:
+  about: Runs the region as Auto Scaling groups behind an Application Load Balancer.
+  see: platforms/aws.md
+  example: { launchTemplate: shop, subnets: [subnet-0a1b2c3d], rule: &rule "arn:aws:elasticloadbalancing:eu-west-1:123456789012:listener-rule/app/shop/1a/2b/3c" }
+regions[].aws.region:
+  about: The AWS Region of an application without a rule.
+  otherwise: the Region of `rule`
+  example: eu-west-1
+  with: { run: { health: none } }
+regions[].aws.launchTemplate:
+  about: The name or ID of your launch template.
+  example: shop
+  beside: &aws { rule: *rule }
+regions[].aws.launchTemplateVersion:
+  about: The version of the launch template. Set it to make each change of the template a commit.
+  otherwise: the template's default version
+  example: 4
+  beside: *aws
+regions[].aws.instanceType:
+  about: The instance type.
+  otherwise: that of the launch template
+  example: m7i.large
+  beside: *aws
+regions[].aws.subnets:
+  about: Subnets in Availability Zones that the load balancer serves.
+  example: [subnet-0a1b2c3d]
+  beside: *aws
+regions[].aws.rule:
+  about: The ARN of the listener rule that Immunity controls.
+  otherwise: "required, unless the file has `run.health: none`"
+  example: *rule
+regions[].aws.port:
+  about: The port that the application receives as `PORT`.
+  default: 8080
+  example: 3000
+  beside: *aws
+regions[].aws.healthCodes:
+  about: The HTTP statuses that pass the load balancer's health check, as a range or as a list such as `"200,204"`.
+  otherwise: "`200-399`"
+  example: 200-299
+  beside: *aws
+regions[].aws.stickiness:
+  about: How long a client stays on one release while the traffic is split.
+  example: 1h
+  beside: *aws
+regions[].aws.metricsDelay:
+  about: How long after the end of a minute its metrics are read.
+  default: 3m
+  example: 4m
+  beside: *aws
+regions[].aws.tags:
+  about: Tags that are added to every resource.
+  example: { team: checkout }
+  beside: *aws
+regions[].autoscale:
+  about: Scales the region between `size` and `max`, on Kubernetes or AWS.
+  see: platforms/kubernetes.md#autoscaling
+  example: { max: 20, cpu: 70% }
+  with: &cpus { run: { cpus: 0.5 } }
+regions[].autoscale.max:
+  about: The largest number of instances.
+  example: 20
+  with: *cpus
+regions[].autoscale.cpu:
+  about: The CPU utilization to aim for. On Kubernetes, it is that of the application's container, relative to `run.cpus`.
+  example: 70%
+  with: *cpus
+regions[].autoscale.metrics:
+  about: Further metrics, as a HorizontalPodAutoscaler writes them.
+  example: [{ type: External, external: { metric: { name: queue }, target: { type: AverageValue, averageValue: "30" } } }]
+regions[].autoscale.behavior:
+  about: The `behavior` of a HorizontalPodAutoscaler.
+  example: { scaleDown: { stabilizationWindowSeconds: 600 } }
+  with: *cpus
+regions[].traffic:
+  about: Whether the region serves production traffic. Releases are compared, baked and watched there by default.
+  otherwise: production from the first gate onward. If no region has a gate or sets `production`, the last region is production
+  example: production
+regions[].tests:
+  about: The names of the tests that run in this region. The browser check is named `browser`.
+  otherwise: all tests
+  example: [smoke]
+  with: { tests: { smoke: { run: npm run smoke } } }
+regions[].gate:
+  about: Requires an approval before a rollout starts in the region. `button` is a gate with the defaults.
+  see: deploy/regions.md#require-an-approval
+  example: button
+regions[].gate.type:
+  about: The kind of gate. There is only one.
+  default: button
+  example: button
+regions[].gate.expires:
+  about: How long a rollout waits for its approval.
+  default: 24h
+  example: 4h
+regions[].gate.notAuthor:
+  about: Requires an approver who is not an author of the release.
+  default: false
+  see: operate/users.md#require-a-second-persons-approval
+  example: true
+regions[].mirror:
+  about: Sends copies of another region's GET and HEAD requests to a new release here, and discards the responses. A region's name is short for `mirror.from`.
+  see: deploy/regions.md#mirror-production-traffic
+  example: production
+  region: sandbox
+regions[].mirror.from:
+  about: The region whose requests are copied.
+  example: production
+  region: sandbox
+regions[].mirror.sample:
+  about: The share of the requests that is copied.
+  default: 100%
+  example: 10%
+  region: sandbox
+regions[].mirror.timeout:
+  about: The time after which a copy is abandoned.
+  default: 2s
+  example: 1s
+  region: sandbox
+regions[].mirror.deny:
+  about: Paths that are never copied or rehearsed, in addition to those for signing out and unsubscribing.
+  example: ["/once/*"]
+  region: sandbox
+regions[].mirror.headers:
+  about: Further request headers that a copy carries. Credentials are not allowed.
+  example: [x-tenant]
+  region: sandbox
+regions[].compare:
+  about: The baseline and the duration of the analysis. `none` deploys without one.
+  otherwise: production regions and those with `mirror` are compared
+  see: concepts/analysis.md
+  example: { for: 10m }
+regions[].compare.to:
+  about: The baseline. `previous` and `peers` both mean this region's previous release. The name of another region uses that region's stable pool during traffic steps, unless it is the mirror's source, serves nothing or already runs this release. The rollout holds if only the canary has traffic.
+  otherwise: the mirrored region if there is one, and otherwise the previous release
+  example: previous
+regions[].compare.for:
+  about: The length of each step's analysis. Without the `endpoints` signal, a hanging request may count only after `timeouts.response`, so choose a longer time than that.
+  otherwise: at most `5m`; the step ends once its evidence suffices
+  see: analysis/rollout-duration.md
+  example: 10m
+regions[].compare.warmup:
+  about: The least time that cold instances get before their latency counts.
+  default: 10s
+  see: analysis/signals.md#cold-instances
+  example: 30s
+regions[].compare.minSamples:
+  about: The number of samples that a metric needs for a verdict. If you write it, steps do not end early.
+  otherwise: "`100`"
+  example: 500
+regions[].compare.extensions:
+  about: How often an inconclusive analysis is extended.
+  default: 3
+  example: 1
+regions[].compare.undecided:
+  about: The outcome of an inconclusive analysis. `approve` waits for an operator.
+  otherwise: the release advances if its possible harm is small
+  see: analysis/decisions.md#too-little-traffic-to-tell
+  example: approve
+regions[].compare.undecided.harm:
+  about: The number of additional failures per minute that an inconclusive release may cause.
+  example: 20/min
+regions[].compare.noDataTimeout:
+  about: How long a rollout waits for a metric without data, before its traffic returns to the previous release.
+  default: 10m
+  example: 5m
+regions[].strategy:
+  about: How the traffic moves to a new release.
+  otherwise: "`canary` if the region has `canary` or `ramp`, `one-at-a-time` in production, and `blue-green` elsewhere"
+  see: deploy/regions.md#choose-a-strategy
+  example: immutable
+regions[].canary:
+  about: The traffic weights of the steps. They increase, and end at `100%`. `5%` is short for `[5%, 100%]`.
+  example: [5%, 25%, 100%]
+regions[].ramp:
+  about: Raises the weight as fast as the evidence allows, in place of `canary`. `adaptive` is short for a `harm` of `5/min`.
+  see: deploy/regions.md#adaptive-ramp
+  example: adaptive
+regions[].ramp.harm:
+  about: The number of additional failures per minute that you accept while the analysis is inconclusive.
+  example: 20/min
+regions[].pause:
+  about: A wait after each step.
+  default: 0s
+  example: 1m
+regions[].bake:
+  about: How long a release is still analyzed after its last step.
+  otherwise: at most `5m` in production, until the evidence suffices, and `0s` elsewhere
+  see: analysis/rollout-duration.md
+  example: 30m
+regions[].watch:
+  about: How long a release is watched for late faults after its rollout, at most `23h`.
+  otherwise: "`12h` in production, and `0s` elsewhere"
+  see: analysis/watching.md#after-a-rollout
+  example: 2h
+regions[].holdback:
+  about: Keeps no instance of the previous release in service during the bake.
+  otherwise: one old instance serves as the baseline, if the region has at least two and its strategy is not `blue-green` or `recreate`
+  example: none
+regions[].deadline:
+  about: The time that new instances have to become healthy.
+  otherwise: "`5m`, or `10m` on AWS"
+  example: 10m
+regions[].sticky:
+  about: "`sessions` keeps each session on its instance. The other values keep a client on one release by a key: its address, a cookie or a header."
+  default: none
+  see: deploy/sessions.md
+  example: sessions
+regions[].sticky.cookie:
+  about: The cookie whose value chooses the release.
+  otherwise: one of `cookie`, `header` and `by` is required
+  see: deploy/sessions.md#choose-the-release-by-a-key
+  example: user
+regions[].sticky.header:
+  about: The header whose value chooses the release.
+  otherwise: one of `cookie`, `header` and `by` is required
+  example: x-user
+regions[].sticky.by:
+  about: Chooses the release by the client's address.
+  otherwise: one of `cookie`, `header` and `by` is required
+  example: address
+regions[].sticky.first:
+  about: Up to 500 keys that receive a new release from its first step.
+  example: [anna, u-4711]
+  beside: &sticky { cookie: user }
+regions[].sticky.selection:
+  about: The function that assigns keys to releases. `sha256` matches HAProxy, so clients stay on their release when a region changes its router.
+  otherwise: "`hash`"
+  example: sha256
+  beside: *sticky
+regions[].sticky.instance:
+  about: Also keeps the clients of a key on one instance. Some of them move when instances are added, removed or unhealthy.
+  default: false
+  example: true
+  beside: *sticky
+regions[].holdRequests:
+  about: At a traffic switch, queues new requests for up to this long while those in progress finish, so that two releases do not respond at the same time. At most `3s`. HAProxy needs Lua for this.
+  example: 200ms
+regions[].major:
+  about: Starts a major change with 5% of the traffic. A change is major if it has 100 files or 10 commits, or changes dependencies or shared data.
+  example: slower
+regions[].failures:
+  about: Turns off planned failures and `maxAge` in this region.
+  otherwise: the top-level keys apply
+  example: false
+
+metrics:
+  about: The metrics that are compared. `http` stands for the default ones, and `none` turns them off.
+  default: http
+  see: analysis/metrics.md
+  example: { list: { orders: { endpoint: POST /checkout } } }
+metrics.http:
+  about: Whether the default metrics are compared beside those of `metrics.list`.
+  default: true
+  see: analysis/metrics.md#default-metrics
+  example: false
+  beside: { list: { orders: { source: push, kind: events, worse: down } } }
+metrics.sources:
+  about: Named sources of metrics. `proxy`, `push` and `log` need no entry.
+  see: analysis/metrics.md#sources
+  example: { monitoring: { type: prometheus, url: "http://prometheus:9090" } }
+metrics.sources.NAME.type:
+  about: The kind of system.
+  example: scrape
+metrics.sources.NAME.url:
+  about: The system's address. For `json`, it contains `${instance}` or `${address}`.
+  otherwise: required, except for `scrape`, `log` and `push`
+  example: http://prometheus:9090
+  beside: { type: prometheus }
+metrics.sources.NAME.path:
+  about: For `scrape`, the path of each instance's page of metrics.
+  default: /metrics
+  example: /internal/metrics
+metrics.sources.NAME.port:
+  about: For `scrape`, reads the separate port that each instance receives in this variable.
+  otherwise: the port of the application
+  example: METRICS_PORT
+metrics.sources.NAME.time:
+  about: For `json`, the path of the response's timestamp, by which stale values are detected.
+  example: data.0.at
+  beside: { type: json, url: "http://${address}/stats" }
+metrics.sources.NAME.database:
+  about: For `influxdb`, the database.
+  otherwise: required for `influxdb`
+  example: shop
+  beside: { type: influxdb, url: "http://influxdb:8086" }
+metrics.sources.NAME.account:
+  about: For `newrelic`, the account's ID.
+  otherwise: required for `newrelic`
+  example: 1234567
+  beside: { type: newrelic, url: "https://api.newrelic.com", key: newrelic }
+metrics.sources.NAME.key:
+  about: The name of credentials that the server stores.
+  otherwise: required for `datadog` and `newrelic`
+  see: analysis/metrics.md#keys-of-sources
+  example: prometheus
+  beside: &prometheus { type: prometheus, url: "http://prometheus:9090" }
+metrics.sources.NAME.tenant:
+  about: For `prometheus` and `graphite`, the value of the `X-Scope-OrgID` header.
+  example: team-a
+  beside: *prometheus
+metrics.sources.NAME.delay:
+  about: The system's ingestion lag. Each interval is queried this long after its end.
+  otherwise: "`10s` for `graphite`, `20s` for `influxdb`, `30s` for `datadog`, `60s` for `newrelic` and `3m` for `cloudwatch`"
+  example: 30s
+  beside: { type: graphite, url: "http://graphite:8080" }
+metrics.sources.NAME.every:
+  about: The polling interval.
+  otherwise: "`1m` for systems with a `delay`, and `5s` for the others"
+  example: 60s
+  beside: *prometheus
+metrics.list:
+  about: Your own metrics by name. The name of a default metric changes that metric, and the name of a signal replaces the signal.
+  example: { error_rate: { max: 5% } }
+metrics.list.NAME.source:
+  about: The name of a source. `proxy` is the router's counters.
+  otherwise: "`proxy`"
+  example: push
+metrics.list.NAME.endpoint:
+  about: Makes the metric the share of visitors who succeed at this endpoint. It can then have only `critical`, `worse` and `tolerate`.
+  see: analysis/metrics.md#business-metrics
+  example: POST /checkout
+metrics.list.NAME.kind:
+  about: How the values are compared. Only `prometheus`, `scrape`, `push` and the router provide `latency-quantile`, and `log` provides only `events`.
+  otherwise: "`error-proportion` from the router, and `gauge` from other sources"
+  example: events
+  beside: &push { source: push }
+metrics.list.NAME.query:
+  about: The query, in the source's language. For `error-proportion`, it counts all cases.
+  otherwise: required, except for the router and `push`
+  example: payment * failed
+  beside: { source: log, kind: events }
+metrics.list.NAME.bad:
+  about: For `error-proportion`, the query that counts the failed cases.
+  example: orders_total{ok="no"}
+  beside: { source: pages, kind: error-proportion, query: orders_total }
+  with: &pages { metrics: { sources: { pages: { type: scrape } } } }
+metrics.list.NAME.unit:
+  about: The unit of the source's values.
+  otherwise: taken from the name of the series
+  example: ms
+  beside: { source: pages, kind: latency-quantile, query: order_duration, q: 0.95 }
+  with: *pages
+metrics.list.NAME.q:
+  about: For `latency-quantile`, the quantile, between 0 and 1.
+  example: 0.95
+  beside: { source: push, kind: latency-quantile }
+metrics.list.NAME.worse:
+  about: The direction of a regression.
+  otherwise: "`up`, or `down` with `endpoint`"
+  example: down
+  beside: &events { source: push, kind: events }
+metrics.list.NAME.per:
+  about: Compares events per instance-minute, as background jobs need.
+  otherwise: events are compared per request
+  example: time
+  beside: *events
+metrics.list.NAME.critical:
+  about: Whether a regression in this metric alone causes a rollback instead of a halt.
+  default: false
+  example: true
+  beside: { endpoint: POST /checkout }
+metrics.list.NAME.tolerate:
+  about: The allowed difference from the baseline. A relative and an absolute amount in a list add up.
+  default: 20%
+  example: [10%, 30MB]
+  beside: *push
+metrics.list.NAME.max:
+  about: An absolute upper limit, with a unit or as a bare number. It also applies without a baseline.
+  example: 500ms
+  beside: { source: push, kind: latency-quantile, q: 0.95 }
+metrics.list.NAME.min:
+  about: An absolute lower limit. Not available for latency.
+  example: 10
+  beside: { source: push, worse: down }
+
+signals:
+  about: Turns default signals on or off. `none` turns off all of them.
+  otherwise: "all are on, except with `metrics: none`, `metrics.http: false` or Kayenta's judge"
+  see: analysis/signals.md
+  example: { cpu_usage: false }
+signals.endpoints:
+  about: Compares the status, latency and size of responses for each endpoint.
+  default: true
+  example: false
+signals.visitors:
+  about: Compares how many visitors reach each write and each page behind the sign-in.
+  otherwise: the value of `signals.endpoints`
+  example: false
+signals.content:
+  about: Examines sampled responses for lost JSON fields, errors in a body and failed rendering.
+  otherwise: the value of `signals.endpoints`
+  example: false
+signals.protection:
+  about: Examines sampled responses for lost access control, and for lost security, cache and indexing headers.
+  otherwise: the value of `signals.endpoints`
+  example: false
+signals.log_errors:
+  about: Looks for errors that only the new release logs.
+  default: true
+  example: false
+signals.memory_growth:
+  about: Looks for memory leaks.
+  default: true
+  example: false
+signals.cpu_usage:
+  about: Compares CPU usage.
+  default: true
+  example: false
+signals.history:
+  about: Compares a region with the time before its latest release.
+  default: true
+  see: analysis/watching.md
+  example: false
+
+responses:
+  about: Rehearsals, intended changes, and the comparison of mirrored responses.
+  example: { rehearse: true }
+responses.paths:
+  about: Further GET requests for rehearsals and for the comparison of responses.
+  see: analysis/responses.md
+  example: [/api/items]
+  beside: &rehearse { rehearse: true }
+responses.accept:
+  about: Changes that are intended, and therefore do not halt a release.
+  see: analysis/intended-changes.md
+  example: ["GET /legacy/:id status"]
+responses.every:
+  about: The interval between rounds of the comparison of responses.
+  default: 2s
+  example: 5s
+  with: { regions: [{ name: sandbox, listen: 8101, mirror: production }, { name: production, listen: 8102 }] }
+responses.rehearse:
+  about: Sends the same safe requests to the previous and the new release before the first user arrives.
+  otherwise: "`false`; `immunity init` writes `true`"
+  see: analysis/rehearsal.md
+  example: true
+responses.deny:
+  about: Paths that a rehearsal never requests.
+  example: ["/reports/*"]
+  beside: *rehearse
+
+judge:
+  about: The statistical method. `kayenta` is for teams that are migrating from Spinnaker.
+  default: sequential
+  see: analysis/kayenta.md
+  example: kayenta
+judge.type:
+  about: Selects Kayenta's judge, with the following options.
+  example: kayenta
+judge.pass:
+  about: The score from which every metric is ok.
+  default: 95
+  example: 90
+judge.marginal:
+  about: The score below which the failed metrics are worse, and critical. Between the two scores, they are inconclusive.
+  default: 75
+  example: 60
+judge.groups:
+  about: The percentage of the score that each group has.
+  otherwise: groups without a percentage share the remainder
+  example: { errors: 60 }
+  beside: { metrics: { error_rate: { groups: [errors] } } }
+judge.metrics:
+  about: Kayenta's options for each metric, by name.
+  example: { error_rate: { direction: increase } }
+judge.metrics.NAME.groups:
+  about: The groups to which the metric belongs.
+  otherwise: "`[all]`"
+  example: [errors]
+judge.metrics.NAME.direction:
+  about: The direction of a change that fails the metric.
+  otherwise: the metric's `worse`
+  example: either
+judge.metrics.NAME.nan:
+  about: Whether a missing point is removed or replaced with zero.
+  otherwise: "`remove`"
+  example: replace
+judge.metrics.NAME.mustHaveData:
+  about: Whether the metric fails when it has no points.
+  otherwise: "`false`"
+  example: true
+judge.metrics.NAME.outliers:
+  about: Removes points that lie this many interquartile ranges beyond the quartiles.
+  otherwise: outliers are kept
+  example: 3
+judge.metrics.NAME.effect:
+  about: The measure of the effect size, which is the ratio of the means or the common language effect size.
+  otherwise: "`meanRatio`"
+  example: cles
+judge.metrics.NAME.allowedIncrease:
+  about: The effect size that an increase needs to fail the metric.
+  otherwise: the metric's `tolerate`
+  example: 1.1
+judge.metrics.NAME.allowedDecrease:
+  about: The effect size that a decrease needs to fail the metric.
+  otherwise: the metric's `tolerate`
+  example: 0.9
+  beside: &either { direction: either }
+judge.metrics.NAME.criticalIncrease:
+  about: The effect size from which an increase of a critical metric fails the whole analysis.
+  otherwise: any increase that fails the metric
+  example: 2
+judge.metrics.NAME.criticalDecrease:
+  about: The effect size from which a decrease of a critical metric fails the whole analysis.
+  otherwise: any decrease that fails the metric
+  example: 0.5
+  beside: *either
+judge.metrics.NAME.muted:
+  about: Whether the metric is left out of the score.
+  otherwise: "`false`"
+  example: true
+
+decisions:
+  about: The rules that turn verdicts into actions. They replace the default table.
+  otherwise: the default table
+  see: analysis/decisions.md
+  example: { default: hold, rules: &rules [{ id: pass, when: { all: ok }, then: advance }] }
+decisions.policy:
+  about: How matching rules are combined. The most cautious one wins, and there is no other choice.
+  default: priority
+  example: priority
+decisions.default:
+  about: The action if no rule matches.
+  default: hold
+  example: halt
+decisions.rules:
+  about: The rules.
+  example: *rules
+decisions.rules[].id:
+  about: A unique name, which explanations quote.
+  example: stop
+decisions.rules[].when:
+  about: The conditions. The rule matches if all of them hold.
+  example: { any: worse }
+decisions.rules[].when.critical:
+  about: A critical metric has this verdict.
+  example: worse
+decisions.rules[].when.any:
+  about: At least `count` metrics have this verdict.
+  example: worse
+decisions.rules[].when.count:
+  about: The number of metrics that `any` requires.
+  otherwise: "`1`"
+  example: 2
+  beside: { any: worse }
+decisions.rules[].when.all:
+  about: Every metric has this verdict.
+  example: nodata
+decisions.rules[].when.metric:
+  about: The named metrics have these verdicts.
+  example: { error_rate: worse }
+decisions.rules[].when.monitoring:
+  about: Whether the sources of metrics work.
+  example: broken
+decisions.rules[].when.baseline:
+  about: Whether the baseline is healthy.
+  example: bad
+decisions.rules[].when.probes:
+  about: Whether the new instances keep running and pass their health checks.
+  example: failing
+decisions.rules[].when.reversible:
+  about: Whether the release can be rolled back.
+  example: false
+  beside: { any: worse }
+decisions.rules[].then:
+  about: The action.
+  example: halt
+decisions.rules[].because:
+  about: The reason that the status and notifications give.
+  example: a metric is worse
+
+autonomy:
+  about: Whether decisions are applied automatically. `manual` waits for an operator. `dry-run` only records the action, and the rollout continues according to `advance`.
+  otherwise: every action is `auto`
+  see: analysis/adopting.md
+  example: { default: dry-run }
+autonomy.default:
+  about: The mode of every action that has none of its own.
+  default: auto
+  example: manual
+autonomy.advance:
+  about: The mode of advancing to the next step.
+  otherwise: "`autonomy.default`"
+  example: manual
+autonomy.halt:
+  about: The mode of halting.
+  otherwise: "`autonomy.default`"
+  example: manual
+autonomy.rollback:
+  about: The mode of rolling back.
+  otherwise: "`autonomy.default`"
+  example: manual
+autonomy.earned:
+  about: Once operators have agreed with a `manual` action more often than `agreement`, `propose` suggests automating it and `automatic` does so. A pinned `autonomy` has the effect of `never`.
+  default: propose
+  example: automatic
+  beside: &manual { default: manual }
+autonomy.agreement:
+  about: The share of decisions with which operators must agree.
+  otherwise: "`60%`, or `90%` for `advance`"
+  example: 95%
+  beside: *manual
+autonomy.regions:
+  about: Modes for single regions, by name.
+  example: { production: { advance: manual } }
+autonomy.regions.NAME.advance:
+  about: The mode of advancing in this region.
+  otherwise: "`autonomy.advance`"
+  example: manual
+autonomy.regions.NAME.halt:
+  about: The mode of halting in this region.
+  otherwise: "`autonomy.halt`"
+  example: manual
+autonomy.regions.NAME.rollback:
+  about: The mode of rolling back in this region.
+  otherwise: "`autonomy.rollback`"
+  example: manual
+
+rollback:
+  about: The limits of automatic rollbacks.
+  example: { scope: region }
+rollback.irreversible:
+  about: File globs. A failing commit that changes a matching file is halted instead of rolled back.
+  see: deploy/database-changes.md#effect-on-rollouts
+  example: ["db/drop/**"]
+rollback.scope:
+  about: Whether all `production` regions are rolled back together, or only the affected `region`.
+  default: production
+  example: region
+
+migrations:
+  about: Declares the files that change a database or other state that releases share.
+  see: deploy/database-changes.md#declare-what-releases-share
+  example: { paths: ["db/migrate/**"], window: 24h }
+migrations.paths:
+  about: Globs of every file that changes shared state.
+  example: ["db/migrate/**"]
+migrations.contract:
+  about: Globs of the migrations that remove something. They wait while an older release is kept for rollback.
+  example: ["db/migrate/*_contract_*"]
+  beside: { window: 24h }
+migrations.window:
+  about: How long a rollback must remain possible.
+  otherwise: as long as the previous release is kept
+  example: 24h
+migrations.shared:
+  about: Notes for operators on how the releases stay compatible.
+  example: [columns are only added]
+
+lock:
+  about: How a failure locks deployments.
+  see: concepts/blockers.md
+  example: { scope: region }
+lock.on:
+  about: The actions that lock deployments.
+  default: [halt, rollback]
+  example: [rollback]
+lock.scope:
+  about: Whether a lock applies to the whole application or only to the region that failed.
+  default: app
+  example: region
+lock.preventiveAction:
+  about: Whether an operator must name a preventive action, with `--preventive`, to release a lock.
+  default: false
+  example: true
+
+drift:
+  about: Whether an instance that was modified after its start is replaced, or only reported.
+  default: replace
+  see: platforms/containers.md#drift
+  example: report
+
+surge:
+  about: Limits the extra instance time that a release uses.
+  see: operate/capacity-and-cost.md#cost
+  example: { budget: 2h }
+surge.budget:
+  about: The running time of extra instances, over all regions.
+  example: 2h
+surge.then:
+  about: Once the budget is spent, `release` stops the kept pools, and `approve` waits for an operator before the next region.
+  default: release
+  example: approve
+
+failures:
+  about: Stops one instance of each region regularly, to check that the application survives it.
+  see: operate/planned-failures-and-drills.md#planned-failures
+  example: { every: 24h }
+  with: &two { regions: [{ name: production, listen: 8102, size: 2 }] }
+failures.every:
+  about: The interval between failures.
+  example: 24h
+  with: *two
+failures.between:
+  about: The hours in which a failure may begin.
+  otherwise: any time
+  example: 09:00-16:00
+  with: *two
+failures.days:
+  about: The days on which a failure may begin.
+  otherwise: every day
+  example: Mon-Fri
+  with: *two
+failures.zone:
+  about: The time zone of `between` and `days`.
+  default: UTC
+  example: Europe/Berlin
+  with: *two
+
+maxAge:
+  about: Replaces instances that are older than this, one at a time.
+  see: operate/planned-failures-and-drills.md#planned-failures
+  example: 7d
+
+drill:
+  about: Rebuilds each production region regularly as a temporary copy, and tests it.
+  see: operate/planned-failures-and-drills.md#drills
+  example: { every: 7d }
+drill.every:
+  about: The interval between drills.
+  example: 7d
+drill.between:
+  about: The hours in which a drill may begin.
+  otherwise: any time
+  example: 09:00-16:00
+drill.days:
+  about: The days on which a drill may begin.
+  otherwise: every day
+  example: Mon-Fri
+drill.zone:
+  about: The time zone of `between` and `days`.
+  default: UTC
+  example: Europe/Berlin
+
+timeouts:
+  about: The router's time limits for a request. HAProxy uses the longer of the two for both.
+  example: { response: 2m }
+timeouts.response:
+  about: The longest time until a response starts.
+  otherwise: "`60s`"
+  example: 2m
+timeouts.idle:
+  about: The longest time between two bytes of a response.
+  otherwise: "`60s`"
+  example: 5m
+
+skewProtection:
+  about: How long open tabs can reach the previous release. `none` turns version-skew protection off.
+  default: 12h
+  see: deploy/version-skew.md
+  example: 1h
+skewCookie:
+  about: Whether pages get the release cookie only while the traffic is split, or `always`, which keeps them out of shared caches.
+  default: rollouts
+  example: always
+
+freeze:
+  about: Periods in which no rollout starts or advances. Rollbacks still work. A server's pinned freezes are added to these.
+  see: concepts/blockers.md
+  example: [{ name: weekend, when: Fri 16:00 - Mon 08:00, zone: UTC }]
+freeze[].name:
+  about: The name that the status shows.
+  example: weekend
+freeze[].when:
+  about: A weekly period, or an inclusive range of dates such as `2026-12-24 - 2027-01-01`.
+  example: Fri 16:00 - Mon 08:00
+freeze[].zone:
+  about: The time zone of `when`.
+  example: Europe/Berlin
+freeze[].regions:
+  about: The regions that are frozen.
+  otherwise: the production regions
+  example: [production]
+
+notify:
+  about: The targets of notifications. Each entry has one target, whose value is a URL or the name of one that the server stores, except for `mail`.
+  see: operate/notifications.md
+  example: [{ slack: releases }, { mail: team@example.com }]
+notify[].webhook:
+  about: Receives signed JSON.
+  see: operate/notifications.md#receive-webhooks
+  example: https://ops.example.com/immunity
+notify[].slack:
+  about: An incoming webhook of Slack, Mattermost or Rocket.Chat.
+  example: releases
+notify[].teams:
+  about: A workflow of Microsoft Teams.
+  example: releases
+notify[].discord:
+  about: A webhook of Discord.
+  example: releases
+notify[].mail:
+  about: An email address.
+  see: operate/notifications.md#email
+  example: team@example.com
+notify[].github:
+  about: The GitHub repository that receives commit statuses.
+  see: deploy/git-hosts.md
+  example: shop-repo
+notify[].gitlab:
+  about: The GitLab project that receives commit statuses.
+  example: shop-repo
+notify[].gitea:
+  about: The Gitea or Forgejo repository that receives commit statuses.
+  example: shop-repo
+notify[].cdevents:
+  about: Receives CDEvents, for delivery metrics.
+  see: operate/notifications.md#cdevents
+  example: https://metrics.example.com/events
+notify[].on:
+  about: The topics that are sent. Git hosts and `cdevents` do not accept this key.
+  otherwise: all except `success`
+  example: [rollback, success]
+  beside: { slack: releases }

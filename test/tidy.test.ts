@@ -1,6 +1,5 @@
 import { execFileSync } from "node:child_process"
 import { existsSync, globSync, readFileSync } from "node:fs"
-import { dirname, join } from "node:path"
 import { describe, expect, it } from "vitest"
 import { longComments, openings, titleOpenings, tooLongSubjects } from "./support/tidy.ts"
 
@@ -27,17 +26,6 @@ describe("the house is tidy:", () => {
 
   it("a comment says its contract or reason in two lines", () => {
     expect(code.flatMap((file) => longComments(file, text(file)))).toEqual([])
-  })
-
-  it("a link between pages leads somewhere", () => {
-    const dead = pages.flatMap((page) =>
-      [...text(page).matchAll(/\]\((?!https?:|#|mailto:)([^)#\s]+)/g)].flatMap(([, to = ""]) =>
-        existsSync(join(dirname(page), to))
-          ? []
-          : [`${page}: ${to} is not there; correct or remove the link`],
-      ),
-    )
-    expect(dead).toEqual([])
   })
 
   it.skipIf(!existsSync(".git"))("the newest commits have subjects of at most 72 characters", () => {

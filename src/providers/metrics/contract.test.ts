@@ -36,7 +36,8 @@ function promisedTo(column: string): MetricsSourceUnderTest["promised"] {
     .split("\n")
     .filter((line) => line.startsWith("|"))
     .map((line) => line.split("|").map((cell) => cell.trim()))
-  const place = rows[0]?.findIndex((cell) => cell.split(", ").includes(column)) ?? -1
+  const head = rows.find((row) => row[1] === "trouble")
+  const place = head?.findIndex((cell) => cell.split(", ").includes(column)) ?? -1
   return Object.fromEntries(
     faults.map((fault) => {
       const cell = rows.find((row) => row[1] === fault)?.[place] ?? ""

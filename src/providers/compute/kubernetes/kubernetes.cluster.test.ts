@@ -55,23 +55,27 @@ describe.skipIf(!world)("with a real cluster", () => {
   const { cluster, registry, engine, computeFor, groupOf } = world
   let count = 0
 
-  computeContract("pods", async () => {
-    const dir = engine.folder()
-    const ending = new AbortController()
-    const { api, admin } = await cluster.namespace(`contract-${++count}`, registry.host)
-    const open = () => patient(computeFor(dir, api, ending.signal))
-    return {
-      compute: open(),
-      digest: engine.digest,
-      reopen: open,
-      kill: (id) => cluster.killPod(admin, id),
-      log: (id) => readFileSync(`${dir}/logs/${id}.log`, "utf8"),
-      close: async () => ending.abort(),
-      reach: /^10\.\d+\.\d+\.\d+:8080$/,
-      cannotObserve: { memory: true, differences: true },
-      patienceMs: 60_000,
-    }
-  })
+  computeContract(
+    "pods",
+    async () => {
+      const dir = engine.folder()
+      const ending = new AbortController()
+      const { api, admin } = await cluster.namespace(`contract-${++count}`, registry.host)
+      const open = () => patient(computeFor(dir, api, ending.signal))
+      return {
+        compute: open(),
+        digest: engine.digest,
+        reopen: open,
+        kill: (id) => cluster.killPod(admin, id),
+        log: (id) => readFileSync(`${dir}/logs/${id}.log`, "utf8"),
+        close: async () => ending.abort(),
+        reach: /^10\.\d+\.\d+\.\d+:8080$/,
+        cannotObserve: { memory: true, differences: true },
+        patienceMs: 60_000,
+      }
+    },
+    { without: ["drift"] },
+  )
 
   groupsContract("ReplicaSets", async () => {
     const ending = new AbortController()
@@ -175,6 +179,12 @@ describe.skipIf(!world)("with a real cluster", () => {
       expect(pods).not.toContain("hunter2")
       await compute.forget(id)
       await expect.poll(() => leftIn(admin), { timeout: 60_000 }).toEqual([])
+    })
+
+    it("has a read-only root file system, which takes the place of drift detection", async () => {
+      await compute.start(spec("papi-prod-1"), by, signal)
+      const response = await fetch(`http://${await serving("papi-prod-1")}/write`)
+      expect(await response.text()).toBe("EROFS")
     })
 
     it("uses the cached list during an API server outage, then catches up", async () => {

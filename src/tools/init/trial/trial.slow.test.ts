@@ -72,7 +72,7 @@ for (const name of ["attachments", "cache"]) fs.mkdirSync(name, { recursive: tru
     run: { health: { path: "/api/health" }, data: ["attachments"], writable: ["cache"] },
     regions: [{ sticky: "sessions" }, { size: 2, sticky: "sessions" }],
   })
-  expect(readdirSync(folder).sort()).toEqual([".git", "immunity.yaml", "main.js"])
+  expect(readdirSync(folder).sort()).toEqual([".git", ".immunity.schema.json", "immunity.yaml", "main.js"])
 })
 
 it("runs one instance at a time of an application that locks its data", async () => {

@@ -6,7 +6,6 @@ import { createWriteStream, existsSync, mkdirSync, readdirSync, renameSync, writ
 import { join, resolve } from "node:path"
 import { pipeline } from "node:stream/promises"
 import { parseArgs } from "node:util"
-import { createGzip } from "node:zlib"
 import { errorText } from "../src/lib/error-text.ts"
 import { version } from "../src/lib/version.ts"
 import { callEngine, open } from "../src/providers/containers/wire.ts"
@@ -63,7 +62,7 @@ async function withEngine(use: (socket: string) => Promise<void>): Promise<void>
   }
 }
 
-/** The chart finds PostgreSQL's image by appending -postgres to the name of Immunity's. */
+/** The chart appends -postgres to the image's name. Podman 4.3 cannot load these archives if they are compressed. */
 async function saveImages(socket: string): Promise<void> {
   run(process.execPath, "scripts/image.ts", "--engine", socket)
   const signal = AbortSignal.timeout(1_800_000)
@@ -80,6 +79,6 @@ async function saveImages(socket: string): Promise<void> {
       path: `/images/${query.repo}:${query.tag}/get`,
       signal,
     })
-    await pipeline(archive, createGzip(), createWriteStream(join(out, `immunity-image-${query.tag}.tar.gz`)))
+    await pipeline(archive, createWriteStream(join(out, `immunity-image-${query.tag}.tar`)))
   }
 }

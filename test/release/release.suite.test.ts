@@ -27,7 +27,7 @@ it("a release has a tarball, images and a chart of this commit, and their checks
   const output = async (file: string, ...args: readonly string[]) =>
     (await run(file, args, { cwd: out, env: engine.env })).stdout.trim()
   const [chart, tarball] = [`immunity-chart-${version}.tgz`, `immunity-${version}.tgz`]
-  const images = [`immunity-image-${version}-postgres.tar.gz`, `immunity-image-${version}.tar.gz`]
+  const images = [`immunity-image-${version}-postgres.tar`, `immunity-image-${version}.tar`]
   expect((await output("sha256sum", "--check", "SHA256SUMS")).split("\n")).toEqual(
     [tarball, chart, ...images].map((name) => `${name}: OK`),
   )

@@ -1,5 +1,4 @@
-import type { KeyDescription } from "../src/config/key-descriptions.ts"
-import { keyDescriptions } from "../src/config/key-descriptions.ts"
+import { type KeyDescription, keyDescriptions } from "../src/config/key-descriptions.ts"
 import { FileSchema } from "../src/config/schema.ts"
 import { keysOf, type Schema, type SchemaKey } from "../src/config/schema-keys.ts"
 

@@ -15,7 +15,7 @@ const podFieldsHelp =
 
 /** The options that say how instances run on a server. */
 export function withComputeOptions(command: Command): Command {
-  return command
+  command
     .option(
       "--compute <kind>",
       "how instances run: process, docker, kubernetes, aws, or script with --driver",
@@ -35,6 +35,11 @@ export function withComputeOptions(command: Command): Command {
     )
     .option("--aws-poll <seconds>", "the interval between reads of the AWS APIs (default: 5)")
     .option("--in-cluster <folder>", inClusterHelp)
+  return withLimitOptions(command)
+}
+
+export const withLimitOptions = (command: Command): Command =>
+  command
     .option(
       "--max-instances, --most-instances <count>",
       "the maximum number of instances on this server, across all applications",
@@ -43,7 +48,6 @@ export function withComputeOptions(command: Command): Command {
       "--job-slots <count>",
       "how many builds and tests run at once on this server; a test or hotfix may use one more (2)",
     )
-}
 
 export const withGatewayOptions = (command: Command): Command =>
   command.option("--gateway <name>", gatewayHelp).option("--gateway-metrics <address>", gatewayMetricsHelp)

@@ -1,11 +1,12 @@
 import type { Command } from "commander"
 import { gather } from "../command-options.ts"
+import { withLimitOptions } from "../compute-options.ts"
 import type { ServiceOptions } from "./service.ts"
 
 /** `immunity service`: separate systemd units for the control plane, agent and router. */
 export function addServiceCommand(program: Command): void {
   const service = program.command("service").description("Run this server under systemd")
-  service
+  const install = service
     .command("install")
     .description("Install and start systemd units for the control plane, agent and router")
     .option("--user", "use user units instead of system units")
@@ -23,14 +24,7 @@ export function addServiceCommand(program: Command): void {
     .option("--driver <file>", "the executable that runs instances, for --compute script")
     .option("--registry <repository>", "where images are pushed to and pulled from")
     .option("--registry-login <file>", "a file with user:password, readable only by its owner")
-    .option(
-      "--max-instances, --most-instances <count>",
-      "the maximum number of instances on this server, across all applications",
-    )
-    .option(
-      "--job-slots <count>",
-      "how many builds and tests run at once on this server; a test or hotfix may use one more (2)",
-    )
+  withLimitOptions(install)
     .option("--print", "print the units and write nothing")
     .action(async (options: ServiceOptions & { readonly user?: boolean; readonly print?: boolean }) =>
       (await import("./service.ts")).installService(options),

@@ -6,7 +6,7 @@ import type { ScaledGroup, Site, SiteReading } from "./read-site.ts"
 
 type Check = (site: Site, reading: SiteReading) => readonly Result[]
 
-/** Everything that stands in the way of a site's next release, each with its fix. */
+/** The problems that would block a site's next release, each with its fix. */
 export function judgeSite(site: Site, reading: SiteReading): readonly Result[] {
   const checks = [template, instanceType, launch, subnets, securityGroups, rule, traffic, scaling]
   const results = checks.flatMap((check) => check(site, reading))

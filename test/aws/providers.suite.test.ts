@@ -374,11 +374,9 @@ describe.skipIf(!hasMoto)("on the emulator", () => {
       expect(
         (await emulator.resources(region)).filter((name) => name.startsWith("target-group")),
       ).toHaveLength(1)
-      await get(bench.site, "/crash")
-      const exit = async () => (await members(id)).find(({ state }) => state === "ended")?.exit
-      await expect
-        .poll(exit, patience)
-        .toEqual({ because: "the application exited, which shut its instance down" })
+      expect((await get(bench.site, "/crash")).status).toBe(502)
+      const exit = await until("an exit", async () => (await members(id)).find((one) => one.exit)?.exit)
+      expect(exit).toEqual({ because: "the application exited, which shut its instance down" })
     })
 
     it("report quotas and failed launches in AWS's words", async () => {

@@ -28,10 +28,20 @@ it("ignores reads that lack a group, a member or a revision until they have last
   expect(after(...stale)).toMatchObject([
     { revision: 2, size: 2, members: [{ state: "running", health: "ready", address: "10.0.0.5:8080" }] },
   ])
-  expect(after(...stale, [61_000, reading(2)])).toMatchObject([
+  expect(after(...stale, [63_000, reading(2)])).toMatchObject([
     { members: [{ state: "ended", exit: { lost: true } }] },
   ])
   expect(after(...stale, [63_000])).toEqual([])
+})
+
+it("reports a crash when the first read after a gap catches its instance between two states", () => {
+  const shutDown = {
+    State: { Name: "terminated" },
+    StateReason: { Code: "Client.InstanceInitiatedShutdown" },
+  } as const
+  const afterShutdown = { ...reading(1), instances: new Map([[instance, shutDown]]) }
+  const [group] = after([0, reading(1, {})], [90_000, reading(1)], [95_000, afterShutdown])
+  expect(group?.members[0]?.exit).toEqual({ because: "the application exited, which shut its instance down" })
 })
 
 it("never revives a member that has ended", () => {

@@ -26,7 +26,14 @@ type Entry = {
   seenAt: Instant
   /** The last time that its Auto Scaling group was written or read at this revision. */
   confirmedAt: Instant
-  readonly members: Map<InstanceId, { readonly member: Member; readonly seenAt: Instant }>
+  readonly members: Map<InstanceId, MemberEntry>
+}
+
+type MemberEntry = {
+  readonly member: Member
+  /** The last time that it was in its Auto Scaling group, left the group, or ended. */
+  readonly seenAt: Instant
+  readonly isInGroup?: boolean
 }
 
 /**
@@ -135,8 +142,13 @@ export class Inventory {
         previous?.member,
         at,
       )
-      const hasChanged = member.state !== previous?.member.state
-      members.set(id, { member, seenAt: inGroup || hasChanged ? at : (previous?.seenAt ?? at) })
+      // Settling starts with the first read that lacks it, because EC2 may report the reason later.
+      const isUnchanged = !inGroup && !previous?.isInGroup && member.state === previous?.member.state
+      members.set(id, {
+        member,
+        seenAt: isUnchanged ? previous.seenAt : at,
+        isInGroup: inGroup !== undefined,
+      })
     }
   }
 

@@ -16,6 +16,7 @@
 #   scripts/setup.sh browsers  also Chromium and nginx, for test:frontends
 #   scripts/setup.sh jvm      also Java and Tomcat, for test:cold-start
 #   scripts/setup.sh incidents  also PostgreSQL and Redis, for bench:incidents
+#   scripts/setup.sh image    also Podman, PostgreSQL and Docker Compose, for test:image
 #   scripts/setup.sh release  also Podman, PostgreSQL and Helm, for the images and the chart of a release
 #   scripts/setup.sh docker   also Docker, to run the tests with containers on it (IMMUNITY_OWN_ENGINE=docker)
 set -eu
@@ -40,7 +41,7 @@ fi
 scripts/record-commit.sh
 
 what=${1:-}
-case $what in tests | analyze | apps | aws | browsers | jvm | routers | containers | faults | docker | kubernetes | incidents | release) ;; *) exit 0 ;; esac
+case $what in tests | analyze | apps | aws | browsers | jvm | routers | containers | faults | docker | kubernetes | incidents | image | release) ;; *) exit 0 ;; esac
 missing=
 if [ "$what" = tests ] || [ "$what" = routers ] || [ "$what" = faults ]; then
   [ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || missing="$missing haproxy"
@@ -51,7 +52,7 @@ fi
 if [ "$what" = routers ] || [ "$what" = faults ]; then
   ls /usr/lib/*/faketime/libfaketimeMT.so.1 >/dev/null 2>&1 || missing="$missing libfaketime"
 fi
-if [ "$what" = containers ] || [ "$what" = release ] || [ "$what" = apps ] || [ "$what" = tests ] || [ "$what" = kubernetes ]; then
+if [ "$what" = containers ] || [ "$what" = image ] || [ "$what" = release ] || [ "$what" = apps ] || [ "$what" = tests ] || [ "$what" = kubernetes ]; then
   command -v podman >/dev/null 2>&1 || missing="$missing podman"
   # Without systemd on mixed cgroups only runc works; podman only recommends what gives containers a network.
   command -v runc >/dev/null 2>&1 || missing="$missing runc"
@@ -64,7 +65,7 @@ fi
 if [ "$what" = tests ] || [ "$what" = faults ] || [ "$what" = apps ] || [ "$what" = kubernetes ]; then
   [ -d /usr/lib/postgresql ] || missing="$missing postgresql"
 fi
-if [ "$what" = incidents ] || [ "$what" = release ]; then
+if [ "$what" = incidents ] || [ "$what" = image ] || [ "$what" = release ]; then
   [ -d /usr/lib/postgresql ] || missing="$missing postgresql"
 fi
 if [ "$what" = tests ] || [ "$what" = incidents ]; then
@@ -139,6 +140,7 @@ fetch_program() { # folder, a program that must be in it, packages
 }
 [ "$what" != tests ] && [ "$what" != apps ] || fetch_program "${IMMUNITY_GITEA:-$cache/gitea}" gitea gitea=1.25
 [ "$what" != tests ] && [ "$what" != release ] || fetch_program "${IMMUNITY_HELM:-$cache/helm}" helm kubernetes-helm
+[ "$what" != image ] || fetch_program "${IMMUNITY_COMPOSE:-$cache/compose}" docker-compose docker-compose
 [ "$what" != aws ] || fetch_program "${IMMUNITY_MOTO:-$cache/moto}" moto_server moto=5.1 flask flask-cors
 [ "$what" != apps ] ||
   fetch_program "${IMMUNITY_DJANGO:-$cache/django}" django-admin \

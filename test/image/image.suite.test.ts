@@ -1,5 +1,5 @@
-import { execFile, spawnSync } from "node:child_process"
-import { chmodSync, chownSync, mkdirSync } from "node:fs"
+import { execFile } from "node:child_process"
+import { chmodSync, chownSync, existsSync, mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { afterAll, beforeAll, describe, it } from "vitest"
@@ -8,10 +8,12 @@ import { type OwnEngine, startEngine } from "../../src/tools/containers/own-engi
 import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { ControlPlane } from "../support/control-plane.ts"
+import { fetchedPrograms } from "../support/fetched.ts"
 import { progress } from "../support/steps.ts"
 import { imageUser, story } from "./story.ts"
 
 const run = promisify(execFile)
+const dockerCompose = join(fetchedPrograms("compose", "IMMUNITY_COMPOSE"), "docker-compose")
 
 /** A folder that the image's user owns. */
 function folderFor(dir: string, name: string): string {
@@ -58,7 +60,7 @@ async function composed(engine: OwnEngine, dir: string): Promise<object> {
     ENGINE_GROUP: "0",
   }
   const compose = (...args: readonly string[]) =>
-    run("docker-compose", ["--file", "deploy/compose.yaml", ...args], { env })
+    run(dockerCompose, ["--file", "deploy/compose.yaml", ...args], { env })
   const plane = new ControlPlane({ dir: data, port })
   const instances = async () =>
     (await plane.call<readonly { readonly id: string }[]>("GET", "/v1/apps/shop/servers")).map(({ id }) => id)
@@ -78,11 +80,6 @@ async function composed(engine: OwnEngine, dir: string): Promise<object> {
   } finally {
     await compose("down", "--volumes")
   }
-}
-
-function hasCompose(): boolean {
-  const { status, stdout } = spawnSync("docker-compose", ["version", "--short"], { encoding: "utf8" })
-  return status === 0 && !stdout.startsWith("1.")
 }
 
 describe("the images take an application through a bad commit", () => {
@@ -109,7 +106,7 @@ describe("the images take an application through a bad commit", () => {
 
   it("in the containers of compose.yaml", async ({ skip }) => {
     if ("impossible" in engine) return skip(engine.impossible)
-    skip(!hasCompose(), "there is no docker-compose 2 or newer on this machine")
+    skip(!existsSync(dockerCompose), "there is no Docker Compose; scripts/setup.sh image fetches it")
     progress(JSON.stringify(await composed(engine, dir)))
   })
 })

@@ -17,10 +17,11 @@ const exponential = {
 const services: readonly Omit<Release, "fault">[] = [
   { service: "node-pushed", language: "node", exporter: "otlp" },
   { service: "node-scraped", language: "node", exporter: "prometheus" },
-  { service: "python-pushed", language: "python", exporter: "otlp" },
   { service: "python-scraped", language: "python", exporter: "prometheus" },
   { service: "python-native", language: "python", exporter: "otlp", env: exponential },
   { service: "node-victoria", language: "node", exporter: "otlp", server: "victoria" },
+  // Last, so that its slow canary has not reported when the live analysis begins, even on a busy machine.
+  { service: "python-pushed", language: "python", exporter: "otlp" },
 ]
 const canaries = [
   ["good", exit.ok, /^Passed/m],

@@ -314,6 +314,25 @@ describe("the agent", () => {
     expect(await agent.instanceIds()).toEqual([])
   })
 
+  it("reports an instance as lost if immunity agent stop removed it before it was ever healthy", async () => {
+    await start("prod-1", { health: { ...health, path: "/sick" } })
+    await agent.close()
+    const compute = processCompute({
+      dir,
+      artifacts: artifactFolder(join(dir, "artifacts")),
+      clock: systemClock,
+      path,
+    })
+    await compute.stop("prod-1", 0, signal)
+    await compute.forget("prod-1")
+    await open()
+    expect(await start("prod-1")).toMatchObject({ kind: "refused" })
+    expect(await see("prod-1")).toMatchObject({ app: "papi", state: "ended", exit: { lost: true } })
+    await release("prod-1")
+    expect(await stop("prod-1")).toEqual({ kind: "done" })
+    expect(await see("prod-1")).toBeUndefined()
+  })
+
   it("rejects an ID that runs a different artifact, as after a database restore", async () => {
     await start("prod-1")
     expect(await start("prod-1")).toEqual({ kind: "done" })

@@ -56,8 +56,10 @@ export function instanceCommands(
   }
 
   async function repeatedStart({ id, digest }: InstanceSpec, signal: AbortSignal): Promise<AgentResult> {
-    if (!(await compute.list(signal)).some((running) => running.id === id))
+    if (!(await compute.list(signal)).some((running) => running.id === id)) {
+      if (state.spec(id)) monitor.reportLost(id)
       return refused(`${id} has already exited; instance IDs cannot be reused; start a new instance instead`)
+    }
     const running = state.spec(id)?.spec.digest ?? digest
     return running === digest
       ? { kind: "done" }

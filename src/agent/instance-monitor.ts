@@ -1,4 +1,5 @@
 import { join } from "node:path"
+import { lostExit } from "../core/instances/lost-exit.ts"
 import type { InstanceSpec } from "../core/state/effects.ts"
 import type { AgentInstance } from "../ports/agent.ts"
 import type { RunningInstance } from "../ports/compute.ts"
@@ -24,6 +25,7 @@ export class InstanceMonitor {
   /** The exit reasons of instances that were stopped for exceeding their memory. */
   readonly #outOfMemory = new Map<string, string>()
   readonly #stopping = new Set<string>()
+  readonly #lost = new Map<string, RunningInstance>()
   readonly #timer = setInterval(() => this.#check(), checkIntervalMs)
   #firstCheck: NodeJS.Timeout | undefined
 
@@ -38,7 +40,9 @@ export class InstanceMonitor {
   /** The provider's instances, without tasks. */
   async list(signal: AbortSignal): Promise<readonly RunningInstance[]> {
     const { compute, tasks } = this.#context
-    return (await compute.list(signal)).filter(({ id }) => !tasks.has(id))
+    const listed = (await compute.list(signal)).filter(({ id }) => !tasks.has(id))
+    for (const { id } of listed) this.#lost.delete(id)
+    return [...listed, ...this.#lost.values()]
   }
 
   async describe(instances: readonly RunningInstance[]): Promise<readonly AgentInstance[]> {
@@ -85,6 +89,15 @@ export class InstanceMonitor {
     }, firstCheckDelayMs)
   }
 
+  /** Lists a removed instance as ended, because one that was never healthy would seem not to have started yet. */
+  reportLost(id: string): void {
+    const { clock, changeSignal } = this.#context
+    const exit = lostExit("it was removed from its server")
+    const unknown = { address: undefined, memory: undefined, differences: [] }
+    this.#lost.set(id, { id, state: "ended", startedAt: clock.now(), exit, ...unknown })
+    changeSignal.notify()
+  }
+
   expectExit(id: string): void {
     this.#stopping.add(id)
   }
@@ -94,6 +107,7 @@ export class InstanceMonitor {
     this.#probes.delete(id)
     this.#stopping.delete(id)
     this.#outOfMemory.delete(id)
+    this.#lost.delete(id)
   }
 
   close(): void {

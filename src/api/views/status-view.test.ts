@@ -57,6 +57,23 @@ describe("a rollout that is starting instances", () => {
     })
   })
 
+  it("names a newer release that waits behind it, and a command that lets it through", () => {
+    const world = starting()
+    const unhealthy = ofFirstInstance("instance-starting", "/healthz returned HTTP 404")
+    const hint =
+      "b200000 cannot reach sandbox1 until this rollout ends. If it is the fix, run: immunity rollback papi#1"
+    world.push("b2", papiPolicy())
+    world.turn()
+    world.turn()
+    expect(summary(world).todo).toBe("No action is needed.")
+    expect(summary(world, unhealthy).todo).toContain(hint)
+    world.now += (papiPolicy().regions[0]?.deadline ?? 0) / 2
+    expect(summary(world, unhealthy)).toMatchObject({ word: "Stalled", todo: expect.stringContaining(hint) })
+    world.dispatch({ type: "rollback", rollout: 1, reason: "fixed" })
+    world.settle()
+    expect(world.state.rollouts[2]).toMatchObject({ region: "sandbox1", hadTraffic: true })
+  })
+
   it("reports at once that the agent refuses to start its instance", () => {
     expect(summary(starting(), ofFirstInstance("start-failed", "there is no artifact"))).toMatchObject({
       sentence: "a100000 cannot start in sandbox1: there is no artifact.",

@@ -4,8 +4,10 @@ import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import { acceptCommand } from "../releases/intended-changes.ts"
 import type { Application } from "../state/application.ts"
+import { newestRelease } from "../state/newest-release.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
 import { type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
+import { isSound } from "../state/soundness.ts"
 import { blockingHook } from "./commits.ts"
 import { clause, type Finding, type Situation, type StateName } from "./finding.ts"
 import { acceptable, activeRollouts, decisionsAbout, hasTimedOut, needsOperator } from "./operator-actions.ts"
@@ -64,7 +66,10 @@ export const held = (situation: Situation): readonly RolloutFinding[] =>
   })
 
 export const inProgress = (situation: Situation): readonly RolloutFinding[] =>
-  unfinished(situation.app).map((rollout) => describe(situation, rollout))
+  unfinished(situation.app).map((rollout) => ({
+    ...describe(situation, rollout),
+    hint: waitingRelease(situation, rollout),
+  }))
 
 const unfinished = (app: Application): readonly Rollout[] =>
   activeRollouts(app).filter(({ phase }) => !terminal(phase))
@@ -147,12 +152,10 @@ function blockedStart(
   rollout: Rollout,
   { since, deadline }: Extract<Underway, { name: "provisioning" }>,
 ): Finding | undefined {
-  const { app, conditions, at } = situation
+  const { app, at } = situation
   if (awaitsReleaseCommand(app, rollout)) return blockedReleaseCommand(situation, rollout)
   const isLate = at - since >= (deadline - since) / 2
-  const own = ofKind(conditions, "start-failed", "instance-unhealthy", "instance-starting").filter(
-    (condition) => condition.rollout === rollout.number,
-  )
+  const own = startConditions(situation, rollout)
   const cause = own.find(isProblem) ?? (isLate ? own[0] : undefined)
   if (!cause) return undefined
   const [release, elapsed] = [shortCommit(rollout.release), formatDuration(at - since)]
@@ -164,8 +167,25 @@ function blockedStart(
   return {
     sentence: `${release} ${state}: ${clause(cause.message)}.`,
     action: cause.kind === "start-failed" ? limit : `${limit} Check the log: immunity logs ${cause.instance}`,
+    hint: waitingRelease(situation, rollout),
     explains: cause,
   }
+}
+
+const startConditions = ({ conditions }: Situation, { number }: Rollout) =>
+  ofKind(conditions, "start-failed", "instance-unhealthy", "instance-starting").filter(
+    ({ rollout }) => rollout === number,
+  )
+
+/** A release that waits behind one that is not becoming healthy is often its fix. */
+function waitingRelease(situation: Situation, rollout: Rollout): string | undefined {
+  const { app } = situation
+  const { phase, purpose, release, region, number } = rollout
+  if (phase.name !== "provisioning" || purpose !== "deploy") return undefined
+  const order = app.releases[release]?.order ?? 0
+  const newer = newestRelease(app, (one) => one.order > order && isSound(app, one))
+  if (!newer || startConditions(situation, rollout).length === 0) return undefined
+  return `${shortCommit(newer.id)} cannot reach ${region} until this rollout ends. If it is the fix, run: immunity rollback ${app.app}#${number}`
 }
 
 function blockedReleaseCommand({ app, conditions }: Situation, rollout: Rollout): Finding | undefined {

@@ -4,6 +4,7 @@ import { foldersIn, makeFolder } from "../../installation/folders.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { type Certificate, readCertificate } from "../../router/tls/certificate.ts"
+import { CertificateFolder } from "../../router/tls/certificate-folder.ts"
 
 export type CertificateOptions = { readonly dir: string; readonly routerDir?: string }
 
@@ -28,17 +29,29 @@ export function certificateFolder({ dir, routerDir }: CertificateOptions): strin
   return folder
 }
 
-export function addCertificate(chain: string, key: string | undefined, options: CertificateOptions): void {
+export async function addCertificate(
+  chain: string,
+  key: string | undefined,
+  options: CertificateOptions,
+): Promise<void> {
   const files = key === undefined ? [chain] : [chain, key]
   const pem = files.map((file) => `${contentOf(file).trim()}\n`).join("")
   const certificate = read(pem, files)
   const name = certificate.names[0]?.replace("*", "_") ?? ""
-  const file = join(certificateFolder(options), `${name}.pem`)
+  const folder = certificateFolder(options)
+  const file = join(folder, `${name}.pem`)
   const unfinished = `${file}.new`
   rmSync(unfinished, { force: true })
   writeFileSync(unfinished, pem, { mode: 0o600 })
   renameSync(unfinished, file)
-  process.stdout.write(`${describe(certificate)}; the router will serve it within a second\n`)
+  const installed = new CertificateFolder(folder)
+  await installed.refresh()
+  const outranked = certificate.names.filter((one) => (installed.find(one)?.until ?? 0) > certificate.until)
+  const use =
+    outranked.length === 0
+      ? "the router will serve it within a second"
+      : `it is not served for ${outranked.join(", ")} while another certificate is valid longer. To use it now, find that one with immunity certificate list, and run: immunity certificate remove NAME`
+  process.stdout.write(`${describe(certificate)}; ${use}\n`)
 }
 
 export function listCertificates(options: CertificateOptions): void {

@@ -8,7 +8,9 @@ export function policyFor(
   app: string,
 ): ReturnType<ReadPolicy> {
   if (text === undefined)
-    return { problems: ["there is no immunity.yaml at this commit; commit the file that immunity init writes"] }
+    return {
+      problems: ["there is no immunity.yaml at this commit; commit the file that immunity init writes"],
+    }
   const read = readPolicy(text, { file: "immunity.yaml", pins })
   if ("problems" in read) {
     return {

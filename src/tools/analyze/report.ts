@@ -39,7 +39,7 @@ export function reportResult(options: { readonly json?: boolean }, result: Resul
         line(`  ${`${metric} `.padEnd(13)}${verdictLabels[kind].padEnd(14)}${because}`)
     line(`${outcomeLabels[outcome]}: ${result.because}`)
     if (outcome === "inconclusive")
-      line("Use a longer --for, send more traffic to the canary, or raise the tolerances.")
+      line("Analyze a longer period, send more traffic to the canary, or raise the tolerances.")
   })
   process.exitCode = exitCodes[outcome]
 }

@@ -17,12 +17,12 @@ const writer = `
 import { writeSync } from "node:fs"
 import { StateFile } from ${JSON.stringify(new URL("../../../src/router/control/state-file.ts", import.meta.url).href)}
 const file = new StateFile(process.argv[1])
-let { book } = await file.load()
-let generation = book.apps.papi?.generation ?? 0
+const { routingState } = await file.load()
+let generation = routingState.apps.papi?.generation ?? 0
 for (;;) {
   generation += 1
   const routes = []
-  await file.save({ ...book, apps: { papi: { epoch: 1, generation, routes } }, ports: {}, tombstones: { papi: Array.from({ length: 200 }, (_, i) => "papi-" + i) } })
+  await file.save({ ...routingState, apps: { papi: { epoch: 1, generation, digest: "", routes } }, ports: {}, tombstones: { papi: Array.from({ length: 200 }, (_, i) => "papi-" + i) } })
   writeSync(1, generation + "\\n")
 }`
 
@@ -58,12 +58,13 @@ async function killWriter(dir: string, kill: number, findings: Findings): Promis
     output += chunk.toString()
   })
   await once(child, "close")
+  if (output === "") throw new Error("the writer exited before it had saved a state")
   const acknowledged = Number(output.slice(0, output.lastIndexOf("\n")).split("\n").at(-1) ?? 0)
   const began = performance.now()
-  const { routingState: book } = await new StateFile(dir).load()
+  const { routingState } = await new StateFile(dir).load()
   findings.recoveries.push(performance.now() - began)
   findings.runs += 1
-  const found = book.apps.papi?.generation ?? 0
+  const found = routingState.apps.papi?.generation ?? 0
   if (found < acknowledged) {
     findings.lostEvents += 1
     findings.expect(false, `state ${acknowledged} was acknowledged and ${found} was found`)
@@ -77,9 +78,9 @@ async function damageFile(dir: string, number: number, findings: Findings): Prom
   const torn = number % 2 === 0 ? whole.subarray(0, at) : Buffer.from(whole)
   if (number % 2 === 1) torn[at] = (torn[at] ?? 0) ^ (1 << (number % 8))
   writeFileSync(file, torn)
-  const { routingState: book, degraded } = await new StateFile(dir).load()
+  const { routingState, degraded } = await new StateFile(dir).load()
   findings.runs += 1
-  findings.expect(book.apps.papi !== undefined, `it starts empty, damaged at byte ${at}`)
+  findings.expect(routingState.apps.papi !== undefined, `it starts empty, damaged at byte ${at}`)
   findings.expect(degraded !== undefined, `nobody notices the damage at byte ${at}`)
   writeFileSync(file, whole)
 }

@@ -14,17 +14,22 @@ export function observationOf(
       return { kind: "gauge", values: values.map((value) => value * factor) }
     case "events":
       return { kind: "events", events: Math.max(0, sumOf(values)), exposure: (to - from) / 1_000 }
-    case "error-proportion": {
-      const counts = { total: sumOf(values), bad: sumOf(bad) }
-      if (counts.bad > counts.total)
-        throw new Error(
-          `\`bad\` (${counts.bad}) exceeds \`query\` (${counts.total}); \`bad\` must count a subset of \`query\``,
-        )
-      return { kind: "proportion", ...counts }
-    }
+    case "error-proportion":
+      return checkedProportion(sumOf(values), sumOf(bad))
     default:
       throw new Error(`this source does not support kind ${metric.kind}; choose another kind or source`)
   }
+}
+
+/** Two estimates of the same requests may differ slightly. A larger contradiction means that a query is wrong. */
+export function checkedProportion(total: number, bad: number): Observation {
+  const all = Math.max(0, total)
+  const slack = 0.05 * all + 2
+  if (Math.min(total, bad) < -slack)
+    throw new Error(`\`query\` is ${total} and \`bad\` is ${bad}, but a count cannot be negative; check both`)
+  if (bad > all + slack)
+    throw new Error(`\`bad\` (${bad}) exceeds \`query\` (${all}); \`bad\` must count a subset of \`query\``)
+  return { kind: "proportion", total: all, bad: Math.min(Math.max(0, bad), all) }
 }
 
 const sumOf = (values: readonly number[]): number => Math.round(values.reduce((sum, value) => sum + value, 0))

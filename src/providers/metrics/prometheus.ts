@@ -5,6 +5,7 @@ import type { MetricQuery, MetricsSource } from "../../ports/metrics.ts"
 import { credentialHeaders, noKeys } from "./credentials.ts"
 import { type Cumulative, histogramOf } from "./le-histogram.ts"
 import { cumulativeOf } from "./native-histogram.ts"
+import { checkedProportion } from "./observation-of-values.ts"
 import { allSeries } from "./prometheus-series.ts"
 import { fillIn, measuredBy } from "./promql-query.ts"
 import { type Point, readProblem, readResponse } from "./promql-response.ts"
@@ -139,14 +140,7 @@ function eventsOf(points: readonly Point[], { cohort, from, to }: MetricQuery): 
  */
 function proportionOf(all: readonly Point[], bad: readonly Point[]): Observation | undefined {
   if (all.length === 0 || bad.length === 0) return undefined
-  const counts = { total: Math.max(0, sumOf(all)), bad: Math.max(0, sumOf(bad)) }
-  // Two estimates of the same requests may differ slightly; a larger difference means that the queries do not
-  // match.
-  if (counts.bad > counts.total * 1.05 + 2)
-    throw new Error(
-      `\`bad\` (${counts.bad}) exceeds \`query\` (${counts.total}); \`bad\` must count a subset of \`query\``,
-    )
-  return { kind: "proportion", total: counts.total, bad: Math.min(counts.bad, counts.total) }
+  return checkedProportion(sumOf(all), sumOf(bad))
 }
 
 function latencyOf(points: readonly Point[], ms: number): Observation | undefined {

@@ -7,6 +7,9 @@ import { oneRegion, type Trial, withTrial } from "./stage/trial.ts"
 
 const atOnce = 3
 
+/** These applications have no traffic, so zero is the true count, and their releases may advance. */
+const plausible = ["two-series", "all-zero"]
+
 const pipeline = (app: string, listen: number, url: string): string =>
   oneRegion([listen])
     .replace("app: papi", `app: ${app}`)
@@ -23,7 +26,7 @@ const pipeline = (app: string, listen: number, url: string): string =>
 
 /**
  * F13: the monitoring system gives wrong responses, one kind to each application. No release is promoted
- * because of them, and no application is locked.
+ * on unusable data, and no application is locked.
  */
 async function beLiedTo(findings: Findings, scale: Scale): Promise<void> {
   const kinds = Object.keys(lies).slice(0, scale.quick ? 3 : undefined)
@@ -46,10 +49,12 @@ async function beLiedTo(findings: Findings, scale: Scale): Promise<void> {
           const phase = await phaseOf(trial.cluster.plane, commits[at] ?? "", "production", app)
           const held = (await trial.cluster.plane.app(app)).locks.length
           outcomes[kind] = phase
-          promotions += ["full", "baking", "succeeded"].includes(phase) ? 1 : 0
+          const hasAdvanced = ["full", "baking", "succeeded"].includes(phase)
+          promotions += hasAdvanced ? 1 : 0
           locks += held
-          const waits = ["shifting", "holding"].includes(phase)
-          findings.expect(waits && held === 0, `lied to by ${kind}, it is ${phase} with ${held} locks`)
+          const isAllowed =
+            ["shifting", "holding"].includes(phase) || (hasAdvanced && plausible.includes(kind))
+          findings.expect(isAllowed && held === 0, `lied to by ${kind}, it is ${phase} with ${held} locks`)
         }
       } finally {
         metrics.stop()

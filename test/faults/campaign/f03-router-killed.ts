@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { agentFolderMode } from "../../../src/installation/folders.ts"
+import { socketsOf } from "../../../src/providers/compute/machine-inspection.ts"
 import { findHaproxy } from "../../../src/providers/router/haproxy/program.ts"
 import { sleep, until } from "../../../src/testing/wait.ts"
 import { processesOf } from "../../../src/tools/demo/leftovers.ts"
@@ -69,16 +70,24 @@ async function killWorker(trial: Trial): Promise<void> {
   // The command line of a worker does not name its folder, so workers are found by their parent.
   const workers = () =>
     readFileSync(`/proc/${router}/task/${router}/children`, "utf8").trim().split(" ").map(Number)
-  await until("two workers", async () => workers().length === 2)
+  const bothServe = async () => workers().filter(hasTcpSocket).length === 2
+  await until("two workers to serve", bothServe)
   const excused = trial.excuse()
   const killed = performance.now()
   process.kill(workers()[0] ?? 0, "SIGKILL")
   // The connections that it had accepted are lost; new ones must reach the other worker.
   await sleep(100)
   excused()
-  await until("the worker's successor", async () => workers().length === 2)
+  await until("the worker's successor to serve", bothServe)
   trial.findings.recoveries.push(performance.now() - killed)
   await sleep(1_000)
+}
+
+/** A worker exists for some time before it serves. It has no TCP socket until its first connection. */
+function hasTcpSocket(pid: number): boolean {
+  const own = socketsOf(pid)
+  const rows = readFileSync("/proc/net/tcp", "utf8").split("\n")
+  return rows.some((row) => own.has(row.trim().split(/ +/)[9] ?? ""))
 }
 
 export const f03: Fault = {

@@ -1,5 +1,5 @@
 // Releases README commits of services that must warm up, with default settings at 20 requests per second, and
-// then a release that stays slow. Takes about an hour; `--only tomcat` and `--releases 1` shorten it.
+// then a release that stays slow. `--only tomcat` and `--releases 1` shorten it.
 
 import { ok } from "node:assert/strict"
 import { existsSync } from "node:fs"

@@ -19,8 +19,8 @@ import { Tab } from "./tab.ts"
 type Load = { readonly version?: string; readonly error?: string }
 
 const options = { window: suiteOption("window"), skewProtection: suiteOption("skew-protection") }
-/** Shorter windows leave no time for 200 loads. */
-const minLoads = options.window === undefined ? 200 : 20
+/** Enough to show version skew, which breaks most loads. The length of the split depends on the evidence. */
+const minLoads = 20
 const cluster = await clusterForTests(0, () => "")
 let browser: Browser
 

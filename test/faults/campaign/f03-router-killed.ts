@@ -72,10 +72,12 @@ async function killWorker(trial: Trial): Promise<void> {
     readFileSync(`/proc/${router}/task/${router}/children`, "utf8").trim().split(" ").map(Number)
   const bothServe = async () => workers().filter(hasTcpSocket).length === 2
   await until("two workers to serve", bothServe)
-  const excused = trial.excuse()
+  const excused = trial.excuse(/^(?!.*ECONNREFUSED)/)
   const killed = performance.now()
-  process.kill(workers()[0] ?? 0, "SIGKILL")
-  // The connections that it had accepted are lost; new ones must reach the other worker.
+  const [victim = 0] = workers()
+  process.kill(victim, "SIGKILL")
+  // Its connections are lost, and stay open until it has exited. No new connection may be refused.
+  await until("the worker to exit", async () => !workers().includes(victim))
   await sleep(100)
   excused()
   await until("the worker's successor to serve", bothServe)

@@ -58,7 +58,9 @@ export class Operator {
     framework.addBug(project)
     const { summary } = await project.follow(project.commit("Add a bug"))
     match(summary.phase, /rolled-back|failed/, summary.sentence)
-    match(summary.sentence, framework.storage === "static" ? /reading 'open'/ : /error|fail|5xx/i)
+    // The error rate and the failing endpoint race to a verdict, and either may be the reason.
+    const reason = framework.storage === "static" ? /reading 'open'/ : /error|fail|returned 5\d\d/i
+    match(summary.sentence, reason)
     if ((await machine.cluster.plane.app(project.name)).locks.length > 0) await this.#command("lock release")
     return summary.sentence
   }

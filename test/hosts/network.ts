@@ -70,6 +70,12 @@ export class Hosts {
     return ["nsenter", `--net=/run/netns/${this.#space(host)}`]
   }
 
+  /** Like `on`, with a process table of its own, which lasts until its last process has exited. */
+  isolatedOn(host: number): readonly string[] {
+    const init = '"$@"; while kill -0 -1 2>/dev/null; do sleep 1; done'
+    return [...this.on(host), "unshare", "--pid", "--fork", "--mount-proc", "sh", "-c", init, "init"]
+  }
+
   /** Cuts the link of a host: packets are lost without an error. */
   partition(host: number): void {
     ip("link", "set", this.#cable(host), "down")

@@ -80,7 +80,8 @@ export class Site {
 
   async #join(server: string, host: number, engine: OwnEngine | undefined): Promise<void> {
     const { token, to } = await this.call<InvitationView>("POST", "/v1/servers/invitations", { server })
-    const [file = "", ...before] = this.#hosts.on(host)
+    // Hosts choose user IDs independently, so one must not take another's instance for drift of its own.
+    const [file = "", ...before] = engine ? this.#hosts.on(host) : this.#hosts.isolatedOn(host)
     const address = `${this.#hosts.address(host)}:7301`
     const args = [
       ...["agent", "join", "--to", to, "--address", address, "--dir", this.#at(server)],

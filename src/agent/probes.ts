@@ -3,6 +3,7 @@ import { errorText } from "../lib/error-text.ts"
 import { checkHealth } from "../lib/health-check.ts"
 import type { Clock } from "../ports/clock.ts"
 import { type ImageHealthParts, imageHealth } from "./image-health.ts"
+import { probeTimeout } from "./probe-timeout.ts"
 
 type Checked = Pick<RunPolicy, "health" | "protocol">
 
@@ -66,11 +67,11 @@ async function send(
 ): Promise<string | undefined> {
   // An instance without a health check only has to run, and its probe stops when it ends.
   if (health.runs) return undefined
-  // A timeout of 0 means that there is none.
-  const timeout = health.timeout > 0 ? AbortSignal.timeout(health.timeout) : new AbortController().signal
+  const { signal: timeout, cancel } = probeTimeout(health.timeout)
   const name = protocol === "grpc" ? "the gRPC health check" : health.path
-  return checkHealth({ ...health, address, protocol, failsFrom, userAgent: "immunity-probe" }, timeout).catch(
-    (error: unknown) =>
+  return checkHealth({ ...health, address, protocol, failsFrom, userAgent: "immunity-probe" }, timeout)
+    .catch((error: unknown) =>
       timeout.aborted ? `${name} did not respond within ${health.timeout}ms` : errorText(error),
-  )
+    )
+    .finally(cancel)
 }

@@ -1,5 +1,6 @@
 import { request } from "node:http"
 import { connect, type IncomingHttpHeaders } from "node:http2"
+import { connect as connectTcp, type Socket } from "node:net"
 
 export type HealthCheck = {
   /** `host:port`. */
@@ -36,7 +37,9 @@ function overHttp1(
     const at = address.lastIndexOf(":")
     const target = { host: address.slice(0, at).replace(/^\[|\]$/g, ""), port: address.slice(at + 1), path }
     const headers = { "User-Agent": userAgent, ...(host ? { Host: host } : {}) }
-    const outgoing = request({ ...target, headers, signal, agent: false }, (response) => {
+    // An HTTP agent for each check, or the signal as an option, would cost more than the request itself.
+    const createConnection = (): Socket => connectTcp(Number(target.port), target.host)
+    const outgoing = request({ ...target, headers, defaultPort: 80, createConnection }, (response) => {
       const finish = (): void => {
         resolve(statusProblem(path, response.statusCode ?? 0, failsFrom))
         outgoing.destroy()
@@ -48,6 +51,7 @@ function overHttp1(
       error.rawPacket && startsLikeHttp2(error.rawPacket) ? resolve(http2Hint) : reject(error),
     )
     if (onConnect) outgoing.on("socket", (socket) => socket.once("connect", onConnect))
+    signal.addEventListener("abort", () => outgoing.destroy(new Error("the health check timed out")))
     outgoing.end()
   })
 }

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process"
 import { realpathSync } from "node:fs"
 import { shellPath } from "../../core/model/shell.ts"
 import { closedAbove } from "../../lib/closed-folders.ts"
+import { claimAccount } from "./account-claims.ts"
 import { idsInUse } from "./machine-inspection.ts"
 
 /** Distributions agree that ids from 60578 to 61183 are unassigned. */
@@ -43,12 +44,12 @@ export const isInstanceAccount = (id: number): boolean => id >= first && id < fi
 // Agents on one machine start at different ids.
 let next = process.pid % count
 
-/** An id that is neither in `taken` nor used by any process on this machine, such as another agent's instance. */
-export function freeAccountId(taken: ReadonlySet<number>): number {
+/** Reserves an id for the instance in `home`: one that is not in `taken`, and that no process or other agent has. */
+export function freeAccountId(taken: ReadonlySet<number>, home: string): number {
   const present = idsInUse()
   for (let tries = 0; tries < count; tries++) {
     const uid = first + (next++ % count)
-    if (!taken.has(uid) && !present.has(uid)) return uid
+    if (!taken.has(uid) && !present.has(uid) && claimAccount(uid, home)) return uid
   }
   throw new Error(
     `all ${count} user IDs for instances are in use on this server; stop some instances or add a server`,

@@ -6,9 +6,11 @@ import type { AppName, RegionName } from "../../core/model/ids.ts"
 import { discard, isWithin } from "../../lib/file-trees.ts"
 import { SerialQueue } from "../../lib/serial-queue.ts"
 import { containerUid, type DataVolume } from "../../ports/containers.ts"
+import { claimAccount } from "./account-claims.ts"
 import { type Repair, repairTree } from "./data-ownership.ts"
 import { hiddenOutput, recordSeed, shipsFiles } from "./hidden-output.ts"
 import { placeIn, replaceWithLink } from "./instance-folders.ts"
+import { idsInUse } from "./machine-inspection.ts"
 
 /** How long a start waits for the routine ownership check of a large folder, which then continues behind it. */
 const longestRepairMs = 1_000
@@ -189,13 +191,17 @@ export class DataFolders {
 
   async #groupOf(home: string): Promise<number> {
     const { gid } = await stat(home)
-    if (gid >= first) return gid
-    const taken = new Set<number>()
+    if (gid >= first) {
+      // Claims end with a reboot. An owner that is already shared stays, because its instances may be running.
+      claimAccount(gid, home)
+      return gid
+    }
+    const taken = new Set(idsInUse())
     for (const app of (await readdir(this.#root)).filter((name) => name !== writableRoot))
       for (const region of await readdir(join(this.#root, app)))
         taken.add((await stat(join(this.#root, app, region))).gid)
     for (let group = first; group < first + count; group++)
-      if (!taken.has(group)) {
+      if (!taken.has(group) && claimAccount(group, home)) {
         await lchown(home, 0, group)
         return group
       }

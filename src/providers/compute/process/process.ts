@@ -143,7 +143,7 @@ class ProcessCompute implements Compute {
     const taken = this.#taken((record) => record.uid)
     const shared =
       data.length === 0 ? undefined : await this.#data.prepare(app, region, data, root, hasAccounts, taken)
-    const ids = { uid: hasAccounts ? freeAccountId(taken) : undefined, dataOwner: shared?.owner }
+    const ids = { uid: hasAccounts ? freeAccountId(taken, home) : undefined, dataOwner: shared?.owner }
     const account = accountOf(ids)
     for (const folder of writableFolders(run)) await makeWritable(root, folder, account)
     if (account) {

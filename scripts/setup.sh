@@ -8,7 +8,7 @@
 #                             compiler, network tools)
 #   scripts/setup.sh tests    also what test:extended needs (Chromium, Prometheus, PostgreSQL, HAProxy, Helm,
 #                             PgBouncer, nginx, Apache, Podman, a registry, a certificate authority, Git LFS, Gitea,
-#                             Redis)
+#                             Redis, Docker)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for test:analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of test:apps, Chromium and Podman
@@ -105,7 +105,7 @@ if [ "$what" = kubernetes ]; then
   command -v ip >/dev/null 2>&1 || missing="$missing iproute2"
   command -v openssl >/dev/null 2>&1 || missing="$missing openssl"
 fi
-if [ "$what" = docker ]; then
+if [ "$what" = docker ] || [ "$what" = tests ]; then
   [ -x /usr/sbin/dockerd ] || command -v dockerd >/dev/null 2>&1 || missing="$missing docker.io"
   command -v ip >/dev/null 2>&1 || missing="$missing iproute2"
 fi

@@ -1,6 +1,7 @@
 import { lstat, readFile, realpath } from "node:fs/promises"
 import { join } from "node:path"
 import type { Digest } from "../../core/model/ids.ts"
+import { parseDockerfile } from "../../lib/dockerfile.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Artifacts, ArtifactTransfer, Trees } from "../../ports/artifacts.ts"
 import { type Builder, type BuildSpec, type Built, staticSite } from "../../ports/builder.ts"
@@ -170,7 +171,9 @@ async function published(
 
 /** Base images that a Dockerfile names, without its own stages, which the engine does not know. */
 function basesOf(containers: Images, dockerfile: string, signal: AbortSignal): Promise<Provenance["bases"]> {
-  const names = [...dockerfile.matchAll(/^\s*FROM\s+(?:--\S+\s+)*(\S+)/gim)].map(([, name = ""]) => name)
+  const names = parseDockerfile(dockerfile).flatMap(({ keyword, words }) =>
+    keyword === "FROM" ? words.slice(0, 1) : [],
+  )
   return Promise.all(
     [...new Set(names)].map(async (name) => ({
       name,

@@ -10,7 +10,8 @@ export async function writeSiteDockerfile(
   root: string,
   image: string = defaultImage,
 ): Promise<void> {
-  for (const name of ["Dockerfile", "Containerfile", ".dockerignore", ".containerignore"])
+  const ignoreFiles = [".dockerignore", ".containerignore"].flatMap((name) => [name, `Dockerfile${name}`])
+  for (const name of ["Dockerfile", "Containerfile", ...ignoreFiles])
     await rm(join(output, name), { recursive: true, force: true })
   const folders = root === "." ? [root] : [root, staticSite.folder]
   const copies = folders.map((folder) => `COPY ${JSON.stringify([folder, folder])}\n`)

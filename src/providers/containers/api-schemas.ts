@@ -84,7 +84,10 @@ export type Inspected = Static<typeof Inspected>
 export const InspectedImage = Type.Object({
   Id: Type.String(),
   Size: Type.Integer(),
+  RepoTags: Words,
+  RepoDigests: Words,
   Config: Type.Object({
+    OnBuild: Words,
     Labels,
     Volumes: maybe(Type.Record(Type.String(), Type.Unknown())),
     WorkingDir: maybe(Type.String()),
@@ -142,3 +145,7 @@ export function containerOf(found: Inspected, host: string): Container {
     memoryLimit: found.HostConfig.Memory || undefined,
   }
 }
+
+/** Whether the name of an image can be part of a request's path. */
+export const isImageReference = (text: string): boolean =>
+  /^[a-zA-Z0-9][\w.:/@-]{0,400}$/.test(text) && !text.includes("..")

@@ -1,32 +1,61 @@
-import { spawn } from "node:child_process"
-import { mkdtemp, rm, writeFile } from "node:fs/promises"
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
+import type { Readable } from "node:stream"
 import type { Digest } from "../../core/model/ids.ts"
+import { parseDockerfile } from "../../lib/dockerfile.ts"
 import type { BuildVariables } from "../../ports/builder.ts"
 import type { ImageSpec } from "../../ports/containers.ts"
-import { BuildLine, digestOf, read } from "./api-schemas.ts"
+import { BuildLine, digestOf, InspectedImage, isImageReference, read } from "./api-schemas.ts"
+import { contextPaths, packContext } from "./build-context.ts"
+import { buildFeatures } from "./build-features.ts"
+import { checkIsolation, type LocalImage } from "./build-isolation.ts"
 import { withBuildVariables } from "./build-secrets.ts"
-import { open } from "./wire.ts"
+import { EngineApi } from "./engine-api.ts"
+import { EngineRefused, open } from "./wire.ts"
 
 /** The memory limit of a build; one that needs more is stopped. */
 const memory = 4 * 1024 ** 3
 
-/**
- * Builds an image from a folder with a Dockerfile. Equal folders at equal commits give equal images if the
- * engine can set times, as Podman can.
- */
+/** Builds the image that `docker build` would make of a folder, or throws. */
 export async function buildImage(
   socket: string,
   spec: ImageSpec & BuildVariables,
   log: (chunk: Uint8Array) => void,
   signal: AbortSignal,
 ): Promise<Digest> {
-  const file = { dockerfile: spec.dockerfile ?? "Dockerfile" }
-  const image = await withBuildVariables(socket, spec, signal, (variables) =>
-    build(socket, spec.context, { ...query(spec.network), ...file, ...variables }, log, signal),
-  )
+  const { context, dockerfile = "Dockerfile", network, variables } = spec
+  const api = new EngineApi(socket)
+  const features = await buildFeatures(api, signal)
+  const instructions = parseDockerfile(await readFile(join(context, dockerfile), "utf8"))
+  const heredoc = instructions.find(({ hasHeredoc }) => hasHeredoc)
+  if (heredoc && !features.hasHeredocs)
+    throw new Error(
+      `${dockerfile}, line ${heredoc.line}: this engine's builder cannot run a here-document; move its text to a file, use Podman 4.8 or later, or build the image in CI (build.by: ci)`,
+    )
+  const check = (): Promise<void> =>
+    checkIsolation(instructions, {
+      file: dockerfile,
+      network,
+      args: { ...features.platform, ...variables },
+      findImage: (reference) => findImage(api, reference, signal),
+    })
+  await check()
+  const paths = await contextPaths(context, dockerfile, features.isPodman)
+  const epoch = fixedEpochOf(spec)
+  const image = await withBuildVariables(spec, instructions, features, (parameters, secretFiles) => {
+    const tar = packContext(context, [...paths, ...secretFiles], epoch ?? Math.floor(Date.now() / 1_000))
+    return build(
+      socket,
+      tar,
+      { ...query(epoch), ...(network === "none" && features.withoutNetwork), dockerfile, ...parameters },
+      log,
+      signal,
+    )
+  })
+  // A base image that has just been pulled brings its own variables and ONBUILD instructions.
+  await check()
   const labels = labelsOf(spec)
   return labels === undefined ? image : labelled(socket, image, labels, signal)
 }
@@ -46,7 +75,7 @@ async function labelled(
     const words = Object.entries(labels).map(([name, value]) => `${name}=${JSON.stringify(value)}`)
     const dockerfile = `FROM ${image.slice("sha256:".length)}\nLABEL ${words.join(" ")}\n`
     await writeFile(join(folder, "Dockerfile"), dockerfile)
-    return await build(socket, folder, query("none"), () => undefined, signal)
+    return await build(socket, packContext(folder, ["Dockerfile"], 0), query(0), () => undefined, signal)
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
@@ -54,18 +83,17 @@ async function labelled(
 
 async function build(
   socket: string,
-  context: string,
+  tar: Readable,
   parameters: Readonly<Record<string, string>>,
   log: (chunk: Uint8Array) => void,
   signal: AbortSignal,
 ): Promise<Digest> {
-  const tar = packed(context)
   try {
     const response = await open(socket, {
       method: "POST",
       path: "/build",
       query: parameters,
-      tar: tar.stdout,
+      tar,
       signal,
     })
     let id: string | undefined
@@ -80,17 +108,41 @@ async function build(
       throw new Error("the container engine finished the build without reporting an image ID")
     return digestOf(id)
   } finally {
-    tar.kill("SIGKILL")
+    tar.destroy()
   }
 }
 
-/** The folder as a tar that depends on its content alone. */
-const packed = (folder: string) =>
-  spawn(
-    "tar",
-    ["-c", "--sort=name", "--mtime=@0", "--numeric-owner", "--owner=0", "--group=0", "-C", folder, "."],
-    { stdio: ["ignore", "pipe", "ignore"] },
-  )
+/** Web servers derive ETags from a file's date, so that of a release is fixed only on request. */
+function fixedEpochOf({ commit, variables }: ImageSpec & BuildVariables): number | undefined {
+  const given = variables?.SOURCE_DATE_EPOCH
+  if (!given) return commit === undefined ? 0 : undefined
+  if (/^\d{1,10}$/.test(given)) return Number(given)
+  throw new Error(`SOURCE_DATE_EPOCH must be a number of seconds since 1970, not "${given}"`)
+}
+
+async function findImage(
+  api: EngineApi,
+  reference: string,
+  signal: AbortSignal,
+): Promise<LocalImage | undefined> {
+  if (!isImageReference(reference)) return undefined
+  try {
+    const { RepoTags, RepoDigests, Config } = await api.call(InspectedImage, {
+      method: "GET",
+      path: `/images/${reference}/json`,
+      signal,
+    })
+    return {
+      names: [...(RepoTags ?? []), ...(RepoDigests ?? [])],
+      env: Config.Env ?? [],
+      onBuild: Config.OnBuild ?? [],
+    }
+  } catch (error) {
+    // Besides 404, engines respond with 400 or 500 to a malformed name, which a build cannot use either.
+    if (error instanceof EngineRefused) return undefined
+    throw error
+  }
+}
 
 /**
  * Labels of the OCI image specification. The creation date is the commit's, since the time of the build would
@@ -109,10 +161,9 @@ function labelsOf({ commit, origin }: ImageSpec): Readonly<Record<string, string
   }
 }
 
-const query = (network: ImageSpec["network"]): Readonly<Record<string, string>> => ({
-  ...(network === "none" ? { networkmode: "none" } : {}),
+const query = (epochSeconds: number | undefined): Readonly<Record<string, string>> => ({
   // The option's name in Podman.
-  timestamp: "0",
+  ...(epochSeconds !== undefined && { timestamp: String(epochSeconds) }),
   rm: "true",
   forcerm: "true",
   memory: String(memory),

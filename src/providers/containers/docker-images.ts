@@ -4,7 +4,7 @@ import type { Static } from "typebox"
 import type { Digest } from "../../core/model/ids.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { ImageSpec, RegistryCopy, RegistryLogin } from "../../ports/containers.ts"
-import { BuildLine, digestOf, InspectedImage, ListedImages, read } from "./api-schemas.ts"
+import { BuildLine, digestOf, InspectedImage, isImageReference, ListedImages, read } from "./api-schemas.ts"
 import { buildImage } from "./build.ts"
 import { EngineApi } from "./engine-api.ts"
 import { pullImage, pushImage } from "./registry.ts"
@@ -173,7 +173,7 @@ export class DockerImages {
   }
 
   async meaning(reference: string, signal: AbortSignal): Promise<Digest | undefined> {
-    if (!/^[a-zA-Z0-9][\w.:/@-]{0,400}$/.test(reference) || reference.includes("..")) return undefined
+    if (!isImageReference(reference)) return undefined
     const found = await this.#image(reference, signal)
     return found && digestOf(found.Id)
   }

@@ -19,6 +19,7 @@ import { tmpdir } from "node:os"
 import { basename, dirname, join, resolve } from "node:path"
 import { promisify } from "node:util"
 import { buildImage } from "../../providers/containers/build.ts"
+import { callEngine } from "../../providers/containers/wire.ts"
 
 const run = promisify(execFile)
 
@@ -33,7 +34,16 @@ export async function buildBaseImage(socket: string, more: readonly string[] = [
     for (const path of more) await copyWithLibraries(path, root)
     const spec = { context: root, commit: undefined, network: "none" } as const
     const digest = await buildImage(socket, spec, () => undefined, AbortSignal.timeout(600_000))
-    return digest.slice("sha256:".length)
+    const id = digest.slice("sha256:".length)
+    // Builds may use only images that have a name.
+    const query = { repo: "localhost/node-base", tag: id.slice(0, 12) }
+    await callEngine(socket, {
+      method: "POST",
+      path: `/images/${id}/tag`,
+      query,
+      signal: AbortSignal.timeout(60_000),
+    })
+    return id
   } finally {
     rmSync(root, { recursive: true, force: true })
   }

@@ -231,7 +231,7 @@ describe.skipIf(!engine)("on a real engine", () => {
     )
   })
 
-  it("one commit is one image, whenever it is built; its origin is on record", async () => {
+  it("one commit is one image while its layers are cached; its origin is on record", async () => {
     const again = await engine.build()
     expect(again).toMatchObject({ kind: "built", digest: engine.digest })
     const record = JSON.parse(readFileSync(join(engine.images, `${engine.digest.slice(7)}.json`), "utf8"))

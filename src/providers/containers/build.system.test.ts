@@ -1,0 +1,143 @@
+import { once } from "node:events"
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+import { dirname, join } from "node:path"
+import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest"
+import { realEngine } from "../../../test/support/engine.ts"
+import { testFolder } from "../../testing/folders.ts"
+import { slowMinute } from "../../testing/wait.ts"
+import { buildImage } from "./build.ts"
+
+vi.setConfig({ testTimeout: 3 * slowMinute })
+
+const engines = []
+for (const kind of ["podman", "docker"]) {
+  vi.stubEnv("IMMUNITY_OWN_ENGINE", kind)
+  const engine = await realEngine(undefined, ["/usr/bin/sh", "/usr/bin/find"])
+  afterAll(() => engine?.close())
+  engines.push({ kind, engine })
+}
+
+for (const { kind, engine } of engines)
+  describe(`a build on ${kind}`, () => {
+    if (!engine) return void it.skip("needs the engine")
+
+    const build = (
+      lines: string,
+      files: Readonly<Record<string, string>> = {},
+      more: Partial<Parameters<typeof buildImage>[1]> = {},
+    ) => {
+      const { context = testFolder(), dockerfile = "Dockerfile" } = more
+      for (const [name, text] of Object.entries({
+        [dockerfile]: `FROM ${engine.base}\n${lines}\n`,
+        ...files,
+      })) {
+        mkdirSync(dirname(join(context, name)), { recursive: true })
+        writeFileSync(join(context, name), text)
+      }
+      const spec = { context, commit: "a".repeat(40), network: "none", ...more } as const
+      return buildImage(engine.socket, spec, () => undefined, AbortSignal.timeout(3 * slowMinute))
+    }
+    const list = (image: string, format = "%P"): readonly string[] =>
+      engine
+        .command(
+          "run",
+          "--rm",
+          "--network=none",
+          image,
+          "/usr/bin/find",
+          "/app",
+          "-type",
+          "f",
+          "-printf",
+          `${format}\n`,
+        )
+        .trim()
+        .split("\n")
+        .sort()
+    const named = (...names: readonly string[]) => Object.fromEntries(names.map((name) => [name, name]))
+
+    it("leaves out what .dockerignore lists, as the engine's own command does", async () => {
+      const context = testFolder()
+      const files = {
+        ...named("dump.sql", "db/schema.sql", "docs/a.md", "docs/keep.md", "a/b/.env", "-x y", "caf\u00e9"),
+        ".dockerignore": "*.sql\r\n/docs/\r\n!docs/keep.md\r\n**/.env\r\nDockerfile\r\n.dockerignore",
+      }
+      const copied = list(await build("COPY . /app", files, { context }))
+      expect(copied).toEqual(["-x y", "caf\u00e9", "db/schema.sql", "docs/keep.md"])
+      engine.command("build", "--no-cache", "--tag", "localhost/by-command", context)
+      expect(list("localhost/by-command")).toEqual(copied)
+    })
+
+    it("prefers the ignore file beside the Dockerfile", async () => {
+      const files = {
+        ...named("site/a", "site/b"),
+        ".dockerignore": "site/a",
+        "ops/web.dockerignore": "site/b\nops",
+      }
+      expect(list(await build("COPY site /app", files, { dockerfile: "ops/web" }))).toEqual(["a"])
+    })
+
+    it("reads no ignore file outside the context", async () => {
+      const [context, outside] = [testFolder(), join(testFolder(), "rules")]
+      writeFileSync(outside, "")
+      symlinkSync(outside, join(context, ".dockerignore"))
+      await expect(build("", {}, { context })).rejects.toThrow("outside the build context")
+    })
+
+    it("dates changed files by the build, and keeps unchanged layers", async () => {
+      const before = Math.floor(Date.now() / 1_000)
+      const lines = `COPY lock /app/\nRUN node -e "fs.writeFileSync('/app/' + Math.random(), '')"\nCOPY page /app/`
+      const first = await build(lines, { lock: "1", page: "one" })
+      for (const date of list(first, "%Ts")) expect(Number(date)).toBeGreaterThanOrEqual(before)
+      expect(list(await build(lines, { lock: "1", page: "two" }))).toEqual(list(first))
+    })
+
+    it("dates files by SOURCE_DATE_EPOCH if it is set", async () => {
+      const image = await build("COPY fixed /app/", named("fixed"), {
+        variables: { SOURCE_DATE_EPOCH: "86400" },
+      })
+      expect(list(image, "%Ts")).toEqual(["86400"])
+    })
+
+    it("sets the platform's arguments", async () => {
+      expect(list(await build("ARG TARGETOS\nARG TARGETARCH\nRUN : >/app/$TARGETOS-$TARGETARCH"))[0]).toMatch(
+        /^linux-\w+$/,
+      )
+    })
+
+    it("runs a here-document or says that it cannot", async () => {
+      const result = await build("RUN <<EOF\n: >/app/written\nEOF").then(list, String)
+      expect(String(result)).toMatch(/^written$|line 2: .*here-document/)
+    })
+
+    it("downloads nothing without a network", async () => {
+      let requests = 0
+      const server = createServer((_, response) => response.end(String(++requests)))
+      await once(server.listen(0, "127.0.0.1"), "listening")
+      onTestFinished(() => void server.close())
+      const add = `ADD http://127.0.0.1:${(server.address() as AddressInfo).port}/file /app/`
+      await expect(build(add)).rejects.toThrow("build.network is none")
+      expect(requests).toBe(0)
+      expect(list(await build(add, {}, { network: "allowed" }))).toEqual(["file"])
+    })
+
+    it("gives RUN no network interface", async () => {
+      const image = await build(
+        `RUN node -e "for (const name in { lo: 1, ...os.networkInterfaces() }) fs.writeFileSync('/app/' + name, '')"`,
+      )
+      expect(list(image)).toEqual(["lo"])
+    })
+
+    it("reads another application's image only after an operator has named it", async () => {
+      const id = engine.digest.slice(7, 19)
+      const layer = engine.command("inspect", "--format={{.Parent}}", id).trim()
+      for (const image of [id, engine.digest, `localhost/immunity-${engine.key}:${id}`, layer])
+        await expect(build(`COPY --from=${image} /app/papi.json /app/`), image).rejects.toThrow(
+          "another application",
+        )
+      engine.command("tag", id, "localhost/shared")
+      expect(list(await build("COPY --from=localhost/shared /app/papi.json /app/"))).toEqual(["papi.json"])
+    })
+  })

@@ -775,7 +775,7 @@ responses.rehearse:
   see: analysis/rehearsal.md
   example: true
 responses.deny:
-  about: Paths that a rehearsal never requests.
+  about: Paths, optionally with a query, that a rehearsal never requests.
   example: ["/reports/*"]
   beside: *rehearse
 

@@ -1,11 +1,26 @@
+import { endpointOf } from "./endpoint-name.ts"
+import { isName } from "./flatten.ts"
+
 /** Whether a change at this path, or at one above it, was accepted for this release. */
 export function isAccepted(accepted: readonly string[], endpoint: string, path: string): boolean {
   return accepted.some((pattern) => {
     if (pattern.startsWith("log ")) return path.startsWith("log ") && path.includes(pattern.slice(4), 4)
     const [, template, bare = pattern] = /^([A-Z-]+ \/\S*) (.*)$/s.exec(pattern) ?? []
-    if (template !== undefined && !coversEndpoint(template, endpoint)) return false
+    if (template !== undefined && !coversEndpoint(template, endpoint) && !isSpelledOut(template, endpoint))
+      return false
     return path === bare || path.startsWith(`${bare}.`) || path.startsWith(`${bare}[`)
   })
+}
+
+/** Up to 42252ea, comparisons of responses kept slugs and file names, so existing entries may have them. */
+function isSpelledOut(template: string, endpoint: string): boolean {
+  const [method = "", path = ""] = template.split(" ")
+  return (
+    /^(GET|HEAD)$/.test(method) &&
+    !/[#?]/.test(path) &&
+    !path.split("/").some(isName) &&
+    endpointOf(method, path) === endpoint
+  )
 }
 
 /**

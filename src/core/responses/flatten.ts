@@ -95,10 +95,3 @@ const keyName = (key: string): string => (isName(key) ? "*" : key.slice(0, 60))
 export const isName = (text: string): boolean => isId(text) || looksSecret(text) || /@|%40/.test(text)
 
 const isId = (text: string): boolean => /^\d+$|^[0-9a-f-]{16,}$/i.test(text)
-
-/** The method and path, with ids replaced: `GET /items/:id`. */
-export function endpointOf(method: string, target: string): string {
-  const [path = "/"] = target.split(/[?#]/)
-  const parts = path.split("/").slice(0, 12)
-  return `${method} ${parts.map((part) => (isName(part) ? ":id" : part.slice(0, 60))).join("/")}`
-}

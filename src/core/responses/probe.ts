@@ -15,6 +15,8 @@ export type ProbedResponse = {
   readonly bytes: number | undefined
   readonly traits: readonly Traits[]
   readonly redirectsTo?: string | undefined
+  /** For a redirect to HTTPS, or to the same name with or without `www`: the headers that address that site. */
+  readonly canonicalSite?: Readonly<Record<string, string>> | undefined
   readonly isLoop: boolean
   /** The request was for a sign-in form. */
   readonly isSignIn: boolean
@@ -24,7 +26,7 @@ export type ProbedResponse = {
   readonly links: readonly string[]
   /** The scripts, styles and images of a page. */
   readonly assets: readonly string[]
-  /** The paths that a robots.txt excludes, as patterns for `isDenied`. */
+  /** The targets that a robots.txt excludes or that a page marks as actions, as patterns for `isDenied`. */
   readonly disallowed: readonly string[]
 }
 
@@ -33,3 +35,6 @@ export type Visit = { readonly first: Probe; readonly last: Probe }
 
 export const statusOf = (probe: Probe): number | undefined =>
   probe.kind === "response" ? probe.status : undefined
+
+/** Whether a request got content, and not only a redirect, a refusal or an error. */
+export const reachedPage = ({ last }: Visit): boolean => last.kind === "response" && last.status < 300

@@ -1,7 +1,13 @@
 import { isDenied } from "./copied.ts"
-import { endpointOf } from "./flatten.ts"
+import { endpointOf } from "./endpoint-name.ts"
 import type { ProbedResponse } from "./probe.ts"
-import { type AnonymousRequest, assetExtension, isRepeatable } from "./repeatable.ts"
+import {
+  type AnonymousRequest,
+  assetExtension,
+  isCode,
+  isRepeatable,
+  isRepeatableAsset,
+} from "./repeatable.ts"
 
 /** One request of a rehearsal. Each release gets its own name of a fingerprinted asset. */
 export type Rehearsed = AnonymousRequest & {
@@ -17,7 +23,7 @@ export type Sources = {
   readonly canaryPage: Pick<ProbedResponse, "links" | "assets"> | undefined
   readonly baselinePage: Pick<ProbedResponse, "assets"> | undefined
   readonly deny: readonly string[]
-  /** The patterns of robots.txt, which apply to links only. */
+  /** The patterns that the site asks crawlers to avoid. Listed paths, scripts and styles are exempt. */
   readonly disallowed: readonly string[]
 }
 
@@ -26,7 +32,7 @@ const maxPerEndpoint = 10
 
 export const rehearsed = (request: AnonymousRequest): Rehearsed => ({
   ...request,
-  endpoint: nameOf(request.target),
+  endpoint: endpointOf("GET", request.target),
 })
 
 /**
@@ -36,19 +42,25 @@ export const rehearsed = (request: AnonymousRequest): Rehearsed => ({
 export function planRehearsal(sources: Sources): readonly Rehearsed[] {
   const { front, paths, popular, canaryPage, baselinePage, deny, disallowed } = sources
   const page = (target: string): Rehearsed => rehearsed({ ...front, target })
+  const isAllowed = (target: string): boolean => isRepeatable(target) && !isDenied(disallowed, target)
+  const assetsOf = (of: Sources["baselinePage"]): readonly string[] =>
+    (of?.assets ?? []).filter(
+      (target) => isRepeatableAsset(target) && (isCode(target) || !isDenied(disallowed, target)),
+    )
+  const baselineAssets = assetsOf(baselinePage)
   const all = [
     ...paths.map(page),
-    ...(canaryPage?.assets ?? []).flatMap((target) => {
-      const baselineTarget = counterpartOf(target, baselinePage?.assets ?? [])
+    ...assetsOf(canaryPage).flatMap((target) => {
+      const baselineTarget = counterpartOf(target, baselineAssets)
       if (baselineTarget === undefined || isDenied(deny, baselineTarget)) return []
       return { ...rehearsed({ target, headers: { ...front.headers, accept: "*/*" } }), baselineTarget }
     }),
-    ...popular.filter(({ target }) => isRepeatable(target)).map(rehearsed),
-    ...(canaryPage?.links ?? [])
-      .filter((target) => isRepeatable(target) && !isDenied(disallowed, target))
-      .map(page),
+    ...popular.filter(({ target }) => isAllowed(target)).map(rehearsed),
+    ...(canaryPage?.links ?? []).filter(isAllowed).map(page),
   ].filter(({ target }) => !isDenied(deny, target))
-  const distinct = new Map(all.map((one) => [`${one.target} ${one.headers.origin}`, one]))
+  const distinct = new Map(
+    all.map((one) => [`${one.target} ${one.headers.origin} ${siteOf(one.headers)}`, one]),
+  )
   return [...Map.groupBy(distinct.values(), ({ endpoint }) => endpoint).values()]
     .flatMap((same) => same.map((request, rank) => ({ request, rank })))
     .filter(({ request, rank }) => rank < maxPerEndpoint || request.baselineTarget !== undefined)
@@ -57,11 +69,9 @@ export function planRehearsal(sources: Sources): readonly Rehearsed[] {
     .map(({ request }) => request)
 }
 
-/** Assets are grouped as the `endpoints` signal groups them, so that one accepted change covers both. */
-function nameOf(target: string): string {
-  const extension = assetExtension(target)
-  return endpointOf("GET", extension === undefined ? target : `${folderOf(target)}*.${extension}`)
-}
+/** The scheme and host name that a request addresses. */
+export const siteOf = (headers: AnonymousRequest["headers"]): string =>
+  `${headers["x-forwarded-proto"]}://${headers.host}`
 
 const folderOf = (target: string): string => target.replace(/\?.*/, "").replace(/[^/]*$/, "")
 

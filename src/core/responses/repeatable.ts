@@ -1,4 +1,5 @@
-import { looksSecret } from "./secret.ts"
+import { endpointOf } from "./endpoint-name.ts"
+import { looksSecret, namesSecret } from "./secret.ts"
 
 /** A GET request without anything that identifies a user. */
 export type AnonymousRequest = {
@@ -25,15 +26,35 @@ const unsafeParameter = /[?&](action|do|cmd|op|task|code|state|ticket|hash)=/i
 export function isRepeatable(target: string): boolean {
   if (target.length > maxLength || !/^\/(?!\/)[!-~]*$/.test(target)) return false
   const text = decoded(target)
-  if (text === undefined || unsafeParameter.test(text) || text.split("/").some(looksSecret)) return false
-  const parts = text.split(/[^A-Za-z\d]+/)
-  const words = parts
+  if (text === undefined || namesAction(text) || text.split("/").some(looksSecret)) return false
+  return !text.split(/[^A-Za-z\d]+/).some(looksRandom)
+}
+
+/** The same for a file of a page, whose name may be a fingerprint. An image with parameters may count its visitors. */
+export const isRepeatableAsset = (target: string): boolean =>
+  isCode(target)
+    ? !namesAction(target.replace(/^[^?]*/, ""))
+    : /^[^?]*(\?(v|ver)=[\w.-]*)?$/.test(target) && !namesAction(target)
+
+export const isCode = (target: string): boolean => /^(m?js|css)$/i.test(assetExtension(target) ?? "")
+
+/** Whether a target consists of a route's fixed words, and of numbers that are too short to protect anything. */
+export function isPlain(target: string): boolean {
+  const [path = "", ...query] = target.split(/[?&]/)
+  const names = endpointOf("GET", path).split("/")
+  return (
+    path.split("/").every((segment, i) => /^\d{0,3}$/.test(segment) || segment === names[i]) &&
+    query.every((parameter) => /^\w+=\d{0,3}$/.test(parameter))
+  )
+}
+
+function namesAction(text: string): boolean {
+  if (unsafeParameter.test(text) || text.match(/(?<=[?&])[^=&]+/g)?.some(namesSecret)) return true
+  const words = text
+    .split(/[^A-Za-z\d]+/)
     .flatMap((part) => [part, ...part.split(/(?<=[a-z])(?=[A-Z])/)])
     .map((word) => word.toLowerCase())
-  return (
-    !parts.some(looksRandom) &&
-    !words.some((word, i) => unsafeWord.test(word) || unsafeWord.test(word + words[i + 1]))
-  )
+  return words.some((word, i) => unsafeWord.test(word) || unsafeWord.test(word + words[i + 1]))
 }
 
 /** A code that is too long to be guessed may be all that protects a one-time link. */

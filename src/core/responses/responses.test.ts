@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest"
 import { isAccepted, pathProblem } from "./accepted.ts"
 import { differences, discordances, isStructural } from "./difference.ts"
-import { endpointOf, flatten, type HttpResponse } from "./flatten.ts"
+import { endpointOf } from "./endpoint-name.ts"
+import { flatten, type HttpResponse } from "./flatten.ts"
 import { redact } from "./redact.ts"
 
 const json = (body: unknown, status = 200): HttpResponse => ({

@@ -22,7 +22,7 @@ const spec: RehearsalSpec = {
 }
 const settings = { alpha: 0.001, errorRate: 0.005, latencyMs: 20 }
 
-type Options = Partial<RehearsalSpec> & { popular?: readonly string[] }
+type Options = Partial<RehearsalSpec> & { popular?: readonly string[]; popularHost?: string }
 
 /** Time passes only in pauses and in the latencies that the prober reports. */
 async function rehearse(
@@ -46,7 +46,7 @@ async function rehearse(
   }
   const popular = (options.popular ?? []).map((target) => ({
     target,
-    headers: { host: "shop.example", "x-forwarded-proto": "https" },
+    headers: { host: options.popularHost ?? "shop.example", "x-forwarded-proto": "https" },
   }))
   const parts = {
     clock,
@@ -100,6 +100,8 @@ describe("over HTTP", () => {
       }
       const own = replies[path] ?? reply("text/plain", "Not found", 404)
       change?.(own, path)
+      if (request.headers.host !== "shop.example" && path !== "/robots.txt")
+        Object.assign(own, { status: 301, headers: { location: `https://shop.example${path}` } })
       if (own.status === 0) response.destroy()
       else response.writeHead(own.status, own.headers).end(own.body)
     })
@@ -237,6 +239,37 @@ describe("over HTTP", () => {
     expect((await release(change, options)).verdict.kind).toBe("ok")
   })
 
+  it("requests nothing that deny, robots.txt or the page excludes, however popular it is", async () => {
+    const excluded = ["/about?buy=1", "/about?a=1&buy=1", "/about?wish=1", "/private/page", "/jobs?pass=a"]
+    const change: Change = (reply, path) => {
+      if (path === "/robots.txt") reply.body += "\tDisallow : *?*wish=\r\n"
+      if (path === "/docs") reply.headers.location = "/private/page"
+      if (path === "/")
+        reply.body = `<img src="/p.gif?u=7">${excluded.map((link) => `<a href="${link}">Link</a>`)}${reply.body}`
+    }
+    const { address, seen } = await shop("Aa11bb22", change)
+    await rehearse(async (request) => ({ ...(await probe(request)), ms: 200 }), [address, address], {
+      popular: [...excluded, "/wishlist/3"],
+      deny: ["/*?buy=*"],
+    })
+    const targets = seen.map(({ url }) => url)
+    expect(targets).toContain("/about")
+    expect([...excluded, "/wishlist/3", "/p.gif?u=7"].filter((one) => targets.includes(one))).toEqual([])
+  })
+
+  it.each<Options>([
+    { popular: ["/", "/about"], popularHost: "old.example" },
+    { popular: [], host: "www.shop.example" },
+  ])("finds an error although a host name only redirects: %j", async (options) => {
+    expect((await release(at("/about", { status: 500 }), options)).verdict.kind).toBe("worse")
+  })
+
+  it("does not count requests that reached no page", async () => {
+    const { verdict } = await release(undefined, { popular: [], host: "old.example" })
+    expect(verdict).toMatchObject({ kind: "unsure", canary: { samples: 0 } })
+    expect(verdict.because).toMatch(/^not rehearsed/)
+  })
+
   it("stops at a rate limiter", async () => {
     let count = 0
     const { verdict } = await release(
@@ -271,15 +304,19 @@ describe("over time", () => {
     )
 
   it("sends 150 requests at 20 per second to a healthy release", async () => {
-    expect(await beside(() => reply())).toMatchObject({ kind: "ok", canary: { samples: 150 }, seconds: 7.5 })
+    expect(await beside(() => reply())).toMatchObject({ kind: "ok", canary: { samples: 125 }, seconds: 7.5 })
   })
 
   it("leaves a slow previous release idle for two thirds of the time", async () => {
-    const { canary, seconds } = await beside(
+    let requests = 0
+    const { seconds } = await beside(
       () => reply(),
-      () => reply({ ms: 500 }),
+      () => {
+        requests++
+        return reply({ ms: 500 })
+      },
     )
-    expect(((canary?.samples ?? 0) * 0.5) / seconds).toBeCloseTo(1 / 3)
+    expect((requests * 0.5) / seconds).toBeCloseTo(1 / 3)
     expect(seconds).toBeLessThan(17)
   })
 

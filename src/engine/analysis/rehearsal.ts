@@ -12,8 +12,14 @@ import type { Sides } from "../../core/model/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
 import { isDenied } from "../../core/responses/copied.ts"
-import { type Probe, statusOf, type Visit } from "../../core/responses/probe.ts"
-import { planRehearsal, type Rehearsed, rehearsed } from "../../core/responses/rehearsal-plan.ts"
+import {
+  type Probe,
+  type ProbedResponse,
+  reachedPage,
+  statusOf,
+  type Visit,
+} from "../../core/responses/probe.ts"
+import { planRehearsal, type Rehearsed, rehearsed, siteOf } from "../../core/responses/rehearsal-plan.ts"
 import { type AnonymousRequest, isRepeatable } from "../../core/responses/repeatable.ts"
 import type { RehearsalSpec } from "../../core/state/effects.ts"
 import { errorText } from "../../lib/error-text.ts"
@@ -29,6 +35,8 @@ export type RehearsalParts = {
   readonly popular: readonly AnonymousRequest[]
 }
 
+type Front = { readonly front: Rehearsed; readonly pages?: Sides<Visit> | undefined }
+
 const limits = {
   /** Between two requests to one release. */
   gap: 50,
@@ -40,6 +48,9 @@ const limits = {
   time: 90_000,
   pairs: 1_500,
   redirects: 3,
+  /** Host names and schemes that are tried for the front page, and how many of them come from clients. */
+  sites: 6,
+  seenSites: 3,
   /** Requests in a row that the previous release fails, or that reach no instance. */
   failures: 5,
 } as const
@@ -64,6 +75,9 @@ export class Rehearsal {
   readonly #dropped = new Set<Rehearsed>()
   /** By endpoint, the request to repeat more often than the others. */
   readonly #suspects = new Map<string, Rehearsed>()
+  /** Requests that the previous release only redirects, which are repeated only if they differ. */
+  readonly #redirected = new Set<Rehearsed>()
+  #disallowed: readonly string[] = []
   #unsent = 0
   #failures = 0
   #cutShort: string | undefined
@@ -92,13 +106,13 @@ export class Rehearsal {
   async #sendPlan(): Promise<readonly Rehearsed[]> {
     const { popular } = this.#parts
     const { paths, deny } = this.#spec
-    const front = rehearsed({ target: "/", headers: frontHeaders(this.#spec, popular) })
+    const { front, pages } = await this.#findFront()
     const robots = rehearsed({ target: "/robots.txt", headers: { ...front.headers, accept: "*/*" } })
     const fixed = [front, robots].filter(({ target }) => !isDenied(deny, target))
-    const pages = fixed.includes(front) ? await this.#send(front) : undefined
     const rules = fixed.includes(robots) ? await this.#send(robots) : undefined
-    const responseOf = (visit: Visit | undefined) =>
-      visit?.last.kind === "response" ? visit.last : undefined
+    this.#disallowed = [rules?.canary, rules?.baseline, pages?.canary].flatMap(
+      (visit) => responseOf(visit)?.disallowed ?? [],
+    )
     const plan = planRehearsal({
       front,
       paths,
@@ -106,7 +120,7 @@ export class Rehearsal {
       deny,
       canaryPage: responseOf(pages?.canary),
       baselinePage: responseOf(pages?.baseline),
-      disallowed: [rules?.canary, rules?.baseline].flatMap((visit) => responseOf(visit)?.disallowed ?? []),
+      disallowed: this.#disallowed,
     })
     const sent = [...fixed]
     for (const request of plan) {
@@ -118,12 +132,30 @@ export class Rehearsal {
     return sent
   }
 
+  /** The front page at the first site that serves it: a monitor may know only a host name that redirects. */
+  async #findFront(): Promise<Front> {
+    const sites = sitesOf(this.#spec, this.#parts.popular)
+    const fallback = { front: frontOf(sites[0]) }
+    if (isDenied(this.#spec.deny, "/")) return fallback
+    const tried = new Map<string, Front>()
+    for (let site = sites.shift(); site && tried.size < limits.sites; site = sites.shift()) {
+      if (tried.has(siteOf(site))) continue
+      const front = frontOf(site)
+      const pages = await this.#send(front)
+      if (pages && reachedPage(pages.baseline)) return { front, pages }
+      tried.set(siteOf(site), { front, pages })
+      const canonical = responseOf(pages?.baseline)?.canonicalSite
+      if (canonical) sites.push(canonical)
+    }
+    return [...tried.values()].find(({ front }) => !this.#redirected.has(front)) ?? fallback
+  }
+
   async #repeat(plan: readonly Rehearsed[]): Promise<void> {
     const { pairs, perRequest, time } = limits.repeats
     for (let round = 1; round < perRequest; round++)
       for (const request of plan) {
         if (this.#isOver || this.#state.pairs >= pairs || this.#elapsed >= time) return
-        if (!this.#dropped.has(request)) await this.#send(request)
+        if (!this.#dropped.has(request) && !this.#redirected.has(request)) await this.#send(request)
       }
   }
 
@@ -155,6 +187,7 @@ export class Rehearsal {
     )
     const isMissing = [404, 410].includes(statusOf(baseline.first) ?? 0)
     if (isMissing || baseline.first.kind === "timeout") this.#dropped.add(request)
+    if (isRedirected(baseline)) this.#redirected.add(request)
     const canary =
       isMissing || !isEvidence(baseline) ? undefined : await this.#visit(addresses.canary, request)
     this.#noteHealth(baseline, canary)
@@ -186,6 +219,7 @@ export class Rehearsal {
     for (let hops = 0; hops < limits.redirects && last.kind === "response" && !last.isLoop; hops++) {
       const next = last.redirectsTo
       if (next === undefined || !isRepeatable(next) || isDenied(deny, next)) break
+      if (target !== "/" && isDenied(this.#disallowed, next)) break
       last = await probe(next)
     }
     return { first, last }
@@ -232,15 +266,27 @@ const isLimited = (probe: Probe): boolean => probe.kind === "response" && probe.
 
 const isEvidence = ({ last }: Visit): boolean => last.kind !== "unreachable" && !isLimited(last)
 
-/** The site as its clients address it, where the router has seen them. */
-function frontHeaders(
+const responseOf = (visit: Visit | undefined): ProbedResponse | undefined =>
+  visit?.last.kind === "response" ? visit.last : undefined
+
+const isRedirected = (visit: Visit | undefined): boolean =>
+  Math.floor((responseOf(visit)?.status ?? 0) / 100) === 3
+
+/** The headers of the sites that clients address, the one with the most requests first, and of the configured one. */
+function sitesOf(
   { host, isSecure }: RehearsalSpec,
   popular: readonly AnonymousRequest[],
-): AnonymousRequest["headers"] {
-  const seen = (popular.find(({ target }) => target === "/") ?? popular[0])?.headers
-  return {
-    host: seen?.host ?? host,
-    "x-forwarded-proto": seen?.["x-forwarded-proto"] ?? (isSecure ? "https" : "http"),
-    accept: "text/html,*/*;q=0.8",
-  }
+): AnonymousRequest["headers"][] {
+  const own = { host, "x-forwarded-proto": isSecure ? "https" : "http" }
+  const seen = [...Map.groupBy(popular, ({ headers }) => siteOf(headers)).values()]
+    .sort((a, b) => b.length - a.length)
+    .slice(0, limits.seenSites)
+    .map(([first]) => ({
+      host: first?.headers.host ?? host,
+      "x-forwarded-proto": first?.headers["x-forwarded-proto"] ?? own["x-forwarded-proto"],
+    }))
+  return [...seen, own]
 }
+
+const frontOf = (site: AnonymousRequest["headers"] | undefined): Rehearsed =>
+  rehearsed({ target: "/", headers: { ...site, accept: "text/html,*/*;q=0.8" } })

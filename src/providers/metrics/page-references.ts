@@ -8,7 +8,10 @@ const notFollowed =
   /\s(data-(turbo-)?(method|confirm|remote)|hx-(post|put|patch|delete)|onclick|download)\b|\bnofollow\b/i
 
 /** The links and assets of a page that lead to the same host. Hidden links are left out, since they may be traps. */
-export function referencesIn(html: string, page: URL): Pick<ProbedResponse, "links" | "assets"> {
+export function referencesIn(
+  html: string,
+  page: URL,
+): Pick<ProbedResponse, "links" | "assets" | "disallowed"> {
   const { references } = readPage(html)
   const baseTag = references.find(({ tag }) => tag === "base")
   const base = URL.parse((baseTag && attributeOf(baseTag.attributes, "href")) ?? "", page.href) ?? page
@@ -22,8 +25,12 @@ export function referencesIn(html: string, page: URL): Pick<ProbedResponse, "lin
     })
     return [...new Set(targets)].slice(0, maxReferences)
   }
+  const links = targetsOf((tag, attributes) => tag === "a" && !notFollowed.test(attributes))
   return {
-    links: targetsOf((tag, attributes) => tag === "a" && !notFollowed.test(attributes)),
+    links,
+    disallowed: targetsOf((tag) => tag === "a").filter(
+      (target) => target !== page.pathname && !links.includes(target),
+    ),
     assets: targetsOf(
       (tag, attributes) =>
         tag === "script" ||
@@ -38,12 +45,11 @@ function attributeOf(attributes: string, name: string): string | undefined {
   return values.find((value) => value !== undefined)?.replace(/&(amp|#0?38);/g, "&")
 }
 
-/**
- * The paths that a robots.txt excludes for any crawler. A rule for the whole site marks a private one, not an unsafe
- * link, and patterns with many stars would be slow to match.
- */
+/** The targets that a robots.txt excludes for any crawler. A rule for the whole site marks a private one instead. */
 export const disallowedBy = (text: string): readonly string[] =>
-  [...text.matchAll(/^ {0,9}disallow: {0,9}(\/[^\s#]{1,200})/gim)]
-    .map(([, rule = ""]) => (rule.endsWith("$") ? rule.slice(0, -1) : `${rule}*`))
-    .filter((pattern) => !/^\/\**$/.test(pattern) && pattern.split(/\*+/).length <= 3)
-    .slice(0, 200)
+  text
+    .split(/[\r\n]+/)
+    .flatMap((line) => /^disallow\s*:\s*([/*][^\s#]{0,200})/i.exec(line.trim())?.[1] ?? [])
+    .map((rule) => (rule.endsWith("$") ? rule.slice(0, -1) : `${rule}*`))
+    .filter((pattern) => !/^\/?\**$/.test(pattern))
+    .slice(0, 1_000)

@@ -74,12 +74,22 @@ function examine(
       signals.protection ? anonymousAccess(request, response) : undefined,
     ].filter((one) => one !== undefined),
     redirectsTo,
+    canonicalSite: url && next ? canonicalSite(url, next) : undefined,
     isLoop: isRedirect && isRedirectLoop(request, response, redirectsTo),
     isSignIn: namesSignIn(target),
     isLimited: status === 429 && Object.keys(received).some((name) => /retry-after|rate-?limit/.test(name)),
-    ...(isServed && url && isHtml(response) ? referencesIn(text, url) : { links: [], assets: [] }),
-    disallowed: isServed && target === "/robots.txt" ? disallowedBy(text) : [],
+    ...(isServed && url && isHtml(response)
+      ? referencesIn(text, url)
+      : { links: [], assets: [], disallowed: [] }),
+    ...(isServed && target === "/robots.txt" && { disallowed: disallowedBy(text) }),
   }
+}
+
+function canonicalSite(from: URL, to: URL): ProbedResponse["canonicalSite"] {
+  const bare = ({ hostname }: URL): string => hostname.replace(/^www\./, "")
+  return to.origin !== from.origin && bare(to) === bare(from)
+    ? { host: to.host, "x-forwarded-proto": to.protocol === "https:" ? "https" : "http" }
+    : undefined
 }
 
 const headersOf = (

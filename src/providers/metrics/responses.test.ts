@@ -135,7 +135,7 @@ describe("response comparison", () => {
     const names = new Set<string>()
     for (let round = 0; round < 60 && !names.has("GET (others)"); round++) {
       const many = Array.from({ length: 30 }, (_, n) =>
-        copy(`/made-up-${"x".repeat(round + 1)}-${"x".repeat(n + 1)}`),
+        copy(`/page-${String.fromCharCode(97 + (round % 26), 97 + (n % 26))}`),
       )
       const seen = await observe(other, [same, same], many, [])
       if (seen?.kind !== "answers") throw new Error("answers")

@@ -1,6 +1,8 @@
 import { namesTelemetry } from "../../core/model/visits.ts"
+import { parentAfter, segmentName } from "../../core/responses/endpoint-name.ts"
+import * as segments from "../../core/responses/path-segments.ts"
+import { copyOf } from "./copy-of.ts"
 import { namesRead } from "./operations.ts"
-import * as segments from "./path-segments.ts"
 import { hashOf } from "./sightings.ts"
 import { TenantSections } from "./tenant-sections.ts"
 
@@ -40,13 +42,13 @@ export class Template {
     this.hash = hashOf(this.name)
     this.depth = parent ? parent.depth + 1 : 0
     this.parent = parent
-    this.isSensitive = segments.sensitive.test(segment)
-    this.isTrpc = segment === "trpc"
+    const { isPrefix, isSensitive, isTrpc } = parentAfter(parent, segment)
+    this.isSensitive = isSensitive
+    this.isTrpc = isTrpc
     this.isFile = segments.staticFile.test(segment)
     this.isTelemetry = namesTelemetry(this.name)
     this.namesRead = namesRead(`/${segment}`)
-    this.isPrefix =
-      !parent || segments.prefix.test(segment) || (parent.isPrefix && segments.isLocale(segment))
+    this.isPrefix = isPrefix
     this.hasOperations = !isOperation && /graphql|gql/i.test(segment)
   }
 }
@@ -101,7 +103,7 @@ export class PathTemplates {
     const key = `#${name}`
     const known = path.children.get(key)
     if (known || this.#size >= limits.templates || path.children.size >= limits.wordsBelowPrefix) return known
-    return sight(path, key) < limits.sightings ? undefined : this.#insert(path, segments.copyOf(key))
+    return sight(path, key) < limits.sightings ? undefined : this.#insert(path, copyOf(key))
   }
 
   #walk(target: string, learns: boolean): Template | undefined {
@@ -117,7 +119,8 @@ export class PathTemplates {
           ? this.#belowRoot(segment, target.slice(to + 1, end), learns)
           : node.children.get(segment)
       if (!next) {
-        const key = keyOf(node, segment)
+        // A full prefix treats further words as values, such as tenants beyond the first.
+        const key = segmentName(node, segment, node.children.size >= limits.wordsBelowPrefix)
         next = node.children.get(key) ?? (learns ? this.#add(node, key) : undefined)
       }
       if (!next) return undefined
@@ -138,7 +141,7 @@ export class PathTemplates {
 
   #add(parent: Template, key: string): Template | undefined {
     if (this.#size >= limits.templates) return undefined
-    const segment = segments.copyOf(key)
+    const segment = copyOf(key)
     if (isPlaceholder(segment)) return this.#insert(parent, segment)
     const sightings = sight(parent, segment)
     if (!parent.isPrefix && isBasePath(parent, segment)) {
@@ -186,7 +189,7 @@ export class PathTemplates {
 function sight({ candidates }: Template, word: string): number {
   if (candidates.size >= limits.candidates) candidates.clear()
   const sightings = (candidates.get(word) ?? 0) + 1
-  candidates.set(sightings === 1 ? segments.copyOf(word) : word, sightings)
+  candidates.set(sightings === 1 ? copyOf(word) : word, sightings)
   return sightings
 }
 
@@ -209,19 +212,3 @@ const sizeOf = ({ children }: Template): number =>
   [...new Set(children.values())].reduce((sum, child) => sum + sizeOf(child), 1)
 
 const isPlaceholder = (key: string): boolean => key === "" || key === ":id" || key.startsWith("*")
-
-function keyOf(parent: Template, segment: string): string {
-  const hasDot = segment.includes(".")
-  const word = hasDot ? segment.replace(segments.page, "") : segment
-  if (parent.isVariable || parent.isSensitive ? segments.action.test(word) : isFixed(parent, word, segment))
-    return segment
-  const extension = hasDot ? segments.file.exec(segment)?.[1] : undefined
-  return extension === undefined ? ":id" : `*.${extension}`
-}
-
-/** A prefix without capacity for more words treats further ones as values, such as tenants beyond the first. */
-const isFixed = ({ isPrefix, isTrpc, children }: Template, word: string, segment: string): boolean =>
-  children.size < limits.wordsBelowPrefix &&
-  (segments.words.test(word) ||
-    (isPrefix && (segments.version.test(segment) || segments.isLocale(segment))) ||
-    (isTrpc && segments.procedure.test(segment)))

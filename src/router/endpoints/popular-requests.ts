@@ -1,55 +1,68 @@
-import { type AnonymousRequest, assetExtension, isRepeatable } from "../../core/responses/repeatable.ts"
+import { endpointOf } from "../../core/responses/endpoint-name.ts"
+import {
+  type AnonymousRequest,
+  assetExtension,
+  isPlain,
+  isRepeatable,
+} from "../../core/responses/repeatable.ts"
 import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
+import type { ResponseHead } from "../http/response-head.ts"
 import type { Origin } from "../http/write-head.ts"
 import { isAnonymous } from "../samples/anonymous-access.ts"
-import { copyOf } from "./path-segments.ts"
+import { copyOf } from "./copy-of.ts"
+import { typeFeature } from "./response-features.ts"
 import { hashOf } from "./sightings.ts"
 
-type Entry = {
+type Entry = AnonymousRequest & {
+  /** The user agents that have sent it; a scheduler with many addresses has one. */
   readonly clients: Set<number>
-  /** The latest distinct targets. */
-  targets: readonly string[]
-  readonly headers: AnonymousRequest["headers"]
+  /** The clients whose request did not look like the opening of a personal link. */
+  readonly witnesses: Set<number>
   requests: number
   at: number
 }
 
 const limits = {
-  /** A link that was mailed to one user is opened by that user, and perhaps by a mail scanner. */
-  clients: 3,
-  targets: 10,
-  popular: 200,
-  others: 1_000,
-  reported: 300,
+  /** A personal link is opened by its owner's devices, and by mail scanners and link previews. */
+  clients: 10,
+  witnesses: 3,
+  perEndpoint: 10,
+  popular: 300,
+  others: 2_000,
   perSecond: 100,
   ageMs: 24 * 3_600_000,
   /** A long poll or an expensive report is no request to repeat. */
   responseMs: 2_000,
 }
 
-/** Remembers the anonymous GET requests that several clients have made, for rehearsals. They stay in memory. */
+/** Remembers the anonymous GET requests that their clients show to be public, for rehearsals. They stay in memory. */
 export class PopularRequests {
-  readonly #popular = new Map<string, Entry>()
+  readonly #popular = new Map<string, Entry & { readonly endpoint: string }>()
   readonly #others = new Map<string, Entry>()
+  /** The witnesses of all items of a list, such as `/products/17`. */
+  readonly #lists = new Map<string, Set<number>>()
   #second = 0
   #seen = 0
 
-  see(request: RequestHead, origin: Origin, status: number, ms: number, now: number): void {
+  see(request: RequestHead, origin: Origin, response: ResponseHead, ms: number, now: number): void {
+    const { status } = response
     const isServed = (status >= 200 && status < 400) || status === 401 || status === 403
     if (request.method !== "GET" || !isServed || ms > limits.responseMs || !this.#isDue(now)) return
     const { target } = request
     if (origin.isMirrored || assetExtension(target) || !isAnonymous(request) || !isRepeatable(target)) return
-    // Short numbers name the items of a list, such as products, and can be guessed anyway.
-    const key = `${target.replace(/\d+/g, "0")} ${request.host} ${headerValue(request.headers, "origin") === undefined}`
+    const key = `${target} ${request.host} ${origin.isSecure} ${headerValue(request.headers, "origin") === undefined}`
     const entry = this.#popular.get(key) ?? this.#others.get(key) ?? this.#add(key, request, origin)
     entry.requests += 1
     entry.at = now
-    if (!entry.targets.includes(target))
-      entry.targets = [...entry.targets.slice(1 - limits.targets), copyOf(target)]
-    if (entry.clients.size >= limits.clients) return
-    entry.clients.add(clientOf(request, origin))
-    if (entry.clients.size >= limits.clients) this.#promote(key, entry, now)
+    if (this.#popular.has(key)) return
+    const client = hashOf(headerValue(request.headers, "user-agent") ?? "")
+    entry.clients.add(client)
+    const isWitness = looksPublic(request, response)
+    if (isWitness) entry.witnesses.add(client)
+    const isListed = isWitness && this.#seeItem(request, client) >= limits.clients
+    if (isListed || entry.clients.size >= limits.clients || entry.witnesses.size >= limits.witnesses)
+      this.#promote(key, entry, now)
   }
 
   /** The most frequent first. */
@@ -57,12 +70,18 @@ export class PopularRequests {
     return [...this.#popular.values()]
       .filter(({ at }) => now - at < limits.ageMs)
       .sort((a, b) => b.requests - a.requests)
-      .flatMap(({ targets, headers }) =>
-        targets.map((target, rank) => ({ request: { target, headers }, rank })),
-      )
-      .sort((a, b) => a.rank - b.rank)
-      .slice(0, limits.reported)
-      .map(({ request }) => request)
+      .map(({ target, headers }) => ({ target, headers }))
+  }
+
+  /** Returns the number of witnesses of the list, or 0 unless the path ends in a number that anyone can guess. */
+  #seeItem({ target, host }: RequestHead, client: number): number {
+    const list = /^([^?]*\/)\d+\/?$/.exec(target)?.[1]
+    if (list === undefined || !isPlain(target)) return 0
+    if (this.#lists.size >= limits.others) this.#lists.clear()
+    const key = copyOf(`${list} ${host}`)
+    const witnesses = this.#lists.get(key) ?? new Set()
+    if (witnesses.size < limits.clients) this.#lists.set(key, witnesses.add(client))
+    return witnesses.size
   }
 
   #isDue(now: number): boolean {
@@ -76,7 +95,8 @@ export class PopularRequests {
     if (this.#others.size >= limits.others) this.#others.clear()
     const entry = {
       clients: new Set<number>(),
-      targets: [],
+      witnesses: new Set<number>(),
+      target: copyOf(request.target),
       headers: headersOf(request, origin),
       requests: 0,
       at: 0,
@@ -85,22 +105,32 @@ export class PopularRequests {
     return entry
   }
 
-  /** A full list gives up an entry that has expired, or else its rarest one. */
+  /** A full list or endpoint gives up an entry that has expired, or else its rarest one. */
   #promote(key: string, entry: Entry, now: number): void {
     this.#others.delete(key)
-    if (this.#popular.size >= limits.popular) {
+    const endpoint = endpointOf("GET", entry.target)
+    const same = [...this.#popular].filter(([, other]) => other.endpoint === endpoint)
+    const isCrowded = same.length >= limits.perEndpoint
+    if (isCrowded || this.#popular.size >= limits.popular) {
       const worth = ([, { at, requests }]: readonly [string, Entry]): number =>
         now - at < limits.ageMs ? requests : 0
-      const [rarest] = [...this.#popular].reduce((a, b) => (worth(b) < worth(a) ? b : a))
+      const [rarest] = (isCrowded ? same : [...this.#popular]).reduce((a, b) => (worth(b) < worth(a) ? b : a))
       this.#popular.delete(rarest)
     }
-    this.#popular.set(copyOf(key), entry)
+    this.#popular.set(copyOf(key), { ...entry, endpoint })
   }
 }
 
-/** Behind a proxy that is not trusted, all clients have one address. */
-const clientOf = ({ headers }: RequestHead, { address }: Origin): number =>
-  hashOf(`${address} ${headerValue(headers, "x-forwarded-for")} ${headerValue(headers, "user-agent")}`)
+/** A personal link comes from outside the site, and opens a page or a file, or has a code in it. */
+function looksPublic({ target, host, headers }: RequestHead, response: ResponseHead): boolean {
+  const isFromSite =
+    headerValue(headers, "sec-fetch-site") === "same-origin" ||
+    (host !== undefined && headerValue(headers, "referer")?.split("/")[2] === host)
+  const isRefused = response.status >= 400
+  return (
+    target === "/" || isFromSite || ((isRefused || typeFeature(response) === "type:JSON") && isPlain(target))
+  )
+}
 
 /** Only headers that choose a site or a format; none of them describes the client. */
 function headersOf(

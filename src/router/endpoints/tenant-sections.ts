@@ -1,4 +1,5 @@
-import { copyOf, isLocale, prefix, words } from "./path-segments.ts"
+import { isLocale, prefix, words } from "../../core/responses/path-segments.ts"
+import { copyOf } from "./copy-of.ts"
 import { hashOf } from "./sightings.ts"
 
 const limits = { tenants: 8, words: 200 }

@@ -1,3 +1,4 @@
+import { isDenied } from "../../core/responses/copied.ts"
 import type { MirrorTable } from "../../protocol/route-table.ts"
 import type { MirroredRequest } from "../../protocol/router.ts"
 import type { RequestHead } from "../http/request-head.ts"
@@ -22,47 +23,22 @@ const harmless: ReadonlySet<string> = new Set([
   "x-request-id",
 ])
 
-type Choice = { readonly denied: RegExp | undefined; readonly headers: ReadonlySet<string> }
+const allowedHeaders = new WeakMap<MirrorTable, ReadonlySet<string>>()
 
-const choices = new WeakMap<MirrorTable, Choice>()
-
-function choiceOf(mirror: MirrorTable): Choice {
-  let choice = choices.get(mirror)
-  if (!choice) {
-    const { deny = [], headers = [] } = mirror
-    choice = {
-      denied: deny.length > 0 ? new RegExp(`^(?:${deny.map(asRegExp).join("|")})$`, "i") : undefined,
-      headers: new Set([...harmless, ...headers.map((name) => name.toLowerCase())]),
-    }
-    choices.set(mirror, choice)
+function headersOf(mirror: MirrorTable): ReadonlySet<string> {
+  let names = allowedHeaders.get(mirror)
+  if (!names) {
+    names = new Set([...harmless, ...(mirror.headers ?? []).map((name) => name.toLowerCase())])
+    allowedHeaders.set(mirror, names)
   }
-  return choice
+  return names
 }
 
-/** In a pattern, only `*` is special: any number of characters. */
-const asRegExp = (pattern: string): string =>
-  pattern
-    .split(/\*+/)
-    .map((text) => text.replaceAll(/[.+?^${}()|[\]\\]/g, "\\$&"))
-    .join(".*")
-
-/** Whether requests to a path may be repeated; encoded paths are decoded first. */
-export function mayCopy(mirror: MirrorTable, target: string): boolean {
-  const { denied } = choiceOf(mirror)
-  if (!denied) return true
-  const path = target.replace(/[?#].*$/s, "")
-  if (denied.test(path)) return false
-  if (!path.includes("%")) return true
-  try {
-    return !denied.test(decodeURIComponent(path))
-  } catch {
-    return false
-  }
-}
+export const mayCopy = ({ deny = [] }: MirrorTable, target: string): boolean => !isDenied(deny, target)
 
 /** The request with only those headers that a mirrored request may carry. */
 export function withoutUserHeaders(mirror: MirrorTable, head: RequestHead): RequestHead {
-  const { headers: fields } = choiceOf(mirror)
+  const fields = headersOf(mirror)
   return { ...head, headers: head.headers.filter(({ lower }) => fields.has(lower)), upgrade: undefined }
 }
 

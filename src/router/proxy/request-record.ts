@@ -114,7 +114,7 @@ export class RequestRecord implements AccessEntry {
     this.#counted?.responded(head, ms, this.origin.isSecure === true, this.grpc?.feature)
     this.mirrored?.primary({ bad: status >= 500, ms })
     endpoints.learn(this.request, status, ms > limits.patience, this.#attemptAt, this.isGrpc)
-    endpoints.popular?.see(this.request, this.origin, status, ms, Date.now())
+    endpoints.popular?.see(this.request, this.origin, head, ms, Date.now())
     if (status >= 500) this.#countFailure()
   }
 

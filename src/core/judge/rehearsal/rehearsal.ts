@@ -1,8 +1,9 @@
+import { sumOf } from "../../model/counts.ts"
 import { rehearsalName, type Sides } from "../../model/signals.ts"
 import type { Duration } from "../../model/time.ts"
 import type { Verdict } from "../../model/verdict.ts"
 import { isAccepted } from "../../responses/accepted.ts"
-import type { Visit } from "../../responses/probe.ts"
+import { reachedPage, type Visit } from "../../responses/probe.ts"
 import { formatCount } from "../format-numbers.ts"
 import { pairedLogE, shareOfPath } from "../paired.ts"
 import type { Tolerances } from "../signals/endpoint-checks.ts"
@@ -23,6 +24,8 @@ export type Pair = Sides<Visit> & {
 /** The evidence of a rehearsal: a pure fold over its pairs. */
 export type RehearsalState = {
   readonly pairs: number
+  /** By endpoint, the pairs in which the previous release served content. Only these speak for a release. */
+  readonly reached: ReadonlyMap<string, number>
   readonly endpoints: ReadonlyMap<string, Endpoint>
   /** In the order in which they were found, on either side. */
   readonly tallies: ReadonlyMap<string, Tally>
@@ -51,7 +54,12 @@ type Tally = Worsening & {
   readonly lastAt?: number
 }
 
-export const noRehearsal: RehearsalState = { pairs: 0, endpoints: new Map(), tallies: new Map() }
+export const noRehearsal: RehearsalState = {
+  pairs: 0,
+  reached: new Map(),
+  endpoints: new Map(),
+  tallies: new Map(),
+}
 
 /** Requests of one moment fail together. */
 const minSeconds = 5
@@ -107,7 +115,11 @@ export function observePair(past: RehearsalState, pair: Pair, settings: Rehearsa
     wasWorse: worse.length > 0,
     baselines: [...known.baselines, baseline].slice(-maxBaselines),
   })
-  return { pairs: past.pairs + 1, endpoints, tallies }
+  const reached =
+    reachedPage(baseline) && endpoint !== "GET /robots.txt"
+      ? new Map(past.reached).set(endpoint, (past.reached.get(endpoint) ?? 0) + 1)
+      : past.reached
+  return { pairs: past.pairs + 1, reached, endpoints, tallies }
 }
 
 /** The endpoint whose requests to repeat: the strongest suspicion first, then one that is still warming up. */
@@ -180,12 +192,13 @@ export function rehearsalVerdict(
   settings: RehearsalSettings,
   cutShort?: string,
 ): Verdict {
-  const { pairs, endpoints } = state
+  const { reached: endpoints } = state
+  const pairs = sumOf([...endpoints.values()], (count) => count)
   const regressions = grouped(regressionsOf(state, settings.alpha), settings.accept)
   const places = `${formatCount(endpoints.size)} ${endpoints.size === 1 ? "endpoint" : "endpoints"}`
   const summary =
     pairs === 0
-      ? `not rehearsed: ${cutShort ?? "the previous release serves none of the requests"}`
+      ? `not rehearsed: ${cutShort ?? "no request reached a page of the previous release; list a public path in responses.paths"}`
       : `no regression found in ${formatCount(pairs)} requests to ${places}${cutShort === undefined ? "" : `; it ended early: ${cutShort}`}`
   const sides = {
     canary: { value: regressions.length, samples: pairs },

@@ -22,6 +22,9 @@ export const action: RegExp = new RegExp(
 export const words =
   /^(?:[._]?[A-Za-z][a-z]{0,15}(?:[-_][a-z]{1,15}|[A-Z][a-z]{1,15}){0,2}|v\d{1,2}|oauth2|2fa|)$/
 
+/** Random letters that pass for words: a short start without a vowel before a capital, or a run of consonants. */
+export const code = /^(?=[A-Za-z]{5,8}$)(?:[A-Z]|[^aeiouyAEIOUY]+)[A-Z]|[b-df-hj-np-tv-xz]{7}/
+
 /** A tRPC procedure, such as `post.byId`. */
 export const procedure = /^[A-Za-z][A-Za-z_]{0,39}\d?(?:\.[A-Za-z][A-Za-z_]{0,39}\d?){0,4}$/
 
@@ -43,6 +46,3 @@ const languages: ReadonlySet<string> = new Set(
 /** `en`, `pt-BR`, `en_gb`, `zh-Hans` or `es-419`. */
 export const isLocale = (segment: string): boolean =>
   languages.has(segment.slice(0, 2)) && /^..(?:[-_](?:[A-Za-z]{2}|Han[st]|419))?$/.test(segment)
-
-/** A slice would keep the whole request head in memory. */
-export const copyOf = (text: string): string => Buffer.from(text, "latin1").toString("latin1")

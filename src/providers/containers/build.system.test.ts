@@ -61,11 +61,11 @@ for (const { kind, engine } of engines)
     it("leaves out what .dockerignore lists, as the engine's own command does", async () => {
       const context = testFolder()
       const files = {
-        ...named("dump.sql", "db/schema.sql", "docs/a.md", "docs/keep.md", "a/b/.env", "-x y", "caf\u00e9"),
-        ".dockerignore": "*.sql\r\n/docs/\r\n!docs/keep.md\r\n**/.env\r\nDockerfile\r\n.dockerignore",
+        ...named("dump.sql", "db/schema.sql", "notes/a.md", "notes/keep.md", "a/b/.env", "-x y", "caf\u00e9"),
+        ".dockerignore": "*.sql\r\n/notes/\r\n!notes/keep.md\r\n**/.env\r\nDockerfile\r\n.dockerignore",
       }
       const copied = list(await build("COPY . /app", files, { context }))
-      expect(copied).toEqual(["-x y", "caf\u00e9", "db/schema.sql", "docs/keep.md"])
+      expect(copied).toEqual(["-x y", "caf\u00e9", "db/schema.sql", "notes/keep.md"])
       engine.command("build", "--no-cache", "--tag", "localhost/by-command", context)
       expect(list("localhost/by-command")).toEqual(copied)
     })

@@ -107,7 +107,7 @@ processes.NAME.drain:
   otherwise: "`run.drain`"
   example: 10m
 processes.NAME.schedule:
-  about: Makes the process type a scheduled command, which has no `size`, `strategy` or `drain`. The fields are minute, hour, day, month and weekday, with `*`, lists, ranges and steps. If both day and weekday are restricted, either is enough. `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` also work.
+  about: Makes the process type a scheduled command, which has no `size`, `strategy` or `drain`. The fields are minute, hour, day, month and weekday, with `*`, lists, ranges and steps. If both day and weekday are restricted, either is enough, unless one of them begins with `*`. `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` also work.
   see: deploy/scheduled-commands.md
   example: 30 3 * * Mon-Fri
 processes.NAME.zone:

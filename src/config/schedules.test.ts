@@ -111,6 +111,8 @@ describe("due times", () => {
       "UTC",
       "2026-12-27T00:00 2027-01-01T00:00 2027-01-03T00:00",
     ],
+    ["a weekday with a star must match too", "0 0 1-7 * */7", "UTC", "2026-12-06T00:00 2027-01-03T00:00"],
+    ["a day with a star must match too", "0 0 */2 * Mon", "UTC", "2026-12-07T00:00 2026-12-21T00:00"],
     ["a leap day may be eight years away", "0 0 29 Feb *", "UTC", "2096-02-29T00:00 2104-02-29T00:00"],
   ])("%s", (_, expression, zone, utcTimes) => {
     const cron = cronOf(expression, zone)

@@ -112,6 +112,7 @@ export function readCron(written: string, zone: string): Cron | undefined {
   if (!isPlain && !/^@\w+$/.test(expression)) return undefined
   try {
     const { minutes, hours, days, months, weekdays } = parseCronExpression(expression)
+    const hasStar = [fields[2], fields[4]].some((field) => field?.startsWith("*"))
     return {
       expression,
       zone,
@@ -120,6 +121,7 @@ export function readCron(written: string, zone: string): Cron | undefined {
       ...(days.length < 31 && { days }),
       ...(months.length < 12 && { months }),
       ...(weekdays.length < 7 && { weekdays }),
+      ...(hasStar && days.length < 31 && weekdays.length < 7 && { needsBoth: true }),
     }
   } catch {
     return undefined

@@ -8,12 +8,14 @@ export type Cron = {
   readonly zone: string
   readonly minutes?: readonly number[] | undefined
   readonly hours?: readonly number[] | undefined
-  /** Days of the month. If `weekdays` is present too, a match of either is enough. */
+  /** Days of the month. If `weekdays` is present too, a match of either is enough, unless `needsBoth`. */
   readonly days?: readonly number[] | undefined
   /** From 0 for January. */
   readonly months?: readonly number[] | undefined
   /** From 0 for Sunday. */
   readonly weekdays?: readonly number[] | undefined
+  /** One of the two fields begins with `*`, so both must match, as in Vixie cron. */
+  readonly needsBoth?: true | undefined
 }
 
 const minute: Duration = 60_000
@@ -70,11 +72,12 @@ function dueOn(cron: Cron, date: Duration): readonly Instant[] {
     .sort((a, b) => a - b)
 }
 
-function matches({ days, months, weekdays }: Cron, date: Duration): boolean {
+function matches({ days, months, weekdays, needsBoth }: Cron, date: Duration): boolean {
   // biome-ignore lint/style/noRestrictedGlobals: it asks the calendar, not the time of day.
   const calendar = new Date(date)
   const [isDay, isWeekday] = [days?.includes(calendar.getUTCDate()), weekdays?.includes(calendar.getUTCDay())]
   if (months && !months.includes(calendar.getUTCMonth())) return false
+  if (needsBoth) return isDay === true && isWeekday === true
   return (!days && !weekdays) || isDay === true || isWeekday === true
 }
 

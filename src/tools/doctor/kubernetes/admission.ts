@@ -2,7 +2,7 @@ import { type Static, Type } from "typebox"
 import { autoscalerOf } from "../../../providers/compute/kubernetes/group-objects.ts"
 import type { Finding } from "../finding.ts"
 import { Anything, type Failure, type Inspector, type Outcome, unchecked } from "./inspector.ts"
-import type { PlannedPool } from "./planned-pools.ts"
+import { type PlannedPool, placeholderDigest } from "./planned-pools.ts"
 
 const Pod = Type.Object({ spec: Type.Object({}) })
 
@@ -97,12 +97,18 @@ async function otherRefusals(
   ]
 }
 
-/**
- * Whether the object itself is at fault. 403 also means a missing permission, and a webhook responds with 400 if it
- * does not support dry runs or cannot verify the placeholder image.
- */
-async function isRefusal(cluster: Inspector, resource: string, { status }: Failure): Promise<boolean> {
-  if (status !== 403) return status === 422
+/** Client errors that are about the request or the moment. */
+const notAboutObject: readonly number[] = [401, 404, 408, 429]
+
+/** Whether the object itself is at fault. A webhook denies with 400 by default; 403 also means a missing permission. */
+async function isRefusal(
+  cluster: Inspector,
+  resource: string,
+  { status = 500, message }: Failure,
+): Promise<boolean> {
+  // A webhook that verifies signatures objects to the placeholder, which says nothing about a real image.
+  if (status === 400 && message.includes(placeholderDigest)) return false
+  if (status !== 403) return status < 500 && !notAboutObject.includes(status)
   const review = await cluster.may(`create ${resource}`)
   return review.ok && review.value
 }

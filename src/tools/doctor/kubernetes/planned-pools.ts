@@ -22,7 +22,7 @@ export type PlannedPool = {
 }
 
 /** No image exists before the first build. */
-const placeholderDigest = `sha256:${"0".repeat(64)}` as const
+export const placeholderDigest = `sha256:${"0".repeat(64)}` as const
 
 /** Empty if the agent would refuse the policy. */
 export function plannedPools(policy: Policy, choice: KubernetesChoice): readonly PlannedPool[] {

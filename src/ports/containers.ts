@@ -86,6 +86,12 @@ export type Container = {
 /** Another program took the port of a container; a newly created container gets another port. */
 export class PortTaken extends Error {}
 
+export type RunningExec = {
+  readonly ended: Promise<ExecResult>
+  /** Kills the command and its children, if they run on this machine and the agent may. Never rejects. */
+  readonly kill: () => Promise<void>
+}
+
 export type ImageSpec = {
   /** A folder with a Dockerfile. */
   readonly context: string
@@ -181,7 +187,7 @@ export interface Containers {
   /** Lets `use` read an image without running it. */
   examine<T>(digest: Digest, use: (image: ImageContents) => Promise<T>, signal: AbortSignal): Promise<T>
   /** Starts a command in a running container, as its user. */
-  exec(id: string, command: readonly string[]): Promise<{ readonly ended: Promise<ExecResult> }>
+  exec(id: string, command: readonly string[]): Promise<RunningExec>
   build(spec: ImageSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<Digest>
   /** The image that a name in a Dockerfile means on this server now; undefined when there is none. */
   meaning(reference: string, signal: AbortSignal): Promise<Digest | undefined>

@@ -10,9 +10,9 @@ import {
   type Container,
   type ContainerSpec,
   type Containers,
-  type ExecResult,
   type ImageContents,
   PortTaken,
+  type RunningExec,
 } from "../../ports/containers.ts"
 import { type BindMount, bodyOf, refusalOf } from "./allowlist.ts"
 import {
@@ -252,7 +252,7 @@ class DockerEngine extends DockerImages implements Containers {
     })
   }
 
-  async exec(id: string, command: readonly string[]): Promise<{ readonly ended: Promise<ExecResult> }> {
+  async exec(id: string, command: readonly string[]): Promise<RunningExec> {
     if (!(await this.#isOurs(id, AbortSignal.timeout(30_000))))
       throw new Error(`the container ${id} no longer exists`)
     return execIn(this.api, id, command)

@@ -347,7 +347,10 @@ class DockerCompute implements Compute {
   ): Promise<readonly Difference[]> {
     const entered = processes.filter((process) => process.entered)
     // The image's own health check enters from outside too.
-    const strangers = this.#healthCommands.isRunning(container.name) ? entered.slice(0, -1) : entered
+    const strangers = entered.slice(
+      0,
+      Math.max(0, entered.length - this.#healthCommands.countIn(container.name)),
+    )
     const spec = await this.#specs.read(id)
     if (!spec) return [{ path: "its stored spec", what: "removed" }]
     this.#warnings.set(id, spec.warnings ?? [])

@@ -2,20 +2,23 @@ import type { Clock } from "../../../ports/clock.ts"
 import type { HealthCommand } from "../../../ports/compute.ts"
 import type { Containers, ExecResult, ImageHealthCheck } from "../../../ports/containers.ts"
 
-/** Runs the HEALTHCHECK of images, which Podman would run only under systemd. At most one per container. */
+/** Checks that hang and cannot be killed pile up; beyond this many, the container counts as unhealthy. */
+const maxRunning = 20
+
+/** Runs the HEALTHCHECK of images, which Podman would run only under systemd. */
 export class HealthCommands {
   readonly #containers: Pick<Containers, "exec">
   readonly #clock: Clock
-  readonly #running = new Set<string>()
+  readonly #running = new Map<string, number>()
 
   constructor(containers: Pick<Containers, "exec">, clock: Clock) {
     this.#containers = containers
     this.#clock = clock
   }
 
-  /** Whether the container has a process that this class started. */
-  isRunning(container: string): boolean {
-    return this.#running.has(container)
+  /** How many processes of the container this class has started. */
+  countIn(container: string): number {
+    return this.#running.get(container) ?? 0
   }
 
   of(container: string, check: ImageHealthCheck): HealthCommand {
@@ -24,13 +27,22 @@ export class HealthCommands {
 
   async #run(container: string, { command, timeout }: ImageHealthCheck): Promise<string | undefined> {
     const tooSlow = `the image's HEALTHCHECK did not finish within ${timeout / 1_000}s`
-    if (this.#running.has(container)) return tooSlow
-    this.#running.add(container)
+    if (this.countIn(container) >= maxRunning) return tooSlow
+    this.#count(container, 1)
     const started = this.#containers.exec(container, command)
-    const result = started.then(({ ended }) => ended).finally(() => this.#running.delete(container))
+    const result = started.then(({ ended }) => ended).finally(() => this.#count(container, -1))
     const waiting = new AbortController()
-    const expired = started.then(() => this.#clock.sleep(timeout, waiting.signal)).then(() => tooSlow)
-    return Promise.race([result.then(problemOf), expired]).finally(() => waiting.abort())
+    const expired = started.then(() => this.#clock.sleep(timeout, waiting.signal))
+    const ended = await Promise.race([result, expired]).finally(() => waiting.abort())
+    if (ended) return problemOf(ended)
+    await (await started).kill()
+    return tooSlow
+  }
+
+  #count(container: string, change: number): void {
+    const count = this.countIn(container) + change
+    if (count === 0) this.#running.delete(container)
+    else this.#running.set(container, count)
   }
 }
 

@@ -209,6 +209,21 @@ CMD chown -R web /srv/state && exec setpriv --reuid=web --regid=web --clear-grou
     expect(await send("papi-2", "/app/note?write=one")).toBe("one")
   })
 
+  it("kills a HEALTHCHECK that hangs, and runs the next one", async () => {
+    const image =
+      await build(`HEALTHCHECK --timeout=2s CMD test -e /tmp/ok || node -e "setInterval(Date, 987)" || exit 1
+CMD ["node", "server.js"]`)
+    await start("papi-1", image)
+    const check = await compute.healthCommand?.("papi-1")
+
+    expect(await check?.run()).toBe("the image's HEALTHCHECK did not finish within 2s")
+    await send("papi-1", "/tmp/ok?write=")
+    await expect.poll(() => check?.run(), { timeout: slowMinute }).toBeUndefined()
+    await expect
+      .poll(() => engine.command("top", `immunity-${engine.key}-papi-1`), { timeout: slowMinute })
+      .not.toContain("setInterval")
+  })
+
   it("runs its HEALTHCHECK on request", async () => {
     const image =
       await build(`HEALTHCHECK --interval=7s --retries=2 CMD test -e /tmp/ok || { echo not yet; exit 3; }

@@ -8,7 +8,7 @@
 #                             compiler, network tools)
 #   scripts/setup.sh tests    also what test:extended needs (Chromium, Prometheus, PostgreSQL, HAProxy, Helm,
 #                             PgBouncer, nginx, Apache, Podman, a registry, a certificate authority, Git LFS, Gitea,
-#                             Redis, Docker)
+#                             Redis, Docker, PHP)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for test:analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of test:apps, Chromium and Podman
@@ -87,6 +87,7 @@ if [ "$what" = jvm ] || [ "$what" = apps ]; then
 fi
 if [ "$what" = tests ]; then
   [ -x /usr/sbin/apache2 ] || missing="$missing apache2-bin"
+  command -v php >/dev/null 2>&1 || missing="$missing php-cli"
   command -v pebble >/dev/null 2>&1 || missing="$missing pebble"
   command -v openssl >/dev/null 2>&1 || missing="$missing openssl"
   command -v ip >/dev/null 2>&1 || missing="$missing iproute2"

@@ -312,7 +312,7 @@ STATIC_ROOT = BASE_DIR / "staticfiles"
 MEDIA_ROOT = os.path.join(BASE_DIR, "media/")`,
   })
   expect(known).toMatchObject({
-    start: expect.stringMatching(/^python3 -m gunicorn shop.wsgi:application --bind/),
+    start: expect.stringMatching(/^python3 -m gunicorn shop.wsgi:application --threads 8 --bind/),
     build: expect.stringMatching(/requirements.txt gunicorn && .* collectstatic --noinput$/),
     afterBuild: ["ln -sf sqlite-data/db.sqlite3 db.sqlite3"],
     buildConfig: ["SECRET_KEY"],
@@ -324,4 +324,15 @@ MEDIA_ROOT = os.path.join(BASE_DIR, "media/")`,
     health: "/admin/login/",
     healthHost: "example.com",
   })
+})
+
+it.each([
+  [{ "main.py": "app = FastAPI()" }, /UVICORN_FORWARDED_ALLOW_IPS: "127.*trustedProxies: \[\]/s],
+  [{ "pom.xml": "org.springframework.boot" }, /SERVER_ADDRESS=\$\{HOST:-127.*trustedProxies: \[\]/s],
+  [{ "pom.xml": "io.quarkus" }, /QUARKUS_HTTP_HOST=\$\{HOST:-127.*trustedProxies: \[\]/s],
+  [{ "package.json": { dependencies: { nuxt: "4" } } }, /HOST: "127/],
+  [{ "package.json": { dependencies: { "@sveltejs/adapter-node": "5" } } }, /HOST: "127/],
+])("lets clients of %j neither bypass the router nor choose their address", (files, expected) => {
+  const known = found(files)
+  expect(known && pipelineFile({ ...known, app: "shop", test: undefined, ports: [1, 2] })).toMatch(expected)
 })

@@ -30,6 +30,8 @@ export type Found = {
   readonly writable?: readonly string[] | undefined
   /** Set if its normal operation counts as drift. */
   readonly drift?: "report" | undefined
+  /** The file makes it believe X-Forwarded-For, so the router must remove what clients send. */
+  readonly readsForwardedFor?: boolean | undefined
   /** Whether it uses a front-end framework, so that the browser check applies. */
   readonly isFrontend?: boolean | undefined
   /** Rewrites a Procfile command so that it finds the programs that the build installs. */

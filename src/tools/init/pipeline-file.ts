@@ -84,11 +84,20 @@ function runLines(described: Described): Lines {
   ]
 }
 
-function regionLines({ ports: [sandbox, production], start, worker, singleton }: Described): Lines {
+function regionLines({
+  ports: [sandbox, production],
+  start,
+  worker,
+  singleton,
+  readsForwardedFor,
+}: Described): Lines {
   if (worker) return [`- { name: production${worker.isSingleton ? ", strategy: recreate" : ""} }`]
   const isStatic = typeof start === "object" && "static" in start
-  const keys = singleton ? ", strategy: recreate" : isStatic ? "" : ", sticky: sessions"
+  const placement = singleton ? ", strategy: recreate" : isStatic ? "" : ", sticky: sessions"
+  const keys = `${readsForwardedFor ? ", trustedProxies: []" : ""}${placement}`
   return [
+    readsForwardedFor &&
+      "# Clients cannot choose their address. Behind a load balancer or CDN, list it in trustedProxies.",
     singleton && `# One instance at a time, because ${singleton.because.replaceAll(/[^ -~]/g, "?")}.`,
     singleton?.scope !== "server" && `- { name: sandbox, listen: ${sandbox}${keys} }`,
     `- { name: production, listen: ${production}, size: ${singleton ? 1 : 2}${keys} }   # add gate: button to require an approval`,

@@ -93,7 +93,7 @@ function serving(project: Project, dependencies: string): string | undefined {
   if (wsgi !== undefined && (manage !== undefined || depends("gunicorn"))) {
     const base = posix.dirname(manage ?? ".")
     const path = base === "." ? "" : ` --pythonpath ${base}`
-    return `gunicorn ${moduleOf(posix.relative(base, wsgi))}:application${path} --bind ${address}:$PORT`
+    return `gunicorn ${moduleOf(posix.relative(base, wsgi))}:application${path} --threads 8 --bind ${address}:$PORT`
   }
   if (project.files.includes("manage.py")) return `python3 manage.py runserver ${address}:$PORT --noreload`
   return undefined

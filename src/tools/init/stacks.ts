@@ -10,7 +10,19 @@ type Command = string | ((marker: Marker, given?: string) => string)
 
 /** A first guess for a framework or a language. The trial run corrects what it gets wrong. */
 export type Stack = Partial<
-  Pick<Found, "buildEnv" | "release" | "env" | "exports" | "health" | "data" | "writable" | "variables">
+  Pick<
+    Found,
+    | "afterBuild"
+    | "readsForwardedFor"
+    | "buildEnv"
+    | "release"
+    | "env"
+    | "exports"
+    | "health"
+    | "data"
+    | "writable"
+    | "variables"
+  >
 > & {
   readonly name: string
   /** It applies if a file with this path contains this text. */
@@ -32,6 +44,9 @@ const dependsOn = (name: string): Pick<Stack, "file" | "text" | "packages"> => (
   packages: "node",
 })
 
+/** A server that others reach, and a container, replace it. */
+const loopback = { HOST: "127.0.0.1" } as const
+
 const moduleOf = ({ file }: Marker): string => file.replace(/\.py$/, "").replaceAll("/", ".")
 
 const bundle =
@@ -39,8 +54,19 @@ const bundle =
 const composer =
   "{ test ! -f composer.json || composer install --no-dev --no-interaction --optimize-autoloader; }"
 
-const php = (root: string): Pick<Stack, "start" | "env"> => ({
-  start: `php -d variables_order=EGPCS -d display_errors=0 -d session.save_path="$TMPDIR" -S ${host}:$PORT -t ${root}`,
+/**
+ * PHP's server would serve every file and run every script. This hides dotfiles, manifests and databases, and scripts
+ * among uploads, packages and data folders, which are links that leave the release.
+ */
+const phpRouter = [
+  '<?php if (preg_match("~/[.](?!well-known/)|^/(immunity[.]yaml|composer[.](json|lock))$|[.](sqlite3?|db|sql|log)(-[a-z]+)?$|/(storage|uploads|vendor)/.*[.]php$~is", $_SERVER["SCRIPT_NAME"])',
+  '|| preg_match("~[.]php$~i", $_SERVER["SCRIPT_NAME"]) && strpos(realpath($_SERVER["SCRIPT_FILENAME"]), __DIR__ . "/") !== 0)',
+  "http_response_code(404); else return false;",
+].join(" ")
+
+const php = (root: string): Pick<Stack, "afterBuild" | "start" | "env"> => ({
+  afterBuild: [`echo '${phpRouter}' > .immunity-router.php`],
+  start: `php -d variables_order=EGPCS -d display_errors=0 -d session.save_path="$TMPDIR" -S ${host}:$PORT -t ${root} "$PWD/.immunity-router.php"`,
   env: { PHP_CLI_SERVER_WORKERS: "8" },
 })
 const phpServer = {
@@ -123,6 +149,8 @@ export const frameworks: readonly Stack[] = [
     name: "Spring Boot",
     ...jvm,
     text: /org\.springframework\.boot/,
+    exports: { ...jvm.exports, SERVER_ADDRESS: host },
+    readsForwardedFor: true,
     env: { SERVER_FORWARD_HEADERS_STRATEGY: "native", SERVER_SHUTDOWN: "graceful" },
   },
   {
@@ -130,15 +158,17 @@ export const frameworks: readonly Stack[] = [
     ...jvm,
     text: /io\.quarkus/,
     start: (marker) => `java -jar ${isMaven(marker) ? "target" : "build"}/quarkus-app/quarkus-run.jar`,
-    exports: { ...javaTemporaryFolder, QUARKUS_HTTP_PORT: "$PORT" },
+    exports: { ...javaTemporaryFolder, QUARKUS_HTTP_PORT: "$PORT", QUARKUS_HTTP_HOST: host },
+    readsForwardedFor: true,
     env: { QUARKUS_HTTP_PROXY_PROXY_ADDRESS_FORWARDING: "true" },
   },
   {
     name: "Tomcat",
     file: /^conf\/server\.xml$/,
     // The ports in server.xml are fixed, and the valve applies the router's X-Forwarded headers.
-    build: `sed -i -E -e 's/(<Server port=")[0-9]+/\\1-1/' -e 's/(<Connector port=")8080/\\1\${port}/' -e 's/(unpackWARs=")true/\\1false/' -e 's|</Host>|<Valve className="org.apache.catalina.valves.RemoteIpValve"/>&|' conf/server.xml`,
-    start: `CATALINA_BASE="$PWD" CATALINA_TMPDIR="$TMPDIR" CATALINA_OPTS="-Dport=$PORT $CATALINA_OPTS" "\${CATALINA_HOME:-/usr/share/tomcat10}/bin/catalina.sh" run`,
+    build: `sed -i -E -e 's/(<Server port=")[0-9]+/\\1-1/' -e '/<Connector port="8080"/{' -e ':a' -e '/>/!{N;ba' -e '}' -e 's/\\saddress="[^"]*"//; s/"8080"/& address="\${address}"/' -e '}' -e 's/(<Connector port=")8080/\\1\${port}/' -e 's/(unpackWARs=")true/\\1false/' -e 's|</Host>|<Valve className="org.apache.catalina.valves.RemoteIpValve"/>&|' conf/server.xml`,
+    start: `CATALINA_BASE="$PWD" CATALINA_TMPDIR="$TMPDIR" CATALINA_OPTS="-Dport=$PORT -Daddress=${host} $CATALINA_OPTS" "\${CATALINA_HOME:-/usr/share/tomcat10}/bin/catalina.sh" run`,
+    readsForwardedFor: true,
     writable: ["logs", "work", "conf/Catalina"],
   },
   {
@@ -148,7 +178,7 @@ export const frameworks: readonly Stack[] = [
     buildEnv: { GCP_BUILDPACKS: "1" },
     start: "node build/index.js",
     // Without these, form posts fail the check of their origin.
-    env: { PROTOCOL_HEADER: "x-forwarded-proto", HOST_HEADER: "x-forwarded-host" },
+    env: { ...loopback, PROTOCOL_HEADER: "x-forwarded-proto", HOST_HEADER: "x-forwarded-host" },
     notes: [
       {
         unless: /adapter-node/,
@@ -156,12 +186,12 @@ export const frameworks: readonly Stack[] = [
       },
     ],
   },
-  { name: "Nuxt", ...dependsOn("nuxt"), start: "node .output/server/index.mjs" },
+  { name: "Nuxt", ...dependsOn("nuxt"), start: "node .output/server/index.mjs", env: loopback },
   {
     name: "Astro",
     ...dependsOn("@astrojs/node"),
     start: "node dist/server/entry.mjs",
-    env: { HOST: "127.0.0.1" },
+    env: loopback,
     notes: [
       {
         unless: /allowedDomains/,
@@ -192,7 +222,12 @@ export const others: readonly Stack[] = [
     text: /^(\w+)(?:\s*:[^=\n]+)?\s*=\s*(?:FastAPI|Starlette|Quart)\(/m,
     packages: "python",
     start: (marker) => `uvicorn ${moduleOf(marker)}:${marker.name} --host ${host} --port $PORT`,
-    env: { FORWARDED_ALLOW_IPS: "*" },
+    // With *, uvicorn takes the first address of X-Forwarded-For, which the client wrote. gunicorn reads the
+    // variable without the prefix too, and its older versions reject ranges.
+    env: {
+      UVICORN_FORWARDED_ALLOW_IPS: "127.0.0.1,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,fc00::/7",
+    },
+    readsForwardedFor: true,
   },
   {
     name: "Flask",
@@ -200,7 +235,7 @@ export const others: readonly Stack[] = [
     text: /^(\w+)(?:\s*:[^=\n]+)?\s*=\s*Flask\(|^def (create_app)\(/m,
     packages: "python",
     start: (marker) =>
-      `gunicorn '${moduleOf(marker).replace(/\.__init__$/, "")}:${marker.name.replace(/^create_app$/, "$&()")}' --bind ${host}:$PORT`,
+      `gunicorn '${moduleOf(marker).replace(/\.__init__$/, "")}:${marker.name.replace(/^create_app$/, "$&()")}' --threads 8 --bind ${host}:$PORT`,
     env: { FORWARDED_ALLOW_IPS: "*" },
     notes: [
       {
@@ -235,7 +270,7 @@ export const others: readonly Stack[] = [
     notes: [
       phpServer,
       {
-        text: "every committed file can be downloaded, and .htaccess is ignored; keep data and secrets out of the served folder",
+        text: "committed files other than dotfiles and databases can be downloaded, and .htaccess is ignored; keep data and secrets out of the served folder",
       },
     ],
   },

@@ -31,6 +31,8 @@ export type ContainerOptions = {
   readonly path: string
   /** The address at which containers are published; absent: loopback. */
   readonly host?: string | undefined
+  /** Containers accept connections, but cannot open any. */
+  readonly isOffline?: boolean | undefined
 }
 
 export type ContainerProviders = {
@@ -44,12 +46,12 @@ export type ContainerProviders = {
 
 /** Everything that builds, transfers and runs images with one engine. It does not contact the engine. */
 export async function containerProviders(options: ContainerOptions): Promise<ContainerProviders> {
-  const { dir, socket, artifacts, path, host } = options
+  const { dir, socket, artifacts, path, host, isOffline } = options
   const [clock, sandbox, key] = [systemClock, processSandbox, keyIn(dir)]
   const provenances = provenancesIn(join(dir, "images"))
   // Engines report resolved paths; with others, a container's own folders would look like a change.
   const [configurations, data] = [join(realpathSync(dir), "handed"), join(realpathSync(dir), "data")]
-  const containers = dockerEngine({ socket, owner: key, host, configurations, data })
+  const containers = dockerEngine({ socket, owner: key, host, configurations, data, isOffline })
   const images = socket === noEngine ? registryImages({ dir: join(dir, "registry-images") }) : containers
   const { repository, login: loginFile } = options.registry ?? {}
   const registry = distributionRegistry({ containers: images, provenances, repository, loginFile })

@@ -128,6 +128,9 @@ function publishedOf(spec: ContainerSpec, host: string) {
   )
 }
 
+/** No connection can be opened without a source port, in IPv6 either. Without a network, no port is published. */
+const noSourcePorts = { "net.ipv4.ip_local_reserved_ports": "1-65535" } as const
+
 /** A folder of the agent that is mounted into a container. */
 export type BindMount = { readonly source: string; readonly at: string; readonly writable: boolean }
 
@@ -144,7 +147,7 @@ export const bodyOf = (
   mark: Readonly<Record<string, string>>,
   shown: readonly BindMount[] = [],
   image: string = spec.image,
-  init = false,
+  { init = false, isOffline = false }: { readonly init?: boolean; readonly isOffline?: boolean } = {},
 ): unknown => ({
   Image: image,
   // Podman before 5.5.1 ignores an empty entrypoint and uses the image's.
@@ -171,7 +174,7 @@ export const bodyOf = (
     CapDrop: ["ALL"],
     ...(spec.ordinary && {
       CapAdd: capabilitiesOf(spec),
-      Sysctls: { "net.ipv4.ip_unprivileged_port_start": "0" },
+      Sysctls: { "net.ipv4.ip_unprivileged_port_start": "0", ...(isOffline && noSourcePorts) },
     }),
     SecurityOpt: ["no-new-privileges"],
     Privileged: false,

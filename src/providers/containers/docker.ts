@@ -48,6 +48,8 @@ export type DockerEngineParts = {
   readonly configurations?: string | undefined
   /** The folder of data that outlives containers; absent: containers get none. */
   readonly data?: string | undefined
+  /** Containers of ordinary images accept connections, but cannot open any. */
+  readonly isOffline?: boolean | undefined
 }
 
 /** Controls Docker or Podman through the Engine API on a unix socket. */
@@ -57,6 +59,7 @@ export function dockerEngine(parts: DockerEngineParts): Containers {
 
 class DockerEngine extends DockerImages implements Containers {
   readonly #host: string
+  readonly #isOffline: boolean
   readonly #roots: MountRoots
   readonly #inspected = new Map<
     string,
@@ -68,9 +71,17 @@ class DockerEngine extends DockerImages implements Containers {
   readonly #mine = new Set<string>()
   readonly #fileAccess = new SerialQueue()
 
-  constructor({ socket, owner, host = "127.0.0.1", configurations, data }: DockerEngineParts) {
+  constructor({
+    socket,
+    owner,
+    host = "127.0.0.1",
+    configurations,
+    data,
+    isOffline = false,
+  }: DockerEngineParts) {
     super(socket, owner)
     this.#host = host
+    this.#isOffline = isOffline
     this.#roots = {
       configurations: configurations === undefined ? undefined : resolve(configurations),
       data: data === undefined ? undefined : resolve(data),
@@ -92,7 +103,10 @@ class DockerEngine extends DockerImages implements Containers {
         method: "POST",
         path: "/containers/create",
         query: { name: spec.name },
-        body: bodyOf(spec, this.#host, { [mark]: this.owner }, shown, image, init),
+        body: bodyOf(spec, this.#host, { [mark]: this.owner }, shown, image, {
+          init,
+          isOffline: this.#isOffline,
+        }),
         signal,
       })
     // Process 1 ignores Ctrl-C by default, so a one-off command gets an init process if the engine has one.

@@ -22,6 +22,7 @@ type Options = {
   readonly test?: string
   readonly build?: string
   readonly trial: boolean
+  readonly trialNetwork?: boolean
 }
 
 /** Editors read it for completion. A hidden file is never served as part of a static site. */
@@ -38,6 +39,10 @@ export function addInitCommand(program: Command): void {
     .option("--test <command>", "the test command, which receives $IMMUNITY_URL")
     .option("--build <command>", "the build command")
     .option("--no-trial", "only read the project's files; do not build or run its code")
+    .option(
+      "--trial-network",
+      "let the trial run connect to the network, including any database that the project names",
+    )
     .action(init)
 }
 
@@ -72,7 +77,13 @@ async function init(options: Options): Promise<void> {
   const { found, verdict }: Choice = !first
     ? { found: fallback, verdict: [] }
     : options.trial
-      ? await chooseByTrial([first, ...others], fallback, { app, folder: process.cwd(), project, policyOf })
+      ? await chooseByTrial([first, ...others], fallback, {
+          app,
+          folder: process.cwd(),
+          project,
+          policyOf,
+          isOffline: !options.trialNetwork,
+        })
       : chooseWithoutTrial([first, ...others])
   writeFileSync("immunity.yaml", `# yaml-language-server: $schema=${schemaFile}\n${fileOf(found)}`)
   writeFileSync(schemaFile, `${JSON.stringify(publishedSchema())}\n`)

@@ -13,6 +13,8 @@ import { type Context, nextVariant, retry, type Step, type Stopped, type Trial }
 /** No stand-in can replace these variables. */
 export const connection = /DATABASE|(^|_)(DB|PG|DSN)(_|$)|POSTGRES|MYSQL|MARIADB|MONGO|REDIS|AMQP|BROKER/
 const unsupportedNode = /EBADENGINE|Unsupported (engine|version of Node)|engine "node" is incompatible/
+/** The error of any connection from the trial's container, which is no reason to give up its Dockerfile. */
+const blockedConnection = /EADDRNOTAVAIL|assign requested address|Address not available/i
 const maxConnectionVariables = 6
 
 /** Corrects the cause of a failed run, tries another variant, or stops with what is missing. */
@@ -46,7 +48,8 @@ export function afterFailure(
       : problem,
     log,
     isPlausible: trial.isConfined
-      ? typeof found.start === "string"
+      ? typeof found.start === "string" ||
+        (isImage(found) && (outcome.kind === "release-failed" || blockedConnection.test(log)))
       : listensElsewhere || outcome.kind === "running" || !(isAboutCommand || isMissingFile),
   }
   const because = diagnosis?.isError ? diagnosis.line : problem.replace(/\. .*/, "")

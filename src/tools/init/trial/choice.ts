@@ -3,6 +3,7 @@ import { errorText } from "../../../lib/error-text.ts"
 import { safe } from "../../../lib/terminal.ts"
 import { engineSockets, findEngine } from "../../../providers/containers/index.ts"
 import { type Found, isImage } from "../found.ts"
+import { canIsolate } from "./isolated.ts"
 import { runTrial, type TrialOptions } from "./trial.ts"
 import type { Result } from "./trial-state.ts"
 
@@ -15,6 +16,9 @@ const logLines = 15
 
 const notice = `Trial run: this builds and starts the project's code in a temporary copy, without the databases named in your .env files.
 To skip it, press Ctrl-C and run: immunity init --no-trial`
+
+const cannotIsolate =
+  "this machine cannot keep it from your databases, which needs Linux namespaces, unshare, mount and ip. If the project names no real database, delete the file and run `immunity init --trial-network`"
 
 /** A Dockerfile may be meant for development, so without a trial it is the last choice. */
 export const chooseWithoutTrial = (guesses: Guesses): Choice => ({
@@ -30,12 +34,15 @@ export async function chooseByTrial(
 ): Promise<Choice> {
   const report = (progress: string): void => void process.stderr.write(`${safe(progress)}\n`)
   const engine = guesses.some(isImage) ? await engineSocket() : undefined
-  const [first, ...others] = guesses.filter((guess) => engine !== undefined || !isImage(guess))
+  const mayRunProcesses = !options.isOffline || canIsolate()
+  const [first, ...others] = guesses.filter((guess) =>
+    isImage(guess) ? engine !== undefined : mayRunProcesses,
+  )
   const untried = (because: string): Choice => ({
     ...chooseWithoutTrial(guesses),
     verdict: [`It was not tried, because ${because}.`],
   })
-  if (!first) return untried("no Docker or Podman socket was found")
+  if (!first) return untried(guesses.every(isImage) ? "no Docker or Podman socket was found" : cannotIsolate)
   if (engine === undefined && guesses.some(isImage))
     report("The Dockerfile is not used, because no Docker or Podman socket was found.")
   report(notice)
@@ -74,7 +81,7 @@ function verdictOf(result: Result): readonly string[] {
   const [page] = site?.pages ?? []
   const condition = found.variables?.length ? ` once you have set ${found.variables.join(", ")}` : ""
   const evidence = page
-    ? `${isImage(found) ? "the image" : site?.health?.path} passed the health check, and ${page.path} returned HTTP ${page.status}`
+    ? `${isImage(found) ? "the image started" : `${site?.health?.path} passed the health check`}, and ${page.path} returned HTTP ${page.status}`
     : "it kept running"
   return [`This file works${condition}: ${evidence}.`]
 }

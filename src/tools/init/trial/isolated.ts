@@ -1,36 +1,43 @@
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
+import { existsSync } from "node:fs"
 import { extname, join } from "node:path"
 import { text } from "node:stream/consumers"
 import { closeBeforeCleanup } from "../../demo/on-interruption.ts"
+import { hostSockets } from "./host-sockets.ts"
 import type { Observation, RunRequest } from "./observation.ts"
 
-const loopbackOnly = [
-  "--net",
-  "sh",
-  "-c",
-  'PATH=$PATH:/usr/sbin:/sbin ip link set lo up && exec "$@"',
-  "immunity",
-]
+/** Covers each socket before `--`, unless it has gone, and runs the command after it. */
+const script = `PATH=$PATH:/usr/sbin:/sbin ip link set lo up || exit
+while [ "$1" != -- ]; do mount -nc --bind /dev/null "$1" 2>/dev/null || [ ! -S "$1" ] || exit; shift; done
+shift; exec "$@"`
 
-const prefix: readonly string[] =
-  process.getuid?.() === 0
-    ? ["unshare", ...loopbackOnly]
+function prefix(): readonly string[] {
+  const isolated = ["--net", "--mount", "sh", "-c", script, "immunity", ...hostSockets(), "--"]
+  return process.getuid?.() === 0
+    ? ["unshare", ...isolated]
     : [
-        ...["unshare", "--user", "--map-root-user", ...loopbackOnly],
+        ...["unshare", "--user", "--map-root-user", ...isolated],
         ...["unshare", "--user", `--map-user=${process.getuid?.()}`, `--map-group=${process.getgid?.()}`],
       ]
+}
 
-/** Whether this machine lets the application run with a loopback interface of its own and no other network. */
+/** Whether this machine lets a process run with only its own loopback interface and its own Unix sockets. */
 export function canIsolate(): boolean {
-  const [file = "", ...args] = [...prefix, "true"]
-  return spawnSync(file, args, { stdio: "ignore", timeout: 10_000 }).status === 0
+  if (!existsSync("/proc/net/unix")) return false
+  const [file = "", ...args] = [...prefix(), "true"]
+  return spawnSync(file, args, { stdio: "ignore", timeout: 30_000 }).status === 0
 }
 
 /** Observes a run in a child process, which removes its instances if this process dies. */
-export async function observeInChild(request: RunRequest, isIsolated: boolean): Promise<Observation> {
+export async function observeInChild(request: RunRequest): Promise<Observation> {
   const main = join(import.meta.dirname, `observer-main${extname(import.meta.filename)}`)
-  const [file = "", ...args] = [...(isIsolated ? prefix : []), process.execPath, "--no-warnings", main]
+  const [file = "", ...args] = [
+    ...(request.isOffline && request.engine === undefined ? prefix() : []),
+    process.execPath,
+    "--no-warnings",
+    main,
+  ]
   const child = spawn(file, args, { cwd: "/", detached: true, stdio: ["pipe", "pipe", "inherit"] })
   const exited = once(child, "exit")
   child.stdin.on("error", () => undefined).write(`${JSON.stringify(request)}\n`)

@@ -90,6 +90,8 @@ function conclude(
       `one instance runs at a time, because ${singleton.because}. Requests wait during a restart, and releases are not compared side by side`,
     site?.redirectsToHttps &&
       "it redirects to HTTPS; give the production region a host, so that it gets a certificate",
+    site?.listensEverywhere &&
+      "it listens on all interfaces, so clients can bypass the router; make it listen on $HOST or else 127.0.0.1, or allow only the router's ports in your firewall",
     site?.rejectsOtherHosts && "it rejects unknown host names; add yours to those that it allows",
     missing &&
       `its first page refers to ${missing.path}, which returns 404; check that the build creates static files and that the application serves them`,

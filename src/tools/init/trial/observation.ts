@@ -18,6 +18,8 @@ export type RunRequest = {
   readonly isConfined: boolean
   /** Candidates for the health check, the preferred one first. */
   readonly paths: readonly string[]
+  /** The application can connect to nothing outside the trial. */
+  readonly isOffline: boolean
   /** The socket of the container engine, for an image. */
   readonly engine: string | undefined
 }
@@ -43,6 +45,8 @@ export type Site = {
   readonly pages: readonly Page[]
   readonly redirectsToHttps: boolean
   readonly rejectsOtherHosts: boolean
+  /** Clients can reach the instance without the router. */
+  readonly listensEverywhere?: boolean | undefined
   /** Why an image fails its own health check. */
   readonly imageProblem?: string | undefined
 }

@@ -60,7 +60,11 @@ async function observeRun(instances: TrialInstances, request: RunRequest): Promi
   const output = await instances.log("first")
   const log =
     page?.errorText && !diagnose(output)?.isError ? `${output}\nThe page reads: ${page.errorText}` : output
-  const site = page && { ...page, ...(await healthOf(instances, address, run, request.paths)) }
+  const site = page && {
+    ...page,
+    ...(await healthOf(instances, address, run, request.paths)),
+    listensEverywhere: await instances.listensEverywhere("first"),
+  }
   await setTimeout(settleMs)
   const { state, exit } = await instances.describe("first")
   writes.push(...(await instances.writes("first", "instance")))

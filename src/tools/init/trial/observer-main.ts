@@ -12,7 +12,12 @@ import { TrialInstances } from "./trial-instances.ts"
 const input = createInterface({ input: process.stdin })
 const [line] = await once(input, "line")
 const request = JSON.parse(line) as RunRequest
-const { compute } = localProviders({ dir: request.dir, path: toolPath(), socket: request.engine })
+const { compute } = localProviders({
+  dir: request.dir,
+  path: toolPath(),
+  socket: request.engine,
+  isOffline: request.isOffline,
+})
 
 let isAbandoned = false
 const abandon = async (): Promise<void> => {

@@ -99,7 +99,9 @@ export class TrialInstances {
   /** Applies the agent's health check to an instance that responds; resolves with the problem. */
   async probe(id: string, run: RunPolicy): Promise<string | undefined> {
     const { address = "" } = await this.describe(id)
-    const command = async () => this.#compute.healthCommand?.(this.#idOf(id))
+    // A HEALTHCHECK usually connects to its own container.
+    const command = async () =>
+      this.#request.isOffline ? undefined : this.#compute.healthCommand?.(this.#idOf(id))
     const probe = new Probe(address, run, systemClock, () => undefined, command)
     for (
       const deadline = performance.now() + probeTimeoutMs;
@@ -108,6 +110,12 @@ export class TrialInstances {
       await setTimeout(pollMs)
     probe.stop()
     return probe.health.ready ? undefined : (probe.health.failure ?? "no result")
+  }
+
+  /** A container has to, and its port is published only on loopback. */
+  async listensEverywhere(id: string): Promise<boolean> {
+    const sockets = this.#request.engine ? undefined : await this.#compute.listeners?.(this.#idOf(id))
+    return sockets?.listeners.some(({ isLoopback, port }) => port === sockets.port && !isLoopback) ?? false
   }
 
   async describe(id: string): Promise<RunningInstance> {

@@ -35,10 +35,14 @@ function start(files: Readonly<Record<string, string>>, ...args: readonly string
     IMMUNITY_SERVER: "http://127.0.0.1:1",
     SHELL_SECRET: "private",
   }
-  const running = promisify(execFile)(process.execPath, [resolve("src/main.ts"), "init", ...args], {
-    cwd: folder,
-    env,
-  })
+  const running = promisify(execFile)(
+    process.execPath,
+    [resolve("src/main.ts"), "init", ...args, ...(canIsolate() ? [] : ["--trial-network"])],
+    {
+      cwd: folder,
+      env,
+    },
+  )
   const leftovers = () => [
     ...readdirSync(temporary).filter((name) => name.startsWith("immunity-trial")),
     ...processesOf(temporary),
@@ -67,6 +71,7 @@ for (const name of ["attachments", "cache"]) fs.mkdirSync(name, { recursive: tru
   })
   expect(stderr).toMatch(/^Trial run: this builds and starts the project's code.*--no-trial\n/s)
   expect(stdout).toContain("This file works once you have set SIGNING_KEY")
+  expect(stdout).not.toContain("all interfaces")
   expect(file).toMatchObject({
     start: expect.stringMatching(/^node main.js --http-addr .*:\$PORT$/),
     run: { health: { path: "/api/health" }, data: ["attachments"], writable: ["cache"] },
@@ -115,6 +120,30 @@ it("keeps a migration from a database that the code itself names", async () => {
   expect(connections).toBe(0)
   if (canIsolate())
     expect(stdout).toMatch(/does not work yet: the release command exited with code 1: .*ECONNREFUSED/)
+})
+
+it("keeps a migration from a database on a Unix socket", async () => {
+  let connections = 0
+  const path = join(testFolder(), "the database")
+  chmodSync(dirname(path), 0o755)
+  const database = createServer((socket) => socket.end(String(connections++))).listen({
+    path,
+    writableAll: true,
+  })
+  onTestFinished(() => void database.close())
+  await once(database, "listening")
+  const { stdout } = await init({
+    Procfile: "web: node server.js\nrelease: node migrate.js\n",
+    "server.js": server(""),
+    "migrate.js": `require("node:net").connect(${JSON.stringify(path)}).resume()`,
+  })
+  expect(connections).toBe(0)
+  if (canIsolate()) expect(stdout).toContain("ECONNREFUSED")
+})
+
+it("warns of an application that listens on all interfaces", async () => {
+  const { stdout } = await init({ "server.js": server("").replace(', "127.0.0.1"', "") })
+  expect(stdout).toContain("it listens on all interfaces")
 })
 
 it("writes no command that it has seen fail, and still exits with 0", async () => {

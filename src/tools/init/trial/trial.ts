@@ -13,7 +13,7 @@ import { routesOf } from "../listening.ts"
 import type { Project } from "../project.ts"
 import { sourceOf } from "../source.ts"
 import { connection } from "./after-failure.ts"
-import { canIsolate, observeInChild } from "./isolated.ts"
+import { observeInChild } from "./isolated.ts"
 import { nextStep } from "./next-step.ts"
 import type { Observation } from "./observation.ts"
 import { archiveSource } from "./source-archive.ts"
@@ -28,6 +28,8 @@ export type TrialOptions = {
   readonly policyOf: (found: Found) => Policy | string
   /** The socket of a container engine, if there is one. */
   readonly engine: string | undefined
+  /** The application can connect to nothing outside the trial. */
+  readonly isOffline: boolean
   readonly report: (progress: string) => void
 }
 
@@ -67,7 +69,6 @@ class TrialRunner {
   readonly #options: TrialOptions
   readonly #builds: TrialBuilds
   readonly #source: string
-  readonly #canIsolate = canIsolate()
   readonly #secret = randomBytes(32).toString("base64")
   #runs = 0
 
@@ -109,20 +110,24 @@ class TrialRunner {
     return trial.fallback ?? { kind: "stopped", found: trial.found, problem, log: "", isPlausible: false }
   }
 
-  #isIsolated(found: Found): boolean {
-    return this.#canIsolate && !isImage(found)
-  }
-
   /** With a network, committed settings could lead the release command to a real database. */
   #mayMigrate(found: Found): boolean {
-    return this.#isIsolated(found) || (found.data ?? []).includes(databaseFolder)
+    return this.#options.isOffline || (found.data ?? []).includes(databaseFolder)
   }
 
   #withLimits(result: Result): Result {
     const { found } = result
-    if (found.release === undefined || this.#mayMigrate(found)) return result
-    const note = "the trial left out the release command, because it could not block its network access"
-    return { ...result, found: { ...found, notes: [...found.notes, note] } }
+    const withNote = (note: string): Result => ({
+      ...result,
+      found: { ...found, notes: [...found.notes, note] },
+    })
+    if (found.release !== undefined && !this.#mayMigrate(found))
+      return withNote("the trial left out the release command, because it had network access")
+    if (this.#options.isOffline && isImage(found))
+      return withNote(
+        "the trial's container could open no connections, even to itself, and no HEALTHCHECK was run; to allow both, delete the file and run: immunity init --trial-network",
+      )
+    return result
   }
 
   async #run(
@@ -164,21 +169,19 @@ class TrialRunner {
         : `Starting: ${found.start}`,
     )
     const node = build.node !== undefined && typeof found.start === "string" && { [nodeVariable]: build.node }
-    const observation = await observeInChild(
-      {
-        dir: this.#dir,
-        region: `trial-${++this.#runs}`,
-        app,
-        digest: build.digest,
-        run: { ...policy.run, env: { ...policy.run.env, ...node } },
-        release: this.#mayMigrate(found) ? policy.releaseCommand?.command : undefined,
-        variables,
-        isConfined,
-        paths: [...new Set([found.health ?? "/", ...usualPaths, ...routesOf(this.#source).slice(0, 10)])],
-        engine: isImage(found) ? engine : undefined,
-      },
-      this.#isIsolated(found),
-    )
+    const observation = await observeInChild({
+      dir: this.#dir,
+      region: `trial-${++this.#runs}`,
+      app,
+      digest: build.digest,
+      run: { ...policy.run, env: { ...policy.run.env, ...node } },
+      release: this.#mayMigrate(found) ? policy.releaseCommand?.command : undefined,
+      variables,
+      isConfined,
+      paths: [...new Set([found.health ?? "/", ...usualPaths, ...routesOf(this.#source).slice(0, 10)])],
+      engine: isImage(found) ? engine : undefined,
+      isOffline: this.#options.isOffline,
+    })
     const manifest = isImage(found)
       ? []
       : await artifactFolder(join(this.#dir, "artifacts")).manifest(build.digest)

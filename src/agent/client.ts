@@ -19,7 +19,10 @@ export const connectRemoteAgent = (options: {
   readonly address: string
   /** The current credentials; a new object after each renewal. */
   readonly credentials: () => Credentials
-}): Agent => ({ ...agentClient(options.server, overTls(options), overTls(options)), instancesOnly: true })
+}): Agent => ({
+  ...agentClient(options.server, overTls(options), overTls(options), overTls(options)),
+  instancesOnly: true,
+})
 
 const connectionTo = (address: string, open: Connection["open"]): Connection => ({
   peer: "agent",

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { closeSync, mkdirSync, openSync } from "node:fs"
+import { connect } from "node:net"
 import { join } from "node:path"
 import { backoffMs, withJitter } from "../lib/backoff.ts"
 import { isListening } from "../lib/is-listening.ts"
@@ -25,8 +26,10 @@ export function supervise(what: Supervised, clock: Clock, signal: AbortSignal): 
     let last: ChildProcess | undefined
     while (!signal.aborted) {
       shortenQuietly(logOf(what))
-      if (await isListening(what.socket)) failures = 0
-      else {
+      if (await isListening(what.socket)) {
+        failures = 0
+        await untilDisconnected(what.socket, clock, signal)
+      } else {
         try {
           last = begin(what) ?? last
         } catch (error) {
@@ -48,6 +51,19 @@ export function supervise(what: Supervised, clock: Clock, signal: AbortSignal): 
     return isRunning(last) ? last?.pid : undefined
   }
   return watch()
+}
+
+const recheckAfterMs = 5_000
+
+/** An idle connection shows an exit at once, and does not fill the accept queue of a process that is short of CPU. */
+async function untilDisconnected(path: string, clock: Clock, signal: AbortSignal): Promise<void> {
+  const closed = new AbortController()
+  const socket = connect(path)
+    .on("error", () => undefined)
+    .on("close", () => closed.abort())
+    .resume()
+  await clock.sleep(recheckAfterMs, AbortSignal.any([signal, closed.signal]))
+  socket.destroy()
 }
 
 const isRunning = (child: ChildProcess | undefined): boolean =>

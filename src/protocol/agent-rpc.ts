@@ -10,11 +10,12 @@ const handlerTimeoutMs = 180_000
 
 const methods: readonly (readonly [string, AgentMethod])[] = Object.entries(agentMethods)
 
-/** `sessions`: separate connections, so that the long polls of consoles never delay a rollback. */
+/** `sessions`, `routing`: separate connections, so that neither consoles nor queries delay a rollback. */
 export function agentClient(
   server: string,
   connection: Connection,
   sessions: Connection = connection,
+  routing: Connection = connection,
 ): Agent {
   const entries = methods.map(([name, declared]) => {
     const method = rpcMethodOf(declared)
@@ -23,7 +24,12 @@ export function agentClient(
       const signal = values[fields.length]
       if (!(signal instanceof AbortSignal))
         throw new TypeError(`the last argument of ${name} must be a signal`)
-      return call(connection, method, fields.length > 0 ? Object.fromEntries(fields) : undefined, signal)
+      return call(
+        declared.kind === "routing" ? routing : connection,
+        method,
+        fields.length > 0 ? Object.fromEntries(fields) : undefined,
+        signal,
+      )
     }
     return [name, invoke]
   })
@@ -35,10 +41,12 @@ export function agentClient(
 export function bindAgent(agent: Agent): readonly BoundMethod[] {
   const deadline = (): AbortSignal => AbortSignal.timeout(handlerTimeoutMs)
   const bound = methods.map(([name, declared]): BoundMethod => {
-    const handle = async (message: unknown): Promise<unknown> => {
+    const handle: BoundMethod["handle"] = async (message, _, abandoned) => {
       const values = readArguments(declared, message)
       const implementation: unknown = Reflect.get(agent, name)
-      if (typeof implementation === "function") return implementation.call(agent, ...values, deadline())
+      // A command outlives its caller: a late rollback still helps, and a repeated start waits for the first one.
+      const signal = declared.kind === "query" ? abandoned : deadline()
+      if (typeof implementation === "function") return implementation.call(agent, ...values, signal)
       throw new RpcError("unsupported", `this server's compute provider or router does not support ${name}`)
     }
     return { ...rpcMethodOf(declared), handle }

@@ -15,6 +15,8 @@ export type AgentMethod<Arguments extends readonly unknown[] = readonly unknown[
   readonly response: Reader<Response>
   /** Rejects a request with any other field. */
   readonly exact?: true
+  /** A `query` is dropped when its caller gives up; `routing` never waits for a connection behind other calls. */
+  readonly kind?: "query" | "routing"
 }
 
 export type AgentMethodName = Exclude<keyof Agent, "server" | "instancesOnly" | AdaptedMethod>
@@ -38,11 +40,12 @@ const result = checked(schemas.Result)
 export const agentMethods: AgentMethods = {
   fence: {
     endpoint: "POST /v1/fence",
+    kind: "routing",
     parameters: [app, ["epoch", checked(schemas.whole)]],
     response: result,
   },
-  observe: { endpoint: "POST /v1/observe", parameters: [apps], response: report() },
-  counters: { endpoint: "POST /v1/counters", parameters: [apps], response: report() },
+  observe: { endpoint: "POST /v1/observe", parameters: [apps], response: report(), kind: "query" },
+  counters: { endpoint: "POST /v1/counters", parameters: [apps], response: report(), kind: "query" },
   keepArtifacts: {
     endpoint: "POST /v1/keep-artifacts",
     parameters: [fence, ["keep", checked(schemas.KeepList)]],
@@ -85,6 +88,7 @@ export const agentMethods: AgentMethods = {
   },
   setRoutes: {
     endpoint: "POST /v1/set-routes",
+    kind: "routing",
     parameters: [fence, ["routes", schemas.readRoutes]],
     response: checked(schemas.Applied),
   },

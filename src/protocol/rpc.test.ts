@@ -1,3 +1,6 @@
+import { once } from "node:events"
+import type { IncomingMessage } from "node:http"
+import type { Socket } from "node:net"
 import { join } from "node:path"
 import { Readable } from "node:stream"
 import { text } from "node:stream/consumers"
@@ -108,4 +111,31 @@ it("reports a method that the agent lacks as unsupported", async () => {
 it("rejects a response that does not match its declaration", async () => {
   const agent = await agentWith({ fence: async () => JSON.parse('{"kind":"maybe"}') })
   await expect(agent.fence("papi", 1, signal)).rejects.toThrow("invalid response to POST /v1/fence")
+})
+
+it("reuses a connection, and repeats a call only if a reused one breaks", async () => {
+  const sockets: Socket[] = []
+  const save = async ({ note }: { readonly note: string }, request: Readable): Promise<undefined> => {
+    const { socket } = request as IncomingMessage
+    if (note === "break any" || (note === "break reused" && sockets.includes(socket))) socket.destroy()
+    sockets.push(socket)
+  }
+  const connection = await serve("router", bind(methods, { save }))
+  for (const note of ["", "", "break reused"]) await call(connection, methods.save, { note }, signal)
+  await expect(call(connection, methods.save, { note: "break any" }, signal)).rejects.toThrow()
+  expect(sockets.map((socket) => sockets.indexOf(socket))).toEqual([0, 0, 0, 3, 3, 5])
+})
+
+it("cancels a query when its caller gives up, but not a command", async () => {
+  const [query, command] = [Promise.withResolvers<AbortSignal>(), Promise.withResolvers<AbortSignal>()]
+  const agent = await agentWith({
+    observe: (_apps, limit) => new Promise(() => query.resolve(limit)),
+    setRoutes: (_fence, _routes, limit) => new Promise(() => command.resolve(limit)),
+  })
+  const caller = new AbortController()
+  void Promise.allSettled([agent.setRoutes(fence, [], caller.signal), agent.observe([], caller.signal)])
+  const [ofQuery, ofCommand] = await Promise.all([query.promise, command.promise])
+  caller.abort()
+  await once(ofQuery, "abort")
+  expect(ofCommand.aborted).toBe(false)
 })

@@ -1,6 +1,7 @@
 import { chmod, rm } from "node:fs/promises"
 import {
   type ClientRequest,
+  Agent as ConnectionPool,
   createServer,
   request as httpRequest,
   type IncomingMessage,
@@ -33,18 +34,20 @@ export type Handlers<M extends Methods> = {
   readonly [K in keyof M]: (
     request: Read<M[K]["request"]>,
     upload: Readable,
+    abandoned: AbortSignal,
   ) => Promise<Read<M[K]["response"]>>
 }
 
-/** A method together with its handler. */
+/** A method together with its handler. `abandoned` aborts if the caller disconnects before the response. */
 export type BoundMethod = Method & {
-  readonly handle: (message: unknown, upload: Readable) => Promise<unknown>
+  readonly handle: (message: unknown, upload: Readable, abandoned: AbortSignal) => Promise<unknown>
 }
 
 /** Opens requests to one agent or router. */
 export type Connection = {
   readonly peer: Peer
-  readonly open: (options: RequestOptions) => ClientRequest
+  /** `isBulk`: the body is an upload or large. */
+  readonly open: (options: RequestOptions, isBulk?: boolean) => ClientRequest
   /** The error for when nothing listens at the peer's address. */
   readonly unreachable: (cause: Error) => Error
 }
@@ -52,6 +55,9 @@ export type Connection = {
 export type RpcServer = { readonly close: () => Promise<void> }
 
 const archiveType = "application/x-tar"
+const bulkLength = 16 * 1024
+/** Shorter than the five seconds after which a server closes an idle connection. */
+const idleTimeoutMs = 3_000
 
 /** Rejects with a `RemoteError` if the peer responded with an error; after any other, the outcome is unknown. */
 export async function call<Request, Response>(
@@ -90,7 +96,7 @@ export const bind = <M extends Methods>(methods: M, handlers: NoInfer<Handlers<M
   Object.entries(methods).map(([name, method]) => {
     // The type of `handlers` guarantees that the reader of the same name returns this handler's request.
     const handler = handlers[name] as BoundMethod["handle"]
-    return { ...method, handle: (message, upload) => handler(method.request(message, ""), upload) }
+    return { ...method, handle: (message, ...context) => handler(method.request(message, ""), ...context) }
   })
 
 export type Service = {
@@ -104,7 +110,7 @@ export type Service = {
 /** Serves the methods of a service on any HTTP or HTTPS server. */
 export function requestListener({ peer, methods, maxBodyBytes, authorize }: Service): RequestListener {
   const byEndpoint = new Map<string, BoundMethod>(methods.map((method) => [method.endpoint, method]))
-  const dispatch = async (request: IncomingMessage): Promise<unknown> => {
+  const dispatch = async (request: IncomingMessage, abandoned: AbortSignal): Promise<unknown> => {
     const { pathname, searchParams } = new URL(request.url ?? "/", "http://localhost")
     const endpoint = `${request.method} ${pathname}`
     authorize?.(request, endpoint)
@@ -114,12 +120,12 @@ export function requestListener({ peer, methods, maxBodyBytes, authorize }: Serv
       throw new RpcError("unknown-method", `unknown endpoint ${endpoint}; this ${peer} serves ${known}`)
     }
     // Some of these methods are open to anonymous callers, who must not make the server buffer a body.
-    if (method.request === nothing) return method.handle(undefined, request)
+    if (method.request === nothing) return method.handle(undefined, request, abandoned)
     const message = method.inQuery ? Object.fromEntries(searchParams) : await readJson(request, maxBodyBytes)
-    return method.handle(message, request)
+    return method.handle(message, request, abandoned)
   }
   return (request, response) =>
-    void dispatch(request).then(
+    void dispatch(request, abandonmentOf(response)).then(
       (result) => respond(response, 200, result),
       (error: unknown) => {
         const known = error instanceof RpcError ? error : new RpcError("internal", errorText(error))
@@ -127,6 +133,14 @@ export function requestListener({ peer, methods, maxBodyBytes, authorize }: Serv
         respond(response, status, body)
       },
     )
+}
+
+function abandonmentOf(response: ServerResponse): AbortSignal {
+  const abandoned = new AbortController()
+  response.on("close", () => {
+    if (!response.writableEnded) abandoned.abort(new Error("the caller has disconnected"))
+  })
+  return abandoned.signal
 }
 
 /** Serves on a unix socket that only its owner can open. */
@@ -156,11 +170,11 @@ export function closerOf(server: Server): () => Promise<void> {
     })
 }
 
-/** Connections are not reused: older releases of Node 24 throw for an idle one that the peer closes. */
-export const overSocket =
-  (socketPath: string): Connection["open"] =>
-  (options) =>
-    httpRequest({ ...options, socketPath, agent: false })
+/** Reuses connections, except after a bulk request: older releases of Node 24 throw when the peer closes that one. */
+export function overSocket(socketPath: string): Connection["open"] {
+  const pool = new ConnectionPool({ keepAlive: true, timeout: idleTimeoutMs })
+  return (options, isBulk) => httpRequest({ ...options, socketPath, agent: isBulk ? false : pool })
+}
 
 /** Undefined for an empty body. Throws an `RpcError` for one that is too large or not JSON. */
 export async function readJson(body: AsyncIterable<Buffer>, maxBytes: number): Promise<unknown> {
@@ -192,16 +206,26 @@ function send(
         ? { "content-type": "application/json", "content-length": Buffer.byteLength(body) }
         : { "content-type": archiveType }
     // Given to the request as an option, the signal would make Node watch the request as a stream, too.
-    const outgoing = connection.open({ ...options, headers })
+    const outgoing = connection.open(
+      { ...options, headers },
+      typeof body !== "string" || body.length > bulkLength,
+    )
     const cancel = (): void => void outgoing.destroy(asError(signal.reason))
     signal.addEventListener("abort", cancel)
     outgoing.on("close", () => signal.removeEventListener("abort", cancel))
-    outgoing.on("response", resolve)
-    outgoing.on("error", (error: NodeJS.ErrnoException) =>
-      reject(
-        error.code === "ENOENT" || error.code === "ECONNREFUSED" ? connection.unreachable(error) : error,
-      ),
-    )
+    // The peer may have closed an idle connection just now. Every call is safe to repeat, but an upload is used up.
+    let mayRepeat = typeof body === "string"
+    outgoing.on("response", (response) => {
+      mayRepeat = false
+      resolve(response)
+    })
+    outgoing.on("error", (error: NodeJS.ErrnoException) => {
+      const { code } = error
+      if (mayRepeat && outgoing.reusedSocket && (code === "ECONNRESET" || code === "EPIPE"))
+        resolve(send(connection, options, body, signal))
+      else reject(code === "ENOENT" || code === "ECONNREFUSED" ? connection.unreachable(error) : error)
+      mayRepeat = false
+    })
     if (signal.aborted) cancel()
     if (typeof body === "string") outgoing.end(body)
     else body.on("error", (error) => outgoing.destroy(error)).pipe(outgoing)

@@ -61,8 +61,8 @@ export async function serveReplica(
   })
   const readyAfter = (method: BoundMethod): BoundMethod => ({
     ...method,
-    async handle(message, upload) {
-      const response = await method.handle(message, upload)
+    async handle(...request) {
+      const response = await method.handle(...request)
       readyAt = 0
       return response
     },

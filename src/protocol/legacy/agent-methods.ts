@@ -107,10 +107,9 @@ export const adaptedClient = (
 
 export const bindAdaptedMethods = (agent: Agent, deadline: () => AbortSignal): readonly BoundMethod[] =>
   bind(methods, {
-    news: ({ since, within }) => agent.news(since, deadline(), within),
-    log: async ({ of, id, from, limit }) => ({
-      chunk:
-        (await agent.log(of === "job" ? { job: id } : { instance: id }, from, limit, deadline())) ?? null,
+    news: ({ since, within }, _, abandoned) => agent.news(since, abandoned, within),
+    log: async ({ of, id, from, limit }, _, abandoned) => ({
+      chunk: (await agent.log(of === "job" ? { job: id } : { instance: id }, from, limit, abandoned)) ?? null,
     }),
     session: async ({ job, request }) => ({ response: await agent.session?.(job, request, deadline()) }),
     putSource: ({ commit, ...fence }, tar) => agent.putSource(fence, commit, tar, deadline()),

@@ -24,13 +24,24 @@ type BuildContext = {
   readonly workspace: string
   readonly log: LogFile
   readonly logFile: string
+  readonly priority?: BuildSpec["priority"]
 }
 
 /** Unpacks a commit into the workspace and builds its artifact. */
 export async function runBuild(
   app: AppName,
   spec: Extract<JobSpec, { kind: "build" }>,
-  { builder, runtimes, hasArtifacts, packages: cache, source, workspace, log, logFile }: BuildContext,
+  {
+    builder,
+    runtimes,
+    hasArtifacts,
+    packages: cache,
+    source,
+    workspace,
+    log,
+    logFile,
+    priority,
+  }: BuildContext,
   signal: AbortSignal,
 ): Promise<JobOutcome> {
   const [tree, scratch] = [join(workspace, "tree"), join(workspace, "scratch")]
@@ -70,6 +81,7 @@ export async function runBuild(
     dockerfile: spec.dockerfile,
     network: spec.network,
     timeout: spec.timeout,
+    priority,
     variables,
     secrets,
     site,

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { constants, tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import type { Sandbox, SandboxOutcome, SandboxSpec } from "../ports/sandbox.ts"
+import { lowerSessionPriority, lowPriority } from "./low-priority.ts"
 
 /** The kinds of confinement, strongest first; the first one that works on this machine is used. */
 type Confinement = {
@@ -154,6 +155,7 @@ export const processSandbox: Sandbox = {
       )
     const { env, restore } = deferred(request.env)
     const [file, ...args] = [
+      ...(request.priority === "low" ? lowPriority : []),
       ...argv({ network: request.network, jobFolder: hidesOtherJobs() ? request.jobFolder : undefined }),
       "sh",
       "-c",
@@ -168,6 +170,7 @@ export const processSandbox: Sandbox = {
       detached: true,
       stdio: ["ignore", "pipe", "pipe"],
     })
+    if (request.priority === "low") lowerSessionPriority(child)
     return watch(child, request.timeout, log, signal)
   },
 }

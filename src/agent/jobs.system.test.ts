@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from "node:fs"
 import { createServer } from "node:net"
-import { tmpdir } from "node:os"
+import { getPriority, tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { Readable } from "node:stream"
 import { afterEach, beforeEach, describe, expect, it } from "vitest"
@@ -100,6 +100,18 @@ describe("builds and tests", () => {
     readdirSync(
       join(tmpdir(), `immunity-work-${createHash("sha256").update(dir).digest("hex").slice(0, 16)}`),
     )
+
+  it.each([
+    ["a build yields the CPU", {}, 10],
+    ["the build of a hotfix does not yield the CPU", { hotfix: true }, 0],
+  ] as const)("%s", async (_, more, niceness) => {
+    const awaitSession = `while grep -qsv 'nice ${niceness}$' /proc/self/autogroup; do sleep 0.1; done`
+    const id = await start(
+      `${awaitSession}; test "$(nice)" = ${Math.min(19, getPriority() + niceness)}`,
+      more,
+    )
+    expect(await end(id)).toMatchObject({ kind: "built" })
+  })
 
   it("gives a build a SOURCE_DATE_EPOCH that ZIP files can store", async () => {
     expect((await end(await start('test "$SOURCE_DATE_EPOCH" -gt 315532800'))).kind).toBe("built")

@@ -18,7 +18,7 @@ import type { Builder } from "../ports/builder.ts"
 import type { Clock } from "../ports/clock.ts"
 import type { Log } from "../ports/log.ts"
 import type { NodeRuntimes } from "../ports/node-runtimes.ts"
-import type { Sandbox } from "../ports/sandbox.ts"
+import type { JobPriority, Sandbox } from "../ports/sandbox.ts"
 import { discard } from "./artifacts.ts"
 import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts"
 import { findBrowser, installBrowser } from "./browser/find-browser.ts"
@@ -41,6 +41,8 @@ export type JobParts = {
   readonly runtimes?: NodeRuntimes | undefined
   /** How many builds run at once; absent: the default. */
   readonly jobSlots?: number | undefined
+  /** Absent: `low`. */
+  readonly jobPriority?: JobPriority | undefined
   readonly hasArtifacts?: (app: AppName) => boolean
   /** Absent: nothing is logged. */
   readonly log?: Log | undefined
@@ -301,6 +303,7 @@ export class Jobs {
             workspace,
             jobFolder: workspace,
             timeout: spec.timeout,
+            priority: this.#priorityOf(spec),
             log: log.write,
             signal,
           },
@@ -312,6 +315,11 @@ export class Jobs {
     } catch (error) {
       return { kind: "browser" in spec ? "unavailable" : "failed", because: errorText(error) }
     }
+  }
+
+  /** A hotfix may be the cure for the release that is using all of the CPU. */
+  #priorityOf(spec: ConfinedJob): JobPriority {
+    return spec.kind === "build" && spec.hotfix ? "normal" : (this.#parts.jobPriority ?? "low")
   }
 
   async #build(
@@ -336,6 +344,7 @@ export class Jobs {
       workspace,
       log,
       logFile: logPath(dir, spec.id),
+      priority: this.#priorityOf(spec),
     }
     return runBuild(app, spec, context, signal)
   }
@@ -377,6 +386,7 @@ export class Jobs {
         jobFolder: workspace,
         env,
         timeout: spec.timeout,
+        priority: this.#priorityOf(spec),
         network: "allowed",
       },
       log.write,

@@ -1,6 +1,7 @@
 import { resolve } from "node:path"
 import { exit, Stop } from "../lib/exit.ts"
 import { awsRegionPattern } from "../ports/aws-settings.ts"
+import type { JobPriority } from "../ports/sandbox.ts"
 import { executable } from "./executable.ts"
 
 /** How instances run on a server, which also decides whether an artifact is a folder or an image. */
@@ -63,24 +64,37 @@ export type ComputeFlags = {
   readonly awsPoll?: string
   readonly mostInstances?: string
   readonly jobSlots?: string
+  readonly jobPriority?: string
 }
 
 /** The limits of one server, for all applications together; undefined: the default. */
 export type AgentLimits = {
   readonly mostInstances: number | undefined
   readonly jobSlots: number | undefined
+  readonly jobPriority: JobPriority | undefined
 }
 
-export const agentLimitsOf = ({ mostInstances, jobSlots }: ComputeFlags): AgentLimits => ({
+export const agentLimitsOf = ({ mostInstances, jobSlots, jobPriority }: ComputeFlags): AgentLimits => ({
   mostInstances: countOf("--max-instances", mostInstances),
   jobSlots: countOf("--job-slots", jobSlots),
+  jobPriority: priorityOf(jobPriority),
 })
 
 /** The flags that give an agent these limits. */
-export const agentLimitFlags = ({ mostInstances, jobSlots }: Partial<AgentLimits>): readonly string[] => [
+export const agentLimitFlags = ({
+  mostInstances,
+  jobSlots,
+  jobPriority,
+}: Partial<AgentLimits>): readonly string[] => [
   ...(mostInstances === undefined ? [] : ["--most-instances", String(mostInstances)]),
   ...(jobSlots === undefined ? [] : ["--job-slots", String(jobSlots)]),
+  ...(jobPriority === undefined ? [] : ["--job-priority", jobPriority]),
 ]
+
+function priorityOf(text: string | undefined): JobPriority | undefined {
+  if (text === undefined || text === "low" || text === "normal") return text
+  throw new Stop(exit.usage, `--job-priority must be low or normal, not "${text}"`)
+}
 
 function countOf(flag: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined

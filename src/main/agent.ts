@@ -17,6 +17,7 @@ import { exit, Stop } from "../lib/exit.ts"
 import { program } from "../lib/version.ts"
 import type { Builder } from "../ports/builder.ts"
 import type { RouterConnection } from "../ports/router.ts"
+import type { JobPriority } from "../ports/sandbox.ts"
 import { machineImageBuilder, processBuilder } from "../providers/builder/index.ts"
 import { systemClock } from "../providers/clock/system.ts"
 import {
@@ -37,6 +38,7 @@ export type AgentOptions = {
   /** Maximum instances that may run on this server. */
   readonly mostInstances?: number | undefined
   readonly jobSlots?: number | undefined
+  readonly jobPriority?: JobPriority | undefined
   readonly routerDir?: string | undefined
   readonly server?: string | undefined
   /** False: systemd, or another supervisor, starts the router. */
@@ -54,6 +56,7 @@ export async function joinAndStart(options: {
   readonly compute: ComputeChoice
   readonly mostInstances?: number | undefined
   readonly jobSlots?: number | undefined
+  readonly jobPriority?: JobPriority | undefined
   readonly inCluster?: string | undefined
 }): Promise<void> {
   const pod = await podOf(options)
@@ -69,8 +72,8 @@ export async function joinAndStart(options: {
   process.stdout.write(
     `${identity.server} has joined ${identity.control} and is listening on ${identity.address}. To restart it later, run: immunity agent --dir ${options.dir}\n`,
   )
-  const { dir, compute, mostInstances, jobSlots } = options
-  await runWith({ dir, compute, mostInstances, jobSlots }, pod)
+  const { dir, compute, mostInstances, jobSlots, jobPriority } = options
+  await runWith({ dir, compute, mostInstances, jobSlots, jobPriority }, pod)
 }
 
 const podOf = async ({ dir, compute, inCluster }: AgentOptions): Promise<AgentPod | undefined> =>
@@ -106,6 +109,7 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
     version: program,
     mostInstances: options.mostInstances,
     jobSlots: options.jobSlots,
+    jobPriority: options.jobPriority,
     dir: options.dir,
     clock: systemClock,
     // Under a supervisor this is agent.log, or the journal of systemd.

@@ -1,6 +1,7 @@
 import type { CommitId, Digest } from "../core/model/ids.ts"
 import type { Origin } from "../core/model/origin.ts"
 import type { Duration } from "../core/model/time.ts"
+import type { JobPriority } from "./sandbox.ts"
 
 /** Paths within the artifact of a static site, and the build variable that carries `static.image`. */
 export const staticSite = {
@@ -35,6 +36,7 @@ export type BuildSpec = BuildVariables & {
   readonly dockerfile?: string | undefined
   readonly network: "none" | "allowed"
   readonly timeout: Duration
+  readonly priority?: JobPriority | undefined
   /** A static site in the output's folder `root`. `addServer` runs after the command, on the output's real path. */
   readonly site?: { readonly root: string; readonly addServer: (output: string) => Promise<void> } | undefined
 }

@@ -1,5 +1,8 @@
 import type { Duration } from "../core/model/time.ts"
 
+/** `low`: the command yields the CPU to other processes. */
+export type JobPriority = "low" | "normal"
+
 export type SandboxSpec = {
   /** Run through `sh -c`. */
   readonly command: string
@@ -9,6 +12,8 @@ export type SandboxSpec = {
   /** The whole environment; nothing else is inherited. */
   readonly env: Readonly<Record<string, string>>
   readonly timeout: Duration
+  /** Absent: `normal`. */
+  readonly priority?: JobPriority | undefined
   /** `none`: only a private loopback, where the machine supports that; otherwise the log says so. */
   readonly network: "none" | "allowed"
 }

@@ -2,7 +2,7 @@ import { cp, writeFile } from "node:fs/promises"
 import { createRequire } from "node:module"
 import { dirname, extname, join } from "node:path"
 import type { Duration } from "../../core/model/time.ts"
-import type { Sandbox } from "../../ports/sandbox.ts"
+import type { JobPriority, Sandbox } from "../../ports/sandbox.ts"
 import { chownToConfinedUser } from "../workspace-owner.ts"
 import { findBrowser } from "./find-browser.ts"
 import { type CheckRequest, regressionExitCode, singleLine } from "./runner/protocol.ts"
@@ -21,6 +21,7 @@ type Environment = {
   readonly jobFolder?: string
   readonly path: string
   readonly timeout: Duration
+  readonly priority?: JobPriority
   readonly log: (chunk: Uint8Array) => void
   readonly signal: AbortSignal
 }
@@ -51,7 +52,7 @@ async function copyRunner(workspace: string): Promise<void> {
 
 async function run(
   request: CheckRequest,
-  { sandbox, workspace, jobFolder, path, timeout, log, signal }: Environment,
+  { sandbox, workspace, jobFolder, path, timeout, priority, log, signal }: Environment,
 ): Promise<BrowserOutcome> {
   const env = {
     PATH: path,
@@ -66,7 +67,7 @@ async function run(
     tail = Buffer.concat([tail, chunk]).subarray(-4_096)
   }
   const outcome = await sandbox.run(
-    { command, cwd: workspace, jobFolder, env, timeout, network: "allowed" },
+    { command, cwd: workspace, jobFolder, env, timeout, priority, network: "allowed" },
     record,
     signal,
   )

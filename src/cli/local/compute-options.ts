@@ -48,6 +48,10 @@ export const withLimitOptions = (command: Command): Command =>
       "--job-slots <count>",
       "how many builds and tests run at once on this server; a test or hotfix may use one more (2)",
     )
+    .option(
+      "--job-priority <priority>",
+      "low: builds and tests yield the CPU to instances; normal: they compete with them (low)",
+    )
 
 export const withGatewayOptions = (command: Command): Command =>
   command.option("--gateway <name>", gatewayHelp).option("--gateway-metrics <address>", gatewayMetricsHelp)

@@ -1,6 +1,7 @@
 import type { Pace } from "../../engine/dependencies.ts"
 import type { ComputeChoice } from "../../installation/compute-choice.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import type { JobPriority } from "../../ports/sandbox.ts"
 
 export type ServeOptions = {
   readonly dir: string
@@ -27,6 +28,7 @@ export type ServeOptions = {
   readonly mostInstances?: number | undefined
   /** How many builds and tests run at once on this machine. */
   readonly jobSlots?: number | undefined
+  readonly jobPriority?: JobPriority | undefined
   /** False alarms that all applications together may expect in thirty days. */
   readonly falseAlarms?: number | undefined
   /** False: systemd, or another supervisor, starts the agent. */

@@ -36,6 +36,7 @@ export async function runCommand(
           IMMUNITY_COMMIT: spec.commit,
         },
         timeout: spec.timeout,
+        priority: spec.priority,
         network: spec.network,
       },
       log,

@@ -7,6 +7,7 @@ import type { ChangeSignal } from "./change-signal.ts"
 import type { Fencing } from "./fencing.ts"
 import type { InstanceSecrets } from "./instance-secrets.ts"
 import type { JobParts, Jobs } from "./jobs.ts"
+import type { LoadGovernor } from "./load-governor.ts"
 import type { ManagedGroups } from "./managed-groups.ts"
 import type { Tasks } from "./tasks.ts"
 
@@ -27,6 +28,7 @@ export type AgentContext = AgentParts & {
   readonly state: AgentState
   readonly fencing: Fencing
   readonly changeSignal: ChangeSignal
+  readonly governor: LoadGovernor
   readonly secrets: InstanceSecrets
   readonly jobs: Jobs
   readonly tasks: Tasks

@@ -15,6 +15,7 @@ import { InstanceMonitor } from "./instance-monitor.ts"
 import { InstanceSecrets } from "./instance-secrets.ts"
 import { jobCommands } from "./job-commands.ts"
 import { Jobs } from "./jobs.ts"
+import { LoadGovernor } from "./load-governor.ts"
 import { ManagedGroups } from "./managed-groups.ts"
 import { learnOwners } from "./prune.ts"
 import { queries } from "./queries.ts"
@@ -77,6 +78,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     state,
     fencing,
     changeSignal,
+    governor: new LoadGovernor(clock),
     secrets,
     jobs,
     tasks,

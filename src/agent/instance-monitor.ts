@@ -26,7 +26,7 @@ export class InstanceMonitor {
   readonly #outOfMemory = new Map<string, string>()
   readonly #stopping = new Set<string>()
   readonly #lost = new Map<string, RunningInstance>()
-  readonly #timer = setInterval(() => this.#check(), checkIntervalMs)
+  readonly #closed = new AbortController()
   #firstCheck: NodeJS.Timeout | undefined
 
   constructor(context: AgentContext) {
@@ -35,6 +35,7 @@ export class InstanceMonitor {
     this.#logs = new LogRetention(join(context.dir, "logs"), (id) =>
       allJobs(context).some((job) => job.id === id),
     )
+    void this.#checkRegularly()
   }
 
   /** The provider's instances, without tasks. */
@@ -54,6 +55,7 @@ export class InstanceMonitor {
         exit,
         app: appOf(id),
         isImage: this.#context.state.spec(id)?.spec.run.fromDockerfile,
+        logSize: this.#logs.endOf(id),
         isUnhealthy: this.#probes.get(id)?.health.ready !== true,
       })),
     )
@@ -111,9 +113,18 @@ export class InstanceMonitor {
   }
 
   close(): void {
-    clearInterval(this.#timer)
+    this.#closed.abort()
     clearTimeout(this.#firstCheck)
     for (const probe of this.#probes.values()) probe.stop()
+  }
+
+  async #checkRegularly(): Promise<void> {
+    const { signal } = this.#closed
+    for (;;) {
+      await this.#context.governor.backgroundClock.sleep(checkIntervalMs, signal)
+      if (signal.aborted) return
+      this.#check()
+    }
   }
 
   #check(): void {
@@ -129,7 +140,7 @@ export class InstanceMonitor {
 
   /** Starts or stops the instance's probe as needed. */
   #watch(instance: RunningInstance): Status {
-    const { state, clock, changeSignal, compute } = this.#context
+    const { state, governor, changeSignal, compute } = this.#context
     const spec = state.spec(instance.id)?.spec
     if (instance.state === "ended" || !spec) return this.#ended(instance)
     // On a virtual machine that boots first, the address is known only after the start.
@@ -139,7 +150,7 @@ export class InstanceMonitor {
       new Probe(
         instance.address,
         spec.run,
-        clock,
+        governor.backgroundClock,
         () => changeSignal.notify(),
         async () => compute.healthCommand?.(instance.id),
       )

@@ -1,6 +1,8 @@
 import { statfsSync } from "node:fs"
+import type { AppName } from "../core/model/ids.ts"
+import { Batcher } from "../lib/batcher.ts"
 import { errorText } from "../lib/error-text.ts"
-import { about } from "../lib/observed.ts"
+import { about, countersAbout } from "../lib/observed.ts"
 import type { Agent, Observed } from "../ports/agent.ts"
 import type { Router } from "../ports/router.ts"
 import type { AgentContext } from "./agent-context.ts"
@@ -11,22 +13,30 @@ import { allJobs } from "./job-commands.ts"
 import { readLog } from "./log-file.ts"
 
 const maxChunkBytes = 256 * 1024
+/** A query that takes longer is probably waiting for a platform, so the next one need not wait for it. */
+const maxQueueMs = 200
+const queryTimeoutMs = 180_000
 
 /** The methods that report on the server and change nothing. */
 export function queries(
   context: AgentContext,
   monitor: InstanceMonitor,
-): Pick<Agent, "observe" | "news" | "log"> {
-  const { compute, state, changeSignal, groups, tasks, secrets } = context
+): Pick<Agent, "observe" | "counters" | "news" | "log"> {
+  const { compute, state, changeSignal, groups, tasks, secrets, router, governor } = context
   const changes = new Changes()
+  const reports = batched(context, (_, limit) => observe(context, monitor, limit))
+  const readings = batched(context, (apps, limit) => router.counters(limit, apps))
   return {
-    observe: async (apps, signal) => about(new Set(apps), await observe(context, monitor, signal)),
+    observe: async (apps, signal) => about(new Set(apps), await reports.request(apps, signal)),
+    counters: async (apps, signal) => countersAbout(new Set(apps), await readings.request(apps, signal)),
     async news(since, signal, within = 0) {
       if (within > 0) await changeSignal.waitForChange(changes.countAt(since), within, signal)
       const { count } = changeSignal
-      return changes.since(since, await observe(context, monitor, signal), count)
+      return changes.since(since, await reports.request([], signal), count)
     },
-    async log(of, from, limit) {
+    async log(of, from, limit, signal) {
+      await governor.admitQuery()
+      signal.throwIfAborted()
       const id = "job" in of ? of.job : of.instance
       const ended =
         "job" in of
@@ -43,6 +53,18 @@ export function queries(
     },
   }
 }
+
+/** Concurrent callers share one query. It has its own deadline, since providers share their calls with commands. */
+const batched = <T>(
+  { clock, governor }: AgentContext,
+  query: (apps: readonly AppName[], limit: AbortSignal) => Promise<T>,
+): Batcher<readonly AppName[], T> =>
+  new Batcher({
+    clock,
+    admit: () => governor.admitQuery(),
+    maxWait: () => maxQueueMs * governor.slowdown,
+    run: (apps) => query([...new Set(apps.flat())], AbortSignal.timeout(queryTimeoutMs)),
+  })
 
 async function observe(
   context: AgentContext,

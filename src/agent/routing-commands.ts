@@ -1,4 +1,3 @@
-import { countersAbout } from "../lib/observed.ts"
 import type { Agent } from "../ports/agent.ts"
 import type { RouterFiles } from "../ports/router.ts"
 import type { AgentContext } from "./agent-context.ts"
@@ -9,10 +8,8 @@ export const routingCommands = ({
   router,
   state,
   fencing,
-}: AgentContext): Pick<
-  Agent,
-  "fence" | "setRoutes" | "releaseInstance" | "counters" | keyof RouterFiles
-> => ({
+  governor,
+}: AgentContext): Pick<Agent, "fence" | "setRoutes" | "releaseInstance" | keyof RouterFiles> => ({
   async fence(app, epoch, signal) {
     const reason = fencing.reasonToRefuse(app, epoch)
     if (reason !== undefined) return refused(reason)
@@ -22,7 +19,9 @@ export const routingCommands = ({
     return { kind: "done" }
   },
   async setRoutes(fence, routes, signal) {
-    const result = await fencing.guard(fence, () => router.setRoutes(fence, routes, signal))
+    const result = await fencing.guard(fence, () =>
+      governor.prioritize(router.setRoutes(fence, routes, signal)),
+    )
     return result.kind === "applied" || "code" in result ? result : { ...result, code: "stale" }
   },
   releaseInstance: (fence, id, drain, signal) =>
@@ -31,7 +30,6 @@ export const routingCommands = ({
       if (response.kind === "released") await state.recordReleased(id)
       return response
     }),
-  counters: async (apps, signal) => countersAbout(new Set(apps), await router.counters(signal, apps)),
   accessLog: router.accessLog,
   exportCertificates: async (signal) => (await router.exportCertificates?.(signal)) ?? {},
   async importCertificates(bundle, signal) {

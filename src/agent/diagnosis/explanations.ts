@@ -14,6 +14,7 @@ export type Explained = Pick<RunningInstance, "id" | "state" | "exit"> &
     readonly run?: number
     /** Whether a running instance fails its health check. */
     readonly isUnhealthy?: boolean
+    readonly logSize?: number | undefined
   }
 
 type Parts = {
@@ -25,7 +26,11 @@ type Parts = {
 
 type Stage = "ended" | "unhealthy" | "healthy"
 type Explanation = { readonly text: string; readonly hasRemedy: boolean; readonly cause?: Cause | undefined }
-type Entry = { readonly stage: Stage; readonly at: number; readonly found: Explanation | undefined }
+type Entry = Pick<Explained, "logSize"> & {
+  readonly stage: Stage
+  readonly at: number
+  readonly found: Explanation | undefined
+}
 
 const rereadAfterMs: Readonly<Record<Stage, number>> = {
   ended: Number.POSITIVE_INFINITY,
@@ -33,8 +38,14 @@ const rereadAfterMs: Readonly<Record<Stage, number>> = {
   healthy: 15_000,
 }
 
+/** Limits the delay of one report; the logs that were read longest ago come first. */
+const maxHealthyReads = 4
+
 /** Spares the logs of healthy instances the search for every cause. */
 const mayAffectRequests = /denied|read-?only|HTTP_HOST|blocked host|not allowed/i
+
+const stageOf = ({ state, isUnhealthy }: Explained): Stage =>
+  state === "ended" ? "ended" : isUnhealthy ? "unhealthy" : "healthy"
 
 const keyOf = ({ id, run = 0 }: Pick<Explained, "id" | "run">): string => `${id} ${run}`
 
@@ -51,19 +62,33 @@ export class Explanations {
     const keys = new Set(instances.map(keyOf))
     for (const key of this.#entries.keys()) if (!keys.has(key)) this.#entries.delete(key)
     const at = this.#parts.clock.mono()
-    for (const one of instances) {
-      const stage = one.state === "ended" ? "ended" : one.isUnhealthy ? "unhealthy" : "healthy"
-      const known = this.#entries.get(keyOf(one))
-      const last = known?.stage === stage ? known : undefined
-      if (last && at < last.at + rereadAfterMs[stage]) continue
-      const found = await this.#explain(one, stage).catch(() => undefined)
-      // A warning stays after its line has left the end of the log.
-      this.#entries.set(keyOf(one), {
-        stage,
-        at,
-        found: stage === "healthy" ? (last?.found ?? found) : found,
-      })
-    }
+    const due = instances.filter((one) => this.#isDue(one, at))
+    const readAt = (one: Explained): number => this.#lastOf(one)?.at ?? -1
+    const healthy = due.filter((one) => stageOf(one) === "healthy").sort((a, b) => readAt(a) - readAt(b))
+    const deferred = new Set(healthy.slice(maxHealthyReads))
+    // An instance that has recovered must not keep the explanation of its failure.
+    for (const one of deferred) if (!this.#lastOf(one)) this.#entries.delete(keyOf(one))
+    await Promise.all(due.filter((one) => !deferred.has(one)).map((one) => this.#read(one, at)))
+  }
+
+  #isDue(one: Explained, at: number): boolean {
+    const last = this.#lastOf(one)
+    if (!last) return true
+    const isUnchanged = last.stage === "healthy" && one.logSize !== undefined && one.logSize === last.logSize
+    return !isUnchanged && at >= last.at + rereadAfterMs[last.stage]
+  }
+
+  async #read(one: Explained, at: number): Promise<void> {
+    const stage = stageOf(one)
+    // A warning stays after its line has left the end of the log.
+    const warning = stage === "healthy" ? this.#lastOf(one)?.found : undefined
+    const found = warning ?? (await this.#explain(one, stage).catch(() => undefined))
+    this.#entries.set(keyOf(one), { stage, at, logSize: one.logSize, found })
+  }
+
+  #lastOf(one: Explained): Entry | undefined {
+    const entry = this.#entries.get(keyOf(one))
+    return entry?.stage === stageOf(one) ? entry : undefined
   }
 
   /** The reason for an exit; undefined if the log adds nothing. */

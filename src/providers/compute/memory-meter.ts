@@ -6,7 +6,7 @@ export type ResidentProcess = { readonly pid: number; readonly resident: number 
 type Measurement = { readonly at: number; readonly resident: number; readonly proportional: number }
 
 /** A write to a shared page copies it, which the resident size does not show, so measurements also expire. */
-const maxAgeMs = 10_000
+const maxAgeMs = (instances: number): number => Math.min(60, Math.max(10, instances)) * 1_000
 const maxResidentChange = 0.02
 
 /**
@@ -27,7 +27,7 @@ export class MemoryMeter {
 
   bytesOf(processes: readonly ResidentProcess[]): number {
     const now = this.#clock.mono()
-    this.#forgetUntil(now - maxAgeMs)
+    this.#forgetUntil(now - maxAgeMs(this.#measurements.size))
     const key = processes.map(({ pid }) => pid).join()
     const resident = processes.reduce((sum, one) => sum + one.resident, 0)
     const last = this.#measurements.get(key)

@@ -6,10 +6,10 @@ const pauseFactor = 4
 /** Caches a synchronous scan of the machine. A slow scan is repeated less often, so it cannot starve the agent. */
 export class CachedScan<T> {
   readonly #clock: Pick<Clock, "mono">
-  readonly #intervalMs: number
+  readonly #intervalMs: () => number
   #cached: { readonly expiresAt: number; readonly result: T } | undefined
 
-  constructor(clock: Pick<Clock, "mono">, intervalMs: number) {
+  constructor(clock: Pick<Clock, "mono">, intervalMs: () => number) {
     this.#clock = clock
     this.#intervalMs = intervalMs
   }
@@ -19,7 +19,10 @@ export class CachedScan<T> {
     if (this.#cached && startedAt < this.#cached.expiresAt) return this.#cached.result
     const result = scan()
     const duration = this.#clock.mono() - startedAt
-    this.#cached = { expiresAt: startedAt + Math.max(this.#intervalMs, duration * (1 + pauseFactor)), result }
+    this.#cached = {
+      expiresAt: startedAt + Math.max(this.#intervalMs(), duration * (1 + pauseFactor)),
+      result,
+    }
     return result
   }
 

@@ -6,7 +6,6 @@ import type { FileDrift } from "./file-drift.ts"
 const share = 50
 /** Reading files, as the first check does, uses half of a core's time. */
 const firstShare = 2
-const every = 1_000
 /** How long a response waits for a check that it started, in ms: most trees are small. */
 const timeoutMs = 100
 /** After a check that took longer than this, in ms, the next one is not waited for. */
@@ -27,12 +26,15 @@ type Checked = {
 /** Checks the files of one instance at a time; responds with the last known result. */
 export class FileChecks {
   readonly #clock: Clock
+  readonly #intervalMs: () => number
   readonly #checked = new Map<string, Checked>()
   #turn: Promise<void> = Promise.resolve()
   /** The number of checks that run, pause or wait. */
   #turns = 0
 
-  constructor(clock: Clock) {
+  /** `intervalMs`: the shortest time between two checks of one instance. */
+  constructor(clock: Clock, intervalMs: () => number = () => 1_000) {
+    this.#intervalMs = intervalMs
     this.#clock = clock
   }
 
@@ -50,7 +52,7 @@ export class FileChecks {
     this.#checked.set(id, known)
     // A check that must wait for others may take long, so its result is not awaited.
     const atOnce = this.#turns === 0 && known.took <= quick
-    if (!known.waiting && this.#clock.mono() - known.at >= every) this.#queue(known)
+    if (!known.waiting && this.#clock.mono() - known.at >= this.#intervalMs()) this.#queue(known)
     if (known.waiting && atOnce) {
       const responded = new AbortController()
       await Promise.race([known.waiting, this.#clock.sleep(timeoutMs, responded.signal)])

@@ -34,6 +34,7 @@ import { InstanceProcesses, isAlive, type Leader, pidScope } from "./instance-pr
 import { type LaunchSpec, launch } from "./launch.ts"
 import { launchAttached } from "./process-streams.ts"
 import { RunningDrift, type Settled, settledAs } from "./running-drift.ts"
+import { driftInterval, usageInterval } from "./scan-intervals.ts"
 
 /** The stored record of an instance, from which a new agent finds it again. */
 type Record = Leader & {
@@ -51,8 +52,6 @@ type Record = Leader & {
   readonly settled?: Settled | undefined
 }
 
-const driftEvery = 1_000
-const usageEvery = 450
 const aMinute = 60_000
 
 export type ProcessComputeParts = {
@@ -96,6 +95,8 @@ class ProcessCompute implements Compute {
   readonly #descriptors: DescriptorMeter
   /** The ends of instances that are child processes of this one. */
   readonly #exits = new Map<string, Promise<Exit>>()
+  /** The instances among them that have not exited. */
+  readonly #children = new Set<string>()
   /** The processes of instances that are being stopped. */
   readonly #stopping = new Map<string, InstanceProcesses>()
   /** Shared files that were found intact, by sharing group. */
@@ -107,11 +108,13 @@ class ProcessCompute implements Compute {
 
   constructor(parts: ProcessComputeParts) {
     this.#parts = parts
-    this.#machine = new CachedScan(parts.clock, driftEvery)
-    this.#usage = new CachedScan(parts.clock, usageEvery)
+    this.#machine = new CachedScan(parts.clock, () => driftInterval(this.#known.size))
+    this.#usage = new CachedScan(parts.clock, () =>
+      usageInterval([...this.#known.values()].map(({ spec }) => spec.run)),
+    )
     this.#memory = new MemoryMeter(parts.clock, (pid) => proportionalBytes(pid, ["Pss"]))
     this.#descriptors = new DescriptorMeter(parts.clock)
-    this.#files = new FileChecks(parts.clock)
+    this.#files = new FileChecks(parts.clock, () => driftInterval(this.#known.size))
     this.#data = new DataFolders(join(parts.dir, "data"))
   }
 
@@ -194,6 +197,8 @@ class ProcessCompute implements Compute {
       const exited = new Promise<Exit>((resolve) =>
         child.once("exit", (code, signal) => resolve(exitOf(code, signal))),
       )
+      this.#children.add(spec.id)
+      child.once("exit", () => this.#children.delete(spec.id))
       this.#exits.set(
         spec.id,
         exited.then((exit) => this.#ended(spec.id, exit).then(() => exit)),
@@ -291,7 +296,7 @@ class ProcessCompute implements Compute {
 
   async #describe(record: Record, usage: Usage | undefined): Promise<RunningInstance> {
     const { spec } = record
-    const running = record.exit === undefined && (this.#stopping.has(spec.id) || isAlive(record))
+    const running = record.exit === undefined && (this.#stopping.has(spec.id) || this.#isAlive(record))
     if (!running && !record.exit) {
       // The kernel shows the end of a process slightly before its parent receives the exit code.
       await Promise.race([this.#exits.get(spec.id), this.#parts.clock.sleep(1_000)])
@@ -313,6 +318,11 @@ class ProcessCompute implements Compute {
     }
   }
 
+  /** A child process reports its own exit, so only the instances of an earlier agent need a look at /proc. */
+  #isAlive(record: Record): boolean {
+    return this.#children.has(record.spec.id) || isAlive(record)
+  }
+
   /** The exit of a process that an earlier agent started; only tasks record their exit code. */
   async #recordedExit(id: string): Promise<Exit> {
     const code = await readFile(join(this.#home(id), "exit-code"), "utf8").catch(() => "")
@@ -329,7 +339,7 @@ class ProcessCompute implements Compute {
       found: [],
     }
     this.#drift.set(id, known)
-    if (this.#parts.clock.mono() - known.at >= driftEvery) {
+    if (this.#parts.clock.mono() - known.at >= driftInterval(this.#known.size)) {
       known.at = this.#parts.clock.mono()
       known.found = await this.#sinceSettled(record, known.running).catch(() => known.found)
     }

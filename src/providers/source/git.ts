@@ -4,6 +4,7 @@ import { readAddress, readCommitId, type TokenOf } from "./git-address.ts"
 import { defaultLimits, type GitLimits } from "./git-limits.ts"
 import { commitsBetween, hasCommit, notInHistory, readCommit } from "./git-mirror.ts"
 import { isTags, Mirrors } from "./git-mirrors.ts"
+import { LocalHeads } from "./local-heads.ts"
 import { LocalRefs } from "./local-refs.ts"
 import { archiveWhole } from "./whole-tree.ts"
 
@@ -20,11 +21,12 @@ export type GitSourceOptions = {
  */
 export function gitSource(options: GitSourceOptions): CommitSource {
   const mirrors = new Mirrors(options.dir, { ...defaultLimits, ...options.limits }, options.tokenOf)
+  const localHeads = new LocalHeads()
   const localRefs = new LocalRefs()
   return {
     defaultBranch: (url, signal) => mirrors.defaultBranch(url, signal),
 
-    head: (source, signal) => mirrors.head(source, signal),
+    head: (source, signal) => localHeads.head(source, () => mirrors.head(source, signal)),
 
     watch: (source, onChange) => localRefs.watch(source, onChange),
 

@@ -101,6 +101,8 @@ export type Measurement = {
   readonly told?: ConfiguredWeight | undefined
   /** Mirrored requests in the interval: made and dropped. */
   readonly copies?: Copies | undefined
+  /** Logs or resources were missing in this interval, so its time does not count towards the window. */
+  readonly incomplete?: true | undefined
   /** Data of a default signal, in place of `canary` and `control`. */
   readonly signal?: SignalData | undefined
 }

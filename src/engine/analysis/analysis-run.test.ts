@@ -3,12 +3,14 @@ import type { MetricPolicy } from "../../core/model/policy.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { MeasureSpec } from "../../core/state/effects.ts"
 import type { Fact } from "../../core/state/input.ts"
+import type { Agent, Observed } from "../../ports/agent.ts"
 import type { Counters, RouterCounters } from "../../ports/counters.ts"
 import type { Evidence, Interval } from "../../ports/evidence.ts"
 import type { MetricsSource } from "../../ports/metrics.ts"
 import { atProd3 } from "../../testing/core-scenarios.ts"
 import { CoreWorld } from "../../testing/core-world.ts"
 import { metricOf } from "../../testing/metric.ts"
+import { serverWith } from "../../testing/observed.ts"
 import { defaultPace } from "../dependencies.ts"
 import { AnalysisRun } from "./analysis-run.ts"
 
@@ -57,6 +59,8 @@ class Second {
   })
   /** The epoch of the present holder. */
   epoch = 1
+  servers = new Map<string, Observed>([["local", serverWith("local", ["r1-1", "r2-1"])]])
+  log: Agent["log"] = async () => ({ text: "", next: 0, ended: false })
   readonly #stored = new Map<number, string[]>()
   #state: Application = new CoreWorld().state
 
@@ -94,6 +98,7 @@ class Second {
       },
       clock: { now: () => this.at, mono: () => this.at, sleep: async () => undefined },
       pace: defaultPace,
+      agents: new Map([["local", { log: (...request) => this.log(...request) } as Agent]]),
     })
   }
 
@@ -129,7 +134,13 @@ class Second {
         },
       },
     }
-    const evaluated = await watch.evaluate(this.#state, measure, counters, AbortSignal.timeout(30_000))
+    const evaluated = await watch.evaluate(
+      this.#state,
+      measure,
+      counters,
+      AbortSignal.timeout(30_000),
+      this.servers,
+    )
     if (evaluated === "fenced") throw new Error("fenced")
     return evaluated
   }
@@ -392,5 +403,45 @@ describe("the baking time of the baseline's instances", () => {
     const expected = await limitAfter(alike)
     expect(await limitAfter([...alike, ...unlike(60_000)])).not.toBe(expected)
     expect(await limitAfter([...alike, ...unlike(-500)])).toBe(expected)
+  })
+})
+
+describe("an agent that reports requests but is too slow for the other signals", () => {
+  const measure: MeasureSpec = {
+    ...spec(2),
+    metrics: [errors],
+    signals: { enabled: ["log_errors", "memory_growth"], accept: [] },
+  }
+
+  async function observedAfter(seconds: number, world: Second, run: AnalysisRun): Promise<number> {
+    let fact: Fact | undefined
+    for (let second = 0; second < seconds; second++) {
+      fact = await world.evaluate(run, measure, 0)
+      await new Promise((resolve) => setImmediate(resolve))
+    }
+    return fact?.type === "evaluated" ? fact.observed : Number.NaN
+  }
+
+  it.each<[string, Partial<Second>]>([
+    ["logs time out", { log: () => Promise.reject(new Error("timed out after 5s")) }],
+    ["the server's report is missing", { servers: new Map() }],
+  ])("stops the window while %s, and says why", async (_, fault) => {
+    const world = new Second()
+    const { log, servers } = world
+    const run = await world.open(measure)
+    expect(await observedAfter(8, world, run)).toBe(5_000)
+    Object.assign(world, fault)
+    expect(await observedAfter(60, world, run)).toBe(6_000)
+    expect(run.problem).toContain("cannot be read")
+    Object.assign(world, { log, servers })
+    expect(await observedAfter(5, world, run)).toBe(10_000)
+    expect(run.problem).toBeUndefined()
+    expect(await observedAfter(2, world, await world.open(measure))).toBe(11_000)
+  })
+
+  it("stops the window while a log is overdue", async () => {
+    const world = new Second()
+    world.log = () => new Promise(() => undefined)
+    expect(await observedAfter(60, world, await world.open(measure))).toBe(0)
   })
 })

@@ -91,6 +91,11 @@ export class AnalysisRun {
     return this.#comparison.verdicts()
   }
 
+  /** Why the window makes no progress although requests are measured. */
+  get problem(): string | undefined {
+    return this.#signals.problem
+  }
+
   /** Whether this run uses the metrics and the start time that `spec` asks for. */
   judges(spec: MeasureSpec): boolean {
     return specKeyOf(spec) === this.#specKey
@@ -190,7 +195,7 @@ export class AnalysisRun {
     if (period?.to === interval.from) period.to = interval.to
     else this.#judgedPeriods.push({ from: interval.from, to: interval.to })
     const seen = interval.measurements.every(
-      (m) => m.signal || (m.canary !== undefined && m.blind === undefined),
+      (m) => m.signal || (m.canary !== undefined && m.blind === undefined && !m.incomplete),
     )
     const { usual, ofWindow } = longestCounted
     const longest = Math.max(usual * this.#parts.pace.measure, ofWindow * this.#window)
@@ -247,7 +252,7 @@ export class AnalysisRun {
         !judged || result.from === result.to || result.from >= spec.judgeFrom || isOfEarlierStep(result),
     )
     return [
-      ...seen,
+      ...(this.#signals.isBehind ? seen.map((one): Measurement => ({ ...one, incomplete: true })) : seen),
       ...this.#signals.take(),
       ...arrived.map((known) => (names.has(known.metric) ? byTraffic(known, this.#traffic) : known)),
     ]

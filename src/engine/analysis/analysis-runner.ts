@@ -33,6 +33,8 @@ type Task = {
   /** The subject of the condition that reports its failure. */
   readonly subject: Subject
   readonly measure: () => Promise<Measured>
+  /** The part of the last measurement that failed, if any. */
+  readonly problem?: () => string | undefined
   /** Called after the rules have decided on the result; returns whether the next measurement is already due. */
   readonly onDecided?: () => boolean
 }
@@ -64,7 +66,7 @@ export class AnalysisRunner {
     const signal = this.#signal
     while (!signal.aborted && (this.#of.wanted().length > 0 || runningAnalysis(ledger.state))) {
       let isBehind = false
-      for (const { subject, measure, onDecided } of await this.#tasks()) {
+      for (const { subject, measure, problem, onDecided } of await this.#tasks()) {
         try {
           const result = await measure()
           if (signal.aborted) break
@@ -73,7 +75,7 @@ export class AnalysisRunner {
             const input = { ...this.#withRouting(result), at: parts.clock.now(), by: "immunity" }
             if ((await ledger.apply(input)).kind === "done") isBehind = onDecided?.() ?? false
           }
-          conditions.clear(subject)
+          conditions.set(subject, problem?.())
         } catch (error) {
           if (!signal.aborted) conditions.setError(subject, error)
         }
@@ -97,6 +99,7 @@ export class AnalysisRunner {
         spec.rehearsal
           ? this.#rehearse(spec, spec.rehearsal, counters)
           : this.#measureRollout(spec, counters),
+      problem: () => this.#runs.get(runKeyOf(spec))?.problem,
     }))
   }
 
@@ -119,7 +122,7 @@ export class AnalysisRunner {
 
   async #measureRollout(spec: MeasureSpec, counters: CounterReading): Promise<Measured> {
     const { parts, ledger, cluster } = this.#of
-    const key = `${spec.rollout}/${spec.stage}`
+    const key = runKeyOf(spec)
     const known = this.#runs.get(key)
     // Accepting a difference re-evaluates all measurements.
     const run = known?.judges(spec)
@@ -168,6 +171,8 @@ export class AnalysisRunner {
     }
   }
 }
+
+const runKeyOf = ({ rollout, stage }: MeasureSpec): string => `${rollout}/${stage}`
 
 const ownConditions = [
   "counters-unreadable",

@@ -2,7 +2,7 @@ import { countErrors } from "../../core/learning/log-errors.ts"
 import type { InstanceId, ServerName } from "../../core/model/ids.ts"
 import type { Counts } from "../../core/model/signals.ts"
 import { logSize } from "../../lib/log-cursor.ts"
-import type { Agent } from "../../ports/agent.ts"
+import type { Agent, AgentInstance } from "../../ports/agent.ts"
 import type { ClusterView } from "../cluster/cluster-view.ts"
 
 /** The most that one read takes from a log; a busier log is sampled. */
@@ -25,10 +25,12 @@ export class LogTails {
   ): Promise<Counts | undefined> {
     const all = await Promise.all(
       instances.map((instance) => {
-        const [server] =
-          [...servers].find(([, seen]) => seen.instances.some(({ id }) => id === instance)) ?? []
-        const agent = server === undefined ? undefined : this.#agents.get(server)
-        return agent && this.#read(agent, instance, signal)
+        for (const [server, seen] of servers) {
+          const reported = seen.instances.find(({ id }) => id === instance)
+          const agent = this.#agents.get(server)
+          if (reported && agent) return this.#read(agent, reported, signal)
+        }
+        return undefined
       }),
     )
     if (all.length === 0 || all.includes(undefined)) return undefined
@@ -45,10 +47,12 @@ export class LogTails {
 
   async #read(
     agent: Pick<Agent, "log">,
-    instance: InstanceId,
+    { id: instance, logSize: reportedSize }: AgentInstance,
     signal: AbortSignal,
   ): Promise<Counts | undefined> {
     const from = this.#offsets.get(instance)
+    // Lines that are newer than the report are read the next time.
+    if (from !== undefined && from === reportedSize) return {}
     const chunk = from === undefined ? undefined : await agent.log({ instance }, from, maxBytes, signal)
     const isComplete = from !== undefined && chunk !== undefined && chunk.next - from < maxBytes
     const end = isComplete ? chunk.next : await logSize((at) => agent.log({ instance }, at, 1, signal))

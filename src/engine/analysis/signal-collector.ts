@@ -11,6 +11,7 @@ import {
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
+import { errorText } from "../../lib/error-text.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
 import type { ClusterView } from "../cluster/cluster-view.ts"
 import type { Dependencies } from "../dependencies.ts"
@@ -41,6 +42,10 @@ export class SignalCollector {
   readonly #parts: SignalParts
   readonly #logs: LogTails
   readonly #pending = new Set<SignalData["kind"]>()
+  /** Reads that took longer than their interval and are still pending. */
+  readonly #overdue = new Set<SignalData["kind"]>()
+  /** Why the last read of each kind failed. */
+  readonly #failures = new Map<SignalData["kind"], string>()
   #last: Reading | undefined
   #hasPrevious = false
   #collected: Measurement[] = []
@@ -67,17 +72,25 @@ export class SignalCollector {
       names: readonly SignalName[],
       read: () => Promise<SignalData | undefined>,
     ) => {
-      if (this.#pending.has(kind) || !names.some((name) => enabled.includes(name))) return
+      if (!names.some((name) => enabled.includes(name))) return
+      if (this.#pending.has(kind)) return void this.#overdue.add(kind)
       this.#pending.add(kind)
       void read()
-        .then(
-          (data) =>
-            data &&
-            this.#collected.push({ metric: `signal:${kind}`, from: last.at, to: current.at, signal: data }),
+        .then((data) => {
+          this.#failures.delete(kind)
+          if (data)
+            this.#collected.push({ metric: `signal:${kind}`, from: last.at, to: current.at, signal: data })
+        })
+        .catch((error: unknown) =>
+          this.#failures.set(
+            kind,
+            `waiting for the instances' ${kind}, which cannot be read: ${errorText(error)}`,
+          ),
         )
-        // The loop reports an unreachable server or store; the next interval tries again.
-        .catch(() => undefined)
-        .finally(() => this.#pending.delete(kind))
+        .finally(() => {
+          this.#pending.delete(kind)
+          this.#overdue.delete(kind)
+        })
     }
     const { clock, pace } = this.#parts
     start("endpoints", ["endpoints", ...inspectedSignalNames], async () =>
@@ -87,6 +100,16 @@ export class SignalCollector {
       withTimeout(clock, pace.call, signal, (limit) => this.#readLogs(spec, last, current, limit)),
     )
     start("resources", ["memory_growth", "cpu_usage"], () => this.#readResources(state, spec, current))
+  }
+
+  /** Why a signal cannot be measured at present. */
+  get problem(): string | undefined {
+    return this.#failures.values().next().value
+  }
+
+  /** Whether a signal is missing intervals, in which a regression would go unnoticed. */
+  get isBehind(): boolean {
+    return this.#failures.size + this.#overdue.size > 0
   }
 
   /** Measurements that completed since the last call. */
@@ -101,6 +124,7 @@ export class SignalCollector {
     signal: AbortSignal,
   ): Promise<SignalData | undefined> {
     if (!spec.control) return undefined
+    this.#assertReported(spec.canary, current)
     const side = async (cohort: Cohort): Promise<LogCounts | undefined> => {
       const sampled = cohort.instances.slice(0, maxInstances)
       const errors = await this.#logs.newErrors(sampled, current.servers, signal)
@@ -124,6 +148,7 @@ export class SignalCollector {
     spec: MeasureSpec,
     current: Reading,
   ): Promise<SignalData | undefined> {
+    this.#assertReported(spec.canary, current)
     const side = (cohort: Cohort | undefined) =>
       cohort ? resourceSamples(cohort, current.servers, current.counters).slice(0, maxInstances) : []
     const data = { kind: "resources", canary: side(spec.canary), baseline: side(spec.control) } as const
@@ -133,6 +158,15 @@ export class SignalCollector {
     const previous = previousSamples(await this.#parts.evidence.intervals(state.app, from))
     this.#hasPrevious = true
     return { ...data, previous }
+  }
+
+  /** A platform without logs or resource usage still lists its instances; a server that does not respond lists none. */
+  #assertReported({ instances }: Cohort, { servers }: Reading): void {
+    const silent = [...(this.#parts.agents?.keys() ?? [])].filter((server) => !servers.has(server))
+    const isReported = [...servers.values()].some((seen) =>
+      seen.instances.some(({ id }) => instances.includes(id)),
+    )
+    if (silent.length > 0 && !isReported) throw new Error(`no report from ${silent.join(", ")}`)
   }
 }
 

@@ -85,7 +85,7 @@ export const engineMutants: readonly Mutant[] = [
   ...mutantsOf("src/engine/reconciler/route-pusher.ts", {
     "an unknown outcome counts as done": [
       "> generation) this.#pushed.delete(server)",
-      "> generation) this.#pushed.set(server, { table, at: clock.mono() })",
+      "> generation) this.#pushed.set(server, { table, at: clock.mono(), generation })",
       { needs: ['"lost-ack"'], scenario: "it is not known what became of a table" },
     ],
     "the table is pushed every turn": ["if (!due && !forgotten) return false", ""],

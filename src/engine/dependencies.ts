@@ -85,7 +85,7 @@ export type Pace = {
   readonly errors?: Duration | undefined
   /** The repository polling interval. */
   readonly poll: Duration
-  /** Between two pushes of an unchanged routing table. */
+  /** Between two pushes of an unchanged routing table, unless the router is known to have it. */
   readonly push: Duration
   /** For one call to an agent. */
   readonly call: Duration

@@ -212,7 +212,7 @@ const maxUnpackedStates = 1_000
 const maxIdleTurns = 16
 /** The limit of concurrent repository polls. */
 const maxRepositoryPolls = 4
-/** Spaces out idle turns, each of which pushes a routing table: ten per second across all applications. */
+/** Spaces out idle turns: ten per second across all applications. */
 const idleSpacingMs = 100
 
 /** Reports changes of the kill switch and of the free disk space, which concern all applications. */

@@ -28,6 +28,7 @@ import type { SnapshotKeeper } from "./journal/keep-snapshots.ts"
 import { killSwitchSet, Ledger } from "./journal/ledger.ts"
 import type { CacheSlot, StateCache } from "./journal/state-cache.ts"
 import { CommandChannel, Suspended } from "./reconciler/command-channel.ts"
+import { overtake } from "./reconciler/overtake.ts"
 import { Reconciler } from "./reconciler/reconciler.ts"
 import type { RollbackBudget } from "./rollback-budget.ts"
 import { pauseAfter, retryDelay } from "./schedule-turn.ts"
@@ -84,6 +85,8 @@ export class ApplicationLoop implements Holding {
   #cachedEffects: { readonly state: Application; readonly effects: readonly Effect[] } | undefined
   /** When the rules next act without an event, as of the last turn. */
   #wakeAt: Instant | undefined
+  /** The version of the journal whose routes were last sent in this term. */
+  #routedVersion: number | undefined
 
   constructor(app: AppName, shared: Shared) {
     const { parts } = shared
@@ -204,6 +207,7 @@ export class ApplicationLoop implements Holding {
     this.conditions.forget()
     this.#measures = []
     this.#watcher = undefined
+    this.#routedVersion = undefined
     this.#shared.setActive(this.ledger.app, false)
   }
 
@@ -271,10 +275,14 @@ export class ApplicationLoop implements Holding {
     reconciler.from(this.ledger.state)
     const { clock, agents, killed } = this.#parts
     const { observer } = this.#shared
-    const [cluster] = await Promise.all([
+    const observation = Promise.all([
       observer.observe(this.ledger.app, until),
       killed() ? undefined : channel.fence((server) => observer.isSilent(server), until),
     ])
+    // An observation that began before a routing change may not show it, so the turn starts again.
+    if (await overtake(observation, () => this.#pushDecidedRoutes(reconciler, until), this.#parts))
+      return true
+    const [cluster] = await observation
     if (until.aborted) return false
     if (this.isActive) this.#cluster.set(cluster)
     else this.#cluster.lend(cluster)
@@ -301,10 +309,19 @@ export class ApplicationLoop implements Holding {
     const runs = scheduleEffects(state, taskReportsIn(state.app, cluster), clock.now())
     // The reconciler caches by the identity of the list.
     const all = runs.length === 0 ? effects : [...effects, ...runs]
+    this.#routedVersion = this.ledger.version
     const acted = await reconciler.perform(this.ledger.state, all, cluster, until)
     this.#adoptFailures(channel.failures)
     if (!acted && !this.isActive) reconciler.prune(this.ledger.state, cluster, until)
     return acted
+  }
+
+  /** Sends the routes of decisions since the last turn. The first turn of a term must observe before it acts. */
+  async #pushDecidedRoutes(reconciler: Reconciler, until: AbortSignal): Promise<boolean> {
+    const { version, state } = this.ledger
+    if ((this.#routedVersion ?? version) === version || until.aborted || this.#parts.killed()) return false
+    this.#routedVersion = version
+    return reconciler.pushRoutes(state, this.#wantedEffects(state), this.cluster, until)
   }
 
   #wantedEffects(state: Application): readonly Effect[] {

@@ -54,11 +54,8 @@ export class Reconciler {
       this.#wanted = new Set(effects.filter(isForAgent).map((effect) => labelOf(subjectOf(state, effect))))
     }
     this.#forgetUnwanted()
-    let sent = false
     // Routes go first and to all servers at once, so that no halt comes between a decision and its command.
-    for (const effect of effects)
-      if (effect.kind === "set-routes")
-        sent = (await this.#routes.push(state, effect.routes, cluster, signal)) || sent
+    const sent = await this.pushRoutes(state, effects, cluster, signal)
     const orphans = orphansIn(state, cluster, released(cluster, this.#channel.parts.agents))
     const due = [...effects, ...orphans, ...cancelledJobsIn(state, cluster)]
       .filter(isForAgent)
@@ -67,6 +64,20 @@ export class Reconciler {
     for (const effect of due) if (this.#isSlow(effect)) this.#inBackground(state, effect, cluster, signal)
     const done = await Promise.all(quick.map((effect) => this.#execute(state, effect, cluster, signal)))
     return sent || done.some(Boolean)
+  }
+
+  /** Returns whether a routing table has changed, or may have. */
+  async pushRoutes(
+    state: Application,
+    effects: readonly Effect[],
+    cluster: ClusterView,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    let sent = false
+    for (const effect of effects)
+      if (effect.kind === "set-routes")
+        sent = (await this.#routes.push(state, effect.routes, cluster, signal)) || sent
+    return sent
   }
 
   /** Frees the memory of the last effects; the next turn computes them again. */

@@ -1,4 +1,5 @@
 import type { ServerName } from "../../core/model/ids.ts"
+import { defaultRouter } from "../../core/model/routers.ts"
 import type { Duration } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { RouteSpec } from "../../core/state/effects.ts"
@@ -11,12 +12,18 @@ import type { CommandChannel } from "./command-channel.ts"
 /** A routing table with its text, for comparison. */
 type Table = { readonly routes: readonly RouteSpec[]; readonly text: string }
 
+/** The last table that a router acknowledged. */
+type Pushed = { readonly table: string; readonly at: Duration; readonly generation: number }
+
+/** A table that the router is known to have is repeated this many times less often. */
+const confirmedFactor = 60
+
 const tableOf = (routes: readonly RouteSpec[]): Table => ({ routes, text: JSON.stringify(routes) })
 
 /** Keeps one application's routing table up to date on every router. */
 export class RoutePusher {
   readonly #channel: CommandChannel
-  readonly #pushed = new Map<ServerName, { readonly table: string; readonly at: Duration }>()
+  readonly #pushed = new Map<ServerName, Pushed>()
   #table: Table | undefined
 
   constructor(channel: CommandChannel) {
@@ -81,17 +88,30 @@ export class RoutePusher {
     const router = cluster.servers.get(server)?.router
     const known = router?.apps[channel.app]
     const last = this.#pushed.get(server)
-    const due = !last || last.table !== table || clock.mono() - last.at >= pace.push
+    const isConfirmed =
+      known !== undefined &&
+      known.generation === last?.generation &&
+      router?.degraded === undefined &&
+      routes.every(staysApplied)
+    const interval = isConfirmed ? confirmedFactor * pace.push : pace.push
+    const due = !last || last.table !== table || clock.mono() - last.at >= interval
     // A router that restarted without the table, or with an older one, gets it at once.
     const forgotten = router !== undefined && (known?.epoch !== channel.epoch || known.generation < 1)
     if (!due && !forgotten) return false
     const { generation } = channel
     try {
-      const response = await channel.send(signal, (fence, limit) => agent.setRoutes(fence, routes, limit))
+      const { fence, response } = await channel.send(signal, async (fence, limit) => ({
+        fence,
+        response: await agent.setRoutes(fence, routes, limit),
+      }))
       channel.recordResult({ kind: "routes-unknown", server }, response)
       if (response.kind === "refused") return false
       // Keeping the earlier string avoids a second copy in memory after every repeated push.
-      this.#pushed.set(server, { table: last?.table === table ? last.table : table, at: clock.mono() })
+      this.#pushed.set(server, {
+        table: last?.table === table ? last.table : table,
+        at: clock.mono(),
+        generation: fence.generation,
+      })
       // After startup, most routers already have this table, so no new observation is needed.
       return (last?.table ?? (known && JSON.stringify(known.routes))) !== table
     } catch (error) {
@@ -102,3 +122,7 @@ export class RoutePusher {
     }
   }
 }
+
+/** Other routers can be changed from outside, and a replica that lost contact waits for its next table. */
+const staysApplied = ({ router = defaultRouter, routers }: RouteSpec): boolean =>
+  router === defaultRouter && routers === undefined

@@ -151,7 +151,8 @@ function leavingWeights(
   old: number,
   fresh: number,
 ): Readonly<Record<RolloutNumber, number>> {
-  const size = provisionedSize(rollout)
+  // The commit may have raised `size`, which the old pool never reaches.
+  const size = Math.min(provisionedSize(rollout), regionPolicy(app.rollouts[stable] ?? rollout).size)
   const had = region.weights[active] ?? 0
   if (old * 2 >= size || fresh === 0 || had === 0) return old > 0 ? { [stable]: 100, [active]: 0 } : {}
   const takers = old + lastResort(app, region, stable).length

@@ -1,11 +1,15 @@
 import { autonomyFor } from "../core/decision/autonomy.ts"
 import { decideAction } from "../core/decision/decide-action.ts"
+import { defaultTable } from "../core/decision/default-table.ts"
 import { scheduleFor } from "../core/instances/schedule.ts"
 import type { Policy, RegionPolicy } from "../core/model/policy.ts"
-import { actions, requiresAnalysis } from "./pins.ts"
+import { enabledSignals } from "../core/model/signals.ts"
+import { pinnedIn, pinnedMode } from "./pin-guarantees.ts"
+import { actions } from "./pins.ts"
 import type { File, Pins } from "./schema.ts"
 import { testNames } from "./tests.ts"
 import { weakenings } from "./weakened-analysis.ts"
+import { rolloutWeakenings } from "./weakened-rollout.ts"
 
 type PinProblem = { readonly path: readonly (string | number)[]; readonly message: string }
 
@@ -49,33 +53,17 @@ export function bypassedPins(file: File, policy: Policy, pins: Pins): readonly P
     const message = `${setting} would bypass the server's pinned policy in region "${region.name}". Change that setting, ${orUnpin}`
     return [{ path: ["regions", i], message }]
   })
-  const guarded = policy.regions.find((region) => pinnedIn(region, policy, pins) !== "nothing")
-  if (bypasses.length > 0 || !guarded) return bypasses
-  return weakenings(file, pins, policy).map(({ path, setting, pin }) => ({
-    path,
-    message: `${setting} would weaken the analysis that the server pins in region "${guarded.name}". Remove it, or ask an administrator to pin \`${pin}\` to this value with \`immunity app policy\``,
-  }))
-}
-
-const pinnedMode = (
-  { autonomy }: Pins,
-  region: RegionPolicy,
-  action: (typeof actions)[number],
-): string | undefined => autonomy?.regions?.[region.name]?.[action] ?? autonomy?.[action] ?? autonomy?.default
-
-/** `stop`: a failing release must be stopped. `analysis`: in addition, the analysis decides every step. */
-function pinnedIn(region: RegionPolicy, policy: Policy, pins: Pins): "analysis" | "stop" | "nothing" {
-  const pin = pins.regions?.[region.name] ?? {}
-  if (pin.compare === "none") return "nothing"
-  // A file that declares no production region still serves its users from the last one.
-  const servesUsers = policy.regions.some(({ production }) => production)
-    ? region.production
-    : region === policy.regions.at(-1) && pin.traffic !== "none"
-  if (requiresAnalysis(pin) || (servesUsers && pins.decisions !== undefined)) return "analysis"
-  const isStopPinned =
-    [pinnedMode(pins, region, "halt"), pinnedMode(pins, region, "rollback")].includes("auto") ||
-    [pins.metrics, pins.signals, pins.responses, pins.judge].some((value) => value && value !== "none")
-  return servesUsers && isStopPinned ? "stop" : "nothing"
+  if (bypasses.length > 0) return bypasses
+  const found = policy.regions.flatMap((region) =>
+    [
+      ...(pinnedIn(region, policy, pins) === "nothing" ? [] : weakenings(file, pins, policy)),
+      ...rolloutWeakenings(file, region, policy, pins),
+    ].map(({ path, setting, pin }) => ({
+      path,
+      message: `${setting} would weaken the safeguards that the server pins in region "${region.name}". Remove it, or ask an administrator to pin \`${pin}\` to this value with \`immunity app policy\``,
+    })),
+  )
+  return found.filter(({ path }, i) => found.findIndex((other) => other.path.join() === path.join()) === i)
 }
 
 function bypassIn(region: RegionPolicy, policy: Policy, pins: Pins): string | undefined {
@@ -88,27 +76,36 @@ function bypassIn(region: RegionPolicy, policy: Policy, pins: Pins): string | un
   if (policy.metrics.length === 0) return "having no metrics"
   if (!region.compare) return region.production ? "`compare: none`" : "`traffic: none`"
   if (region.strategy === "recreate" && !pin.strategy) return "`strategy: recreate`"
-  if (requiresAnalysis(pin) && !hasSteps && !region.mirror && !pin.strategy && !pin.canary)
-    return "a strategy that shifts all traffic at once"
-  // A rollback outranks a halt in the decision table, so a dry-run rollback would hide a pinned halt.
-  const ignored = (pinned === "analysis" ? actions : (["rollback"] as const)).find(
+  // The table chooses either a halt or a rollback, so a dry run of one lets through what the other never sees.
+  const ignored = (pinned === "analysis" ? actions : (["halt", "rollback"] as const)).find(
     (action) =>
       pinnedMode(pins, region, action) === undefined &&
       autonomyFor(policy, region.name, action) === "dry-run",
   )
   if (ignored) return `\`dry-run\` for \`autonomy.${ignored}\``
-  return !pins.decisions && passesRegressions(policy)
-    ? "a decision table that passes a failing release"
-    : undefined
+  return pins.decisions ? undefined : weaknessOfTable(policy, pinnedMode(pins, region, "rollback") === "auto")
 }
 
-function passesRegressions({ decisions, metrics }: Policy): boolean {
-  const { action } = decideAction(decisions, {
-    metrics: metrics.map(({ name, critical }) => ({ name, critical, kind: "worse" })),
-    monitoring: "ok",
-    control: "ok",
-    probes: "ok",
-    reversible: true,
-  })
-  return action === "advance" || action === "extend"
+/** Tries each metric and signal as the one that fails. A hold is no stop: the canary keeps its traffic. */
+function weaknessOfTable({ decisions, metrics, signals }: Policy, mustRollBack: boolean): string | undefined {
+  if (decisions === defaultTable) return undefined
+  const judged = [...metrics, ...enabledSignals(signals).map((name) => ({ name, critical: false }))]
+  for (const failing of judged)
+    for (const others of ["ok", "unsure", "nodata", "worse"] as const) {
+      const { action } = decideAction(decisions, {
+        metrics: judged.map(({ name, critical }) => ({
+          name,
+          critical,
+          kind: name === failing.name ? "worse" : others,
+        })),
+        monitoring: "ok",
+        control: "ok",
+        probes: "ok",
+        reversible: true,
+      })
+      const required = mustRollBack && failing.critical ? "roll back" : "stop"
+      if (action !== "rollback" && (action !== "halt" || required === "roll back"))
+        return `a decision table that does not ${required} a release whose ${failing.name} is worse`
+    }
+  return undefined
 }

@@ -25,6 +25,7 @@ const freeze = { name: "weekend", when: "Fri 16:00 - Mon 08:00", zone: "UTC" }
 type Values = Record<string, readonly unknown[]>
 const topLevel: Values = {
   build: [{ network: "none" }, { network: "allowed" }],
+  run: [{ keep: 2, keepFor: "2h" }, { keep: 0 }, { keepFor: "1s" }],
   router: ["embedded", "haproxy"],
   decisions: [table("rollback"), table("advance")],
   autonomy: [{ default: "manual" }, { advance: "auto", earned: "automatic" }, { rollback: "dry-run" }],
@@ -134,15 +135,7 @@ const unpinnable = {
     "skewCookie",
   ],
   "runs or names code of the commit, which only a review can protect": ["test", "tests", "browser", "hooks"],
-  "does not affect a verdict or the action on it": [
-    "run.keep",
-    "run.keepFor",
-    "previews",
-    "failures",
-    "maxAge",
-    "drill",
-    "notify",
-  ],
+  "does not affect a verdict or the action on it": ["previews", "failures", "maxAge", "drill", "notify"],
 }
 
 type Schema = { readonly properties?: Readonly<Record<string, object>> }
@@ -169,6 +162,7 @@ const effects: Record<string, (policy: Policy) => unknown> = {
     metrics.filter(({ kind }) => kind !== "answers").map(({ name, tolerateRatio }) => [name, tolerateRatio]),
   signals: ({ signals }) => signals?.enabled.filter((name) => name !== "endpoints"),
   responses: ({ signals }) => signals?.accept,
+  run: ({ run, keepFor }) => [run.keep, keepFor],
   gateway: ({ regions }) => regions[1]?.platform,
 }
 

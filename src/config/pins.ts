@@ -5,7 +5,7 @@ export const actions = ["advance", "halt", "rollback"] as const
 
 /** The file with the server's pins applied. A pin also displaces the file's keys that would override it. */
 export function applyPins(file: File, pins: Pins): File {
-  const { build, regions, autonomy, rollback, lock, freeze } = pins
+  const { build, run, regions, autonomy, rollback, lock, freeze } = pins
   const { router, decisions, migrations, drift, surge } = pins
   const { gateway, metrics, signals, responses, judge } = pins
   return {
@@ -21,6 +21,7 @@ export function applyPins(file: File, pins: Pins): File {
     ...(drift && { drift }),
     ...(surge && { surge }),
     ...(build && { build: { ...file.build, ...build } }),
+    ...(run && { run: { ...file.run, ...run } }),
     ...(rollback && { rollback: { ...file.rollback, ...rollback } }),
     // The defaults of `on` and `scope` are their strictest values, so the file could only weaken them.
     ...(lock && { lock: { preventiveAction: file.lock?.preventiveAction ?? false, ...lock } }),

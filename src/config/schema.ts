@@ -346,6 +346,8 @@ const FreezeSchema = Type.Array(
   ),
 )
 
+const keptPools = { keep: maybe(Type.Integer({ minimum: 0, maximum: 10 })), keepFor: maybe(duration) }
+
 /** The keys of immunity.yaml: both the published JSON Schema and the validation. */
 export const FileSchema = Type.Object(
   {
@@ -426,8 +428,7 @@ export const FileSchema = Type.Object(
           config: maybe(
             Type.Literal("env", { description: "env: configuration and secrets are environment variables" }),
           ),
-          keep: maybe(Type.Integer({ minimum: 0, maximum: 10 })),
-          keepFor: maybe(duration),
+          ...keptPools,
           pod: maybe(PodFields),
           data: maybe(folders),
           writable: maybe(folders),
@@ -500,6 +501,7 @@ export const FileSchema = Type.Object(
 export const PinsSchema = Type.Object(
   {
     build: maybe(Type.Object({ network: maybe(network) }, strict)),
+    run: maybe(Type.Object(keptPools, strict)),
     router: maybe(router),
     regions: maybe(Type.Record(Type.String(), Type.Partial(RegionSchema, strict))),
     gateway: maybe(GatewaySchema),

@@ -1,13 +1,14 @@
 import { httpMetrics } from "../core/model/http-metrics.ts"
 import type { MetricPolicy, Policy } from "../core/model/policy.ts"
-import { signalNames } from "../core/model/signals.ts"
+import { inspectedSignalNames, signalNames } from "../core/model/signals.ts"
 import { isBlanket } from "../core/responses/accepted.ts"
 import { isDenied } from "../core/responses/copied.ts"
 import { longForm } from "./pins.ts"
 import type { File, Pins } from "./schema.ts"
+import { countsEndpoints } from "./signals.ts"
 
 /** `pin`: the key that an administrator pins to allow the setting. */
-type Weakening = {
+export type Weakening = {
   readonly path: readonly (string | number)[]
   readonly setting: string
   readonly pin: string
@@ -32,6 +33,7 @@ export const weakenings = (file: File, pins: Pins, policy: Policy): readonly Wea
     ? [{ path: ["judge"], setting: "the Kayenta judge", pin: "judge" }]
     : []),
   ...ofMetrics(file, pins, policy),
+  ...ofRouter(file, pins),
 ]
 
 function ofSignals({ signals = {} }: File): readonly Weakening[] {
@@ -39,6 +41,15 @@ function ofSignals({ signals = {} }: File): readonly Weakening[] {
   return [...signalNames, "history" as const]
     .filter((name) => signals[name] === false)
     .map((name) => ({ path: ["signals", name], setting: `\`signals.${name}: false\``, pin: "signals" }))
+}
+
+function ofRouter({ router }: File, { signals, router: pinned }: Pins): readonly Weakening[] {
+  const needsEndpoints =
+    typeof signals === "object" &&
+    ["endpoints" as const, ...inspectedSignalNames].some((name) => signals[name])
+  return needsEndpoints && pinned === undefined && !countsEndpoints(router)
+    ? [{ path: ["router"], setting: "a router that lacks a pinned signal", pin: "router" }]
+    : []
 }
 
 const ofAcceptedChanges = ({ responses }: File): readonly Weakening[] =>

@@ -40,8 +40,9 @@ function sectionOf(path: string, keys: readonly SchemaKey[], described: KeyDescr
 }
 
 /** Stated only for the outermost key of which everything can be pinned. */
+/** Only some keys of `build` and `run` can be pinned; all other keys are pinned as a whole. */
 const canBePinned = (path: string): boolean =>
-  path === "build.network" || (pinnable.has(path) && path !== "build" && !path.includes("."))
+  pinnable.has(path) && /^(build|run)\b/.test(path) === path.includes(".")
 
 /** Empty unless the value is one of a list of words. */
 function choicesOf({ anyOf, items }: Schema): readonly string[] {

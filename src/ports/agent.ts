@@ -32,7 +32,7 @@ export type AgentInstance = Pick<InstanceFacts, "group" | "crashes" | "leaving">
   readonly openFiles?: number | undefined
   /** Outgoing connections, such as to a database; accepted connections do not count. */
   readonly connections?: number | undefined
-  /** The offset at which its log ended, up to half a second ago. Absent once the instance has ended. */
+  /** The offset at which its log ended, usually up to half a second ago. Absent once the instance has ended. */
   readonly logSize?: number | undefined
   readonly differences: readonly Difference[]
   /** The text of the last failed probe. */

@@ -14,11 +14,12 @@ import { aesSealer } from "../src/providers/sealer/aes.ts"
 import { openStore } from "../src/store/store.ts"
 import { testFolder } from "../src/testing/folders.ts"
 
-// Written under traffic by 73b371d (format 2) and a87d8e2 (format 3): two good releases, and one that was rolled
-// back. Format 3 adds a secret, release commands, scaling, maintenance and a one-off command.
+// Written under traffic by 73b371d (format 2), a87d8e2 (format 3) and 42252ea (format 4): two good releases, and one
+// that was rolled back. Format 3 adds a secret, release commands, scaling, maintenance and a one-off command. Format 4
+// has rehearsals, windows that ended early and closed pools.
 const fixture = (format: number, name: string) =>
   gunzipSync(readFileSync(new URL(`fixtures/format-${format}/${name}.gz`, import.meta.url)))
-const backupRows: Record<number, number> = { 2: 144, 3: 288 }
+const backupRows: Record<number, number> = { 2: 144, 3: 288, 4: 1_118 }
 const clock = { now: () => 1_800_000_000_000, mono: () => 0, sleep: async () => {} }
 
 async function open(kind: string, format: number) {
@@ -40,6 +41,8 @@ it.each([
   ["backup", 2],
   ["data folder", 3],
   ["backup", 3],
+  ["data folder", 4],
+  ["backup", 4],
 ])("a %s of store format %i opens, and its rollouts verify and replay", async (kind, format) => {
   const { store, events, state } = await open(kind, format)
   const rollouts = Object.values(state.rollouts)
@@ -66,12 +69,17 @@ it.each([
   }
 })
 
-it.each(["data folder", "backup"])("a %s of store format 3 keeps its scale and its secret", async (kind) => {
-  const { events, state } = await open(kind, 3)
+it.each([
+  ["data folder", 3],
+  ["backup", 3],
+  ["data folder", 4],
+  ["backup", 4],
+])("a %s of store format %i keeps its scale and its secret", async (kind, format) => {
+  const { events, state } = await open(kind, format)
   expect(appView(state, events.length, [], 0).regions).toMatchObject([{ ready: 3, size: 3 }])
   const sealer = aesSealer({
     whose: "the fixture",
-    key: () => "a-key-that-protects-only-the-fixture-of-format-3",
+    key: () => `a-key-that-protects-only-the-fixture-of-format-${format}`,
   })
   const { TOKEN: token } = state.configuration.common
   const sealed = token && "sealed" in token ? token.sealed : ""

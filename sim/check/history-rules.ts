@@ -136,7 +136,7 @@ export class HistoryRules {
     // A retrial only returns the release.
     if (experiment === "retrial") return undefined
     if (state.releases[release]?.irreversible) return "although it is irreversible"
-    if (state.closesOlderPools?.includes(commitOf(release))) return "although it is a hotfix"
+    if (state.closures?.some(({ commit }) => commit === commitOf(release))) return "although it is a hotfix"
     const action = experiment === "comparison" ? "rollback" : "halt"
     return this.#plan?.history?.manual === action ? `although autonomy.${action} is manual` : undefined
   }

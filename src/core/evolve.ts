@@ -212,7 +212,10 @@ function happened(app: Application, recorded: Recorded): Application {
     case "release-command-ended":
       return releaseCommandEnded(inRollout(app, event.rollout, recorded), event)
     case "older-pools-closed":
-      return { ...app, closesOlderPools: [...(app.closesOlderPools ?? []), ...event.commits].slice(-100) }
+      return {
+        ...app,
+        closures: [...(app.closures ?? []), ...event.commits.map((commit) => ({ commit, at }))].slice(-100),
+      }
     case "pools-released":
       return poolsReleased(app, event)
     case "release-command-interrupted":

@@ -49,6 +49,7 @@ import { activeIn, placesOf, webInstances } from "./state/places.ts"
 import { typeOf, web } from "./state/process-types.ts"
 import { restartAt } from "./state/restarts.ts"
 import { type Rollout, regionPolicy, terminal, underway } from "./state/rollout.ts"
+import { isHotfix } from "./state/soundness.ts"
 
 /**
  * The effects that follow from the state alone, so that a lost command is wanted again. `known`: the effects of
@@ -107,7 +108,7 @@ const builds = (app: Application): readonly Effect[] =>
       commit: commit.id,
       origin,
       ...given,
-      ...(app.closesOlderPools?.includes(commit.id) && { hotfix: true }),
+      ...(isHotfix(app, commit.id) && { hotfix: true }),
       ...(dockerfile === undefined ? {} : { dockerfile }),
     } as const
     const site = policy.build.static === undefined ? {} : { static: policy.build.static }

@@ -1,6 +1,7 @@
 import type { Draft } from "../evolve/draft.ts"
 import { comparedPool } from "../instances/experiment-traffic.ts"
 import type { Instant } from "../model/time.ts"
+import { obstacleToReturn } from "../releases/return-rule.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Fact } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
@@ -44,6 +45,7 @@ function limitExperiment(
   const obstacle =
     draft.limits.killed ??
     (region.maintenance && "maintenance began") ??
+    (isComparison ? obstacleToReturn(draft.state, "after-rollout", rollout)?.because : undefined) ??
     (isComparison && comparedPool(draft.state, region) === undefined
       ? "the previous release is no longer kept"
       : undefined)

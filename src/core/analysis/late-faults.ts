@@ -5,13 +5,12 @@ import type { Duration } from "../model/time.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { web } from "../state/process-types.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
-import { closesOlderReleases } from "../state/soundness.ts"
 import {
   endSuspicion,
   obstacleToExperiment,
-  obstacleToReturn,
   reportHarm,
   startExperiment,
+  whyPreviousCannotServe,
 } from "./suspicions.ts"
 import { isUnhealthy } from "./watch.ts"
 
@@ -62,10 +61,8 @@ function obstacleTo(draft: Draft, rollout: Rollout, { kind }: Symptom): string |
 
 function obstacleToRollback(draft: Draft, rollout: Rollout): string | undefined {
   if (autonomyOf(draft, rollout, "rollback") !== "auto") return "autonomy.rollback is not auto"
-  if (closesOlderReleases(draft.state, rollout.release))
-    return "it is a hotfix, or its older releases were closed"
   if (draft.state.releaseJob) return "a release command is running"
-  return obstacleToReturn(draft, rollout) ?? draft.limits.noAutomaticRollback
+  return whyPreviousCannotServe(draft, rollout) ?? draft.limits.noAutomaticRollback
 }
 
 /** The release is the cause: it is rolled back, or else an operator is asked to. */

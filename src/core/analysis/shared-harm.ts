@@ -8,7 +8,7 @@ import { startProvisioning } from "../rollout/advance.ts"
 import { halt, holdRollout } from "../rollout/hold.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { type Hold, isHeldForHarm, type Rollout, type Underway, underway } from "../state/rollout.ts"
-import { closesOlderReleases } from "../state/soundness.ts"
+import { isHotfix } from "../state/soundness.ts"
 import type { Experiment, Suspicion } from "../state/suspicion.ts"
 import { attribute, endSuspicion, obstacleToExperiment, reportHarm, startExperiment } from "./suspicions.ts"
 
@@ -73,8 +73,10 @@ function suspect(draft: Draft, rollout: Rollout, symptom: Symptom, { wasHealthy 
   }
   const because = `${symptom.because}. The release was not withdrawn to find the cause, because ${obstacle}`
   reportHarm(draft, rollout, symptom, { cause: "unknown", because })
-  const isHotfix = closesOlderReleases(draft.state, rollout.release)
-  if (!isHotfix && autonomyOf(draft, rollout, "advance") !== "dry-run")
+  if (
+    !isHotfix(draft.state, commitOf(rollout.release)) &&
+    autonomyOf(draft, rollout, "advance") !== "dry-run"
+  )
     hold(draft, rollout, because, "frozen")
 }
 

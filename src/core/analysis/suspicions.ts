@@ -1,11 +1,10 @@
 import type { Draft } from "../evolve/draft.ts"
 import type { Symptom } from "../model/symptom.ts"
 import { type Duration, formatTime } from "../model/time.ts"
-import { cannotRollBack } from "../rollout/hold.ts"
+import { obstacleToReturn } from "../releases/return-rule.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
 import { webInstances } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { closesOlderReleases } from "../state/soundness.ts"
 import type { Cause, Experiment } from "../state/suspicion.ts"
 
 /** Suspicions of one release in one region that may lead to an experiment; later ones are only reported. */
@@ -39,19 +38,18 @@ export type Attribution = { readonly cause: Cause; readonly because: string }
 
 /** Why Immunity may not move traffic to the previous release by itself; undefined if it may. */
 export function obstacleToExperiment(draft: Draft, rollout: Rollout): string | undefined {
-  if (closesOlderReleases(draft.state, rollout.release))
-    return "it is a hotfix, or its older releases were closed"
   if ((rollout.experiments?.length ?? 0) >= maxExperiments)
     return `the limit of ${maxExperiments} experiments per release has been reached`
-  return obstacleToReturn(draft, rollout)
+  return whyPreviousCannotServe(draft, rollout)
 }
 
-/** Why the previous release may not serve again at all. */
-export function obstacleToReturn(draft: Draft, rollout: Rollout): string | undefined {
+/** Undefined if the previous release is allowed and ready to take traffic. */
+export function whyPreviousCannotServe(draft: Draft, rollout: Rollout): string | undefined {
   const region = draft.region(rollout.region)
   if (draft.limits.killed) return draft.limits.killed
-  if (cannotRollBack(draft, rollout) || rollout.migrations?.contract.length)
-    return "its changes are irreversible"
+  const path = rollout.phase.name === "succeeded" ? "after-rollout" : "withdrawal"
+  const obstacle = obstacleToReturn(draft.state, path, rollout)
+  if (obstacle) return obstacle.because
   const previous = fallbackPool(draft.state, rollout)
   const isRunning =
     region &&

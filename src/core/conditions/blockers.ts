@@ -1,3 +1,4 @@
+import { commitOf } from "../model/configuration.ts"
 import { frozenUntil } from "../model/freeze.ts"
 import type { RegionName, ReleaseId } from "../model/ids.ts"
 import type { Policy } from "../model/policy.ts"
@@ -6,7 +7,7 @@ import type { Application } from "../state/application.ts"
 import type { Limits } from "../state/limits.ts"
 import { stableIn } from "../state/places.ts"
 import type { Purpose } from "../state/rollout.ts"
-import { closesOlderReleases } from "../state/soundness.ts"
+import { isHotfix } from "../state/soundness.ts"
 import { holdsBackPromotion } from "../state/suspicion.ts"
 
 /** The blockers of each activity, in the order in which they are reported. Nothing blocks a rollback. */
@@ -86,7 +87,7 @@ const checks: Readonly<Record<BlockerKind, Check>> = {
     return lock && { because: `locked by ${lock.by}: ${lock.because}` }
   },
   suspected({ state }, { region, release }) {
-    if (release === undefined || closesOlderReleases(state, release)) return undefined
+    if (release === undefined || isHotfix(state, commitOf(release))) return undefined
     const suspect = state.regions
       .flatMap((other) => (other.name === region ? [] : (stableIn(state, other) ?? [])))
       .find((serving) => serving.release === release && holdsBackPromotion(serving))

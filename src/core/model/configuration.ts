@@ -96,3 +96,14 @@ export const changedKeys = (changes: readonly ConfigChange[]): string =>
 
 export const secretKeys = (values: Readonly<Record<string, ConfigValue>>): readonly string[] =>
   Object.entries(values).flatMap(([key, value]) => ("sealed" in value ? [key] : []))
+
+/** The secrets whose value in a region was changed or removed, which may mean that it was revoked. */
+export function replacedSecrets(
+  from: Configuration,
+  to: Configuration,
+  region: RegionName,
+): readonly string[] {
+  const [before, after] = [valuesIn(from, region), valuesIn(to, region)]
+  const secrets = new Set([...secretKeys(before), ...secretKeys(after)])
+  return Object.keys(before).filter((key) => secrets.has(key) && !same(before[key], after[key]))
+}

@@ -8,12 +8,13 @@ import { artifactGone } from "../releases/artifact-retention.ts"
 import { gateIn, needsApproval } from "../releases/gate.ts"
 import { majorReasons } from "../releases/major.ts"
 import { migrationsBetween } from "../releases/migrations.ts"
+import { obstacleToReturn } from "../releases/return-rule.ts"
 import { yieldToNewer } from "../rollout/supersede.ts"
 import type { Application, Commit, Region, Release } from "../state/application.ts"
 import { headRelease, newestRelease } from "../state/newest-release.ts"
 import { stableIn } from "../state/places.ts"
 import { inheritedScale } from "../state/process-types.ts"
-import { terminal } from "../state/rollout.ts"
+import { type Rollout, terminal } from "../state/rollout.ts"
 import { isSound } from "../state/soundness.ts"
 
 /** Builds the newest waiting commit and supersedes the others; one build at a time, one per commit. */
@@ -165,14 +166,18 @@ function nextFor(app: Application, region: Region, index: number): Release | und
 function lastGood(app: Application, { stable, ...region }: Region): Release | undefined {
   const serving = stableRelease(app, { stable })
   if (stable === undefined || !serving || region.policy.production || isSound(app, serving)) return undefined
-  const wasGood = new Set(
-    Object.values(app.rollouts).flatMap(({ region: name, release, phase }) =>
-      name === region.name && phase.name === "succeeded" ? [release] : [],
-    ),
+  const successes = Object.values(app.rollouts).filter(
+    ({ region: name, phase }) => name === region.name && phase.name === "succeeded",
   )
-  const release = newestRelease(app, (known) => wasGood.has(known.id) && isSound(app, known))
+  const successOf = ({ id }: Release): Rollout | undefined => successes.findLast((one) => one.release === id)
+  const release = newestRelease(app, (known) => successOf(known) !== undefined && isSound(app, known))
   if (!release || artifactGone(app, release) || triedAfter(app, region, release, stable)) return undefined
-  return release
+  // Where production keeps the release for its secret or its hotfix, the older one is no safer here.
+  const isClosed = app.regions.some((other) => {
+    const live = other.policy.production ? stableIn(app, other) : undefined
+    return live?.release === serving.id && obstacleToReturn(app, "failed-elsewhere", live, successOf(release))
+  })
+  return isClosed ? undefined : release
 }
 
 /** Whether a release was tried here since rollout `after`; another attempt needs a manual retry. */

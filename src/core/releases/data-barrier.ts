@@ -36,7 +36,18 @@ export function dataBarrier(
   return undefined
 }
 
-function lastingChange(
+/** Whether the rollout brings an irreversible commit to its region, also one that a later commit has superseded. */
+export function isIrreversible(app: Application, { release, from = 0 }: Rollout): boolean {
+  const previous = app.rollouts[from]?.release
+  const commits = previous === undefined ? [] : commitsSince(app, previous, release)
+  return (
+    app.releases[release]?.irreversible === true ||
+    commits.some(({ irreversible, withdrawn }) => irreversible && !withdrawn)
+  )
+}
+
+/** How the rollout has changed the data since `target`, if that cannot be undone. */
+export function lastingChange(
   app: Application,
   target: ReleaseId,
   rollout: Rollout,

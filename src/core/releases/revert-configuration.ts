@@ -1,7 +1,14 @@
 import type { Draft } from "../evolve/draft.ts"
-import { type ConfigChange, changedKeys, changesBetween, sameValues } from "../model/configuration.ts"
+import {
+  type ConfigChange,
+  changedKeys,
+  changesBetween,
+  replacedSecrets,
+  sameValues,
+} from "../model/configuration.ts"
 import { shortCommit } from "../model/ids.ts"
 import type { Application } from "../state/application.ts"
+import { stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { configurationBase, isSound } from "../state/soundness.ts"
 import { withCurrentConfiguration } from "./selection.ts"
@@ -20,10 +27,11 @@ export function undoingSettings(
 }
 
 /** Returns to the last good configuration, so that the next commit does not inherit a stopped rollout's settings. */
-export function revertConfiguration(draft: Draft, rollout: Rollout): void {
+export function revertConfiguration(draft: Draft, rollout: Rollout, isAutomatic = false): void {
   const { state } = draft
   const stopped = state.releases[rollout.release]
-  const changes = undoingSettings(state, rollout)
+  const rotated = isAutomatic ? rotatedElsewhere(state, rollout) : []
+  const changes = undoingSettings(state, rollout).filter(({ key }) => !rotated.includes(key))
   // A later change may complete or correct this one, so it is judged on its own.
   if (stopped && !sameValues(stopped.configuration, state.configuration)) return carryOver(draft)
   if (!stopped || changes.length === 0) return
@@ -52,6 +60,18 @@ export function revertConfiguration(draft: Draft, rollout: Rollout): void {
     },
     `${shortCommit(stopped.id)} was stopped, so its changes to ${changedKeys(changes)} are reverted`,
   )
+}
+
+/** The secrets whose rotation has succeeded in another production region, where a revert would undo it. */
+function rotatedElsewhere(app: Application, { from = 0, region: own }: Rollout): readonly string[] {
+  const before = app.releases[app.rollouts[from]?.release ?? ""]?.configuration
+  return app.regions.flatMap((region) => {
+    const serving = app.releases[stableIn(app, region)?.release ?? ""]?.configuration
+    const isAhead = before && serving && serving.version > before.version
+    return isAhead && region.policy.production && region.name !== own
+      ? replacedSecrets(before, serving, region.name)
+      : []
+  })
 }
 
 /** A change that was waiting behind a failed commit is applied to the commit that is serving. */

@@ -1,11 +1,12 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
+import { isIrreversible } from "../releases/data-barrier.ts"
 import type { Decision, Hold, Rollout } from "../state/rollout.ts"
 import { lock } from "./lock.ts"
 
 /** Only an operator may roll back an irreversible release that has received traffic. */
 export const cannotRollBack = (draft: Draft, rollout: Rollout): boolean =>
-  rollout.hadTraffic && draft.state.releases[rollout.release]?.irreversible === true
+  rollout.hadTraffic && isIrreversible(draft.state, rollout)
 
 /** Stops a rollout: its traffic returns to the old pool, and its instances stay for inspection. */
 export function halt(draft: Draft, rollout: Rollout, because: string, evidence: string | undefined): void {

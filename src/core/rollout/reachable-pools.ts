@@ -3,9 +3,10 @@ import { isLeaving, targetWeights } from "../instances/traffic.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { CommitId, RolloutNumber } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import { obstacleToReturn } from "../releases/return-rule.ts"
 import type { Application, Region } from "../state/application.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
-import { closesOlderReleases, receivedTraffic } from "../state/soundness.ts"
+import { isHotfix, receivedTraffic } from "../state/soundness.ts"
 
 /** The pools that open tabs and asset fallbacks may reach, newest first. */
 export type ReachablePools = {
@@ -21,11 +22,11 @@ export function reachablePools(app: Application, region: Region, lifetime: Durat
   const stable = region.stable === undefined ? undefined : app.rollouts[region.stable]
   const current = active && hasTraffic(active) && !isLeaving(active) ? [active.number] : []
   if (!stable) return { current, kept: [] }
-  const mayOverlap = !active || allowsOlderReleases(app, active)
-  if (hasTraffic(stable) || (active && mayOverlap && servesOldTabs(app, stable, active)))
+  const isOpen = (older: Rollout | undefined): boolean => !active || mayOverlap(app, active, older)
+  if (hasTraffic(stable) || (active && isOpen(stable) && servesOldTabs(app, stable, active)))
     current.push(stable.number)
   const compared = region.kept.filter((pool) => (weights[pool] ?? 0) > 0)
-  const kept = mayOverlap ? keptPools(app, region, stable, lifetime) : []
+  const kept = keptPools(app, region, stable, lifetime).filter(({ pool }) => isOpen(app.rollouts[pool]))
   return { current: [...current, ...compared], kept: kept.filter(({ pool }) => !compared.includes(pool)) }
 }
 
@@ -42,7 +43,7 @@ export function cookieKeyOf(app: Application, pool: RolloutNumber): string | und
 
 /** Makes older releases unreachable wherever these commits have all the traffic, now or later. */
 export function closeOlderPools(draft: Draft, commits: readonly CommitId[], reason: string): void {
-  const open = [...new Set(commits)].filter((commit) => !draft.state.closesOlderPools?.includes(commit))
+  const open = [...new Set(commits)].filter((commit) => !isHotfix(draft.state, commit))
   if (open.length > 0) draft.add({ type: "older-pools-closed", commits: open }, reason)
 }
 
@@ -63,23 +64,20 @@ function keptPools(
   let successor = stable
   for (const pool of region.kept) {
     const rollout = app.rollouts[pool]
-    if (!rollout || successor.endedAt === undefined || !allowsOlderReleases(app, successor)) break
+    if (!rollout || successor.endedAt === undefined || !mayOverlap(app, successor, rollout)) break
     if (servesOldTabs(app, rollout, successor)) kept.push({ pool, until: successor.endedAt + lifetime })
     successor = rollout
   }
   return kept
 }
 
-/** Whether older releases may still handle requests once this one has all the traffic. */
-const allowsOlderReleases = (app: Application, rollout: Rollout): boolean =>
-  !regionPolicy(rollout).holdRequests &&
-  !closesOlderReleases(app, rollout.release) &&
-  !app.releases[rollout.release]?.irreversible &&
-  !rollout.migrations?.contract.length
+/** Whether the older release may still handle requests once the newer one has all the traffic. */
+const mayOverlap = (app: Application, newer: Rollout, older: Rollout | undefined): boolean =>
+  !regionPolicy(newer).holdRequests && !obstacleToReturn(app, "open-tabs", newer, older)
 
 function servesOldTabs(app: Application, rollout: Rollout, successor: Rollout): boolean {
   const quarantine = app.quarantine[rollout.release]
   if (regionPolicy(rollout).holdRequests || (quarantine && receivedTraffic(app, quarantine))) return false
-  // A configuration change causes no skew, and the old pool may hold credentials that were revoked.
+  // A configuration change causes no skew.
   return commitOf(rollout.release) !== commitOf(successor.release)
 }

@@ -1,8 +1,9 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import type { RolloutNumber } from "../model/ids.ts"
-import { dataBarrier } from "../releases/data-barrier.ts"
+import { dataBarrier, isIrreversible } from "../releases/data-barrier.ts"
 import { rollbackBarrier } from "../releases/migrations.ts"
+import { obstacleToReturn } from "../releases/return-rule.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { originOf, previousIn } from "../releases/rollback-target.ts"
 import type { Application, Region } from "../state/application.ts"
@@ -64,7 +65,7 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
     { type: "quarantined", release: rollout.release, rollout: rollout.number, because: why.because },
     "a failed release is not redeployed automatically",
   )
-  revertConfiguration(draft, rollout)
+  revertConfiguration(draft, rollout, why.automatic)
   if (!met) return lockIfMigrated(draft, rollout, why)
   lock(draft, rollout, "rollback", why)
   for (const other of others) rollBackOther(draft, other, `${rollout.region}: ${why.because}`, why.automatic)
@@ -72,11 +73,7 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
 
 /** The release that keeps serving may not work with the data that an irreversible migration has left. */
 function lockIfMigrated(draft: Draft, rollout: Rollout, { because }: Retreat): void {
-  if (
-    rollout.releaseCommand &&
-    rollout.from !== undefined &&
-    draft.state.releases[rollout.release]?.irreversible
-  )
+  if (rollout.releaseCommand && rollout.from !== undefined && isIrreversible(draft.state, rollout))
     lock(draft, rollout, "halt", {
       because: `${because}; its irreversible release command had already started`,
     })
@@ -117,7 +114,7 @@ function otherRegions(draft: Draft, rollout: Rollout, { automatic }: Retreat): r
     const serving = stableIn(draft.state, region)
     if (region.name === rollout.region || region.active !== undefined) return []
     if (serving?.release !== rollout.release || !regionPolicy(serving).production) return []
-    if (automatic && cannotRollBack(draft, serving)) return []
+    if (automatic && obstacleToReturn(draft.state, "failed-elsewhere", serving)) return []
     if (automatic && autonomyOf(draft, serving, "rollback") !== "auto") return []
     if (rollbackBarrier(draft.state, serving, draft.at)) return []
     return [{ region, serving, to: fallbackPool(draft.state, serving) }]
@@ -130,7 +127,7 @@ function rollBackOther(
   because: string,
   automatic: boolean,
 ): void {
-  if (to === undefined) return restorePrevious(draft, region, because)
+  if (to === undefined) return restorePrevious(draft, { region, serving, to }, because, automatic)
   draft.add(
     { type: "abort-started", rollout: serving.number, because, to, then: "rolled-back", automatic },
     because,
@@ -138,9 +135,15 @@ function rollBackOther(
 }
 
 /** For a region whose previous pool is no longer running. */
-function restorePrevious(draft: Draft, region: Region, reason: string): void {
+function restorePrevious(
+  draft: Draft,
+  { region, serving }: OtherRegion,
+  reason: string,
+  automatic: boolean,
+): void {
   const previous = previousIn(draft.state, region)
   if (!previous || dataBarrier(draft.state, previous.release, [region], draft.at, "unjudged")) return
+  if (automatic && obstacleToReturn(draft.state, "failed-elsewhere", serving, previous)) return
   const restore = { release: previous.release, origin: originOf(previous), reason }
   draft.add({ type: "restore-requested", region: region.name, restore }, reason)
 }

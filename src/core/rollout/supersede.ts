@@ -63,7 +63,7 @@ export function yieldToNewer(draft: Draft, rollout: Rollout): void {
   if (cannotRollBack(draft, rollout) || !isStuck) return
   if (blockerOf(draft, "prepare", { region, policy: rollout.policy })) return
   const because = "superseded by a newer release"
-  if (isHalted(rollout)) revertConfiguration(draft, rollout)
+  if (isHalted(rollout)) revertConfiguration(draft, rollout, true)
   const serves = (draft.region(region)?.weights[number] ?? 0) > 0
   if (rollout.from !== undefined || !serves) return supersede(draft, rollout, because)
   keepAsStopgap(draft, rollout, because)

@@ -66,8 +66,8 @@ export type Application = {
   readonly automaticRollbacks: readonly Instant[]
   /** Expected false alarms of its comparisons, which count towards the shared budget. */
   readonly falseAlarms?: Spent | undefined
-  /** The latest hotfixes and commits named by an operator, after which open tabs cannot reach older releases. */
-  readonly closesOlderPools?: readonly CommitId[] | undefined
+  /** The latest hundred, oldest first. */
+  readonly closures?: readonly Closure[] | undefined
   /** The search for a commit at fault, while it lasts. */
   readonly bisection?: Bisection | undefined
   /** The latest run of each hook, per commit and rollout. */
@@ -100,6 +100,9 @@ export type Ahead = {
   readonly seen: readonly string[]
   readonly latest: RolloutNumber
 }
+
+/** A hotfix, or a commit that `pools close` named. The releases before it may have a security hole. */
+export type Closure = { readonly commit: CommitId; readonly at: Instant }
 
 export type ReleaseJob = {
   readonly job: JobId

@@ -79,6 +79,6 @@ export const newestCommit = ({ commits }: Pick<Application, "commits">) =>
 export const releaseOf = (app: Application, commit: CommitId): Release | undefined =>
   newestRelease(app, ({ id }) => commitOf(id) === commit)
 
-/** Whether older releases must not serve beside this one, which may have closed a security hole. */
-export const closesOlderReleases = ({ closesOlderPools = [] }: Application, release: ReleaseId): boolean =>
-  closesOlderPools.includes(commitOf(release))
+/** Whether an operator named this very commit as a hotfix, or closed the releases before it. */
+export const isHotfix = ({ closures = [] }: Application, commit: CommitId): boolean =>
+  closures.some((closure) => closure.commit === commit)

@@ -6,10 +6,11 @@ import { addAgain } from "../operations/remove.ts"
 import { recoveryAdvice, whyBehind } from "../operations/stale-journal.ts"
 import { acceptCommand } from "../releases/intended-changes.ts"
 import type { Application, Lock } from "../state/application.ts"
-import { placesOf } from "../state/places.ts"
+import { placesOf, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { clause, type Finding, joinSentences, type Situation, withReminder } from "./finding.ts"
 import { acceptable, activeRollouts } from "./operator-actions.ts"
+import { rollbackAdvice } from "./rollback-advice.ts"
 import { describeRollout } from "./rollout-state.ts"
 import { commandLine, formatMinute, inProduction } from "./text.ts"
 
@@ -68,7 +69,7 @@ export function locked(situation: Situation): Finding | undefined {
   const sentence = `Locked: ${lock.because}`
   if (app.external) return withReminder({ sentence, action: externalUnlockAdvice(app, lock) })
   const rollout = lock.rollout === undefined ? undefined : app.rollouts[lock.rollout]
-  const exposure = rollout && remainingTraffic(app, rollout)
+  const exposure = rollout && (remainingTraffic(app, rollout) ?? trafficElsewhere(situation, rollout))
   const takeOffline =
     rollout && servesAlone(app, rollout)
       ? acceptable(app, [{ type: "rollback", rollout: rollout.number, reason: "WHY" }], at)
@@ -102,6 +103,18 @@ function remainingTraffic(app: Application, rollout: Rollout): string | undefine
     ? app.quarantine[release] !== undefined
     : phase.name === "holding" && phase.hold.weight === "frozen" && rollout.hadTraffic
   return keepsTraffic ? serving : undefined
+}
+
+/** Says so if a failed release was not rolled back in another production region. */
+function trafficElsewhere({ app, at }: Situation, { release }: Rollout): string | undefined {
+  const serving = app.regions
+    .flatMap((region) => (region.policy.production ? (stableIn(app, region) ?? []) : []))
+    .find((rollout) => rollout.release === release)
+  if (!serving || !app.quarantine[release]) return undefined
+  return joinSentences([
+    `${shortCommit(release)} is still receiving traffic in ${serving.region}`,
+    rollbackAdvice(app, serving, at, "To roll it back there"),
+  ])
 }
 
 const servesAlone = ({ regions }: Application, { number }: Rollout): boolean =>

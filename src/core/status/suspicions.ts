@@ -1,14 +1,12 @@
 import { shortCommit } from "../model/ids.ts"
-import type { Instant } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
-import type { Application, Region } from "../state/application.ts"
-import type { Command } from "../state/input.ts"
+import type { Region } from "../state/application.ts"
 import { activeIn, stableIn } from "../state/places.ts"
-import { isHeldForHarm, type Rollout } from "../state/rollout.ts"
+import { isHeldForHarm } from "../state/rollout.ts"
 import { type Cause, type Experiment, holdsBackPromotion } from "../state/suspicion.ts"
 import type { Finding } from "./finding.ts"
 import { joinSentences, type Situation, type StateName, withReminder } from "./finding.ts"
-import { acceptable } from "./operator-actions.ts"
+import { rollbackAdvice } from "./rollback-advice.ts"
 
 export const experimentLabels: Readonly<Record<Experiment, string>> = {
   withdrawal: "the release has lost its traffic and workers, to see whether the region recovers",
@@ -34,7 +32,9 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
   if (!rollout || !suspicion) return undefined
   const [release, target] = [shortCommit(rollout.release), `${app.app}#${rollout.number}`]
   const about = { rollout: rollout.number, explains: suspicion }
-  const rollback = rollbackAdvice(app, rollout, at)
+  const rollback =
+    rollbackAdvice(app, rollout, at, "To roll it back now", suspicion.step === "reported") ??
+    "It cannot be rolled back, so push a fix"
   if (suspicion.step !== "reported")
     return {
       name: "Investigating",
@@ -75,15 +75,4 @@ function adviceOn(cause: Cause, rollback: string): string {
     default:
       return unreachable(cause)
   }
-}
-
-function rollbackAdvice(app: Application, { number }: Rollout, at: Instant): string {
-  const commands: readonly Command[] = [
-    { type: "rollback", rollout: number, reason: "WHY" },
-    // Unlike the first, this cancels a rollout that is queued in the region.
-    { type: "rollback-app", reason: "WHY" },
-  ]
-  const [command] = acceptable(app, commands, at)
-  if (!command) return "It cannot be rolled back, so push a fix"
-  return `To roll it back now, run: immunity rollback ${app.app}${command.type === "rollback" ? `#${number}` : ""} --reason WHY`
 }

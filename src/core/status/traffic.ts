@@ -5,13 +5,13 @@ import type { Instant } from "../model/time.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
 import { awaitsRollbackBudget } from "../rollout/hold.ts"
 import type { Application, Region } from "../state/application.ts"
-import type { Command } from "../state/input.ts"
 import { activeIn, productionRegions, stableIn, webInstances } from "../state/places.ts"
 import { isOpen, terminal, underway } from "../state/rollout.ts"
 import { crashLoopOf, webSize } from "./crash-loops.ts"
-import { clause, type Finding, type Situation } from "./finding.ts"
+import { clause, type Finding, joinSentences, type Situation } from "./finding.ts"
 import { acceptable } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
+import { rollbackAdvice } from "./rollback-advice.ts"
 import { suspicionIn } from "./suspicions.ts"
 import { commandLine } from "./text.ts"
 
@@ -112,16 +112,15 @@ function recentRollback({ app, at }: Situation, region: Region): Finding | undef
 
 function blameServingRelease({ app, at }: Situation, region: Region, summary: string): Finding {
   const serving = activeIn(app, region)?.hadTraffic ? region.active : (region.stable ?? region.active)
-  const release = serving === undefined ? undefined : app.rollouts[serving]?.release
-  const rollback: readonly Command[] =
-    serving === undefined ? [] : [{ type: "rollback", rollout: serving, reason: "WHY" }]
-  const [command] = acceptable(app, rollback, at)
+  const rollout = app.rollouts[serving ?? 0]
+  const release = rollout?.release
   return {
     sentence: `${summary}${release === undefined ? "" : `; ${shortCommit(release)} is live there`}.`,
-    action:
-      (approvalOfFix(app, region, at) ??
-        `Check the instance logs (immunity servers ${app.app}, immunity logs), then push a fix.`) +
-      (command ? ` If the live release is the cause, run: ${commandLine(app.app, command)}` : ""),
+    action: joinSentences([
+      approvalOfFix(app, region, at) ??
+        `Check the instance logs (immunity servers ${app.app}, immunity logs), then push a fix.`,
+      rollout && rollbackAdvice(app, rollout, at, "If the live release is the cause"),
+    ]),
     rollout: serving,
   }
 }

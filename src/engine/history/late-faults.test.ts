@@ -189,7 +189,7 @@ describe("without an experiment", () => {
     ["its changes are irreversible", () => afterRollout(watchedPolicy(), ["db/migrate/1.sql"])],
     ["autonomy.rollback is not auto", () => afterRollout(manual)],
     [
-      "it is a hotfix, or its older releases were closed",
+      "releases before b200000 were closed by a hotfix or by pools close",
       () => command(afterRollout(), { type: "close-pools", reason: "CVE" }),
     ],
     [

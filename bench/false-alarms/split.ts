@@ -118,7 +118,7 @@ function count(route: RouteCounters, pool: string, recorded: Recorded, isSticky:
   )
   counters.responded(status, ms)
   counted.responded(response, ms, false)
-  endpoints.learn(request, status, false, now)
+  endpoints.learn(request, { address: client }, status, false, now)
   counted.countVisit(status, true)
   const capture = counted.sample(response, inspector)
   capture?.add(body)

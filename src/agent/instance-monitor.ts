@@ -11,7 +11,7 @@ import { LogRetention } from "./log-retention.ts"
 import { memoryExceeded } from "./memory-limit.ts"
 import { Probe } from "./probes.ts"
 
-type Status = Pick<AgentInstance, "state" | "exit" | "probe" | "misconfigured">
+type Status = Pick<AgentInstance, "state" | "exit" | "probe" | "misconfigured" | "unresponsive">
 
 const checkIntervalMs = 500
 const firstCheckDelayMs = 20
@@ -156,10 +156,11 @@ export class InstanceMonitor {
       )
     this.#probes.set(instance.id, probe)
     this.#enforceMemoryLimit(instance, spec)
-    const { ready, everReady, failure } = probe.health
+    const { ready, everReady, failure, isUnresponsive } = probe.health
     return {
       state: ready ? "ready" : everReady ? "unready" : "starting",
       exit: undefined,
+      ...(isUnresponsive && { unresponsive: true }),
       ...this.#explanations.ofProbe(instance.id, failure),
     }
   }

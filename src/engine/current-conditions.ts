@@ -1,6 +1,9 @@
 import { type Condition, ofKind } from "../core/conditions/condition.ts"
-import type { AppName } from "../core/model/ids.ts"
+import { isLeaving } from "../core/instances/traffic.ts"
+import type { AppName, RegionName } from "../core/model/ids.ts"
 import type { Instant } from "../core/model/time.ts"
+import type { Application } from "../core/state/application.ts"
+import { unhealthySince } from "../core/state/places.ts"
 import type { UserErrors } from "./analysis/user-errors.ts"
 import { certificateConditions, probeConditions, queueConditions } from "./cluster/cluster-conditions.ts"
 import { unreachableRegions } from "./cluster/unreachable-regions.ts"
@@ -24,6 +27,7 @@ export function currentConditions(
   const { cluster } = loop
   const recorded = withoutConsequences(loop.conditions.all)
   const routers = ofKind(recorded, "router-degraded", "routes-unknown")
+  const probes = probeConditions(app, cluster, () => loop.ledger.peek(), now)
   return [
     ...recorded,
     ...controlPlane,
@@ -31,7 +35,8 @@ export function currentConditions(
     ...(routers.length > 0 ? unreachableRegions(loop.ledger.peek(), cluster, routers) : []),
     ...certificateConditions(app, cluster, now),
     ...queueConditions(app, cluster),
-    ...probeConditions(app, cluster, () => loop.ledger.peek(), now),
+    ...probes,
+    ...(probes.length > 0 ? successConditions(loop.ledger.peek(), userErrors) : []),
   ]
 }
 
@@ -59,11 +64,29 @@ function controlPlaneConditions(
 }
 
 function errorConditions(app: AppName, loop: ApplicationLoop, userErrors: UserErrors): readonly Condition[] {
-  return [...userErrors.of(app)].flatMap(([region, message]): readonly Condition[] => {
-    const errors: Condition = { kind: "requests-failing", region, message }
-    const { releaseJob } = loop.ledger.peek()
+  return [...userErrors.of(app)].flatMap(([region, found]): readonly Condition[] => {
+    const { message, isIsolated, isCurrent, since } = found
+    const state = loop.ledger.peek()
+    if (!isCurrent && hasChangedRelease(state, region, since)) return []
+    const errors: Condition = { kind: "requests-failing", region, message, ...(isIsolated && { isIsolated }) }
+    const { releaseJob } = state
     if (!releaseJob || !userErrors.beganAfter(app, region, releaseJob.startedAt)) return [errors]
     const suspicion = `requests began to fail after ${releaseJob.job} started`
     return [errors, { kind: "release-command-suspected", region, message: suspicion }]
   })
 }
+
+/** Earlier failures say nothing about the release that serves after a rollback or a fix. */
+const hasChangedRelease = ({ rollouts }: Application, name: RegionName, since: Instant): boolean =>
+  Object.values(rollouts).some(
+    (rollout) =>
+      rollout.region === name && rollout.hadTraffic && (isLeaving(rollout) || (rollout.endedAt ?? 0) > since),
+  )
+
+/** The regions that serve their requests although all instances fail their health check. */
+const successConditions = ({ app, regions }: Application, userErrors: UserErrors): readonly Condition[] =>
+  regions.flatMap((region): readonly Condition[] => {
+    const since = unhealthySince(region, region.stable)
+    const message = since === undefined ? undefined : userErrors.successSince(app, region.name, since)
+    return message === undefined ? [] : [{ kind: "requests-succeeding", region: region.name, message }]
+  })

@@ -67,7 +67,7 @@ export function createEngine(given: Dependencies): Engine {
   const moving = new Set<AppName>()
   let begins = new AbortController()
   const leases = new LeaseManager(parts, () => follower.catchUp())
-  const userErrors = new UserErrors(parts)
+  const userErrors = new UserErrors(parts, (app) => loops.get(app)?.poke())
   const stopping = new AbortController()
   let running: Promise<unknown> | undefined
   let settled = false

@@ -1,4 +1,4 @@
-import { request } from "node:http"
+import { type IncomingMessage, request } from "node:http"
 import { connect, type IncomingHttpHeaders } from "node:http2"
 import { connect as connectTcp, type Socket } from "node:net"
 
@@ -17,6 +17,10 @@ export type HealthCheck = {
   /** The lowest HTTP status that fails the check; 400 by default. */
   readonly failsFrom?: number | undefined
   readonly onConnect?: () => void
+  /** Called if a response shows that the application limits the requests of each client. */
+  readonly onRateLimit?: () => void
+  /** The check comes from an address of its own, so that it uses up no other client's limit. */
+  readonly hasOwnAddress?: boolean
 }
 
 export const http2Hint = "the instance uses HTTP/2; set run.protocol to http2 or grpc in immunity.yaml"
@@ -30,16 +34,33 @@ export const checkHealth = (check: HealthCheck, signal: AbortSignal): Promise<st
   check.protocol === undefined ? overHttp1(check, signal) : overHttp2(check, signal)
 
 function overHttp1(
-  { address, path, host, userAgent, ignoresBody, failsFrom, onConnect }: HealthCheck,
+  {
+    address,
+    path,
+    host,
+    userAgent,
+    ignoresBody,
+    failsFrom,
+    onConnect,
+    onRateLimit,
+    hasOwnAddress,
+  }: HealthCheck,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   return new Promise((resolve, reject) => {
     const at = address.lastIndexOf(":")
     const target = { host: address.slice(0, at).replace(/^\[|\]$/g, ""), port: address.slice(at + 1), path }
-    const headers = { "User-Agent": userAgent, ...(host ? { Host: host } : {}) }
+    const headers = {
+      "User-Agent": userAgent,
+      ...(host ? { Host: host } : {}),
+      ...(hasOwnAddress && { "X-Forwarded-For": ownAddress }),
+    }
+    const source = hasOwnAddress && address.startsWith("127.") ? { localAddress: ownAddress } : {}
     // An HTTP agent for each check, or the signal as an option, would cost more than the request itself.
-    const createConnection = (): Socket => connectTcp(Number(target.port), target.host)
+    const createConnection = (): Socket =>
+      connectTcp({ port: Number(target.port), host: target.host, ...source })
     const outgoing = request({ ...target, headers, defaultPort: 80, createConnection }, (response) => {
+      if (onRateLimit && showsRateLimit(response)) onRateLimit()
       const finish = (): void => {
         resolve(statusProblem(path, response.statusCode ?? 0, failsFrom))
         outgoing.destroy()
@@ -56,8 +77,17 @@ function overHttp1(
   })
 }
 
+/** An instance that refuses a check for being too frequent is alive. */
+const tooManyRequests = 429
+
+const showsRateLimit = ({ statusCode, headers }: IncomingMessage): boolean =>
+  statusCode === tooManyRequests || Object.keys(headers).some((name) => /rate-?limit/.test(name))
+
+/** The router and rehearsals reach local instances from 127.0.0.1. */
+const ownAddress = "127.0.0.2"
+
 const statusProblem = (path: string, status: number, failsFrom = 400): string | undefined =>
-  status >= 200 && status < failsFrom
+  (status >= 200 && status < failsFrom) || status === tooManyRequests
     ? undefined
     : `${path} returned HTTP ${status}${statusHints[status] ?? ""}`
 

@@ -41,6 +41,8 @@ export type AgentInstance = Pick<InstanceFacts, "group" | "crashes" | "leaving">
   readonly misconfigured?: true | undefined
   /** It exited or is unhealthy, and its log says that a database has no connection left. */
   readonly lacksConnections?: true | undefined
+  /** Its health checks get no response at all. */
+  readonly unresponsive?: true | undefined
   /** Problems that do not stop it, each with its fix. */
   readonly warnings?: readonly string[] | undefined
 }

@@ -11,6 +11,8 @@ export type Counters = {
   readonly requests: number
   /** 5xx responses, refused or broken connections, and timeouts. */
   readonly bad: number
+  /** Failures that are not in `bad`, because one client keeps sending a request that never worked. */
+  readonly isolated?: number | undefined
   readonly latency: Histogram
   /** The buckets at whose upper ends latencies are separated; absent when they are at every one. */
   readonly edges?: readonly number[] | undefined

@@ -147,6 +147,8 @@ export type CountersJson = {
   readonly requests: number
   /** Each request counts at most once, as a refused connection, timeout, reset or 5xx response. */
   readonly errors: Readonly<Record<"connect" | "timeout" | "reset" | "5xx", number>>
+  /** The part of `errors` that one client caused with a request that never worked; see `IsolatedFailures`. */
+  readonly isolated?: number
   /** Responses by status class. */
   readonly status: Readonly<Record<"1xx" | "2xx" | "3xx" | "4xx" | "5xx", number>>
   /**

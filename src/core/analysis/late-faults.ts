@@ -1,9 +1,10 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
+import { readyCount } from "../instances/pool-sizes.ts"
 import type { Assessment, Symptom, Trend } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
 import { rollBack } from "../rollout/rollback.ts"
-import { web } from "../state/process-types.ts"
+import { sizeOf, web } from "../state/process-types.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import {
   endSuspicion,
@@ -26,7 +27,10 @@ export function handleLateFault(draft: Draft, rollout: Rollout, { symptom: found
     return followComparison(draft, rollout, suspicion.symptom, symptom, trend)
   if (suspicion.step !== "reported") return
   if (symptom && isGraver(symptom, suspicion.symptom)) return suspect(draft, rollout, symptom)
-  if (trend === "normal" && !isDown(symptom)) return endSuspicion(draft, rollout, "the region has recovered")
+  // Without users, only the instances can show that their outage is over.
+  const isOver =
+    trend === "normal" || (trend !== "worse" && isDown(suspicion.symptom) && isHealthy(draft, rollout))
+  if (isOver && !isDown(symptom)) return endSuspicion(draft, rollout, "the region has recovered")
   // The obstacle may have gone, as when the kill switch is lifted.
   const wasPrevented = suspicion.cause === "unknown" || suspicion.cause === "release"
   if (wasPrevented && trend === "worse" && obstacleTo(draft, rollout, suspicion.symptom) === undefined)
@@ -35,6 +39,11 @@ export function handleLateFault(draft: Draft, rollout: Rollout, { symptom: found
 
 const isDown = (symptom: Symptom | undefined): boolean =>
   symptom?.kind === "errors" && symptom.isDown === true
+
+function isHealthy(draft: Draft, rollout: Rollout): boolean {
+  const region = draft.region(rollout.region)
+  return region !== undefined && readyCount(region, rollout, web) >= sizeOf(rollout, web)
+}
 
 /** An open report about a milder problem must not hide an outage. */
 const isGraver = (symptom: Symptom, known: Symptom): boolean =>

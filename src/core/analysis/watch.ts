@@ -2,7 +2,7 @@ import type { Watch } from "../model/symptom.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { signalsOf } from "../releases/intended-changes.ts"
 import type { Application, Region } from "../state/application.ts"
-import { activeIn, stableIn, webInstances } from "../state/places.ts"
+import { activeIn, stableIn, unhealthySince } from "../state/places.ts"
 import { sizeOf, web } from "../state/process-types.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 
@@ -22,6 +22,7 @@ export const watchesOf = (app: Application, now: Instant): readonly Watch[] =>
         isRollingOut,
         accept: acceptedOf(app, rollout),
         outage: isRollingOut ? undefined : outageOf(rollout, region, now),
+        unhealthySince: unhealthySince(region, number),
         suspicion: suspicion && { symptom: suspicion.symptom, since: suspicion.since },
       },
     ]
@@ -71,13 +72,8 @@ const crashLoopEndsAfter: Duration = 90_000
 const unhealthyFor: Duration = 20_000
 
 /** Whether every web instance of the pool has been failing its health check for a while. */
-export function isUnhealthy({ number }: Rollout, region: Region, now: Instant): boolean {
-  const own = webInstances(region).filter(({ pool, retired }) => pool === number && !retired)
-  return (
-    own.length > 0 &&
-    own.every(({ state, unreadyAt = now }) => state === "unready" && now - unreadyAt >= unhealthyFor)
-  )
-}
+export const isUnhealthy = ({ number }: Rollout, region: Region, now: Instant): boolean =>
+  now - (unhealthySince(region, number) ?? now) >= unhealthyFor
 
 function outageOf(rollout: Rollout, region: Region, now: Instant): string | undefined {
   if (isUnhealthy(rollout, region, now)) return "all of its instances fail their health check"

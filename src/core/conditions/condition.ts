@@ -46,8 +46,10 @@ export type Subject =
   | { readonly kind: "external-analysis-failed" }
   | { readonly kind: "history-unreadable" }
   | { readonly kind: "sticky-address-shared" }
-  // Traffic
-  | { readonly kind: "requests-failing"; readonly region: RegionName }
+  // Traffic. `isIsolated`: only one client's requests fail, and they never worked.
+  | { readonly kind: "requests-failing"; readonly region: RegionName; readonly isIsolated?: true }
+  // Only observed while all instances fail their health check.
+  | { readonly kind: "requests-succeeding"; readonly region: RegionName }
   | { readonly kind: "release-command-suspected"; readonly region: RegionName }
   | { readonly kind: "region-unreachable"; readonly region: RegionName }
   | { readonly kind: "responses-unreadable" }
@@ -72,6 +74,7 @@ export function isProblem(condition: Condition): boolean {
     case "instance-starting":
     case "analysis-slowed":
     case "polling-delayed":
+    case "requests-succeeding":
       return false
     case "server-unreachable":
       return condition.isUsed
@@ -139,6 +142,8 @@ export function labelOf(subject: Subject): string {
       return "sticky"
     case "requests-failing":
       return `errors ${subject.region}`
+    case "requests-succeeding":
+      return `requests ${subject.region}`
     case "release-command-suspected":
       return `release command ${subject.region}`
     case "region-unreachable":

@@ -55,6 +55,8 @@ export type Watch = {
   readonly accept: readonly string[]
   /** Set while its web instances keep crashing or are all unhealthy. */
   readonly outage?: string | undefined
+  /** Set if only health checks show that outage. */
+  readonly unhealthySince?: Instant | undefined
   /** `since`: the start of the suspicion's latest step. */
   readonly suspicion?: { readonly symptom: Symptom; readonly since: Instant } | undefined
 }

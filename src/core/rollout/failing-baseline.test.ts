@@ -60,3 +60,27 @@ it("takes no shortcut under a lock, nor afterwards if the baseline has recovered
   world.settle()
   expect(weights(world, "prod")?.[2]).toBe(50)
 })
+
+function withFailingProbes() {
+  const world = canary()
+  for (const { id, pool } of world.instances("prod")) if (pool === 1) world.fail(id)
+  world.turns(12)
+  return world
+}
+
+it("takes no shortcut when the baseline fails its probes but serves its requests", () => {
+  const world = withFailingProbes()
+  expect(weightAfter(world, errors(0, 0))).toBe(25)
+  expect(weightAfter(world, errors(0, 1))).toBe(100)
+})
+
+it("asks an operator when the baseline fails its probes and its requests are not measured", () => {
+  const world = withFailingProbes()
+  expect(weightAfter(world, verdict("nodata", true, { canary: { value: 0, samples: 20 } }))).toBe(25)
+  expect(world.state.rollouts[2]?.phase).toMatchObject({ hold: { proposal: "advance" } })
+})
+
+it("needs nearly all requests to fail where the router does not tell clients apart", () => {
+  expect(weightAfter(canary({ router: "haproxy" }), errors(0, 0.4, 100))).toBe(25)
+  expect(weightAfter(canary({ router: "haproxy" }), errors(0, 1))).toBe(100)
+})

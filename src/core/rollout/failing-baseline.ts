@@ -1,12 +1,14 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { allTraffic, lastWeight } from "../instances/schedule.ts"
+import { featuresOf } from "../model/routers.ts"
 import type { Duration } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
 import { webInstances } from "../state/places.ts"
 import { type Decision, type Rollout, regionPolicy, underway } from "../state/rollout.ts"
 
-const failingRate = 0.2
+/** Where the router cannot recognize one misbehaving client, hardly any request may work. */
+const failingRate = { withoutIsolated: 0.2, ofAllClients: 0.9 }
 /** At the baseline's rate, each side would have had this many failures, so the difference is not chance. */
 const avoidedFailures = 10
 /** A baseline that is unhealthy for less than this may only be restarting. */
@@ -38,11 +40,17 @@ export function escapeFailingBaseline(
     verdicts.some(({ kind }) => kind === "worse")
   )
     return undefined
-  const isDown = baselineIsDown(draft, rollout)
-  const lacksBaseline = isDown && ruled.action === "hold" && verdicts.some(({ kind }) => kind === "nodata")
-  if (ruled.action !== "advance" && ruled.action !== "extend" && !lacksBaseline) return undefined
+  const isGone = baselineIsGone(draft, rollout)
+  const lacksData = ruled.action === "hold" && verdicts.some(({ kind }) => kind === "nodata")
+  // Probes count only where no request to the baseline is measured, and then an operator decides.
+  const restsOnProbes = !isGone && lacksData && baselineFailsProbes(draft, rollout)
+  const isDown = isGone || restsOnProbes
+  if (ruled.action !== "advance" && ruled.action !== "extend" && !(isDown && lacksData)) return undefined
   const { value: rate = 0, samples = 0 } = (isDown ? { value: 1, samples: canary.samples } : control) ?? {}
-  const isClear = rate >= failingRate && rate * Math.min(samples, canary.samples) >= avoidedFailures
+  const minRate = featuresOf(rollout.policy.router).endpointCounts
+    ? failingRate.withoutIsolated
+    : failingRate.ofAllClients
+  const isClear = rate >= minRate && rate * Math.min(samples, canary.samples) >= avoidedFailures
   if (!isClear || canary.value > rate / 20) return undefined
   const baseline = isDown
     ? "has no healthy instance"
@@ -53,7 +61,7 @@ export function escapeFailingBaseline(
     action: "advance",
     rule: "failing-baseline",
     because: `the previous release ${baseline}, while this one failed ${Math.round(canary.value * canary.samples)} of ${canary.samples}`,
-    autonomy: regionPolicy(rollout).pinnedSteps ? "manual" : autonomy,
+    autonomy: regionPolicy(rollout).pinnedSteps || restsOnProbes ? "manual" : autonomy,
   }
 }
 
@@ -65,13 +73,19 @@ function sharesWithBaseline({ phase, schedule, purpose }: Rollout): boolean {
     : active?.name === "mirroring" && purpose !== "bisect"
 }
 
-function baselineIsDown(draft: Draft, { region: name, from, hadTraffic }: Rollout): boolean {
+/** The baseline keeps crashing, so the canary has already taken over all requests. */
+function baselineIsGone(draft: Draft, { region, from = 0, number }: Rollout): boolean {
+  const weights = draft.region(region)?.weights ?? {}
+  const crashes = draft.rollout(from)?.restarts?.web?.consecutive ?? 0
+  return crashes >= 3 && weights[number] === 100 && !weights[from]
+}
+
+function baselineFailsProbes(draft: Draft, { region: name, from, hadTraffic }: Rollout): boolean {
   const region = draft.region(name)
   if (!region || from === undefined || !hadTraffic) return false
   const baseline = webInstances(region).filter(({ pool, retired }) => pool === from && !retired)
   if (baseline.some(({ state }) => state === "ready")) return false
-  const crashes = draft.rollout(from)?.restarts?.web?.consecutive ?? 0
-  return crashes >= 3 || baseline.some(({ unreadyAt = draft.at }) => draft.at - unreadyAt >= downFor)
+  return baseline.some(({ unreadyAt = draft.at }) => draft.at - unreadyAt >= downFor)
 }
 
 /** If a failing baseline ends this step, replaces the later ones with a single step to all traffic. */

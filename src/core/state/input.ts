@@ -269,6 +269,8 @@ export type InstanceFacts = {
   readonly probe?: string | undefined
   /** It exited or is unhealthy because a database has no connection left. */
   readonly lacksConnections?: true | undefined
+  /** Its health checks get no response at all. */
+  readonly unresponsive?: true | undefined
   /** Set if a platform created the instance. */
   readonly group?: GroupId | undefined
   /** Why its platform is waiting to evict it. */

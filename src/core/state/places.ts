@@ -1,5 +1,6 @@
 import type { RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { RegionPolicy } from "../model/policy.ts"
+import type { Instant } from "../model/time.ts"
 import type { Application, Group, Instance, Region } from "../state/application.ts"
 import type { Rollout } from "./rollout.ts"
 
@@ -42,6 +43,16 @@ export const drillPlace = (region: RegionName): RegionName => `${region}/drill`
 /** The instances that can receive traffic, as opposed to workers. */
 export const webInstances = ({ instances }: Region): readonly Instance[] =>
   Object.values(instances).filter(({ process }) => process === undefined)
+
+/** Since when the pool's web instances all fail their health check; those that are still starting do not count. */
+export function unhealthySince(region: Region, number: RolloutNumber | undefined): Instant | undefined {
+  const started = webInstances(region).filter(
+    ({ pool, retired, state }) => pool === number && !retired && state !== "starting",
+  )
+  return started.length > 0 && started.every(({ state }) => state === "unready")
+    ? Math.max(...started.map(({ unreadyAt = 0 }) => unreadyAt))
+    : undefined
+}
 
 export const stableIn = ({ rollouts }: Application, { stable }: Region): Rollout | undefined =>
   stable === undefined ? undefined : rollouts[stable]

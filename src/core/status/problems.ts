@@ -77,6 +77,7 @@ function describe({ app, rollouts }: Application, condition: Condition): Descrip
     case "journal-unreadable":
     case "source-unreadable":
     case "requests-failing":
+    case "requests-succeeding":
     case "release-command-suspected":
     case "region-unreachable":
     case "certificate-missing":

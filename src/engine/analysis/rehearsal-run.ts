@@ -2,7 +2,7 @@ import { noRehearsal, rehearsalVerdict } from "../../core/judge/rehearsal/rehear
 import { toleratedBy } from "../../core/judge/signals/signals.ts"
 import type { Sides } from "../../core/model/signals.ts"
 import { defaultAlpha, type Verdict } from "../../core/model/verdict.ts"
-import type { Application } from "../../core/state/application.ts"
+import type { Application, Instance } from "../../core/state/application.ts"
 import type { MeasureSpec, RehearsalSpec } from "../../core/state/effects.ts"
 import type { AnalysisFact } from "../../core/state/input.ts"
 import { webInstances } from "../../core/state/places.ts"
@@ -35,7 +35,7 @@ export class RehearsalRun {
       latencyMs: toleratedBy(spec.metrics, "latency-quantile"),
     }
     const popular = "blind" in reading ? [] : (reading.routes[spec.canary.route]?.popular ?? [])
-    const addresses = (): Sides<readonly string[]> => healthyAddresses(state(), spec)
+    const addresses = (): Sides<readonly string[]> => addressesOf(state(), spec)
     if (!prober)
       this.#verdict = rehearsalVerdict(noRehearsal, settings, "this control plane cannot send requests")
     else
@@ -83,11 +83,16 @@ export class RehearsalRun {
 const keyOf = ({ rollout, rehearsal, since }: MeasureSpec): string =>
   JSON.stringify([rollout, rehearsal, since])
 
-function healthyAddresses({ regions, rollouts }: Application, spec: MeasureSpec): Sides<readonly string[]> {
+function addressesOf({ regions, rollouts }: Application, spec: MeasureSpec): Sides<readonly string[]> {
   const region = regions.find(({ name }) => name === spec.region)
-  const of = (number: number | undefined): readonly string[] =>
+  const of = (number: number | undefined, wanted: Instance["state"]): readonly string[] =>
     (region ? webInstances(region) : []).flatMap(({ pool, state, retired, address }) =>
-      pool === number && state === "ready" && !retired ? (address ?? []) : [],
+      pool === number && state === wanted && !retired ? (address ?? []) : [],
     )
-  return { canary: of(spec.rollout), baseline: of(rollouts[spec.rollout]?.from) }
+  const previous = rollouts[spec.rollout]?.from
+  // A failed health check must not skip the rehearsal, whose own requests show whether the baseline works.
+  return {
+    canary: of(spec.rollout, "ready"),
+    baseline: [...of(previous, "ready"), ...of(previous, "unready")],
+  }
 }

@@ -10,12 +10,14 @@ import { UserErrors } from "./user-errors.ts"
 async function after(
   counts: readonly (readonly [requests: number, bad: number, boot?: string])[],
   refused = false,
+  otherApps = 0,
 ) {
   const until = new AbortController()
   let now = 0
   let requestCount = 0
   const agent = {
-    counters: async () => {
+    counters: async (apps: readonly string[]) => {
+      if (!apps.includes("papi")) return { boot: "b1", at: now, routes: {} }
       const [requests, bad, boot = "b1"] = counts[requestCount++] ?? [0, 0]
       const counted = { requests, bad, latency: [] }
       return {
@@ -55,8 +57,10 @@ async function after(
       error: () => undefined,
     } as unknown as Dependencies["log"],
   })
-  await errors.watch(() => ["papi"], until.signal)
-  return { reported: errors.of("papi"), traffic: errors.traffic("papi"), errors }
+  const apps = ["papi", ...Array.from({ length: otherApps }, (_, i) => `app${i}`)]
+  await errors.watch(() => apps, until.signal)
+  const reported = new Map([...errors.of("papi")].map(([region, { message }]) => [region, message]))
+  return { reported, traffic: errors.traffic("papi"), errors }
 }
 
 const reportedAfter = async (...given: Parameters<typeof after>) => (await after(...given)).reported
@@ -129,4 +133,23 @@ it("traffic totals are monotonic across counter resets", async () => {
     [90, 2, "b2"],
   ])
   expect(traffic).toEqual(new Map([["prod", { requests: 180, bad: 11 }]]))
+})
+
+it("reports failing requests within a minute among ten thousand applications", async () => {
+  const reported = await reportedAfter(
+    [
+      [100, 0],
+      [600, 110],
+    ],
+    false,
+    9_999,
+  )
+  expect(reported.get("prod")).toBe("22% of 500 requests failed in the last 50s")
+})
+
+it("keeps reporting an outage between the requests of a few users, until some succeed", async () => {
+  const outage = Array.from({ length: 24 }, (_, i) => [Math.floor(i / 3), Math.floor(i / 3)] as const)
+  expect((await reportedAfter(outage)).get("prod")).toMatch(/^100% of 7 requests failed/)
+  expect((await reportedAfter([...outage, [8, 7]])).size).toBe(1)
+  expect((await reportedAfter([...outage, [12, 7]])).size).toBe(0)
 })

@@ -1,68 +1,80 @@
+import {
+  errorsIn,
+  type RequestErrors,
+  type RequestPeriod,
+  recentPeriods,
+  reportedFrom,
+  successSince,
+} from "../../core/conditions/request-errors.ts"
 import type { AppName, RegionName } from "../../core/model/ids.ts"
-import type { Duration, Instant } from "../../core/model/time.ts"
+import type { Instant } from "../../core/model/time.ts"
 import { errorText } from "../../lib/error-text.ts"
-import type { RouterCounters } from "../../ports/counters.ts"
+import type { Counters, RouterCounters } from "../../ports/counters.ts"
 import type { Dependencies } from "../dependencies.ts"
 import { withTimeout } from "../with-timeout.ts"
 import { readRouters } from "./read-routers.ts"
 
-/** Applications per router query; the rest follow in the next one. */
+/** Applications per router query. */
 const maxBatchSize = 200
-/** The time that the error share covers. */
-const lately: Duration = 60_000
-/** Below these numbers, failures are too few to report. */
-const enough = { bad: 5, share: 0.05 }
+/** Every application is read once in this many rounds, however many there are. */
+const maxRoundsPerPass = 6
 
 /** Live requests and failures among them, since this control plane began to count. */
 export type Traffic = { readonly requests: number; readonly bad: number }
 
-type Count = {
-  readonly at: Instant
-  readonly boot: string
-  readonly requests: number
-  readonly bad: number
-  /** The first of the consecutive readings, up to this one, in which too many requests failed. */
+/** The sum over all routers since their counters began. */
+type Reading = Traffic & { readonly at: Instant; readonly boot: string; readonly isolated: number }
+
+type RegionRequests = {
+  readonly reading: Reading
+  readonly periods: readonly RequestPeriod[]
+  readonly traffic: Traffic
+  /** The first of the consecutive readings, up to the latest, in which too many requests failed. */
   readonly failingSince?: Instant | undefined
 }
+
+type Parts = Pick<Dependencies, "agents" | "pace" | "clock" | "log" | "history">
 
 /**
  * Reports where requests fail, also while nothing is compared: a first release has no baseline, and a running
  * version may break without a release.
  */
 export class UserErrors {
-  readonly #parts: Pick<Dependencies, "agents" | "pace" | "clock" | "log" | "history">
-  readonly #counts = new Map<AppName, Map<RegionName, readonly Count[]>>()
-  readonly #traffic = new Map<AppName, Map<RegionName, Traffic>>()
+  readonly #parts: Parts
+  readonly #onFailing: ((app: AppName) => void) | undefined
+  readonly #apps = new Map<AppName, Map<RegionName, RegionRequests>>()
   #next = 0
 
-  constructor(parts: Pick<Dependencies, "agents" | "pace" | "clock" | "log" | "history">) {
+  /** `onFailing` is called after each reading that finds errors in an application. */
+  constructor(parts: Parts, onFailing?: (app: AppName) => void) {
     this.#parts = parts
+    this.#onFailing = onFailing
   }
 
-  /** By region, a sentence; empty where few requests fail. */
-  of(app: AppName): ReadonlyMap<RegionName, string> {
-    const messages = new Map<RegionName, string>()
-    for (const [region, counts] of this.#counts.get(app) ?? []) {
-      const [first, before, last] = [counts[0], counts.at(-2), counts.at(-1)]
-      // Errors that have stopped, for example after a rollback, are not reported.
-      if (!first || !before || !last || last.bad === before.bad) continue
-      const [requests, bad] = [last.requests - first.requests, last.bad - first.bad]
-      if (bad < enough.bad || bad < requests * enough.share) continue
-      const share = Math.round((bad / requests) * 100)
-      const seconds = Math.round((last.at - first.at) / 1_000)
-      messages.set(region, `${share}% of ${requests} requests failed in the last ${seconds}s`)
+  /** Empty where few requests fail. */
+  of(app: AppName): ReadonlyMap<RegionName, RequestErrors> {
+    const found = new Map<RegionName, RequestErrors>()
+    for (const [region, { periods, reading }] of this.#apps.get(app) ?? []) {
+      const errors = errorsIn(periods, reading.at)
+      if (errors) found.set(region, errors)
     }
-    return messages
+    return found
+  }
+
+  /** Describes a region's requests since this time, if they show that it works. */
+  successSince(app: AppName, region: RegionName, time: Instant): string | undefined {
+    const known = this.#apps.get(app)?.get(region)
+    return known && successSince(known.periods, time, this.#parts.clock.now())
   }
 
   /** Whether a region's present errors began after this time. */
   beganAfter(app: AppName, region: RegionName, time: Instant): boolean {
-    return (this.#counts.get(app)?.get(region)?.at(-1)?.failingSince ?? time) > time
+    return (this.#apps.get(app)?.get(region)?.failingSince ?? time) > time
   }
 
   /** By region; never falls, whatever a router's restart does to its own counters. */
   traffic(app: AppName): ReadonlyMap<RegionName, Traffic> {
-    return this.#traffic.get(app) ?? new Map()
+    return new Map([...(this.#apps.get(app) ?? [])].map(([region, { traffic }]) => [region, traffic]))
   }
 
   /** `held`: the applications that this control plane holds. */
@@ -72,19 +84,20 @@ export class UserErrors {
     if (errors === undefined) return
     while (!until.aborted) {
       const apps = held()
-      const batch = apps.slice(this.#next, this.#next + maxBatchSize)
-      this.#next = this.#next + maxBatchSize >= apps.length ? 0 : this.#next + maxBatchSize
-      for (const app of this.#counts.keys())
-        if (!apps.includes(app)) {
-          this.#counts.delete(app)
-          this.#traffic.delete(app)
-        }
-      if (batch.length > 0)
-        await this.#count(batch, until).catch((error: unknown) =>
+      const names = new Set(apps)
+      for (const app of this.#apps.keys()) if (!names.has(app)) this.#apps.delete(app)
+      for (let left = Math.ceil(apps.length / maxBatchSize / maxRoundsPerPass); left > 0; left--)
+        await this.#count(this.#nextBatch(apps), until).catch((error: unknown) =>
           log.warn({ part: "request errors" }, errorText(error)),
         )
       await clock.sleep(errors, until)
     }
+  }
+
+  #nextBatch(apps: readonly AppName[]): readonly AppName[] {
+    const start = this.#next < apps.length ? this.#next : 0
+    this.#next = start + maxBatchSize
+    return apps.slice(start, this.#next)
   }
 
   async #count(apps: readonly AppName[], until: AbortSignal): Promise<void> {
@@ -94,51 +107,52 @@ export class UserErrors {
     )
     const read = [...readings.values()]
     this.#parts.history?.traffic.observe(read)
-    const at = clock.now()
+    const byApp = totals(read, clock.now())
     for (const app of apps) {
-      const regions = this.#counts.get(app) ?? new Map<RegionName, readonly Count[]>()
-      this.#counts.set(app, regions)
-      const traffic = this.#traffic.get(app) ?? new Map<RegionName, Traffic>()
-      this.#traffic.set(app, traffic)
-      for (const [region, count] of totals(app, read, at)) {
-        traffic.set(region, grown(traffic.get(region), regions.get(region)?.at(-1), count))
-        const before = (regions.get(region) ?? []).filter(
-          (known) => known.boot === count.boot && known.requests <= count.requests && at - known.at <= lately,
-        )
-        regions.set(region, [...before, { ...count, failingSince: failingSince(before.at(-1), count) }])
-      }
+      const regions = this.#apps.get(app) ?? new Map<RegionName, RegionRequests>()
+      this.#apps.set(app, regions)
+      for (const [region, reading] of byApp.get(app) ?? [])
+        regions.set(region, withReading(regions.get(region), reading))
+      if (this.of(app).size > 0) this.#onFailing?.(app)
     }
   }
 }
 
-function failingSince(before: Count | undefined, current: Count): Instant | undefined {
-  if (!before || current.requests === before.requests) return before?.failingSince
-  const share = (current.bad - before.bad) / (current.requests - before.requests)
-  return share < enough.share ? undefined : (before.failingSince ?? current.at)
-}
-
-function grown(known: Traffic = { requests: 0, bad: 0 }, before: Count | undefined, current: Count): Traffic {
-  const goesOn =
-    before?.boot === current.boot && before.requests <= current.requests && before.bad <= current.bad
-  if (!goesOn) return known
+function withReading(known: RegionRequests | undefined, reading: Reading): RegionRequests {
+  if (!known) return { reading, periods: [], traffic: { requests: 0, bad: 0 } }
+  const { reading: before, traffic, periods } = known
+  const requests = reading.requests - before.requests
+  const [failed, isolated] = [reading.bad - before.bad, reading.isolated - before.isolated]
+  // The sums fall when a router restarts, or drops the counters of a stopped instance.
+  const hasGrown = reading.boot === before.boot && requests > 0 && failed >= 0 && isolated >= 0
+  if (!hasGrown) return { ...known, reading, periods: recentPeriods(periods, reading.at) }
+  const period = { from: before.at, to: reading.at, requests, failed, isolated }
   return {
-    requests: known.requests + current.requests - before.requests,
-    bad: known.bad + current.bad - before.bad,
+    reading,
+    periods: recentPeriods([...periods, period], reading.at),
+    traffic: { requests: traffic.requests + requests, bad: traffic.bad + failed + isolated },
+    failingSince: failed < reportedFrom.share * requests ? undefined : (known.failingSince ?? reading.at),
   }
 }
 
-/** The sum over all routers, by region, since their counters began. */
-function totals(app: AppName, read: readonly RouterCounters[], at: Instant): ReadonlyMap<RegionName, Count> {
+function totals(
+  read: readonly RouterCounters[],
+  at: Instant,
+): ReadonlyMap<AppName, ReadonlyMap<RegionName, Reading>> {
   const boot = read.map((counters) => counters.boot).join()
-  const found = new Map<RegionName, Count>()
+  const found = new Map<AppName, Map<RegionName, Reading>>()
   for (const { routes } of read)
     for (const [route, { pools, all }] of Object.entries(routes)) {
-      const [owner, region = "", preview] = route.split("/")
-      if (owner !== app || preview !== undefined) continue
-      const before = found.get(region) ?? { at, boot, requests: 0, bad: 0 }
-      const counted = all ? [all] : Object.values(pools).flatMap((pool) => Object.values(pool))
-      const sum = (key: "requests" | "bad") => counted.reduce((total, one) => total + one[key], before[key])
-      found.set(region, { at, boot, requests: sum("requests"), bad: sum("bad") })
+      const [app = "", region = "", preview] = route.split("/")
+      if (preview !== undefined) continue
+      const regions = found.get(app) ?? new Map<RegionName, Reading>()
+      const counted: readonly Partial<Counters>[] = all
+        ? [all]
+        : Object.values(pools).flatMap((pool) => Object.values(pool))
+      const sum = (key: "requests" | "bad" | "isolated"): number =>
+        counted.reduce((total, one) => total + (one[key] ?? 0), regions.get(region)?.[key] ?? 0)
+      regions.set(region, { at, boot, requests: sum("requests"), bad: sum("bad"), isolated: sum("isolated") })
+      found.set(app, regions)
     }
   return found
 }

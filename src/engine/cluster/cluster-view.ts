@@ -40,7 +40,19 @@ export function factsFor(
       instances: seen.instances
         .filter((instance) => instance.app === app.app)
         .map(
-          ({ id, state, address, exit, differences, probe, group, crashes, leaving, lacksConnections }) => ({
+          ({
+            id,
+            state,
+            address,
+            exit,
+            differences,
+            probe,
+            group,
+            crashes,
+            leaving,
+            lacksConnections,
+            unresponsive,
+          }) => ({
             instance: id,
             state,
             address,
@@ -48,6 +60,7 @@ export function factsFor(
             differences,
             ...(probe === undefined ? {} : { probe }),
             ...(lacksConnections && { lacksConnections }),
+            ...(unresponsive && { unresponsive }),
             ...(group === undefined ? {} : { group, crashes, leaving }),
           }),
         ),

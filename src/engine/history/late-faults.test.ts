@@ -70,6 +70,16 @@ describe("a fault that begins after the rollout", () => {
     expect([outcomeOf(service), experimentsOf(service)]).toEqual([rolledBack, ["comparison"]])
   })
 
+  it("is not suspected while its instances fail their health check but serve every request", () => {
+    const service = afterRollout()
+    service.run(10 * minute, () => {
+      for (const { id } of webOf(service, "b2")) service.world.fail(id)
+      service.world.observe()
+      return false
+    })
+    expect([outcomeOf(service), experimentsOf(service)]).toEqual([promoted, []])
+  })
+
   it("is not hidden by an open report about a milder problem", () => {
     const service = afterRollout()
     service.behaviour = () => ({ slowdown: 50 })

@@ -146,10 +146,11 @@ export function countersOf({ boot, at, routes }: Stats): RouterCounters {
   }
 }
 
-const ofInstance = ({ requests, errors, histogram, repeated }: CountersJson): Counters => ({
+const ofInstance = ({ requests, errors, histogram, repeated, isolated = 0 }: CountersJson): Counters => ({
   ...(repeated && { repeated }),
   requests,
-  bad: errors.connect + errors.timeout + errors.reset + errors["5xx"],
+  bad: errors.connect + errors.timeout + errors.reset + errors["5xx"] - isolated,
+  ...(isolated > 0 && { isolated }),
   latency: histogram,
 })
 

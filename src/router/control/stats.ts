@@ -52,6 +52,7 @@ const mergeCounters = (a: CountersJson, b: CountersJson): CountersJson => ({
   replayed: a.replayed + b.replayed,
   inFlight: a.inFlight + b.inFlight,
   histogram: mergeHistograms(a.histogram, b.histogram),
+  ...((a.isolated || b.isolated) && { isolated: (a.isolated ?? 0) + (b.isolated ?? 0) }),
   ...mergeRepeated(a.repeated, b.repeated),
 })
 

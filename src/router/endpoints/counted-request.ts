@@ -165,6 +165,12 @@ export class CountedRequest {
     this.#count(outcomes.failed, "failed")
   }
 
+  /** Counts the attempt as a bad request, whatever the instance made of it. */
+  rejected(ms: number | undefined): void {
+    this.#discountRepeats(400, ms)
+    this.#count(outcomes.rejected, 400)
+  }
+
   abandoned(): void {
     this.#count(outcomes.abandoned, "abandoned")
   }

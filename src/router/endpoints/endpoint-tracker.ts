@@ -2,6 +2,7 @@ import type { AnonymousRequest } from "../../core/responses/repeatable.ts"
 import type { RouteTable } from "../../protocol/route-table.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import { FailedEndpoints } from "./failed-endpoints.ts"
+import { IsolatedFailures, type Sender } from "./isolated-failures.ts"
 import { PathTemplates, type Template } from "./path-templates.ts"
 import { PopularRequests } from "./popular-requests.ts"
 import { RequestEndpoints } from "./request-endpoints.ts"
@@ -18,6 +19,7 @@ export class EndpointTracker {
   readonly failures = new FailedEndpoints()
   /** Undefined unless releases are rehearsed. */
   popular: PopularRequests | undefined
+  readonly #isolated = new IsolatedFailures()
   #reportsPopular = false
   #isEnabled = true
   #templates = new PathTemplates()
@@ -68,19 +70,27 @@ export class EndpointTracker {
     if (template) this.failures.add(`${method} ${template.name}`)
   }
 
+  /** Records a failure; see `IsolatedFailures`. */
+  isIsolatedFailure(request: RequestHead, origin: Sender): boolean {
+    return this.#isolated.failed(request, origin, this.templateOf(request.target))
+  }
+
   /** `isLate`: the response took longer than a client can be expected to wait. */
   learn(
-    { method, target }: Pick<RequestHead, "method" | "target">,
+    request: RequestHead,
+    origin: Sender,
     status: number,
     isLate: boolean,
     now: number,
     isGrpc = false,
   ): void {
+    const { method, target } = request
     this.#hasResponded = true
     if (now - this.#budgetAt >= 1_000) this.#everySecond(now)
     if (status === 404 || (isGrpc && status >= 400) || (this.#budget <= 0 && !isLate)) return
     this.#budget -= 1
     const template = isGrpc ? this.#templates.learnMethod(target) : this.#templates.learn(target)
+    if (status < 400) this.#isolated.succeeded(request, origin, template)
     if (!template || status >= 400) return
     template.promptResponses = isLate ? 0 : template.promptResponses + 1
     template.worksAsWritten ||= method === "GET" && template.name === target

@@ -11,6 +11,7 @@ export class Counters {
   inFlight = 0
   aborted = 0
   replayed = 0
+  isolated = 0
   readonly errors = { connect: 0, timeout: 0, reset: 0, "5xx": 0 }
   readonly status = { "1xx": 0, "2xx": 0, "3xx": 0, "4xx": 0, "5xx": 0 }
   readonly latency = new Histogram()
@@ -40,7 +41,7 @@ export class Counters {
   }
 
   toJSON(): CountersJson {
-    const { requests, errors, status, aborted, replayed, inFlight, repeated } = this
+    const { requests, errors, status, aborted, replayed, inFlight, repeated, isolated } = this
     return {
       requests,
       errors,
@@ -49,6 +50,7 @@ export class Counters {
       replayed,
       inFlight,
       histogram: this.latency.toJSON(),
+      ...(isolated > 0 && { isolated }),
       ...(repeated.pinned > 0 && { repeated: { ...repeated, latency: repeated.latency.toJSON() } }),
     }
   }

@@ -111,11 +111,22 @@ export class RequestRecord implements AccessEntry {
     const ms = this.#latency
     this.member?.counters.responded(status, ms)
     this.member?.instance.passive.responded(status >= 500, coarse(), limits)
+    if (status >= 500 && this.#countIfIsolated(ms)) return
     this.#counted?.responded(head, ms, this.origin.isSecure === true, this.grpc?.feature)
     this.mirrored?.primary({ bad: status >= 500, ms })
-    endpoints.learn(this.request, status, ms > limits.patience, this.#attemptAt, this.isGrpc)
+    endpoints.learn(this.request, this.origin, status, ms > limits.patience, this.#attemptAt, this.isGrpc)
     endpoints.popular?.see(this.request, this.origin, head, ms, Date.now())
     if (status >= 500) this.#countFailure()
+  }
+
+  /** An isolated failure is the fault of its client, so releases are compared as if it had been rejected. */
+  #countIfIsolated(ms: number | undefined): boolean {
+    if (!this.member || !this.route.counters.endpoints.isIsolatedFailure(this.request, this.origin))
+      return false
+    this.member.counters.isolated += 1
+    this.#counted?.rejected(ms)
+    this.mirrored?.primary("gone")
+    return true
   }
 
   #countFailure(): void {
@@ -143,6 +154,7 @@ export class RequestRecord implements AccessEntry {
   /** The attempt failed before the head of a response. */
   failed(failure: Failure): void {
     this.member?.counters.failed(failure)
+    if (failure !== "connect" && this.#countIfIsolated(undefined)) return
     this.#countFailure()
     // A refused connection depends on neither the endpoint nor the client.
     if (failure !== "connect") this.#counted?.failed()

@@ -1,3 +1,4 @@
+import { sumOf } from "../../model/counts.ts"
 import type { Period, TrafficPoint, WorkerPeriod } from "../../model/history.ts"
 import type { Assessment, Indicator, Symptom, Trend, Watch } from "../../model/symptom.ts"
 import type { Duration, Instant } from "../../model/time.ts"
@@ -38,7 +39,8 @@ export function assess(watch: Watch, history: RegionHistory, now: Instant): Asse
   ]
     .filter((indicator) => isRaised(indicator, recent, watch))
     .map((indicator) => ({ indicator, recent, watch, expected }))
-  const found = outageOf(watch, expected, now) ?? firstOf(candidates, symptomOf) ?? leakIn(records, watch)
+  const outage = servesDespiteProbes(watch, recent, expected) ? undefined : outageOf(watch, expected, now)
+  const found = outage ?? firstOf(candidates, symptomOf) ?? leakIn(records, watch)
   const symptom = found && withOnset(found, history.stored ?? [])
   const trend = trendIn(watch, recent, now)
   if (!watch.isRollingOut) return { symptom, trend }
@@ -72,6 +74,18 @@ function firstOf<T, Found>(all: readonly T[], find: (one: T) => Found | undefine
     if (found !== undefined) return found
   }
   return undefined
+}
+
+/** Measured requests outrank health checks. */
+function servesDespiteProbes(
+  { rollout, unhealthySince }: Watch,
+  { periods }: Recent,
+  expected: Level | undefined,
+): boolean {
+  if (unhealthySince === undefined) return false
+  const own = periods.flatMap(({ from, pools }) => (from >= unhealthySince ? (pools[rollout] ?? []) : []))
+  const requests = sumOf(own, (tally) => tally.requests)
+  return sumOf(own, ({ failed }) => failed) < errorLimit(expected?.errors ?? 0) * requests
 }
 
 const outageOf = ({ outage }: Watch, expected: Level | undefined, now: Instant): Symptom | undefined =>

@@ -22,7 +22,7 @@ export const checkRules = (health: RouteHealth | undefined): readonly string[] =
     ? [
         "  option httpchk",
         `  http-check send meth GET uri "${health.path.replace(/["\\$]/g, "\\$&")}" ver HTTP/1.1 hdr Host ${health.host ?? "immunity-router"} hdr User-Agent immunity-router`,
-        "  http-check expect status 200-399",
+        "  http-check expect status 200-399,429",
         `  timeout check ${health.timeout}ms`,
       ]
     : []

@@ -162,7 +162,7 @@ run.health:
   see: deploy/processes.md#an-application-without-a-port
   example: { path: /up }
 run.health.path:
-  about: The path that is requested. A status from 200 to 399 passes.
+  about: The path that is requested. A status from 200 to 399 passes, and so does 429, except on Kubernetes and AWS.
   default: /healthz
   example: /up
 run.health.host:
@@ -190,6 +190,11 @@ run.health.unhealthy:
   about: The number of consecutive failures after which an instance is unhealthy.
   default: 3
   example: 5
+run.health.replaceAfter:
+  about: How long an instance may be unhealthy before it is replaced, or `never`.
+  otherwise: "`30s`"
+  see: operate/outages.md#hung-instances
+  example: 5m
 run.drain:
   about: The time that requests in progress have to finish before an instance stops.
   default: 20s
@@ -1151,4 +1156,10 @@ notify[].on:
   about: The topics that are sent. Git hosts and `cdevents` do not accept this key.
   otherwise: all except `success`
   example: [rollback, success]
+  beside: { slack: releases }
+notify[].states:
+  about: Whether lasting states and their ends are announced. With `false`, each step of an experiment is sent instead.
+  default: true
+  see: operate/notifications.md#alerts
+  example: false
   beside: { slack: releases }

@@ -26,6 +26,7 @@ export const NotifySchema = Type.Array(
       ...(Object.fromEntries(
         channels.map((channel) => [channel, maybe(channel === "mail" ? mailAddress : webhook)]),
       ) as Addresses),
+      states: maybe(Type.Boolean()),
       on: maybe(
         Type.Array(
           Type.Unsafe<(typeof topics)[number]>(Type.Union(topics.map((topic) => Type.Literal(topic)))),
@@ -61,6 +62,7 @@ export function notifyPolicy(target: Target): NotifyPolicy {
   return {
     webhook: target[channel] ?? "",
     ...(channel === "webhook" ? {} : { channel }),
+    ...(target.states === false && { states: false }),
     on:
       channel === "cdevents" || gitHosts.includes(channel)
         ? []

@@ -107,7 +107,7 @@ const runOf = ({ start = "", run = {}, build }: File): Policy["run"] => ({
   start,
   ...(build?.dockerfile === undefined ? {} : { fromDockerfile: true }),
   ...(run.protocol === undefined || run.protocol === "http1" ? {} : { protocol: run.protocol }),
-  health: build?.dockerfile !== undefined && run.health === undefined ? imageHealth : healthOf(run.health),
+  health: healthOf(run.health, build?.dockerfile !== undefined),
   drain: duration(run.drain, "20s"),
   memory: run.memory === undefined ? undefined : bytesOf(run.memory),
   ...(run.cpus === undefined ? {} : { cpus: run.cpus }),
@@ -133,8 +133,20 @@ const imageHealth: HealthPolicy = {
   unhealthy: 3,
 }
 
-function healthOf(health: NonNullable<File["run"]>["health"]): HealthPolicy {
+type HealthFile = NonNullable<File["run"]>["health"]
+
+function healthOf(health: HealthFile, isImage: boolean): HealthPolicy {
   if (health === "none") return healthyWhileRunning
+  if (health?.replaceAfter === undefined) return isImage && !health ? imageHealth : httpHealthOf(health)
+  // This key alone does not replace the image's own check.
+  const { replaceAfter, ...check } = health
+  return {
+    ...healthOf(Object.keys(check).length > 0 ? check : undefined, isImage),
+    replaceAfter: replaceAfter === "never" ? replaceAfter : duration(replaceAfter, "30s"),
+  }
+}
+
+function httpHealthOf(health: Exclude<HealthFile, "none">): HealthPolicy {
   return {
     path: health?.path ?? "/healthz",
     ...(health?.host === undefined ? {} : { host: health.host }),

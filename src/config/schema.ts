@@ -416,6 +416,7 @@ export const FileSchema = Type.Object(
                   timeout: maybe(duration),
                   healthy: maybe(times),
                   unhealthy: maybe(times),
+                  replaceAfter: maybe(Type.Union([Type.Literal("never"), duration])),
                 },
                 strict,
               ),

@@ -35,6 +35,7 @@ const facts: ReadonlySet<string> = new Set<Fact["type"]>([
   "evaluated",
   "assessed",
   "analyzed",
+  "status-changed",
   "tick",
 ])
 

@@ -4,7 +4,7 @@ import { evolveDrill } from "./evolve/evolve-drill.ts"
 import { evolveExternal } from "./evolve/evolve-external.ts"
 import { evolveGroups } from "./evolve/evolve-groups.ts"
 import { evolveHooks } from "./evolve/evolve-hooks.ts"
-import { crashed, poolsReleased, scaled } from "./evolve/evolve-pools.ts"
+import { crashed, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
 import {
   built,
   commitOf,
@@ -34,6 +34,7 @@ import type { RolloutNumber } from "./model/ids.ts"
 import type { Instant } from "./model/time.ts"
 import { unreachable } from "./model/unreachable.ts"
 import { defaultAlpha } from "./model/verdict.ts"
+import { alertsAfter } from "./state/alerts.ts"
 import type { Application, Region } from "./state/application.ts"
 import type { Recorded } from "./state/events.ts"
 import { runningIn } from "./state/places.ts"
@@ -114,6 +115,7 @@ function happened(app: Application, recorded: Recorded): Application {
               job: event.job,
               attempt: event.attempt,
               since: at,
+              configuration: app.configuration.version,
               ...(state.name === "waiting" ? imageOf(state) : {}),
               ...(event.bisects ? { bisects: true } : {}),
             }
@@ -128,6 +130,7 @@ function happened(app: Application, recorded: Recorded): Application {
               because: event.because,
               job: event.job,
               attempt: state.attempt,
+              configuration: state.configuration,
             }
           : state,
       )
@@ -147,6 +150,9 @@ function happened(app: Application, recorded: Recorded): Application {
       }
     case "unlocked":
       return { ...app, locks: app.locks.filter((lock) => lock.id !== event.lock) }
+    case "alert-raised":
+    case "alert-ended":
+      return { ...app, alerts: alertsAfter(app.alerts ?? [], event) }
     case "incident-reported":
       return app
     case "automation-changed": {
@@ -265,7 +271,7 @@ function happened(app: Application, recorded: Recorded): Application {
     case "group-removed":
       return withoutEmpty(evolveGroups(app, event, recorded.because))
     case "instance-requested":
-      return inRegion(app, event.region, (region) => ({
+      return inRegion(replacing(app, event.replaces, at), event.region, (region) => ({
         ...region,
         nextSerial: region.nextSerial + 1,
         instances: {
@@ -277,6 +283,7 @@ function happened(app: Application, recorded: Recorded): Application {
             server: event.server,
             ...(event.process === undefined ? {} : { process: event.process }),
             ...(event.group === undefined ? {} : { group: event.group }),
+            ...(event.replaces && { replaces: event.replaces }),
             step: event.step,
             requestedAt: at,
             state: "starting",
@@ -288,7 +295,12 @@ function happened(app: Application, recorded: Recorded): Application {
         },
       }))
     case "instance-ready":
-      return inInstance(app, event, (instance) => ({ ...instance, state: "ready", address: event.address }))
+      return inInstance(app, event, (instance) => ({
+        ...instance,
+        state: "ready",
+        address: event.address,
+        ...(instance.replaces && { readyAt: at }),
+      }))
     case "instance-unready":
       return inInstance(app, event, (instance) => ({ ...instance, state: "unready", unreadyAt: at }))
     case "instance-crashed":
@@ -300,7 +312,7 @@ function happened(app: Application, recorded: Recorded): Application {
           : { ...instance, condemned: `modified: ${event.differences[0]?.path ?? "its files"}` },
       )
     case "instance-condemned":
-      return inInstance(app, event, (instance) => ({
+      return inInstance(replacing(app, event.hung && event.instance, at), event, (instance) => ({
         ...instance,
         condemned: event.because,
         ...(event.freshFirst ? { freshFirst: true } : {}),

@@ -23,6 +23,7 @@ import { detectStaleJournal } from "./operations/stale-journal.ts"
 import { touchesDependencies } from "./releases/major.ts"
 import { migrationsIn } from "./releases/migrations.ts"
 import { abandonReleaseCommand, endReleaseCommand } from "./rollout/release-command.ts"
+import { changesAlerts } from "./state/alerts.ts"
 import { type Application, type Instance, type Region, type Source, sameSource } from "./state/application.ts"
 import type { Difference } from "./state/events.ts"
 import { type Fact, type InstanceFacts, poolNumber, routeName, type ServerFacts } from "./state/input.ts"
@@ -51,6 +52,11 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
           ),
         ),
       )
+      draft.unresponsive = new Set(
+        fact.servers.flatMap(({ instances }) =>
+          instances.flatMap((one) => (one.unresponsive ? one.instance : [])),
+        ),
+      )
       draft.responding = new Set(fact.servers.map(({ server }) => server))
       for (const region of draft.state.regions) weights(draft, region, fact.servers)
       for (const server of fact.servers) observed(draft, server)
@@ -69,6 +75,10 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       return undefined
     case "assessed":
       handleAssessment(draft, fact)
+      return undefined
+    case "status-changed":
+      for (const { event, because } of fact.changes)
+        if (changesAlerts(draft.state.alerts ?? [], event)) draft.conclude(event, because)
       return undefined
     case "tick":
       return undefined
@@ -306,7 +316,8 @@ function instanceSeen(draft: Draft, region: Region, instance: Instance, found: I
   if (found.state === "ready" && instance.state !== "ready" && found.address) {
     draft.conclude({ type: "instance-ready", ...at, address: found.address }, "its health probe passes")
   }
-  if (found.state === "unready" && instance.state === "ready") {
+  // A restarted agent has never seen a hung instance healthy, and reports it as starting.
+  if ((found.state === "unready" || found.unresponsive) && instance.state === "ready") {
     draft.conclude(
       { type: "instance-unready", ...at, because: "its health probe fails" },
       "its health probe fails",

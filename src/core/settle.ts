@@ -6,6 +6,7 @@ import type { Draft } from "./evolve/draft.ts"
 import { hooksAfter } from "./hooks/hooks.ts"
 import { hasCapacity } from "./instances/capacity.ts"
 import { endCostlyPools } from "./instances/cost-budget.ts"
+import { replaceHungInstances } from "./instances/hung-instances.ts"
 import { keepInstances } from "./instances/instances.ts"
 import { expireKeptPools } from "./instances/kept-pools.ts"
 import { bisect } from "./operations/bisect.ts"
@@ -43,6 +44,7 @@ const regionRules: readonly RegionRule[] = [
   endCostlyPools,
   expireKeptPools,
   keepInstances,
+  replaceHungInstances,
 ]
 
 /** Applies every due rule until no event follows. Rules read only the state, so their order is irrelevant. */

@@ -6,6 +6,7 @@ import { hookTimes } from "./hooks/hooks.ts"
 import { spentAt } from "./instances/cost-budget.ts"
 import { groupEffects } from "./instances/group-effects.ts"
 import { groupOf } from "./instances/groups.ts"
+import { replacementTimes } from "./instances/hung-instances.ts"
 import { instanceSpec, runPolicyOf } from "./instances/instance-spec.ts"
 import { replacementPause } from "./instances/instances.ts"
 import { keptUntil } from "./instances/kept-pools.ts"
@@ -535,7 +536,7 @@ function wakeTimes(app: Application, now: Instant): readonly Instant[] {
     times.push(
       ...[spentAt(app, region, now), keptUntil(app, region), ...restarts].filter((at) => at !== undefined),
     )
-    times.push(...suspicionTimes(app, region))
+    times.push(...suspicionTimes(app, region), ...replacementTimes(app, region))
     for (const instance of Object.values(region.instances)) {
       if (instance.retired || instance.condemned) times.push(instance.requestedAt + replacementPause)
       else if (instance.state === "starting") times.push(instance.requestedAt + region.policy.deadline)

@@ -12,6 +12,7 @@ import { wanted } from "../core/wanted.ts"
 import type { StoredEvent } from "../ports/journal.ts"
 import type { Snapshot } from "../ports/snapshots.ts"
 import { type Activity, activityAt } from "./activity.ts"
+import { AlertReviewer } from "./alert-reviewer.ts"
 import { AnalysisRunner } from "./analysis/analysis-runner.ts"
 import { recordServerConditions } from "./cluster/cluster-conditions.ts"
 import { type ClusterView, capacityIn, factsFor, taskReportsIn } from "./cluster/cluster-view.ts"
@@ -80,6 +81,7 @@ export class ApplicationLoop implements Holding {
   #measures: readonly MeasureSpec[] = []
   #isMeasuring = false
   #watcher: Watcher | undefined
+  #alerts = new AlertReviewer()
   #refusedForCapacity: ReadonlyMap<InstanceId, string> = new Map()
   /** The effects of the last state, reused while it is the same. */
   #cachedEffects: { readonly state: Application; readonly effects: readonly Effect[] } | undefined
@@ -208,6 +210,7 @@ export class ApplicationLoop implements Holding {
     this.#measures = []
     this.#watcher = undefined
     this.#routedVersion = undefined
+    this.#alerts = new AlertReviewer()
     this.#shared.setActive(this.ledger.app, false)
   }
 
@@ -232,10 +235,13 @@ export class ApplicationLoop implements Holding {
     const channel = new CommandChannel(this.#parts, app, epoch, () => this.#assertAllowed(until))
     const reconciler = new Reconciler(channel)
     this.#refusedForCapacity = reconciler.refusedForCapacity
-    const turn = (): Promise<boolean> => {
+    const turn = async (): Promise<boolean> => {
       // A change reported while the turn waits to begin is seen by that turn.
       if (this.#poke.signal.aborted) this.#poke = new AbortController()
-      return this.#turn(channel, reconciler, until)
+      const acted = await this.#turn(channel, reconciler, until)
+      if (!until.aborted)
+        await this.#alerts.review(this.ledger, () => this.#shared.conditions(app), clock.now())
+      return acted
     }
     let failures = 0
     let lastCause = ""
@@ -263,7 +269,8 @@ export class ApplicationLoop implements Holding {
         reconciler.rest()
       }
       this.#shared.setActive(app, acted || isActive)
-      const result = { isFirst, acted, isActive, took: clock.mono() - began, failures, wakeAt: this.#wakeAt }
+      const wakeAt = Math.min(...[this.#wakeAt, this.#alerts.wakeAt].filter((at) => at !== undefined))
+      const result = { isFirst, acted, isActive, took: clock.mono() - began, failures, wakeAt }
       const { duration, mayBeLate } = pauseAfter(result, app, pace, this.#shared.idleInterval(), clock)
       await (mayBeLate ? this.#shared.rounds : clock).sleep(duration, this.#poke.signal)
     }

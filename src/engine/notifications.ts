@@ -2,10 +2,12 @@ import type { Condition } from "../core/conditions/condition.ts"
 import { evolve } from "../core/evolve.ts"
 import { describeExternal } from "../core/external/describe.ts"
 import { type AppName, type ReleaseId, type RolloutNumber, shortCommit } from "../core/model/ids.ts"
-import { gitHosts, type NotifyPolicy } from "../core/model/policy.ts"
+import { gitHosts, type NotifyPolicy, type Topic } from "../core/model/policy.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
 import { headRelease, newestRelease } from "../core/state/newest-release.ts"
+import { isSameSchedule } from "../core/state/schedules.ts"
+import { blamesRelease } from "../core/state/suspicion.ts"
 import { joinSentences } from "../core/status/finding.ts"
 import { holdName } from "../core/status/rollout-state.ts"
 import { needsAttention, statusOf } from "../core/status/status.ts"
@@ -16,8 +18,6 @@ import { encodeEvent, storedEventType } from "../protocol/legacy/stored-names.ts
 import { commitStatusesIn } from "./commit-statuses.ts"
 import { deliveriesIn } from "./deliveries.ts"
 import { describePipeline } from "./describe-pipeline.ts"
-
-type Topic = NotifyPolicy["on"][number]
 
 /** The notifications for events; stored with them and delivered at least once. */
 export function notificationsFor(
@@ -31,7 +31,9 @@ export function notificationsFor(
   let after: Application | undefined
   const messages = events.flatMap((recorded, i) => {
     const topic = topicOf(recorded.event)
-    const receivers = targets.filter(({ on }) => topic !== undefined && on.includes(topic))
+    const receivers = targets.filter(
+      (target) => topic !== undefined && target.on.includes(topic) && suits(app, target, recorded.event),
+    )
     if (receivers.length === 0 || isTried(app, recorded.event)) return []
     const text = `${app.app}: ${sentenceOf(app, recorded)}`
     after ??= events.reduce(evolve, app)
@@ -40,7 +42,10 @@ export function notificationsFor(
       { app: after, conditions: conditions(), at: recorded.at },
       rolloutIn(recorded.event),
     )
-    const nextStep = needsAttention(status.tone) ? `Status: ${status.name}. ${status.action}` : undefined
+    const nextStep =
+      needsAttention(status.tone) && !("alert" in recorded.event)
+        ? `Status: ${status.name}. ${status.action}`
+        : undefined
     return receivers.map((target) => ({
       to: target.webhook,
       ...(target.channel === undefined ? {} : { channel: target.channel }),
@@ -94,12 +99,37 @@ function newestPolicy(app: Application): readonly NotifyPolicy[] {
   return app.external?.notify ?? (headRelease(app) ?? newestRelease(app))?.policy.notify ?? []
 }
 
+export const alertTargets = (app: Application): readonly NotifyPolicy[] =>
+  newestPolicy(app).filter(({ on, states }) => on.length > 0 && states !== false)
+
+/** A target receives either alerts, or the events that an alert sums up. */
+function suits({ schedules = [] }: Application, { states }: NotifyPolicy, event: Event): boolean {
+  switch (event.type) {
+    case "alert-raised":
+    case "alert-ended":
+      return states !== false
+    case "experiment-started":
+    case "suspicion-ended":
+      return states === false
+    case "harm-reported":
+      return states === false || blamesRelease(event.cause)
+    case "schedule-ran":
+      return states === false || !schedules.some((known) => isSameSchedule(known, event) && known.failure)
+    default:
+      return true
+  }
+}
+
 /** Bisection trials send no notifications; only the result does. */
 const isTried = (app: Application, event: Event): boolean =>
   "rollout" in event && event.rollout !== undefined && app.rollouts[event.rollout]?.purpose === "bisect"
 
 function topicOf(event: Event): Topic | undefined {
   switch (event.type) {
+    case "alert-raised":
+      return event.isSilent ? undefined : event.alert.topic
+    case "alert-ended":
+      return event.alert.topic
     case "rollout-queued":
       return event.gate ? "gate" : event.restores ? "rollback" : undefined
     case "analysis-ended":
@@ -178,7 +208,7 @@ function sentenceOf(app: Application, recorded: Recorded): string {
   if (event.type === "rollout-queued" && event.restores)
     return `${event.region} is being rolled back to ${shortCommit(event.release)}: ${recorded.because}`
   if ("analysis" in event) return `${describeExternal(event)}: ${recorded.because}`
-  if (event.type === "certificate-failing") return recorded.because
+  if (event.type === "certificate-failing" || "alert" in event) return recorded.because
   if (event.type === "schedule-ran")
     return `scheduled command ${event.name} failed in ${event.region}: ${recorded.because}`
   if (event.type === "commit-refused")

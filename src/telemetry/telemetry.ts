@@ -1,10 +1,10 @@
 import { type Condition, isProblem, ofKind } from "../core/conditions/condition.ts"
-import type { RolloutNumber } from "../core/model/ids.ts"
+import type { AppName, RolloutNumber } from "../core/model/ids.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import { isGone } from "../core/operations/remove.ts"
 import type { Application } from "../core/state/application.ts"
 import { activeRollouts, waitsFor } from "../core/status/operator-actions.ts"
-import { isDown } from "../core/status/traffic.ts"
+import { downRegions } from "../core/status/outage.ts"
 import type { Engine } from "../engine/engine.ts"
 import type { FalseAlarmBudget } from "../engine/false-alarm-budget.ts"
 import { CachedProjection } from "../engine/journal/cached-projection.ts"
@@ -67,14 +67,19 @@ export function telemetry(parts: Observable): { readonly text: () => Promise<str
         return
     }
   })
-  const states = new CachedProjection(engine, clock, (state) => (isGone(state) ? undefined : ofState(state)))
+  const states = new CachedProjection(engine, clock, (state) =>
+    isGone(state)
+      ? undefined
+      : { samples: ofState(state), unhealthy: downRegions({ app: state, conditions: [] }).length },
+  )
   return {
     async text() {
       const present = (await states.all()).filter(({ value }) => value !== undefined)
       const samples: readonly Sample[] = [
         ["immunity_build_info", { version: parts.version }, 1],
-        ...present.flatMap(({ app, value = [] }) => [
-          ...value,
+        ...present.flatMap(({ app, value }) => [
+          ...(value?.samples ?? []),
+          ["immunity_regions_down", { app }, value?.unhealthy ? regionsDown(engine, app) : 0] as const,
           ...ofProblems(app, engine.conditions(app)),
           ...ofTraffic(engine, app),
           // A counter that begins at its first rollback would hide it from `increase`.
@@ -107,6 +112,12 @@ function timeToProduction(state: Application, number: RolloutNumber, at: Instant
   return commit && at - commit.foundAt
 }
 
+/** Requests may succeed without a healthy instance, which the cached state does not show. */
+function regionsDown(engine: Pick<Engine, "state" | "conditions">, name: AppName): number {
+  const app = engine.state(name)
+  return app ? downRegions({ app, conditions: engine.conditions(name) }).length : 0
+}
+
 function ofState(state: Application): readonly Sample[] {
   const { app } = state
   const active = activeRollouts(state)
@@ -116,7 +127,6 @@ function ofState(state: Application): readonly Sample[] {
   return [
     ["immunity_locked", { app }, state.locks.length],
     ["immunity_waiting_for_person", { app }, waitsFor(state).length],
-    ["immunity_regions_down", { app }, state.regions.filter(isDown).length],
     ...counted(active.map(({ phase }) => phase.name)).map(
       ([phase, count]) => ["immunity_active_rollouts", { app, phase }, count] as const,
     ),

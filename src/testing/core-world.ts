@@ -161,14 +161,14 @@ export class CoreWorld {
   }
 
   /** The instance's health check fails until it recovers. */
-  fail(id: string): void {
+  fail(id: string, unresponsive?: true): void {
     const known = this.#instances.get(id)
-    if (known) this.#instances.set(id, { ...known, state: "unready" })
+    if (known) this.#instances.set(id, { ...known, state: "unready", unresponsive })
   }
 
   recover(id: string): void {
     const known = this.#instances.get(id)
-    if (known) this.#instances.set(id, { ...known, state: "ready" })
+    if (known) this.#instances.set(id, { ...known, state: "ready", unresponsive: undefined })
   }
 
   /** The instance is lost with its server. */

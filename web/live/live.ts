@@ -170,6 +170,8 @@ for (const type of [
   "server-left",
   "certificate-failing",
   "certificate-mended",
+  "alert-raised",
+  "alert-ended",
   "platform-observed",
   "group-requested",
   "group-resized",

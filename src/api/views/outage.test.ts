@@ -39,7 +39,7 @@ it("reports a production outage first, with the reason why instances cannot star
   const summary = appSummary(world.state, [], 0)
   expect(summary).toMatchObject({
     tone: "bad",
-    todo: expect.stringContaining("Replacement instances are starting"),
+    todo: expect.stringContaining("A new instance is starting"),
   })
   expect(summary.sentence).toMatch(/^Outage in prod3 \(0 of \d instances of [0-9a-f]{7} are ready\)\.$/)
   const failure = (region: string) =>

@@ -249,6 +249,10 @@ export function titleOf(event: Event): string {
       return event.until === undefined
         ? `${event.host} has no certificate`
         : `The certificate for ${event.host} expires on ${new Date(event.until).toISOString().slice(0, 10)}`
+    case "alert-raised":
+      return `Alert: ${event.alert.state}`
+    case "alert-ended":
+      return `Alert ended: ${event.alert.state}`
     case "certificate-mended":
       return `The certificate problem for ${event.host} is resolved`
     case "weights-observed":

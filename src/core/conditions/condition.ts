@@ -36,7 +36,7 @@ export type Subject =
   | { readonly kind: "job-queued"; readonly job: JobId }
   | ({ readonly kind: "start-failed" } & OfInstance)
   | ({ readonly kind: "instance-starting" } & OfInstance)
-  | ({ readonly kind: "instance-unhealthy" } & OfInstance)
+  | ({ readonly kind: "instance-unhealthy"; readonly unresponsive?: true | undefined } & OfInstance)
   | { readonly kind: "drain-failed"; readonly instance: InstanceId }
   | { readonly kind: "stop-failed"; readonly target: InstanceId | GroupId | JobId }
   // Analysis

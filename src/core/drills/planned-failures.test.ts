@@ -64,7 +64,13 @@ describe("a planned failure", () => {
     ],
     ["a full disk", (world) => void Object.assign(world, { limits: { nothingNew: "its disk is full" } })],
     ["a drained server", (world) => void world.drained.set("local", "repair")],
-    ["missing strength", (world) => world.fail(Object.keys(prod4(world)?.instances ?? {})[0] ?? "")],
+    [
+      "missing strength",
+      (world) => {
+        world.faults = { nothingStarts: true }
+        world.fail(Object.keys(prod4(world)?.instances ?? {})[0] ?? "")
+      },
+    ],
   ])("does not happen during %s", (_, disturb) => {
     const world = failing({ every: day })
     disturb(world)

@@ -15,6 +15,8 @@ export class Draft {
   responding: ReadonlySet<ServerName> = new Set()
   /** The present results of failed probes. */
   probes: ReadonlyMap<InstanceId, string> = new Map()
+  /** Instances whose health checks get no response at all. */
+  unresponsive: ReadonlySet<InstanceId> = new Set()
   /**
    * Whether a router reported its weights in this observation. Earlier reports say nothing about a table that
    * is still being sent.

@@ -1,9 +1,10 @@
+import type { InstanceId } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
 import type { Event } from "../state/events.ts"
-import { poolsIn } from "../state/places.ts"
+import { originalOf, poolOf, poolsIn } from "../state/places.ts"
 import { ofType, typeOf, web } from "../state/process-types.ts"
-import { stableAfter } from "../state/restarts.ts"
+import { stableAfter, withFailedReplacement, withReplacement } from "../state/restarts.ts"
 import { regionPolicy } from "../state/rollout.ts"
 import { inInstance, inPool, inRegion } from "./update.ts"
 
@@ -25,6 +26,9 @@ export function crashed(
   const region = app.regions.find(({ name }) => name === event.region)
   const instance = region?.instances[event.instance]
   if (!region || !instance || event.lost) return ended
+  // A replacement that cannot start points to a dependency, and does not count against the release.
+  if (originalOf(region, instance))
+    return inPool(ended, instance.pool, (rollout) => withFailedReplacement(rollout, at))
   const type = typeOf(instance)
   // Many workers exit on purpose after a number of jobs, and expect to be restarted.
   if (type !== web && code === 0 && instance.state === "ready") return ended
@@ -41,6 +45,12 @@ export function crashed(
       restarts: { ...rollout.restarts, [type]: { total, consecutive, at, instance: instance.id, because } },
     }
   })
+}
+
+/** Counts an attempt to replace this instance, if one is named. */
+export function replacing(app: Application, hung: InstanceId | undefined, at: Instant): Application {
+  const pool = hung === undefined ? undefined : poolOf(app, hung)
+  return pool === undefined ? app : inPool(app, pool, (rollout) => withReplacement(rollout, at))
 }
 
 export function poolsReleased(

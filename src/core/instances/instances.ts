@@ -1,7 +1,8 @@
 import type { Draft } from "../evolve/draft.ts"
+import type { InstanceId } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import type { Group, Instance, Region } from "../state/application.ts"
-import { groupsIn, poolsIn, runningIn } from "../state/places.ts"
+import { groupsIn, originalOf, poolsIn, runningIn } from "../state/places.ts"
 import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
 import { isBackingOff } from "../state/restarts.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
@@ -103,7 +104,10 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
   for (const instance of outgoing)
     retire(draft, region, instance, instance.condemned ?? "another instance takes over its work")
   if (wanted === 0 || outgoing.length > 0) return
-  const good = live.filter((instance) => !instance.condemned && !isLeft(draft.state, instance.server))
+  const good = live.filter(
+    (instance) =>
+      !instance.condemned && !isLeft(draft.state, instance.server) && !originalOf(region, instance),
+  )
   const step = stepOf(rollout)
   const replacing = instances.some((instance) => instance.retired || instance.condemned)
   const newest = Math.max(0, ...instances.map((instance) => instance.requestedAt))
@@ -116,7 +120,8 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
     capacityFor(draft, rollout, wanted, instances),
     singletonCapacity(draft, region, rollout, type, wanted),
   )
-  for (let more = missing; more > 0 && !paused; more--) request(draft, region.name, rollout, type, step)
+  for (let more = missing; more > 0 && !paused; more--)
+    requestInstance(draft, region.name, rollout, type, step)
   releaseCondemned(draft, region, live, wanted)
   leaveServers(draft, region, live, wanted)
 }
@@ -201,7 +206,14 @@ function releaseCondemned(draft: Draft, region: Region, live: readonly Instance[
   }
 }
 
-function request(draft: Draft, name: Region["name"], rollout: Rollout, type: string, step: number): void {
+export function requestInstance(
+  draft: Draft,
+  name: Region["name"],
+  rollout: Rollout,
+  type: string,
+  step: number,
+  replaces?: InstanceId,
+): void {
   const region = draft.region(name)
   if (!region) return
   const { servers } = regionPolicy(rollout)
@@ -218,12 +230,14 @@ function request(draft: Draft, name: Region["name"], rollout: Rollout, type: str
       server,
       step,
       ...(type === web ? {} : { process: type }),
-      replaces: undefined,
+      replaces,
     },
-    "its pool is below the desired size",
+    replaces === undefined
+      ? "its pool is below the desired size"
+      : `${replaces} keeps failing its health check`,
   )
 }
 
-function retire(draft: Draft, region: Region, instance: Instance, because: string): void {
+export function retire(draft: Draft, region: Region, instance: Instance, because: string): void {
   draft.conclude({ type: "instance-retired", region: region.name, instance: instance.id, because }, because)
 }

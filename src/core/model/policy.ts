@@ -164,6 +164,8 @@ export type HealthPolicy = {
   readonly healthy: number
   /** Failures in a row before it no longer does. */
   readonly unhealthy: number
+  /** How long an instance may be unhealthy before it is replaced; absent: the default. */
+  readonly replaceAfter?: Duration | "never" | undefined
 }
 
 export type TestPolicy = {
@@ -573,8 +575,12 @@ export type NotifyPolicy = {
   readonly webhook: string
   /** How the address is spoken to; as a plain webhook when absent. */
   readonly channel?: string | undefined
-  readonly on: readonly ("gate" | "halt" | "rollback" | "lock" | "hold" | "removal" | "success")[]
+  readonly on: readonly Topic[]
+  /** Set if it receives no alerts. */
+  readonly states?: false | undefined
 }
+
+export type Topic = "gate" | "halt" | "rollback" | "lock" | "hold" | "removal" | "success"
 
 /** Git host channels, which receive commit statuses. */
 export const gitHosts: readonly string[] = ["github", "gitlab", "gitea"]

@@ -17,6 +17,7 @@ import type { PlannedFailure } from "../model/planned-failure.ts"
 import type { EarnedAction, HookStage, Policy, RegionPolicy } from "../model/policy.ts"
 import type { RunResult, SessionSpec } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import type { Alert } from "./alerts.ts"
 import type { External } from "./external.ts"
 import type { Rollout, TestRun } from "./rollout.ts"
 import type { ScheduleState } from "./schedules.ts"
@@ -68,6 +69,7 @@ export type Application = {
   readonly falseAlarms?: Spent | undefined
   /** The latest hundred, oldest first. */
   readonly closures?: readonly Closure[] | undefined
+  readonly alerts?: readonly Alert[] | undefined
   /** The search for a commit at fault, while it lasts. */
   readonly bisection?: Bisection | undefined
   /** The latest run of each hook, per commit and rollout. */
@@ -185,6 +187,8 @@ export type CommitState =
       readonly job: JobId
       readonly attempt: number
       readonly since: Instant
+      /** The version of the configuration at its start. */
+      readonly configuration?: number | undefined
       /** The image that CI built; absent: it is built here. */
       readonly image?: string | undefined
       /** It is only tried, to find a commit at fault. */
@@ -195,6 +199,7 @@ export type CommitState =
       readonly name: "failed"
       readonly policy: Policy
       readonly because: string
+      readonly configuration?: number | undefined
       readonly job: JobId
       readonly attempt: number
     }
@@ -306,6 +311,10 @@ export type Instance = {
   readonly state: "starting" | "ready" | "unready" | "ended"
   /** When its health probe last began to fail. */
   readonly unreadyAt?: Instant | undefined
+  /** The unhealthy instance that it was started beside; see `originalOf`. */
+  readonly replaces?: InstanceId | undefined
+  /** When such a replacement became healthy. */
+  readonly readyAt?: Instant | undefined
   readonly address: string | undefined
   /** Why it must stop once a replacement is ready: drift, or an operator's command. */
   readonly condemned: string | undefined

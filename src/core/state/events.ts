@@ -17,6 +17,7 @@ import type { Bound } from "../model/proof.ts"
 import type { RunResult } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { DrillResult, Lock, Restore, RunSpec, Source } from "../state/application.ts"
+import type { AlertEvent } from "./alerts.ts"
 import type { ExternalEvent } from "./external.ts"
 import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "./rollout.ts"
 import type { ScheduleFailure, ScheduleState } from "./schedules.ts"
@@ -52,6 +53,7 @@ type HookRequest = {
 export type Event =
   | ExternalEvent
   | SuspicionEvent
+  | AlertEvent
   | { readonly type: "app-added"; readonly source: Source }
   /** Its routes are removed and its instances ended; the journal stays. */
   | { readonly type: "app-removed"; readonly reason: string }
@@ -472,6 +474,8 @@ export type Event =
       readonly because: string
       /** The instance is healthy, so it serves until its pool is complete without it. */
       readonly freshFirst?: boolean | undefined
+      /** It keeps failing its health check. */
+      readonly hung?: true
     }
   | {
       readonly type: "instance-retired"

@@ -20,6 +20,7 @@ import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
 import type { Source } from "../state/application.ts"
 import type { Difference, Exit } from "../state/events.ts"
+import type { AlertChange } from "./alerts.ts"
 import type { ExternalCommand, ExternalFact } from "./external.ts"
 import type { Stage } from "./rollout.ts"
 
@@ -215,6 +216,8 @@ export type Fact =
       readonly since: Instant | undefined
       readonly assessment: Assessment
     }
+  /** The status has been in a state that needs an operator for some time, or has left it. */
+  | { readonly type: "status-changed"; readonly changes: readonly AlertChange[] }
   /** Time has passed, so deadlines are checked. */
   | { readonly type: "tick" }
 

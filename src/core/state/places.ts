@@ -54,6 +54,12 @@ export function unhealthySince(region: Region, number: RolloutNumber | undefined
     : undefined
 }
 
+/** The unhealthy instance that this one was started to replace, as long as both are wanted. */
+export function originalOf({ instances }: Region, { replaces }: Instance): Instance | undefined {
+  const original = replaces === undefined ? undefined : instances[replaces]
+  return original?.retired || original?.condemned ? undefined : original
+}
+
 export const stableIn = ({ rollouts }: Application, { stable }: Region): Rollout | undefined =>
   stable === undefined ? undefined : rollouts[stable]
 

@@ -1,5 +1,5 @@
 import type { Duration, Instant } from "../model/time.ts"
-import { ofType, sizeOf } from "./process-types.ts"
+import { ofType, sizeOf, web } from "./process-types.ts"
 import type { Restarts, Rollout } from "./rollout.ts"
 
 /** A crash after this much time resets the backoff. */
@@ -26,4 +26,28 @@ export function crashingWorker(rollout: Rollout): (Restarts & { readonly type: s
     if (restarts && size > 0 && restarts.total > 2 * size) return { ...restarts, type }
   }
   return undefined
+}
+
+const replacementDelay = { first: 60_000, longest: 10 * 60_000, resetAfter: 30 * 60_000 }
+
+/** A whole pool of hung instances is replaced without delay. Each further round waits twice as long. */
+export function nextReplacementAt(rollout: Rollout): Instant {
+  const { count = 0, at = 0 } = rollout.replacements ?? {}
+  const rounds = count / sizeOf(rollout, web)
+  if (count === 0 || !Number.isInteger(rounds)) return 0
+  return at + Math.min(replacementDelay.longest, replacementDelay.first * 2 ** (rounds - 1))
+}
+
+export function withReplacement(rollout: Rollout, at: Instant): Rollout {
+  const { count = 0, at: last = at } = rollout.replacements ?? {}
+  return { ...rollout, replacements: { count: at - last > replacementDelay.resetAfter ? 1 : count + 1, at } }
+}
+
+/** A replacement that fails ends its round, because the others would probably fail too. */
+export function withFailedReplacement(rollout: Rollout, at: Instant): Rollout {
+  const size = Math.max(1, sizeOf(rollout, web))
+  return {
+    ...rollout,
+    replacements: { count: size * Math.ceil((rollout.replacements?.count ?? 1) / size), at },
+  }
 }

@@ -98,6 +98,8 @@ type Pool = {
   readonly crashed?: string | undefined
   /** By process type. */
   readonly restarts?: Readonly<Record<string, Restarts>> | undefined
+  /** The recent attempts to replace hung instances, and the time of the latest. */
+  readonly replacements?: { readonly count: number; readonly at: Instant } | undefined
   /** An operator let it continue although its workers keep crashing. */
   readonly workersWaived?: true | undefined
   /** Sizes that replace those of the policy. */

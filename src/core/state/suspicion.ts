@@ -67,3 +67,5 @@ export const isExperimenting = ({ suspicion }: Watched): boolean =>
 /** Whether other regions should be spared the release until the suspicion has ended. */
 export const holdsBackPromotion = ({ suspicion }: Watched): boolean =>
   suspicion !== undefined && (suspicion.step !== "reported" || suspicion.cause !== "external")
+
+export const blamesRelease = (cause: Cause): boolean => cause === "release" || cause === "migration"

@@ -1,13 +1,13 @@
 import { isProblem, ofKind } from "../conditions/condition.ts"
 import { knownHooks } from "../hooks/hooks.ts"
-import { commitOf } from "../model/configuration.ts"
+import { changedKeys, changesBetween, commitOf } from "../model/configuration.ts"
 import { formatDuration } from "../model/durations.ts"
 import { type RolloutNumber, shortCommit } from "../model/ids.ts"
-import type { Application, Commit, Quarantine } from "../state/application.ts"
+import type { Application, Commit, Quarantine, Release } from "../state/application.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { blockOf, configurationBase, newestCommit, releaseOf } from "../state/soundness.ts"
-import { clause, type Finding, type Situation } from "./finding.ts"
+import { clause, type Finding, type Situation, stoppedRelease } from "./finding.ts"
 import { inProduction } from "./text.ts"
 
 const unaffected = "Running instances are unaffected."
@@ -59,6 +59,7 @@ export function blockingHook(app: Application, rollout: RolloutNumber | undefine
   return {
     sentence: `${shortCommit(held?.release ?? run.commit)} is waiting ${where}: blocked by hook ${run.hook}: ${clause(run.answer?.because ?? "")}.`,
     action: `The hook is retried every 30s. To bypass it, run: immunity override ${app.app} --for 1h --reason WHY`,
+    announcement: stoppedRelease,
   }
 }
 
@@ -77,6 +78,13 @@ export function refused({ app }: Situation): Finding | undefined {
 export function buildFailed({ app }: Situation): Finding | undefined {
   const commit = newestCommit(app)
   if (commit?.state.name !== "failed") return undefined
+  const { configuration = app.configuration.version, policy, job } = commit.state
+  if (configuration < app.configuration.version && policy.build.config?.length)
+    return notDeployed(
+      app,
+      `${nameOf(commit)} could not be built, and the configuration has changed since`,
+      `${unaffected} If the change fixes the cause (immunity logs ${job}), run: immunity deploy ${app.app}`,
+    )
   return notDeployed(
     app,
     `${nameOf(commit)} could not be built: ${shortened(commit.state.because, 300)}`,
@@ -104,27 +112,43 @@ export function quarantined({ app }: Situation): Finding | undefined {
   if (productionRegions(app).some((region) => stableIn(app, region)?.release === release.id)) return undefined
   // A reverted setting is reported on its own, and is not the fault of a commit that still serves.
   if (release.reverted && commitOf(configurationBase(app)?.id ?? "") === commit.id) return undefined
-  const fix =
-    quarantine.rollout === undefined
-      ? "Push a fix."
-      : `Find the cause with \`immunity why ${app.app}#${quarantine.rollout}\`, then push a fix.`
-  const cause = `${nameOf(commit)} is quarantined: ${shortened(whyQuarantined(app, quarantine), 300)}`
+  const [cause, fix] = describeQuarantine(app, release, quarantine)
   // Locks and rollouts already say which release failed, so it needs no reminder.
   return {
-    ...notDeployed(app, cause, `${unaffected} ${fix}`),
+    ...notDeployed(app, `${nameOf(commit)} is quarantined: ${cause}`, `${unaffected} ${fix}`),
     reminder: undefined,
     rollout: quarantine.rollout,
   }
 }
 
+/** After a change of the configuration, the recorded cause may no longer be true. */
+function describeQuarantine(
+  app: Application,
+  release: Release,
+  quarantine: Quarantine,
+): readonly [cause: string, fix: string] {
+  const cause = shortened(whyQuarantined(app, quarantine), 300)
+  if (quarantine.rollout === undefined) return [cause, "Push a fix."]
+  const target = `${app.app}#${quarantine.rollout}`
+  const failed = app.releases[app.rollouts[quarantine.rollout]?.release ?? ""] ?? release
+  const changes =
+    app.revertedRelease === failed.id ? [] : changesBetween(failed.configuration, app.configuration)
+  if (changes.length === 0) return [cause, `Find the cause with \`immunity why ${target}\`, then push a fix.`]
+  return [
+    `it failed without the later change to ${shortened(changedKeys(changes), 200)}`,
+    `If that change fixes the cause (immunity why ${target}), run: immunity retry ${target} --reason WHY`,
+  ]
+}
+
 export const sourceUnreadable = ({ app, conditions }: Situation): readonly Finding[] =>
-  ofKind(conditions, "source-unreadable").map(({ message }) => ({
-    sentence: `The repository cannot be read: ${clause(message)}. Currently, ${inProduction(app)}.`,
+  ofKind(conditions, "source-unreadable").map((condition) => ({
+    explains: condition,
+    sentence: `The repository cannot be read: ${clause(condition.message)}. Currently, ${inProduction(app)}.`,
     action:
       app.commits.length > 0
         ? `${unaffected} Restore access to the repository, and deployments resume automatically.`
         : `Fix this problem, or correct the URL: immunity app add URL --name ${app.app}`,
-    reminder: `Also, the repository cannot be read: ${clause(message)}.`,
+    reminder: `Also, the repository cannot be read: ${clause(condition.message)}.`,
   }))
 
 const notDeployed = (app: Application, cause: string, action: string): Finding => ({

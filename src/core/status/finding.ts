@@ -1,5 +1,6 @@
 import type { Condition } from "../conditions/condition.ts"
 import type { RolloutNumber } from "../model/ids.ts"
+import type { Topic } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
 import type { Suspicion } from "../state/suspicion.ts"
@@ -31,7 +32,26 @@ export type Finding = {
   readonly explains?: Condition | Suspicion | undefined
   /** The sentence names the running release command, so that no note repeats it. */
   readonly coversReleaseCommand?: boolean | undefined
+  /** Absent: like that of its row in the status table, or else an alert of its own. */
+  readonly announcement?: Announcement | undefined
 }
+
+/** How a state that needs an operator differs from having an alert of its own. */
+export type Announcement =
+  /** Production fails its users, entirely or in part. These states share one alert. */
+  | "total-outage"
+  | "outage"
+  /** An outage explains it, so it has an alert only at other times. */
+  | "symptom"
+  /** A symptom that leaves it open whether the outage is over. */
+  | "prolongs-outage"
+  /** An event with this topic announces it, so only its end is sent. */
+  | { readonly topic: Topic; readonly subject?: string }
+  /** Immunity is handling it, or events announce both its beginning and its end. */
+  | "none"
+
+/** One stopped release passes through several states, which end together. */
+export const stoppedRelease: Announcement = { topic: "hold", subject: "release" }
 
 /** For a finding whose sentence and action matter whatever else happens. */
 export const withReminder = (finding: Finding): Finding => ({

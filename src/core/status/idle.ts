@@ -9,7 +9,7 @@ import type { Application, DrillResult, Region } from "../state/application.ts"
 import type { ExternalAnalysis } from "../state/external.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
 import { newestCommit } from "../state/soundness.ts"
-import { type Finding, type Situation, type StateName, withReminder } from "./finding.ts"
+import { type Finding, type Situation, type StateName, stoppedRelease, withReminder } from "./finding.ts"
 import { acceptable } from "./operator-actions.ts"
 import { commandLine, inProduction } from "./text.ts"
 
@@ -92,6 +92,7 @@ export function externalAnalysis({ app: { app, external } }: Situation): readonl
   return [
     {
       ...state,
+      announcement: stoppedRelease,
       sentence: `${state.name}${external.mode === "dry-run" ? " (dry run)" : ""}: ${newest.release}: ${describeAnalysis(newest)}.`,
       action: isSettled ? undefined : "Immunity did not roll it back. Check the release in your pipeline.",
     },

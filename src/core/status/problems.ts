@@ -1,26 +1,36 @@
-import { type Condition, isProblem } from "../conditions/condition.ts"
+import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Application } from "../state/application.ts"
-import { clause, type Finding, type Situation } from "./finding.ts"
+import { type Announcement, clause, type Finding, type Situation } from "./finding.ts"
 import { inProduction } from "./text.ts"
 
 type Description = readonly [cause: string, action: string]
 
-/** The first problem that has no state of its own, so that no problem is shown beside "No action is needed". */
-export function remaining({ app, conditions }: Situation): Finding | undefined {
-  for (const condition of conditions.filter(isProblem)) {
+/** The problems that have no state of their own, so that none is shown beside "No action is needed". */
+export function remaining({ app, conditions }: Situation): readonly Finding[] {
+  const described = conditions.filter(isProblem).flatMap((condition) => {
     const [cause, action] = describe(app, condition) ?? []
-    if (cause === undefined) continue
-    const problem = `${cause}: ${clause(condition.message)}.`
-    return {
-      sentence: app.external ? problem : `${problem} Currently, ${inProduction(app)}.`,
-      action,
-      reminder: `${problem} ${action}`,
-      rollout: "rollout" in condition ? condition.rollout : undefined,
-      explains: condition,
-    }
-  }
-  return undefined
+    return cause === undefined
+      ? []
+      : [{ condition, action, problem: `${cause}: ${clause(condition.message)}.` }]
+  })
+  return described.map(({ condition, action, problem }, index) => ({
+    sentence: app.external ? problem : `${problem} Currently, ${inProduction(app)}.`,
+    action,
+    // The others are listed below the status.
+    reminder: index === 0 ? `${problem} ${action}` : undefined,
+    rollout: "rollout" in condition ? condition.rollout : undefined,
+    explains: condition,
+    announcement: announcementOf(condition, conditions),
+  }))
+}
+
+function announcementOf(condition: Condition, all: readonly Condition[]): Announcement {
+  const lost = ofKind(all, "server-unreachable").filter(isProblem)
+  if (condition.kind === "server-unreachable" || condition.kind === "router-degraded")
+    return "prolongs-outage"
+  // Every command to an unreachable server fails, which needs no alerts beside that of the server.
+  return "server" in condition && lost.some(({ server }) => server === condition.server) ? "none" : "symptom"
 }
 
 function describe({ app, rollouts }: Application, condition: Condition): Description | undefined {

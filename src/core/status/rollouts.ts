@@ -9,7 +9,7 @@ import { awaitsReleaseCommand } from "../state/places.ts"
 import { type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
 import { isSound } from "../state/soundness.ts"
 import { blockingHook } from "./commits.ts"
-import { clause, type Finding, type Situation, type StateName } from "./finding.ts"
+import { clause, type Finding, type Situation, type StateName, stoppedRelease } from "./finding.ts"
 import { acceptable, activeRollouts, decisionsAbout, hasTimedOut, needsOperator } from "./operator-actions.ts"
 import { describeRollout, rolloutState, runsReleaseCommand } from "./rollout-state.ts"
 import { commandLine, formatMinute } from "./text.ts"
@@ -27,6 +27,8 @@ export function restoring(situation: Situation): readonly RolloutFinding[] {
       const delay = routingFailure(situation, rollout) ?? obstacleOf(situation, rollout)
       return {
         ...progress,
+        // The row of the delay announces it.
+        announcement: "none",
         sentence: `Rolling back ${rollout.region} to ${shortCommit(rollout.release)}. ${(delay ?? progress).sentence}`,
         action:
           delay?.action ?? remedyFor(app, rollout) ?? "Traffic moves as soon as its instances are healthy.",
@@ -46,7 +48,11 @@ export function awaitingDecision(situation: Situation): readonly RolloutFinding[
           : `Rollout ${rollout.number} in ${rollout.region} needs your decision`
       const accept = acceptCommand(app, rollout)
       const intended = accept ? `If the change is intended, run: ${accept}. ` : ""
-      return { ...describe(situation, rollout), action: `${intended}${task}: ${commands.join(", or ")}.` }
+      return {
+        ...describe(situation, rollout),
+        action: `${intended}${task}: ${commands.join(", or ")}.`,
+        announcement: rollout.phase.name === "queued" ? { topic: "gate" } : stoppedRelease,
+      }
     })
 }
 
@@ -62,14 +68,21 @@ export const held = (situation: Situation): readonly RolloutFinding[] =>
   unfinished(situation.app).flatMap((rollout) => {
     const remedy = remedyFor(situation.app, rollout)
     const hold = freezeOf(situation, rollout) ?? (remedy && { action: remedy })
-    return hold ? [{ ...describe(situation, rollout), ...hold }] : []
+    return hold ? [{ ...describe(situation, rollout), ...hold, announcement: stoppedRelease }] : []
   })
 
 export const inProgress = (situation: Situation): readonly RolloutFinding[] =>
   unfinished(situation.app).map((rollout) => ({
     ...describe(situation, rollout),
+    action: nextStepAfterFailure(situation.app, rollout),
     hint: waitingRelease(situation, rollout),
+    announcement: "none",
   }))
+
+const nextStepAfterFailure = ({ app }: Application, { phase, number }: Rollout): string | undefined =>
+  "then" in phase && (phase.then === "failed" || phase.then === "rolled-back")
+    ? `Find the cause with \`immunity why ${app}#${number}\`, then push a fix.`
+    : undefined
 
 const unfinished = (app: Application): readonly Rollout[] =>
   activeRollouts(app).filter(({ phase }) => !terminal(phase))

@@ -1,8 +1,17 @@
 import type { RolloutNumber } from "../model/ids.ts"
 import * as commits from "./commits.ts"
-import { type Finding, joinSentences, type Situation, type StateName, type Tone } from "./finding.ts"
+import {
+  type Announcement,
+  type Finding,
+  joinSentences,
+  type Situation,
+  type StateName,
+  stoppedRelease,
+  type Tone,
+} from "./finding.ts"
 import * as idle from "./idle.ts"
 import { notesOn } from "./notes.ts"
+import { failingProbes, outage } from "./outage.ts"
 import * as problems from "./problems.ts"
 import * as restrictions from "./restrictions.ts"
 import * as rollouts from "./rollouts.ts"
@@ -22,7 +31,7 @@ export type Status = StateName & {
 export const noActionNeeded = "No action is needed."
 
 type Found<T> = T | readonly T[] | undefined
-type State = StateName & Finding
+export type State = StateName & Finding
 type Rule = (situation: Situation) => readonly State[]
 
 /** The journal of such an application does not describe what runs, so no other state applies. */
@@ -34,15 +43,15 @@ const exclusive: readonly Rule[] = [
 
 /** All other states, most urgent first. The last one always applies. */
 const ranking: readonly Rule[] = [
-  named("Down", "bad", traffic.outage),
+  named("Down", "bad", outage, "total-outage"),
   rollouts.restoring,
-  named("Crash loop", "bad", traffic.productionCrashLoop),
-  named("Errors", "bad", traffic.productionErrors),
+  named("Crash loop", "bad", traffic.productionCrashLoop, "outage"),
+  named("Errors", "bad", traffic.productionErrors, "outage"),
   named("Errors", "bad", traffic.unreachableRegion),
-  named("Errors", "bad", traffic.missingCertificate),
-  named("Errors", "bad", traffic.otherErrors),
-  named("Maintenance", "wait", restrictions.maintenance),
-  named("Locked", "bad", restrictions.locked),
+  named("Errors", "bad", traffic.missingCertificate, { topic: "hold", subject: "certificate" }),
+  named("Errors", "bad", traffic.otherErrors, "symptom"),
+  named("Maintenance", "wait", restrictions.maintenance, "none"),
+  named("Locked", "bad", restrictions.locked, { topic: "lock" }),
   named("Suspended", "wait", restrictions.suspended),
   named("Paused", "wait", restrictions.paused),
   rollouts.awaitingDecision,
@@ -52,18 +61,20 @@ const ranking: readonly Rule[] = [
   named("Stalled", "wait", rollouts.stalled),
   rollouts.held,
   rollouts.inProgress,
-  named("Crash loop", "wait", traffic.otherCrashLoop),
-  named("Drill failed", "bad", idle.failedDrill),
+  named("Crash loop", "wait", traffic.otherCrashLoop, "symptom"),
+  named("Drill failed", "bad", idle.failedDrill, { topic: "hold" }),
   named("Stalled", "wait", commits.buildBlocked),
   named("Building", "busy", commits.building),
   named("Held", "wait", commits.heldByHook),
-  named("Refused", "wait", commits.refused),
-  named("Build failed", "wait", commits.buildFailed),
-  named("Inconclusive", "wait", commits.inconclusive),
-  named("Blocked", "wait", commits.quarantined),
-  named("Schedule failed", "wait", failedSchedules),
+  named("Refused", "wait", commits.refused, stoppedRelease),
+  named("Build failed", "wait", commits.buildFailed, stoppedRelease),
+  named("Inconclusive", "wait", commits.inconclusive, stoppedRelease),
+  named("Blocked", "wait", commits.quarantined, stoppedRelease),
+  named("Schedule failed", "wait", failedSchedules, { topic: "hold" }),
+  named("Degraded", "wait", failingProbes, "prolongs-outage"),
   named("Degraded", "wait", commits.sourceUnreadable),
   named("Degraded", "wait", problems.remaining),
+  named("Degraded", "wait", traffic.isolatedErrors, "symptom"),
   idle.externalAnalysis,
   named("Withdrawn", "wait", idle.withdrawnInProduction),
   named("Unused region", "wait", idle.unusedRegion),
@@ -94,6 +105,12 @@ export function statusOf(situation: Situation, focus?: RolloutNumber): Status {
   return compose(headline, outranked, notesOn(situation, headline))
 }
 
+/** Every state that applies, most urgent first; undefined if the journal does not describe what runs. */
+export const statesOf = (situation: Situation): readonly State[] | undefined =>
+  exclusive.some((rule) => rule(situation).length > 0)
+    ? undefined
+    : ranking.flatMap((rule) => rule(situation))
+
 export const needsAttention = (tone: Tone): boolean => tone === "bad" || tone === "wait"
 
 /** A less urgent state must not be hidden by a calm colour. */
@@ -113,6 +130,12 @@ function compose(headline: State, outranked: readonly State[], notes: readonly s
   }
 }
 
-function named(name: string, tone: Tone, find: (situation: Situation) => Found<Finding>): Rule {
-  return (situation) => [find(situation) ?? []].flat().map((finding) => ({ ...finding, name, tone }))
+function named(
+  name: string,
+  tone: Tone,
+  find: (situation: Situation) => Found<Finding>,
+  announcement?: Announcement,
+): Rule {
+  return (situation) =>
+    [find(situation) ?? []].flat().map((finding) => ({ announcement, ...finding, name, tone }))
 }

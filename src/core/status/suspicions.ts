@@ -3,9 +3,21 @@ import { unreachable } from "../model/unreachable.ts"
 import type { Region } from "../state/application.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { isHeldForHarm } from "../state/rollout.ts"
-import { type Cause, type Experiment, holdsBackPromotion } from "../state/suspicion.ts"
-import type { Finding } from "./finding.ts"
-import { joinSentences, type Situation, type StateName, withReminder } from "./finding.ts"
+import {
+  blamesRelease,
+  type Cause,
+  type Experiment,
+  holdsBackPromotion,
+  type Suspicion,
+} from "../state/suspicion.ts"
+import {
+  type Announcement,
+  type Finding,
+  joinSentences,
+  type Situation,
+  type StateName,
+  withReminder,
+} from "./finding.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
 
 export const experimentLabels: Readonly<Record<Experiment, string>> = {
@@ -31,7 +43,7 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
   const suspicion = rollout?.suspicion
   if (!rollout || !suspicion) return undefined
   const [release, target] = [shortCommit(rollout.release), `${app.app}#${rollout.number}`]
-  const about = { rollout: rollout.number, explains: suspicion }
+  const about = { rollout: rollout.number, explains: suspicion, announcement: announcementOf(suspicion) }
   const rollback =
     rollbackAdvice(app, rollout, at, "To roll it back now", suspicion.step === "reported") ??
     "It cannot be rolled back, so push a fix"
@@ -62,6 +74,10 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
     }),
   }
 }
+
+/** A finding against the release or its migration is announced at once, by its event. */
+const announcementOf = (suspicion: Suspicion): Announcement =>
+  suspicion.step === "reported" && blamesRelease(suspicion.cause) ? { topic: "halt" } : "prolongs-outage"
 
 function adviceOn(cause: Cause, rollback: string): string {
   switch (cause) {

@@ -1,60 +1,18 @@
-import { isProblem, ofKind } from "../conditions/condition.ts"
-import { isRecreating } from "../instances/pool-sizes.ts"
+import { ofKind } from "../conditions/condition.ts"
 import { shortCommit } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
 import { awaitsRollbackBudget } from "../rollout/hold.ts"
 import type { Application, Region } from "../state/application.ts"
-import { activeIn, productionRegions, stableIn, webInstances } from "../state/places.ts"
+import { activeIn, productionRegions, stableIn } from "../state/places.ts"
 import { isOpen, terminal, underway } from "../state/rollout.ts"
-import { crashLoopOf, webSize } from "./crash-loops.ts"
-import { clause, type Finding, joinSentences, type Situation } from "./finding.ts"
+import { crashLoopOf } from "./crash-loops.ts"
+import { clause, type Finding, joinSentences, type Situation, withReminder } from "./finding.ts"
 import { acceptable } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
 import { suspicionIn } from "./suspicions.ts"
 import { commandLine } from "./text.ts"
-
-/** Whether a production region has a release but no healthy instance that serves it. */
-export const isDown = (region: Region): boolean =>
-  region.policy.production &&
-  region.stable !== undefined &&
-  !webInstances(region).some(
-    ({ state, retired, pool }) => state === "ready" && !retired && !region.kept.includes(pool),
-  )
-
-export function outage({ app, conditions, at }: Situation): Finding | undefined {
-  const down = app.regions.filter(isDown)
-  if (down.length === 0) return undefined
-  const replacing = down
-    .flatMap((region) => activeIn(app, region) ?? [])
-    .find((rollout) => isRecreating(app, rollout))
-  if (replacing && down.length === 1)
-    return {
-      sentence: `${replacing.region} is not serving while ${shortCommit(replacing.release)} replaces the previous release (strategy: recreate).`,
-      action: `If it does not start, see immunity logs ${app.app}, or run: immunity rollback ${app.app}#${replacing.number}`,
-      rollout: replacing.number,
-    }
-  const crashLoop = crashLoopOf(app, down, at)
-  const regions = down.map((region) => {
-    const release = stableIn(app, region)?.release
-    const ofRelease = release === undefined ? "" : ` of ${shortCommit(release)}`
-    return `${region.name} (0 of ${webSize(app, region)} instances${ofRelease} are ready)`
-  })
-  const cause = ofKind(conditions, "start-failed").find(
-    (condition) =>
-      isProblem(condition) && down.some(({ name }) => name === app.rollouts[condition.rollout ?? 0]?.region),
-  )
-  return {
-    sentence: `Outage in ${regions.join(", ")}.${crashLoop ? ` ${crashLoop.sentence}` : ""}`,
-    action: cause
-      ? `Instances cannot start: ${clause(cause.message)}. Fix this problem, or push a commit to build and deploy a new release.`
-      : (crashLoop?.action ??
-        "Replacement instances are starting. If they do not become healthy, check immunity servers and immunity logs."),
-    rollout: down[0]?.stable,
-    explains: cause,
-  }
-}
 
 export const productionCrashLoop = ({ app, at }: Situation): Finding | undefined =>
   crashLoopOf(app, productionRegions(app), at)
@@ -65,8 +23,20 @@ export const otherCrashLoop = ({ app, at }: Situation): Finding | undefined =>
 export const productionErrors = (situation: Situation): readonly Finding[] => errorsIn(situation, true)
 export const otherErrors = (situation: Situation): readonly Finding[] => errorsIn(situation, false)
 
+export const isolatedErrors = ({ app, conditions }: Situation): readonly Finding[] =>
+  ofKind(conditions, "requests-failing")
+    .filter(({ isIsolated }) => isIsolated)
+    .map((condition) =>
+      withReminder({
+        sentence: `A client in ${condition.region} keeps sending requests that have never worked: ${condition.message}.`,
+        action: `These failures do not count for or against a release. To find them, run: immunity logs ${app.app}`,
+        explains: condition,
+      }),
+    )
+
 export const unreachableRegion = ({ app, conditions }: Situation): readonly Finding[] =>
   ofKind(conditions, "region-unreachable").map(({ region, message }) => ({
+    announcement: productionRegions(app).some(({ name }) => name === region) ? "outage" : "symptom",
     sentence: `Region ${region} is unreachable: ${clause(message)}.`,
     action:
       "Free the listen address if it is in use, or change it in immunity.yaml. Traffic then resumes automatically.",
@@ -83,7 +53,7 @@ export const missingCertificate = ({ conditions }: Situation): readonly Finding[
 /** Failing requests are reported in any phase, because the analysis may have missed them. */
 function errorsIn(situation: Situation, isProduction: boolean): readonly Finding[] {
   const { app, conditions } = situation
-  const failing = ofKind(conditions, "requests-failing")
+  const failing = ofKind(conditions, "requests-failing").filter(({ isIsolated }) => !isIsolated)
   return app.regions.flatMap((region) => {
     const errors = failing.find((condition) => condition.region === region.name)
     if (!errors || region.policy.production !== isProduction) return []
@@ -94,7 +64,13 @@ function errorsIn(situation: Situation, isProduction: boolean): readonly Finding
       failingSide(app, region) ??
       recentRollback(situation, region)
     return cause
-      ? [{ ...cause, sentence: `${summary}. ${cause.sentence}` }]
+      ? [
+          {
+            ...cause,
+            announcement: isProduction ? "outage" : "symptom",
+            sentence: `${summary}. ${cause.sentence}`,
+          },
+        ]
       : [blameServingRelease(situation, region, summary)]
   })
 }

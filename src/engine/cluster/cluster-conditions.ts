@@ -106,10 +106,20 @@ export const probeConditions = (
   now: Instant,
 ): readonly Condition[] =>
   [...cluster.servers.values()].flatMap(({ instances }) =>
-    instances.flatMap(({ id, app: owner, state, probe, misconfigured, startedAt }): readonly Condition[] => {
-      const isSlow = state === "starting" && now - startedAt > usualStart
-      if (owner !== app || probe === undefined || (state !== "unready" && !isSlow)) return []
-      const kind = isSlow && !misconfigured ? "instance-starting" : "instance-unhealthy"
-      return [{ kind, instance: id, rollout: poolOf(application(), id), message: probe }]
-    }),
+    instances.flatMap(
+      ({ id, app: owner, state, probe, misconfigured, unresponsive, startedAt }): readonly Condition[] => {
+        const isSlow = state === "starting" && now - startedAt > usualStart
+        if (owner !== app || probe === undefined || (state !== "unready" && !isSlow)) return []
+        const kind = isSlow && !misconfigured ? "instance-starting" : "instance-unhealthy"
+        return [
+          {
+            kind,
+            instance: id,
+            rollout: poolOf(application(), id),
+            message: probe,
+            ...(unresponsive && { unresponsive }),
+          },
+        ]
+      },
+    ),
   )

@@ -1,0 +1,103 @@
+import type { Draft } from "../evolve/draft.ts"
+import { formatDuration } from "../model/durations.ts"
+import type { Duration, Instant } from "../model/time.ts"
+import type { Application, Instance, Region } from "../state/application.ts"
+import { originalOf, webInstances } from "../state/places.ts"
+import { isSingleton, sizeOf, web } from "../state/process-types.ts"
+import { nextReplacementAt } from "../state/restarts.ts"
+import { requestInstance, retire } from "./instances.ts"
+import { instancesOf, readyCount, stepOf, wantedCount } from "./pool-sizes.ts"
+import { isLeft } from "./servers.ts"
+import { isLeaving } from "./traffic.ts"
+
+const defaultReplaceAfter: Duration = 30_000
+
+/**
+ * Replaces web instances that keep failing their health check. A replacement starts first and has to prove healthy,
+ * so an outage of a dependency stops no instance, and costs only a few starts.
+ */
+export function replaceHungInstances(draft: Draft, region: Region): void {
+  const observed = webInstances(region).filter(
+    ({ retired, server }) => !retired && draft.responding.has(server),
+  )
+  for (const replacement of observed) {
+    const original = originalOf(region, replacement)
+    if (original && finishReplacement(draft, region, replacement, original)) return
+  }
+  if (draft.limits.killed || draft.limits.nothingNew) return
+  const hung = observed.find((instance) => {
+    const dueAt = replacementDueAt(draft.state, region, instance, draft.unresponsive.has(instance.id))
+    return dueAt !== undefined && dueAt <= draft.at
+  })
+  const rollout = hung && draft.rollout(hung.pool)
+  if (!rollout) return
+  if (!hung.group && !isSingleton(rollout, web))
+    return requestInstance(draft, region.name, rollout, web, stepOf(rollout), hung.id)
+  // A platform starts the replacement of a condemned member, and a singleton has to stop first.
+  const because = describeFailure(draft, hung)
+  draft.conclude(
+    { type: "instance-condemned", region: region.name, instance: hung.id, because, hung: true },
+    because,
+  )
+}
+
+/** When an unhealthy instance gets a replacement; undefined if it has one, or gets none as things stand. */
+export function replacementDueAt(
+  app: Application,
+  region: Region,
+  { id, state, pool, server, condemned, retired, unreadyAt = 0 }: Instance,
+  isUnresponsive: boolean,
+): Instant | undefined {
+  const rollout = app.rollouts[pool]
+  if (state !== "unready" || !rollout || condemned || retired || isLeft(app, server)) return undefined
+  const { replaceAfter = defaultReplaceAfter } = rollout.policy.run.health
+  // Maintenance and migrations make healthy instances fail, and a halted release stays as it is for inspection.
+  if (replaceAfter === "never" || region.maintenance || app.releaseJob || isLeaving(rollout)) return undefined
+  if (!wantedCount(app, region, rollout, web)) return undefined
+  // An error may come from a dependency: a singleton might not start again, and a kept pool can wait.
+  if (!isUnresponsive && (isSingleton(rollout, web) || region.kept.includes(pool))) return undefined
+  const live = instancesOf(region, rollout, web).filter((one) => !one.retired)
+  if (live.some(({ replaces }) => replaces === id)) return undefined
+  if (readyCount(region, rollout, web) === 0) {
+    // Until a new instance has shown that a restart helps, one attempt at a time is enough.
+    if (live.some((one) => one.state === "starting" || one.condemned || originalOf(region, one)))
+      return undefined
+    // Further restarts would hide a release that keeps hanging from its experiment.
+    const isRecurring = (rollout.replacements?.count ?? 0) >= sizeOf(rollout, web)
+    if (isRecurring && rollout.suspicion?.step === "comparison") return undefined
+  }
+  return Math.max(unreadyAt + replaceAfter, nextReplacementAt(rollout))
+}
+
+/** When `replaceHungInstances` may have to act without an event. */
+export const replacementTimes = (app: Application, region: Region): readonly Instant[] =>
+  webInstances(region).flatMap(
+    (instance) =>
+      (originalOf(region, instance)
+        ? provenAt(app, instance)
+        : replacementDueAt(app, region, instance, true)) ?? [],
+  )
+
+/** Keeps one of the two instances once it is clear which; returns whether it was. */
+function finishReplacement(draft: Draft, region: Region, replacement: Instance, original: Instance): boolean {
+  if (original.state === "ready") retire(draft, region, replacement, `${original.id} has recovered`)
+  else if (replacement.state === "unready")
+    retire(draft, region, replacement, "it fails its health check too")
+  else if (draft.at >= (provenAt(draft.state, replacement) ?? Number.POSITIVE_INFINITY)) {
+    const because = describeFailure(draft, original)
+    const exit = { code: undefined, signal: undefined, because }
+    draft.conclude({ type: "instance-crashed", region: region.name, instance: original.id, exit }, because)
+  } else return false
+  return true
+}
+
+/** When a dependency returns, the original needs a few checks longer, and may hold sessions that are worth keeping. */
+function provenAt({ rollouts }: Application, { pool, readyAt }: Instance): Instant | undefined {
+  const health = rollouts[pool]?.policy.run.health
+  return health && readyAt && readyAt + health.timeout + (health.healthy + 1) * health.every
+}
+
+function describeFailure({ at, probes }: Draft, { id, unreadyAt = at }: Instance): string {
+  const probe = probes.get(id)
+  return `it has failed its health check for ${formatDuration(at - unreadyAt)}${probe ? `: ${probe}` : ""}`
+}

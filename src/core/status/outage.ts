@@ -1,0 +1,100 @@
+import { watchedIn } from "../analysis/watch.ts"
+import { isProblem, ofKind } from "../conditions/condition.ts"
+import { replacementDueAt } from "../instances/hung-instances.ts"
+import { isRecreating } from "../instances/pool-sizes.ts"
+import { formatDuration } from "../model/durations.ts"
+import { shortCommit } from "../model/ids.ts"
+import type { Duration } from "../model/time.ts"
+import type { Instance, Region } from "../state/application.ts"
+import { activeIn, stableIn, webInstances } from "../state/places.ts"
+import { crashLoopOf, webSize } from "./crash-loops.ts"
+import { clause, type Finding, type Situation } from "./finding.ts"
+import { rollbackAdvice } from "./rollback-advice.ts"
+
+/** A `recreate` that takes longer is announced like any other outage. */
+const expectedGap: Duration = 2 * 60_000
+
+/** Whether a production region has a release but no healthy instance that serves it. */
+const lacksHealthyInstance = (region: Region): boolean =>
+  region.policy.production &&
+  region.stable !== undefined &&
+  !webInstances(region).some(
+    ({ state, retired, pool }) =>
+      state === "ready" && !retired && (pool === region.stable || region.weights[pool]),
+  )
+
+/** Measured requests outrank health checks. */
+export const downRegions = ({ app, conditions }: Pick<Situation, "app" | "conditions">): readonly Region[] =>
+  app.regions.filter(
+    (region) =>
+      lacksHealthyInstance(region) &&
+      !ofKind(conditions, "requests-succeeding").some((one) => one.region === region.name),
+  )
+
+export const failingProbes = ({ app, conditions }: Situation): readonly Finding[] =>
+  ofKind(conditions, "requests-succeeding").map(({ region, message }) => ({
+    sentence: `All instances in ${region} fail their health check, but still serve: ${message}.`,
+    action: `Check what run.health.path depends on: immunity logs ${app.app}`,
+    // One alert covers this state and that of each instance.
+    explains: ofKind(conditions, "instance-unhealthy")[0],
+  }))
+
+export function outage(situation: Situation): Finding | undefined {
+  const { app, conditions, at } = situation
+  const down = downRegions(situation)
+  const [first] = down
+  if (!first) return undefined
+  const replacing = down
+    .flatMap((region) => activeIn(app, region) ?? [])
+    .find((rollout) => isRecreating(app, rollout))
+  if (replacing && down.length === 1)
+    return {
+      sentence: `${replacing.region} is not serving while ${shortCommit(replacing.release)} replaces the previous release (strategy: recreate).`,
+      action: `If it does not start, see immunity logs ${app.app}, or run: immunity rollback ${app.app}#${replacing.number}`,
+      rollout: replacing.number,
+      announcement: at - (replacing.startedAt ?? at) < expectedGap ? "none" : "total-outage",
+    }
+  const crashLoop = crashLoopOf(app, down, at)
+  const regions = down.map((region) => {
+    const release = stableIn(app, region)?.release
+    const ofRelease = release === undefined ? "" : ` of ${shortCommit(release)}`
+    return `${region.name} (0 of ${webSize(app, region)} instances${ofRelease} are ready)`
+  })
+  const cause = ofKind(conditions, "start-failed").find(
+    (condition) =>
+      isProblem(condition) && down.some(({ name }) => name === app.rollouts[condition.rollout ?? 0]?.region),
+  )
+  return {
+    sentence: `Outage in ${regions.join(", ")}.${crashLoop ? ` ${crashLoop.sentence}` : ""}`,
+    action: cause
+      ? `Instances cannot start: ${clause(cause.message)}. Fix this problem, or push a commit to build and deploy a new release.`
+      : (crashLoop?.action ?? describeRepair(situation, first)),
+    hint: recentRelease(situation, first),
+    rollout: first.stable,
+    explains: cause,
+  }
+}
+
+function describeRepair({ app, conditions, at }: Situation, region: Region): string {
+  const check = `Check the application's dependencies and its log: immunity logs ${app.app}`
+  if (ofKind(conditions, "kill-switch").length > 0) return `No instance is being replaced. ${check}`
+  const own = webInstances(region).filter(({ pool, retired }) => pool === region.stable && !retired)
+  const starting = own.filter(({ state }) => state === "starting").length
+  if (starting > 0)
+    return `${starting === 1 ? "A new instance is" : `${starting} new instances are`} starting. ${check}`
+  const isUnresponsive = ({ id }: Instance): boolean =>
+    ofKind(conditions, "instance-unhealthy").some((one) => one.instance === id && one.unresponsive)
+  const dueAt = Math.min(
+    ...own.flatMap((one) => replacementDueAt(app, region, one, isUnresponsive(one)) ?? []),
+  )
+  return Number.isFinite(dueAt) && dueAt > at
+    ? `Unless an instance recovers, a replacement starts in ${formatDuration(dueAt - at)}. ${check}`
+    : `No new instance is starting. ${check}`
+}
+
+/** A suspicion gives this advice itself. */
+function recentRelease({ app, at }: Situation, region: Region): string | undefined {
+  const stable = stableIn(app, region)
+  if (!stable || stable.suspicion || watchedIn(app, region, at) !== stable) return undefined
+  return rollbackAdvice(app, stable, at, "If the latest release is the cause")
+}

@@ -43,7 +43,7 @@ const layers = {
   "src/(main|cli/program)\\.ts": ["src/lib/", "src/cli/"],
   "web/": ["src/api/contract/"],
   "src/testing/": [...base, "src/tools/driver-check/"],
-  "sim/": [...base, "src/engine/", "src/testing/"],
+  "sim/": [...base, "src/config/", "src/engine/", "src/testing/", "src/tools/init/pipeline-file"],
   "conformance/": ["src/lib/", "src/router/", "src/protocol/", "src/providers/router/haproxy/strict"],
 }
 

@@ -6,6 +6,7 @@ import type { Checks } from "./check/checks.ts"
 import type { ControlPlane } from "./control-plane.ts"
 import { recordHistory } from "./history.ts"
 import type { Call } from "./network-call.ts"
+import { probe } from "./prober.ts"
 import { hasHistory } from "./scenario.ts"
 import type { World } from "./world.ts"
 
@@ -194,6 +195,7 @@ export function controlPlanePorts(cluster: Connected, plane: ControlPlane, life:
           })
           .then(() => undefined),
     },
+    prober: { probe: async (request) => probe(cluster, request) },
     hooks: { call: async () => undefined },
     agents: new Map([[cluster.server.name, agentOf(cluster, plane, life)]]),
     readPolicy: (text) => {

@@ -270,10 +270,13 @@ export function happeningOf(
     case "clock-rate":
       return { at, kind, replica, rate: chance.pick(`${site} rate`, [0.9, 0.95, 1.05, 1.1]) }
     case "autoscale":
+    case "instance-hang":
     case "instance-crash":
     case "instance-modified":
     case "instance-vanish":
       return { at, kind, pick }
+    case "instance-probes":
+    case "late-errors":
     case "sick-world":
       return { at, kind, forMs }
     case "instance-flap":

@@ -20,6 +20,8 @@ export type SimInstance = {
   /** Its probe fails from `unreadySince` until `unreadyUntil`. */
   unreadySince: number
   unreadyUntil: number
+  /** It responds neither to probes nor to requests. */
+  isHung?: true
   differences: readonly Difference[]
   /** The end of its last request. */
   busyUntil: number
@@ -28,9 +30,14 @@ export type SimInstance = {
 export function stateOf(instance: SimInstance, now: number): AgentInstance["state"] {
   if (instance.endedAt !== undefined && instance.endedAt <= now) return "ended"
   if (now < instance.readyAt) return "starting"
-  return now >= instance.unreadyUntil ? "ready" : "unready"
+  return now >= instance.unreadyUntil && !instance.isHung ? "ready" : "unready"
 }
 
 /** A member of a release that crashes is restarted every three seconds. */
 export const restartsOf = ({ group, nature, restarts, startedAt }: SimInstance, now: number): number =>
   group !== undefined && nature === "crashes" ? Math.floor((now - startedAt) / 3_000) : restarts
+
+export const responds = ({ endedAt, readyAt, isHung }: SimInstance, now: number): boolean =>
+  endedAt === undefined && now >= readyAt && !isHung
+
+export const addressOf = ({ serial }: SimInstance): string => `127.0.0.1:${20_000 + serial}`

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { parseArgs } from "node:util"
 import { ListedFaults, RandomFaults } from "./faults.ts"
 import { generate } from "./generate.ts"
+import { generateWithDefaults } from "./generate-defaults.ts"
 import { generateWithHistory } from "./generate-history.ts"
 import { Digest } from "./random.ts"
 import { type Outcome, run } from "./run.ts"
@@ -12,7 +13,8 @@ const usage = `npm run sim -- [--seeds 200] [--from 1] [--json]      many seeds;
 npm run sim -- --seed 190 [--trace|--all|--diagram]   one seed, told step by step (--all: idle polling as well)
 npm run sim -- --seed 190 --shrink [--out FILE]       the same, as few faults as still break the promise
 npm run sim -- --replay FILE [--trace|--all|--diagram]
-npm run sim -- --history ...                          the seeds with shared harm, late faults and long outages`
+npm run sim -- --history ...                          the seeds with shared harm, late faults and long outages
+npm run sim -- --defaults ...                         the seeds with the file that init writes`
 
 const { values: options } = parseArgs({
   options: {
@@ -20,6 +22,7 @@ const { values: options } = parseArgs({
     from: { type: "string", default: "1" },
     json: { type: "boolean", default: false },
     history: { type: "boolean", default: false },
+    defaults: { type: "boolean", default: false },
     seed: { type: "string" },
     replay: { type: "string" },
     shrink: { type: "boolean", default: false },
@@ -31,7 +34,7 @@ const { values: options } = parseArgs({
   },
 })
 
-const scenarioOf = options.history ? generateWithHistory : generate
+const scenarioOf = options.defaults ? generateWithDefaults : options.history ? generateWithHistory : generate
 
 function whole(name: string, text: string): number {
   const number = Number(text)

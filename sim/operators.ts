@@ -16,6 +16,7 @@ const harmPatience = 15 * 60_000
 /** These can make their sender an author of a release, who may then not approve it. */
 const configuring: readonly OperatorCommand[] = [
   "configure",
+  "rotate-secret",
   "deploy",
   "hotfix",
   "retry",
@@ -144,6 +145,12 @@ function commandFor(command: OperatorCommand, state: Application, pick: number):
         changes: [{ key: "LEVEL", region: undefined, value: { plain: String(pick) } }],
         reason,
       }
+    case "rotate-secret":
+      return {
+        type: "configure",
+        changes: [{ key: "API_KEY", region: undefined, value: { sealed: `key-${pick}` } }],
+        reason,
+      }
     case "scale":
       return { type: "scale", region: "prod", sizes: { web: 1 + (pick % 4) }, reason }
     case "maintenance":
@@ -198,6 +205,10 @@ function attend(cluster: Cluster, state: Application, round: number): void {
       const digest = state.releases[rollout.release]?.digest
       send({ type: "approve", rollout: number, reason, bound: { digest } }, `approve-${number}`)
     }
+    const reportedFor =
+      rollout.suspicion?.step === "reported" ? epoch + cluster.timeline.now - rollout.suspicion.since : 0
+    if (calm && phase.name === "succeeded" && reportedFor > harmPatience)
+      send({ type: "resume", rollout: number, reason }, `dismiss-${number}`)
     if (!calm || phase.name !== "holding" || phase.hold.why === "maintenance") continue
     const { hold } = phase
     const isInvestigated = hold.why === "shared-harm" || awaitsHistory(rollout)

@@ -1,6 +1,6 @@
-import type { ComparePolicy, Policy, RegionPolicy } from "../src/core/model/policy.ts"
-import { comparedWith, papiPolicy, regionOf } from "../src/testing/core-world.ts"
-import { metricOf } from "../src/testing/metric.ts"
+import { readPolicy } from "../src/config/read-policy.ts"
+import type { Policy } from "../src/core/model/policy.ts"
+import { pipelineFile } from "../src/tools/init/pipeline-file.ts"
 import type { AppPlan } from "./scenario.ts"
 
 /** A secret that must not appear in any event, log line or notification. */
@@ -9,106 +9,126 @@ export const secretCanary = "canary-5ec7e7"
 /** The wall-clock time at the start of a run. */
 export const epoch = 1_700_000_000_000
 
-/** The policy that immunity.yaml would give for a plan, with windows short enough for many simulations. */
-export function policyOf(plan: AppPlan): Policy {
-  const sandbox = region("sandbox", plan, {
-    strategy: "blue-green",
-    size: 1,
-    mirror: plan.mirror ? { from: "prod", sample: 1, timeout: 1_000 } : undefined,
-    compare: plan.mirror ? compare("prod") : undefined,
-  })
-  const holdback = plan.size > 1 && !["blue-green", "recreate"].includes(plan.strategy) ? true : undefined
-  const gate = { expires: 3_600_000, notAuthor: true }
-  const prod = region("prod", plan, {
-    production: true,
-    gate: plan.gate ? gate : undefined,
-    compare: compare("previous", plan),
-    bake: 8_000,
-    holdback,
-    ...(plan.history && withHistory(plan)),
-  })
-  const next = region("prod2", plan, {
-    production: true,
-    gate: plan.secondGate ? gate : undefined,
-    compare: compare("previous", plan),
-    bake: 4_000,
-    ...(plan.history && withHistory(plan)),
-  })
-  return papiPolicy({
-    app: plan.name,
-    regions: [...(plan.sandbox === false ? [] : [sandbox]), prod, ...(plan.secondRegion ? [next] : [])],
-    metrics: [
-      metricOf("error_rate", "error-proportion", { ...watched, tolerateDelta: 0.02, max: 0.2 }),
-      metricOf("crashes", "events", { ...watched, source: { type: "agent" } }),
-    ],
-    freeze: plan.freeze
-      ? [
-          {
-            name: "quarter's end",
-            when: "now and then",
-            zone: "Europe/Berlin",
-            spans: [{ from: epoch + plan.freeze[0], until: epoch + plan.freeze[1] }],
-          },
-        ]
-      : [],
-    ...(plan.rehearsals
-      ? { failures: { every: plan.rehearsals.failures }, drill: { every: plan.rehearsals.drill } }
-      : {}),
-    ...(plan.procfile ? procfile : {}),
-    ...(plan.history && historyPolicy(plan)),
-    notify: [
-      {
-        webhook: `https://hooks.example/${secretCanary}`,
-        on: ["gate", "halt", "rollback", "lock", "hold", "success"],
-      },
-    ],
-  })
-}
+type Keys = Readonly<Record<string, unknown>>
 
-/** The history is sampled every 10 s, so a rollout has to last for several samples. */
-const withHistory = (plan: AppPlan): Partial<RegionPolicy> => ({
-  compare: { ...compare("previous", plan), for: 30_000 },
-  bake: 30_000,
-  watch: plan.history?.watch ?? 15 * 60_000,
-})
-
-const historyPolicy = ({ history, releases }: AppPlan): Partial<Policy> => ({
-  signals: { enabled: [], history: true, accept: [] },
-  autonomy: {
-    advance: "auto",
-    halt: history?.manual === "halt" ? "manual" : "auto",
-    rollback: history?.manual === "rollback" ? "manual" : "auto",
-    regions: {},
+const notify = [
+  {
+    webhook: `https://hooks.example/${secretCanary}`,
+    on: ["gate", "halt", "rollback", "lock", "hold", "success"],
   },
-  ...(releases.some(({ nature }) => nature === "harmful-migration") && { releaseCommand }),
-})
+]
 
-const releaseCommand = { command: "migrate", timeout: 60_000 } as const
+/** By the text of the file. */
+const policies = new Map<string, Policy>()
 
-const procfile: Partial<Policy> = {
-  releaseCommand,
-  processes: [
-    { name: "worker", start: "worker", size: 1 },
-    { name: "clock", start: "clock", size: 1, recreate: true },
-  ],
-  keepFor: 20_000,
+/** Reads a plan's immunity.yaml as the product does. */
+export function policyOf(plan: AppPlan): Policy {
+  const text = plan.init ? initFile(plan) : JSON.stringify(shortFile(plan))
+  const policy = policies.get(text) ?? read(text)
+  policies.set(text, policy)
+  // No file can express a freeze, or an interval between drills, of a few seconds.
+  const { freeze, rehearsals } = plan
+  const spans = freeze && [{ from: epoch + freeze[0], until: epoch + freeze[1] }]
+  return {
+    ...policy,
+    ...(spans && { freeze: [{ name: "quarter's end", when: "now and then", zone: "Europe/Berlin", spans }] }),
+    ...(rehearsals && { failures: { every: rehearsals.failures }, drill: { every: rehearsals.drill } }),
+  }
 }
 
-const watched = { critical: true, tolerateRatio: 0.2 } as const
+function read(text: string): Policy {
+  const found = readPolicy(text, { file: "immunity.yaml" })
+  if ("policy" in found) return found.policy
+  throw new Error(`the simulated immunity.yaml is invalid: ${found.problems[0]?.message}\n${text}`)
+}
 
-const compare = (to: string, { undecided }: Partial<AppPlan> = {}): ComparePolicy => ({
-  ...comparedWith(to),
-  undecided,
-  for: 6_000,
-  extensions: 3,
-  noDataTimeout: 20_000,
-})
-
-const region = (name: string, { size, strategy }: AppPlan, more: Partial<RegionPolicy>): RegionPolicy =>
-  regionOf(name, {
-    size,
-    strategy,
-    weights: strategy === "canary" ? [0.1, 0.5, 1] : [],
-    deadline: 60_000,
-    ...more,
+/** The file that `init` writes, with a notification target and the simulator's name for production. */
+function initFile({ name, init, strategy }: AppPlan): string {
+  const text = pipelineFile({
+    app: name,
+    start: "node server.js",
+    build: undefined,
+    release: init?.migrates ? "migrate" : undefined,
+    singleton: strategy === "recreate" ? { scope: "region", because: "it locks its data" } : undefined,
+    env: {},
+    health: undefined,
+    test: undefined,
+    config: "env",
+    keepFor: "1h",
+    ports: [8101, 8102],
   })
+  return `${text.replace("name: production", "name: prod")}notify: ${JSON.stringify(notify)}\n`
+}
+
+/** A file whose windows are short enough for many simulations. */
+function shortFile(plan: AppPlan): Keys {
+  const { name, history, procfile, releases } = plan
+  const migrates = procfile || releases.some(({ nature }) => nature === "harmful-migration")
+  const signals = [
+    "endpoints",
+    "visitors",
+    "content",
+    "protection",
+    "log_errors",
+    "memory_growth",
+    "cpu_usage",
+  ]
+  return {
+    version: 1,
+    app: name,
+    start: "node server.js",
+    ...(migrates && { release: { run: "migrate", timeout: "60s" } }),
+    ...(procfile && { processes: { worker: "worker", clock: { start: "clock", strategy: "recreate" } } }),
+    run: { health: { timeout: "1s", healthy: 1 }, drain: "1s", ...(procfile && { keepFor: "20s" }) },
+    tests: { test: { run: "node test.js", timeout: "60s" } },
+    regions: regionsOf(plan),
+    metrics: {
+      http: false,
+      list: {
+        error_rate: { tolerate: ["20%", "2pp"], max: "20%" },
+        crashes: { tolerate: "20%" },
+      },
+    },
+    signals: {
+      ...Object.fromEntries(signals.map((signal) => [signal, false])),
+      history: history !== undefined,
+    },
+    ...(history?.manual && { autonomy: { [history.manual]: "manual" } }),
+    rollback: { irreversible: ["db/migrate/**"] },
+    notify,
+  }
+}
+
+function regionsOf(plan: AppPlan): readonly Keys[] {
+  const { size, strategy, history, undecided } = plan
+  const compare = { for: "6s", warmup: "0s", minSamples: 100, extensions: 3, noDataTimeout: "20s" }
+  const common = { tests: ["test"], deadline: "60s" }
+  // The history is sampled every 10 s, so a rollout has to last for several samples.
+  const production = (name: string, listen: number, bake: string, hasGate: boolean | undefined): Keys => ({
+    ...common,
+    name,
+    listen,
+    traffic: "production",
+    size,
+    ...(strategy === "canary" ? { canary: ["10%", "50%", "100%"] } : { strategy }),
+    ...(hasGate && { gate: { type: "button", expires: "1h", notAuthor: true } }),
+    compare: { ...compare, to: "previous", undecided, ...(history && { for: "30s" }) },
+    bake: history ? "30s" : bake,
+    watch: history ? `${(history.watch ?? 15 * 60_000) / 1_000}s` : undefined,
+  })
+  const sandbox = {
+    ...common,
+    name: "sandbox",
+    listen: 8101,
+    strategy: "blue-green",
+    ...(plan.mirror && {
+      mirror: { from: "prod", sample: "100%", timeout: "1s" },
+      compare: { ...compare, to: "prod" },
+    }),
+  }
+  return [
+    ...(plan.sandbox === false ? [] : [sandbox]),
+    production("prod", 8102, "8s", plan.gate),
+    ...(plan.secondRegion ? [{ ...production("prod2", 8103, "4s", plan.secondGate), holdback: "none" }] : []),
+  ]
+}

@@ -1,5 +1,6 @@
 import type { Cluster } from "./cluster.ts"
-import type { SimInstance } from "./instance.ts"
+import { type SimInstance, stateOf } from "./instance.ts"
+import { running, stablePool } from "./mutants/directed-scenario.ts"
 import { operate } from "./operators.ts"
 import type { ScenarioEvent } from "./scenario.ts"
 
@@ -58,6 +59,22 @@ function applyEvent(cluster: Cluster, happening: ScenarioEvent): void {
         instance.unreadyUntil = timeline.now + happening.forMs
       }
       return after(happening.forMs, () => {})
+    }
+    case "instance-hang": {
+      const instance = pickInstance(cluster, happening.pick)
+      if (instance && stateOf(instance, timeline.now - 30_000) === "ready") instance.isHung = true
+      return
+    }
+    case "instance-probes":
+      for (const instance of running(cluster, stablePool(cluster))) {
+        instance.unreadySince = timeline.now
+        instance.unreadyUntil = timeline.now + happening.forMs
+      }
+      return after(happening.forMs, () => {})
+    case "late-errors": {
+      const pool = `r${stablePool(cluster)?.number}`
+      server.traffic.errorRates.set(pool, 0.33)
+      return after(happening.forMs, () => void server.traffic.errorRates.delete(pool))
     }
     case "instance-modified": {
       const instance = pickInstance(cluster, happening.pick)

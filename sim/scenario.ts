@@ -74,6 +74,8 @@ export type AppPlan = {
   readonly procfile?: boolean | undefined
   /** Its regions are compared with the time before each release. Such a world has one application. */
   readonly history?: HistoryPlan | undefined
+  /** It uses the file that `init` writes, for one instance if `strategy` is `recreate`. It needs `history`. */
+  readonly init?: { readonly migrates: boolean; readonly requestsPerSecond: number } | undefined
   readonly releases: readonly ReleasePlan[]
 }
 
@@ -105,6 +107,8 @@ export type Nature =
   | "harms-while-running"
   /** The same from the end of its release command until the data is repaired. */
   | "harmful-migration"
+  /** A page fails that only a rehearsal requests. */
+  | "broken-page"
   | "never-healthy"
   | "crashes"
   | "failing-test"
@@ -134,6 +138,12 @@ export type ScenarioEvent = { readonly at: number } & (
   | { readonly kind: "instance-crash"; readonly pick: number }
   | { readonly kind: "instance-flap"; readonly pick: number; readonly forMs: number }
   | { readonly kind: "instance-modified"; readonly pick: number }
+  /** It never responds again. */
+  | { readonly kind: "instance-hang"; readonly pick: number }
+  /** The stable pool of production fails its health checks, but serves its requests. */
+  | { readonly kind: "instance-probes"; readonly forMs: number }
+  /** The stable pool of production fails a third of its requests, which the release before it would serve. */
+  | { readonly kind: "late-errors"; readonly forMs: number }
   /** The server no longer knows the instance. */
   | { readonly kind: "instance-vanish"; readonly pick: number }
   /** An autoscaler changes the size of a group. */
@@ -176,6 +186,7 @@ export type OperatorCommand =
   | "reject"
   | "restore-configuration"
   | "configure"
+  | "rotate-secret"
   | "scale"
   | "maintenance"
   | "replace-instance"

@@ -4,7 +4,7 @@ import type { JobOutcome } from "../src/core/state/input.ts"
 import type { AgentChanges, AgentInstance, AgentResult, Observed, Pruned } from "../src/ports/agent.ts"
 import type { RouterCounters } from "../src/ports/counters.ts"
 import type { Applied, Fence, Released } from "../src/ports/router.ts"
-import { restartsOf, type SimInstance, stateOf } from "./instance.ts"
+import { addressOf, responds, restartsOf, type SimInstance, stateOf } from "./instance.ts"
 import { Platform } from "./platform.ts"
 import type { Chance } from "./random.ts"
 import type { MetricsLie, Nature } from "./scenario.ts"
@@ -61,9 +61,7 @@ export class Server {
     this.#natureOf = natureOf
     this.traffic = new Traffic((id) => {
       const known = this.instances.get(id)
-      return (
-        known && { nature: known.nature, responds: known.endedAt === undefined && now() >= known.readyAt }
-      )
+      return known && { nature: known.nature, responds: responds(known, now()) }
     })
   }
 
@@ -398,7 +396,8 @@ export class Server {
       id: instance.spec.id,
       app: instance.app,
       state,
-      address: "127.0.0.1:20001",
+      address: addressOf(instance),
+      ...(instance.isHung && state === "unready" && { unresponsive: true }),
       startedAt: instance.startedAt,
       exit: ended ? exit : undefined,
       memory: undefined,

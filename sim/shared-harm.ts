@@ -9,6 +9,8 @@ export function scheduleSharedHarm(world: World): void {
   const { scenario, server, timeline } = world
   const { traffic } = server
   traffic.sharedErrorRate = scenario.apps[0]?.history?.errorRate ?? traffic.sharedErrorRate
+  const init = scenario.apps[0]?.init
+  if (init) traffic.rate = init.requestsPerSecond / 1_000
   traffic.isHarmed = (route) => isHarmedByInstances(world, route) || isHarmedByMigration(world, route.route)
   // Harm also begins and ends between two routing tables.
   const advance = (): boolean => {

@@ -11,3 +11,7 @@ it("the simulation violates no invariant in 30 seeds full of faults", async () =
 it("the simulation violates no invariant in 10 seeds with shared harm, late faults and outages", async () => {
   expect(await simulate("--history", "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
 })
+
+it("the simulation violates no invariant in 10 seeds with the file that init writes", async () => {
+  expect(await simulate("--defaults", "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
+})

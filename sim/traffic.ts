@@ -2,6 +2,9 @@ import type { RouteSpec } from "../src/core/state/effects.ts"
 import type { Counters, RouterCounters } from "../src/ports/counters.ts"
 import type { Nature } from "./scenario.ts"
 
+/** The histogram bucket of every response. */
+const tenMilliseconds = 106
+
 type Count = { requests: number; bad: number }
 
 /** The nature of an instance, and whether it responds at all. */
@@ -107,7 +110,12 @@ export class Traffic {
       const count = this.#counts.get(key) ?? { requests: 0, bad: 0 }
       if (lie === "zero") return { requests: 0, bad: 0, latency: [] }
       if (lie === "nan") return { requests: Number.NaN, bad: Number.NaN, latency: [] }
-      return { requests: Math.floor(count.requests), bad: Math.floor(count.bad), latency: [] }
+      const requests = Math.floor(count.requests)
+      return {
+        requests,
+        bad: Math.floor(count.bad),
+        latency: requests > 0 ? [[tenMilliseconds, requests]] : [],
+      }
     }
     const routes = Object.fromEntries(
       this.#routes.map((route) => [

@@ -1,8 +1,10 @@
 import { groupOf, outgoing } from "../../src/core/instances/groups.ts"
 import { lastWeight } from "../../src/core/instances/schedule.ts"
 import { commitOf } from "../../src/core/model/configuration.ts"
+import { isIrreversible } from "../../src/core/releases/data-barrier.ts"
+import { originalOf } from "../../src/core/state/places.ts"
 import { web } from "../../src/core/state/process-types.ts"
-import { type Rollout, terminal } from "../../src/core/state/rollout.ts"
+import { endsEarly, enoughEvidence, type Rollout, terminal } from "../../src/core/state/rollout.ts"
 import { standstills } from "../../src/core/status/operator-actions.ts"
 import type { Append, StoredEvent } from "../../src/ports/journal.ts"
 import type { World } from "../world.ts"
@@ -65,7 +67,11 @@ export class AppendRules {
       for (const pool of new Set(Object.values(region.instances).map((instance) => instance.pool))) {
         const live = Object.values(region.instances).filter(
           (instance) =>
-            instance.pool === pool && !instance.retired && !instance.condemned && !instance.process,
+            instance.pool === pool &&
+            !instance.retired &&
+            !instance.condemned &&
+            !instance.process &&
+            !originalOf(region, instance),
         )
         const sizes = [
           region.policy.size,
@@ -199,7 +205,7 @@ export class AppendRules {
         const stuck =
           rollout.from === undefined ||
           hold.because.includes("no older release") ||
-          (rollout.hadTraffic && state?.releases[rollout.release]?.irreversible)
+          (rollout.hadTraffic && state && isIrreversible(state, rollout))
         if (!stuck && hold.weight !== "zero")
           report("I6", `rollout ${event.rollout} is halted and keeps its traffic`)
         this.#checkFalseAlarm(rollout, report)
@@ -241,7 +247,7 @@ export class AppendRules {
         if (event.automatic) this.#spend(stream, isExempt ? () => undefined : report)
         if (rollout && event.automatic) {
           this.#checkFalseAlarm(rollout, report)
-          if (rollout.hadTraffic && state?.releases[rollout.release]?.irreversible)
+          if (rollout.hadTraffic && state && isIrreversible(state, rollout))
             report("I12", `rollout ${event.rollout} is irreversible but was rolled back automatically`)
         }
         return
@@ -270,7 +276,7 @@ export class AppendRules {
         const ready = others.some((other) => other.state === "ready")
         if (instance.condemned && instance.pool === region.stable && !ready)
           report("I2", `${event.instance} leaves before another one can serve in its place`)
-        if (instance.condemned) return
+        if (instance.condemned || originalOf(region, instance)) return
         // A group is drained down to its size before the platform is asked to shrink it.
         const isSurplus = ready || (instance.state === "starting" && others.length > 0)
         if (instance.group && isSurplus && event.because === "its group is being scaled down") return
@@ -295,14 +301,16 @@ export class AppendRules {
           report("I28", "nothing can be measured, and it is not called that")
         const dark = verdicts.some(({ kind }) => kind === "nodata")
         const worse = verdicts.some(({ kind }) => kind === "worse")
-        if (dark && decision.action === "advance") report("I28", "no data was taken for a pass")
+        if (dark && decision.action === "advance" && decision.rule !== "failing-baseline")
+          report("I28", "no data was taken for a pass")
         if (
           dark &&
           !worse &&
           (decision.action === "halt" ||
             (decision.action === "rollback" &&
               (rollout?.crashes ?? 0) === 0 &&
-              !this.#injects("instance-flap")))
+              !this.#injects("instance-flap") &&
+              !this.#injects("instance-hang")))
         )
           report("I28", "no data was taken for a failure")
         return
@@ -381,16 +389,27 @@ export class AppendRules {
     if (batch.some(({ event }) => event.type === "rollout-succeeded" && event.stopgap)) return
     if (rollout.lastEvaluation?.decision.rule === "failing-baseline")
       return this.#replacesFailing(rollout, report)
+    if (rollout.lastEvaluation?.decision.rule === enoughEvidence && endsEarly(rollout, { name: "baking" }))
+      return
     const needed = rollout.policy.regions.find(({ name }) => name === rollout.region)?.bake ?? 0
     const { phase } = rollout
-    if (phase.name !== "baking" || phase.window.observed < needed)
+    if (
+      phase.name !== "baking" ||
+      phase.window.observed < (rollout.expedited ? Math.min(needed, 30_000) : needed)
+    )
       report("I27", `rollout ${rollout.number} succeeded before its bake was over`)
   }
 
   /** No good release with a baseline is judged worse, whatever the monitoring reports. */
   #checkFalseAlarm(rollout: Rollout, report: (rule: string, what: string) => void): void {
     const { lastEvaluation, release, from } = rollout
-    const harmful = ["instance-crash", "instance-flap", "instance-vanish", "instance-modified"]
+    const harmful = [
+      "instance-crash",
+      "instance-flap",
+      "instance-vanish",
+      "instance-modified",
+      "instance-hang",
+    ]
     if (this.#world.source.natureOf(release) !== "good" || from === undefined) return
     if (this.#world.scenario.happenings.some(({ kind }) => harmful.includes(kind))) return
     if (lastEvaluation?.stage !== "shifting" || !lastEvaluation.verdicts.some(({ kind }) => kind === "worse"))
@@ -421,6 +440,8 @@ export class AppendRules {
     if (batch.some(({ event, by }) => event.type === "hold-ended" && by !== "immunity")) return
     const evaluation = rollout.lastEvaluation
     if (evaluation?.decision.rule === "failing-baseline") return this.#replacesFailing(rollout, report)
+    // I44 checks the evidence of an early end.
+    if (evaluation?.decision.rule === enoughEvidence && endsEarly(rollout, { name: "shifting" })) return
     const { phase } = rollout
     if ("window" in phase && phase.window.observed < policy.compare.for)
       report(
@@ -456,7 +477,7 @@ export class AppendRules {
     if (this.#injects("metrics") && this.#injects("sick-world")) return
     const { source } = this.#world
     const isGood = source.natureOf(this.#findings.log.past(policy.app, from)?.release ?? "") === "good"
-    if (isGood && !this.#injects("instance-"))
+    if (isGood && !this.#injects("instance-") && !this.#injects("late-errors"))
       report("I27", `rollout ${number} was expedited beside a healthy baseline`)
   }
 

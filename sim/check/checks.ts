@@ -16,6 +16,8 @@ import { Findings } from "./findings.ts"
 import { GateRules } from "./gate-rules.ts"
 import { HistoryRules } from "./history-rules.ts"
 import { IntentRules } from "./intent-rules.ts"
+import { ReturnRules } from "./return-rules.ts"
+import { checkShortcuts } from "./shortcut-rules.ts"
 import { TimedRules, type WorldWithPlanes } from "./timed-rules.ts"
 
 const isHalted = (phase: Phase): boolean => phase.name === "holding" && phase.hold.why === "halted"
@@ -35,6 +37,7 @@ export class Checks extends Findings {
   readonly #appends: AppendRules
   readonly #commandRules: CommandRules
   readonly #gates: GateRules
+  readonly #returns: ReturnRules
   readonly #timed: TimedRules
 
   constructor(world: WorldWithPlanes) {
@@ -45,6 +48,7 @@ export class Checks extends Findings {
     this.#appends = new AppendRules(world, this)
     this.#commandRules = new CommandRules(world, this)
     this.#gates = new GateRules(world, this)
+    this.#returns = new ReturnRules(world, this)
     this.#timed = new TimedRules(world, this)
   }
 
@@ -64,7 +68,9 @@ export class Checks extends Findings {
         )
     for (const event of stored) this.#world.digest.add(event.hash)
     this.history.appending(append, stored)
+    this.#returns.appending(stored)
     this.#appends.appended(plane, append, stored)
+    checkShortcuts(this.#world, this, stored)
     this.#gates.appended(stored)
     this.#timed.appended(stored)
     this.intents.appended(append, stored)
@@ -124,6 +130,7 @@ export class Checks extends Findings {
     if (verb === "routes") {
       const routes = what as readonly RouteSpec[]
       this.#commandRules.tableSent(plane, fence, routes)
+      this.#returns.tableSent(fence.app, plane.engine?.version(fence.app) ?? 0, routes)
       this.intents.tableSent(fence.app, plane.engine?.version(fence.app), routes)
     }
   }

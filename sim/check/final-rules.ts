@@ -30,7 +30,7 @@ type PendingWork = { readonly rule: string; readonly reason: string }
 export function pendingWork(cluster: Cluster): PendingWork | undefined {
   const { check, planes, scenario, server, store } = cluster
   for (const plane of planes) if (!plane.up) return pending("L1", `${plane.name} is down`)
-  for (const { name, releases } of scenario.apps) {
+  for (const { name, releases, init } of scenario.apps) {
     const state = check.log.state(name)
     if (!state) return pending("L3", `${name} has no events`)
     if (
@@ -51,7 +51,7 @@ export function pendingWork(cluster: Cluster): PendingWork | undefined {
     if (state.releaseJob) return pending("L1", `${name}: ${state.releaseJob.job} has not ended`)
     if (state.regions.some(({ restore }) => restore))
       return pending("L1", `${name}: a rollback has not begun`)
-    if (state.regions.some((region) => keptUntil(state, region)))
+    if (!init && state.regions.some((region) => keptUntil(state, region)))
       return pending("L1", `${name}: a kept pool has not expired`)
     if (state.regions.some((region) => lacksInstances(state, region)))
       return pending("L2", `${name}: an instance is missing`)
@@ -140,7 +140,7 @@ export function checkWholeRun(cluster: Cluster): void {
 
 /** Every notification was delivered, or given up after ten attempts. A commit that is only tried concerns nobody. */
 function checkNotices({ check, store, notices, policies }: Cluster): void {
-  const early = store.outbox.find(({ attempts }) => attempts < 10)
+  const early = store.outbox.find(({ attempts, dead }) => dead && attempts < 10)
   if (early) check.violated("L4", `${early.notice.id} was given up after ${early.attempts} attempts`)
   if (store.outbox.length > 0) return
   for (const [stream, events] of store.streams) {
@@ -192,7 +192,8 @@ function checkVerdicts(cluster: Cluster, stream: string): void {
     const bundle = compared === undefined ? undefined : (store.get(compared) as Bundle | undefined)
     if (evaluation && store.get(evaluation.evidence) === undefined)
       check.violated("I29", `${stream}: the evidence of rollout ${rollout.number} is gone`)
-    if (bundle?.stage !== "shifting") continue
+    // The default signals and the warm-up are replayed by `immunity verify`, which has tests of its own.
+    if (bundle?.stage !== "shifting" || cluster.scenario.apps[0]?.init) continue
     let judge = startJudge(rollout.policy.metrics, {
       minSamples: policy?.compare?.minSamples ?? 0,
       solo: false,
@@ -234,7 +235,9 @@ export function checkOutcomes(cluster: Cluster): void {
   const { check, scenario, source } = cluster
   const harmless = ["crash", "pause", "partition", "router-restart", "clock-rate", "source"]
   if (scenario.happenings.some(({ kind }) => !harmless.includes(kind))) return
-  for (const { name, releases } of scenario.apps) {
+  for (const { name, releases, init } of scenario.apps) {
+    // Without users, nothing shows that a release fails their requests.
+    if (init?.requestsPerSecond === 0 && releases.some(({ nature }) => nature === "errors")) continue
     const state = check.log.state(name)
     for (const past of check.log.pasts.values()) if (past.app === name) checkAutomaticRollback(cluster, past)
     const last = releases.length - 1

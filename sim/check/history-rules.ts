@@ -94,7 +94,9 @@ export class HistoryRules {
       const stable = stableIn(state, region)
       if (stable?.suspicion) return `rollout ${stable.number} is still suspected`
       if (stable?.phase.name !== "succeeded") continue
-      const isWatched = epoch + this.#world.timeline.now < stable.phase.at + (regionPolicy(stable).watch ?? 0)
+      // Nothing new happens in the rest of a default watch of twelve hours.
+      const watch = this.#plan?.init ? 6 * 60_000 : (regionPolicy(stable).watch ?? 0)
+      const isWatched = epoch + this.#world.timeline.now < stable.phase.at + watch
       if (isWatched && (this.isFailing(state.app, region.name) || this.#natureOf(stable) === "fails-late"))
         return `rollout ${stable.number} is still watched`
     }
@@ -174,13 +176,14 @@ export class HistoryRules {
     return (
       this.#plan?.releases.every(({ nature }) => nature === "good") === true &&
       happenings.filter(({ kind }) => kind === "sick-world").length <= 1 &&
-      !happenings.some(({ kind }) => kind.startsWith("instance-"))
+      !happenings.some(({ kind }) => kind.startsWith("instance-") || kind === "late-errors")
     )
   }
 
   /** Whether experiments were allowed and possible, and no operator or outage interfered. */
   #mustBeFound(state: Application, rollout: Rollout): boolean {
-    const { history, procfile, strategy } = this.#plan ?? {}
+    const { history, procfile, strategy, init } = this.#plan ?? {}
+    if (init && (init.migrates || init.requestsPerSecond === 0)) return false
     // With a Procfile the kept pool expires before a late fault begins.
     const isKept = strategy !== "recreate" && !(procfile && this.#natureOf(rollout) === "fails-late")
     return (

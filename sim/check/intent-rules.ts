@@ -56,7 +56,9 @@ export class IntentRules {
         return { commit: target && commitOf(target), ...(named?.keepConfig ? {} : { setting: undefined }) }
       }
       case "configure":
-        return { setting: JSON.stringify(command.changes[0]?.value) }
+        return command.changes[0]?.key === "LEVEL"
+          ? { setting: JSON.stringify(command.changes[0].value) }
+          : {}
       case "scale":
         return { size: command.sizes.web }
       case "start-maintenance":

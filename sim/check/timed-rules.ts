@@ -1,3 +1,4 @@
+import { obstacleToReturn } from "../../src/core/releases/return-rule.ts"
 import { regionPolicy } from "../../src/core/state/rollout.ts"
 import type { StoredEvent } from "../../src/ports/journal.ts"
 import type { ControlPlane } from "../control-plane.ts"
@@ -32,18 +33,20 @@ export class TimedRules {
   #provisioning: (Leaving & { readonly heldAt: number })[] = []
 
   appended(stored: readonly StoredEvent[]): void {
+    // The time limits here are those of the short files.
+    const isShort = !this.#world.scenario.apps[0]?.init
     for (const { event, stream, at } of stored) {
       const goes =
         (event.type === "held" && event.hold.weight === "zero") ||
         (event.type === "abort-started" && event.to !== undefined)
-      if (event.type === "held" && event.hold.why === "no-data" && event.hold.until !== undefined)
+      if (isShort && event.type === "held" && event.hold.why === "no-data" && event.hold.until !== undefined)
         this.#noDataHolds.push({
           app: stream,
           rollout: event.rollout,
           at: this.#world.timeline.now,
           heldAt: at,
         })
-      if (event.type === "provisioning-started")
+      if (isShort && event.type === "provisioning-started")
         this.#provisioning.push({
           app: stream,
           rollout: event.rollout,
@@ -67,6 +70,7 @@ export class TimedRules {
       const serving = state.rollouts[stable]
       const baseline = kept.find((pool) => pool === serving?.from)
       const isHealthy = baseline !== undefined && !state.quarantine[state.rollouts[baseline]?.release ?? ""]
+      if (serving && obstacleToReturn(state, "failed-elsewhere", serving)) continue
       if (policy.production && active === undefined && serving?.release === failed.release && isHealthy)
         this.#findings.violated(
           "I37",

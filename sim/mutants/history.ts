@@ -1,6 +1,6 @@
 import { type Mutant, mutantsOf } from "./mutant.ts"
 
-/** Mutants of the rules for shared harm and late faults. Only their directed scenarios have a history. */
+/** Mutants of the rules for shared harm, late faults and default rollouts. Only their directed scenarios have a history. */
 export const historyMutants: readonly Mutant[] = [
   ...mutantsOf("src/core/analysis/follow-watch.ts", {
     "history: an experiment starts during maintenance": [
@@ -39,6 +39,40 @@ export const historyMutants: readonly Mutant[] = [
       "stable?.suspicion",
       { scenario: "an outage follows a rollout" },
     ],
+  }),
+  ...mutantsOf("src/core/releases/return-rule.ts", {
+    "defaults: a revoked key returns": [
+      "return keys.length > 0",
+      "return keys.length < 0",
+      { scenario: "a client keeps sending a revoked key" },
+    ],
+    "defaults: only the commit of a hotfix closes older releases": [
+      "(contains(app, newer.release, one) &&",
+      "(false &&",
+      { scenario: "a later commit carries a hotfix" },
+    ],
+    "defaults: an undeclared migration is taken to be compatible": [
+      "policy.migrations === undefined &&",
+      "false &&",
+      { scenario: "errors follow an undeclared migration" },
+    ],
+  }),
+  ...mutantsOf("src/core/rollout/failing-baseline.ts", {
+    "defaults: failing probes skip steps": [
+      "const isGone = baselineIsGone(",
+      "const isGone = baselineFailsProbes(",
+      { scenario: "the baseline fails only its probes" },
+    ],
+  }),
+  ...mutantsOf("src/engine/analysis/rehearsal-run.ts", {
+    "defaults: failing probes skip the rehearsal": [
+      ', ...of(previous, "unready")',
+      "",
+      { scenario: "the baseline fails only its probes" },
+    ],
+  }),
+  ...mutantsOf("src/core/instances/hung-instances.ts", {
+    "defaults: a hung instance stays": ["dueAt <= draft.at", "false", { scenario: "an instance hangs" }],
   }),
   ...mutantsOf("src/core/rollout/supersede.ts", {
     "history: a fix waits behind a hold for harm": [

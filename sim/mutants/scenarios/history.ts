@@ -1,4 +1,5 @@
 import { watchedWorld } from "../../edge-cases.ts"
+import { defaultWorld, stories } from "../../generate-defaults.ts"
 import { referenceAt } from "../../generate-history.ts"
 import type { ScenarioEvent } from "../../scenario.ts"
 import type { DirectedScenario } from "../directed-scenario.ts"
@@ -35,6 +36,18 @@ export const historyScenarios = {
         { at: referenceAt, nature: "harmful-migration", irreversible: false },
         { at: referenceAt + 100_000, nature: "good", irreversible: false },
       ],
+    }),
+  },
+  "a client keeps sending a revoked key": { scenario: defaultWorld(stories.rotation()) },
+  "a later commit carries a hotfix": { scenario: defaultWorld(stories.carriedHotfix()) },
+  "errors follow an undeclared migration": {
+    scenario: defaultWorld(stories.lateErrors(), { init: { migrates: true, requestsPerSecond: 20 } }),
+  },
+  "the baseline fails only its probes": { scenario: defaultWorld(stories.failingProbes("good")) },
+  "an instance hangs": {
+    scenario: defaultWorld({
+      releases: [],
+      happenings: [{ at: referenceAt, kind: "instance-hang", pick: 1 }],
     }),
   },
 } satisfies Readonly<Record<string, DirectedScenario>>

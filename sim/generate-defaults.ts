@@ -1,0 +1,117 @@
+import { generateWithHistory, referenceAt } from "./generate-history.ts"
+import { Chance } from "./random.ts"
+import type { AppPlan, Nature, ReleasePlan, Scenario, ScenarioEvent } from "./scenario.ts"
+
+/** The releases after the first one, and the events that belong to them. */
+export type Story = {
+  readonly releases: readonly ReleasePlan[]
+  readonly happenings: readonly ScenarioEvent[]
+}
+
+/** Longer than a rollout whose windows end early. */
+const rolloutTime = 300_000
+
+const release = (nature: Nature, after = 0): ReleasePlan => ({
+  at: referenceAt + after,
+  nature,
+  irreversible: false,
+})
+const lateErrors = (after: number): ScenarioEvent => ({
+  at: referenceAt + after,
+  kind: "late-errors",
+  forMs: 150_000,
+})
+
+export const stories = {
+  release: (nature: Nature): Story => ({ releases: [release(nature)], happenings: [] }),
+  lateErrors: (): Story => ({ releases: [release("good")], happenings: [lateErrors(rolloutTime)] }),
+  /** A client keeps sending the key that a rotation has revoked. */
+  rotation: (): Story => ({
+    releases: [],
+    happenings: [
+      { at: 60_000, kind: "operator", order: "rotate-secret", pick: 1 },
+      { at: referenceAt + rolloutTime / 2, kind: "operator", order: "rotate-secret", pick: 2 },
+      lateErrors(1.5 * rolloutTime),
+    ],
+  }),
+  /** A hotfix reaches production only with the next commit. */
+  carriedHotfix: (): Story => ({
+    releases: [release("unbuildable"), release("good", 30_000)],
+    happenings: [
+      { at: referenceAt + 15_000, kind: "operator", order: "hotfix", pick: 1 },
+      lateErrors(rolloutTime + 30_000),
+    ],
+  }),
+  /** The baseline keeps failing its health checks, also on new instances, while it serves every request. */
+  failingProbes: (nature: Nature): Story => ({
+    releases: [release(nature)],
+    happenings: Array.from({ length: 30 }, (_, i) => ({
+      at: referenceAt - 20_000 + i * 4_000,
+      kind: "instance-probes",
+      forMs: 5_000,
+    })),
+  }),
+} as const
+
+const natures: readonly Nature[] = [
+  "good",
+  "good",
+  "broken-page",
+  "errors",
+  "fails-late",
+  "harms-with-traffic",
+  "crashes",
+]
+
+/** A scenario with the file that `init` writes: a story, and the faults of the same seed's world with history. */
+export function generateWithDefaults(seed: number): Scenario {
+  const chance = new Chance(seed)
+  const faulty = generateWithHistory(seed)
+  const story = chance.pick("story", Object.values(stories))(chance.pick("story nature", natures))
+  const hangs = Array.from(
+    { length: chance.chance("swarm hang", 0.25) ? chance.between("count hang", 1, 4) : 0 },
+    (_, i): ScenarioEvent => ({
+      at: referenceAt + chance.between(`hang ${i} at`, -60_000, rolloutTime),
+      kind: "instance-hang",
+      pick: chance.between(`hang ${i} pick`, 0, 1_000),
+    }),
+  )
+  const { apps, happenings, calmFrom } = defaultWorld(
+    { ...story, happenings: [...story.happenings, ...hangs, ...faulty.happenings] },
+    {
+      ...(chance.chance("singleton", 0.1) && { strategy: "recreate", size: 1 }),
+      init: {
+        migrates: chance.chance("migrates", 0.4),
+        requestsPerSecond: chance.pick("users", [0, 1.5, 20, 20]),
+      },
+    },
+  )
+  return { ...faulty, apps, happenings, calmFrom: Math.max(calmFrom, faulty.calmFrom) }
+}
+
+/** A story without any other fault. */
+export function defaultWorld({ releases, happenings }: Story, plan: Partial<AppPlan> = {}): Scenario {
+  const app: AppPlan = {
+    name: "papi",
+    strategy: "one-at-a-time",
+    size: 2,
+    gate: false,
+    mirror: false,
+    secondRegion: false,
+    freeze: undefined,
+    history: { errorRate: 0.33 },
+    init: { migrates: false, requestsPerSecond: 20 },
+    releases: [{ at: 0, nature: "good", irreversible: false }, ...releases],
+    ...plan,
+  }
+  const ends = [...releases, ...happenings].map((one) => one.at + ("forMs" in one ? one.forMs : 0))
+  return {
+    seed: 7,
+    replicas: 1,
+    apps: [app],
+    calls: {},
+    bursts: [],
+    happenings: happenings.toSorted((a, b) => a.at - b.at),
+    calmFrom: Math.max(...ends) + 10_000,
+  }
+}

@@ -81,7 +81,7 @@ export const coreMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/rollout/hold.ts", {
     "what cannot be undone is taken back": [
-      "rollout.hadTraffic && draft.state.releases[rollout.release]?.irreversible === true",
+      "rollout.hadTraffic && isIrreversible(draft.state, rollout)",
       "false && rollout.hadTraffic",
       { needs: ['"nature":"errors","irreversible":true'] },
     ],
@@ -321,8 +321,8 @@ export const coreMutants: readonly Mutant[] = [
       "if (found.differences.length > 9 && !instance.condemned",
     ],
     "a failing probe is not noticed": [
-      'if (found.state === "unready" && instance.state === "ready") {',
-      'if (found.state === "unready" && instance.state === "ended") {',
+      'found.unresponsive) && instance.state === "ready") {',
+      'found.unresponsive) && instance.state === "ended") {',
       { needs: ["instance-flap"] },
     ],
   }),

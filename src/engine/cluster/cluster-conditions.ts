@@ -110,12 +110,14 @@ export const probeConditions = (
       ({ id, app: owner, state, probe, misconfigured, unresponsive, startedAt }): readonly Condition[] => {
         const isSlow = state === "starting" && now - startedAt > usualStart
         if (owner !== app || probe === undefined || (state !== "unready" && !isSlow)) return []
+        const known = application()
+        if (known.regions.some((region) => region.instances[id]?.retired)) return []
         const kind = isSlow && !misconfigured ? "instance-starting" : "instance-unhealthy"
         return [
           {
             kind,
             instance: id,
-            rollout: poolOf(application(), id),
+            rollout: poolOf(known, id),
             message: probe,
             ...(unresponsive && { unresponsive }),
           },

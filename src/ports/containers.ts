@@ -5,6 +5,7 @@ import type { SessionSpec } from "../core/model/session.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { Difference } from "../core/state/events.ts"
 import type { TaskStreams } from "./compute.ts"
+import type { JobPriority } from "./sandbox.ts"
 
 /** The folder with the configuration, as the container sees it. */
 export const configMountPath = "/run/immunity"
@@ -101,6 +102,7 @@ export type ImageSpec = {
   readonly commit: CommitId | undefined
   readonly origin?: Origin | undefined
   readonly network: "none" | "allowed"
+  readonly priority?: JobPriority | undefined
 }
 
 export type Image = {

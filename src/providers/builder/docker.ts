@@ -125,8 +125,8 @@ async function image(
       `there is no ${dockerfile ?? "Dockerfile"} in ${containerSpec.output} at this commit; add one, or correct ${dockerfile === undefined ? "build.output" : "build.dockerfile"}`,
     )
   const tree = await parts.artifacts.add(output)
-  const { commit, origin, network, variables, secrets } = containerSpec
-  const spec = { context: output, dockerfile, commit, origin, network, variables, secrets }
+  const { commit, origin, network, priority, variables, secrets } = containerSpec
+  const spec = { context: output, dockerfile, commit, origin, network, priority, variables, secrets }
   const digest = await containers.build(spec, log, signal)
   const built = await containers.image(digest, signal)
   if (!built) return failed(`the container engine cannot find ${digest} after building it`)

@@ -70,6 +70,14 @@ for (const { kind, engine } of engines)
       expect(list("localhost/by-command")).toEqual(copied)
     })
 
+    it("yields the CPU at a low priority", async () => {
+      const read = "read w < /sys/fs/cgroup/cpu.weight || read w < /sys/fs/cgroup/cpu/cpu.shares"
+      const step = JSON.stringify(["/usr/bin/sh", "-c", `${read}; : > /app/$w`])
+      const [weight] = list(await build(`WORKDIR /app\nRUN ${step}`, {}, { priority: "low" }))
+      // The default is 1024 with cgroup v1, and 100 with v2.
+      expect(weight).toMatch(/^(102|\d{1,2})$/)
+    })
+
     it("prefers the ignore file beside the Dockerfile", async () => {
       const files = {
         ...named("site/a", "site/b"),

@@ -17,6 +17,8 @@ import { EngineRefused, open } from "./wire.ts"
 
 /** The memory limit of a build; one that needs more is stopped. */
 const memory = 4 * 1024 ** 3
+/** A tenth of a container's default weight. */
+const lowPriority = { cpushares: "102" }
 
 /** Builds the image that `docker build` would make of a folder, or throws. */
 export async function buildImage(
@@ -49,7 +51,13 @@ export async function buildImage(
     return build(
       socket,
       tar,
-      { ...query(epoch), ...(network === "none" && features.withoutNetwork), dockerfile, ...parameters },
+      {
+        ...query(epoch),
+        ...(spec.priority === "low" && lowPriority),
+        ...(network === "none" && features.withoutNetwork),
+        dockerfile,
+        ...parameters,
+      },
       log,
       signal,
     )

@@ -54,6 +54,15 @@ it("keeps an instance that recovers just after its replacement has become health
   expect(idsOf(world)).toEqual(ids)
 })
 
+it("stops no instance when its server becomes unreachable during a replacement", () => {
+  const { world } = failing()
+  world.turn()
+  world.turn(30_000)
+  world.silent.set("local", 60_000)
+  world.settle()
+  expect(world.instances("prod").map(({ retired }) => retired)).toEqual([undefined, undefined, undefined])
+})
+
 it("backs off when every new instance hangs too", () => {
   const { world } = failing()
   for (let second = 0; second < 3_600; second += 5) {

@@ -123,7 +123,12 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
   for (let more = missing; more > 0 && !paused; more--)
     requestInstance(draft, region.name, rollout, type, step)
   releaseCondemned(draft, region, live, wanted)
-  leaveServers(draft, region, live, wanted)
+  leaveServers(
+    draft,
+    region,
+    live.filter((instance) => !originalOf(region, instance)),
+    wanted,
+  )
 }
 
 /** A singleton starts only after its predecessor has exited, or an operator has drained its unreachable server. */

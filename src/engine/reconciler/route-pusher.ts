@@ -1,6 +1,6 @@
 import type { ServerName } from "../../core/model/ids.ts"
 import { defaultRouter } from "../../core/model/routers.ts"
-import type { Duration } from "../../core/model/time.ts"
+import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { RouteSpec } from "../../core/state/effects.ts"
 import type { Agent } from "../../ports/agent.ts"
@@ -13,7 +13,13 @@ import type { CommandChannel } from "./command-channel.ts"
 type Table = { readonly routes: readonly RouteSpec[]; readonly text: string }
 
 /** The last table that a router acknowledged. */
-type Pushed = { readonly table: string; readonly at: Duration; readonly generation: number }
+type Pushed = {
+  readonly table: string
+  readonly at: Duration
+  readonly generation: number
+  /** The time of the last observation before it, which cannot show it yet. */
+  readonly observedAt: Instant | undefined
+}
 
 /** A table that the router is known to have is repeated this many times less often. */
 const confirmedFactor = 60
@@ -85,7 +91,7 @@ export class RoutePusher {
     const channel = this.#channel
     const { clock, pace } = channel.parts
     const { server } = agent
-    const router = cluster.servers.get(server)?.router
+    const { router, at: observedAt } = cluster.servers.get(server) ?? {}
     const known = router?.apps[channel.app]
     const last = this.#pushed.get(server)
     const isConfirmed =
@@ -96,7 +102,10 @@ export class RoutePusher {
     const interval = isConfirmed ? confirmedFactor * pace.push : pace.push
     const due = !last || last.table !== table || clock.mono() - last.at >= interval
     // A router that restarted without the table, or with an older one, gets it at once.
-    const forgotten = router !== undefined && (known?.epoch !== channel.epoch || known.generation < 1)
+    const forgotten =
+      router !== undefined &&
+      observedAt !== last?.observedAt &&
+      (known?.epoch !== channel.epoch || known.generation < 1)
     if (!due && !forgotten) return false
     const { generation } = channel
     try {
@@ -111,6 +120,7 @@ export class RoutePusher {
         table: last?.table === table ? last.table : table,
         at: clock.mono(),
         generation: fence.generation,
+        observedAt,
       })
       // After startup, most routers already have this table, so no new observation is needed.
       return (last?.table ?? (known && JSON.stringify(known.routes))) !== table

@@ -50,7 +50,7 @@ export class Batcher<Key, Result> {
     const batches = Map.groupBy(this.#waiting, (_, index) => Math.floor(index / maxSize))
     this.#waiting.clear()
     return [...batches.values()].map((requests) => {
-      const result = run([...new Set(requests.map(({ key }) => key))])
+      const result = Promise.try(run, [...new Set(requests.map(({ key }) => key))])
       for (const { resolve } of requests) resolve(result)
       return result
     })

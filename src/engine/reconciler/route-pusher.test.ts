@@ -34,11 +34,17 @@ it.each<[string, Partial<RouteSpec>, Partial<RouterState>, number]>([
   await channel.fence(() => false, signal)
   const pusher = new RoutePusher(channel)
   const routes = [{ route: "papi/production", pools: [], ...route } as RouteSpec]
-  for (let turn = 0; turn < 3; turn++) {
+  const turn = async (): Promise<void> => {
     const router = { apps: { papi: table }, ...reported } as RouterState
     const servers = new Map([["local", { ...serverWith("local", []), router }]])
     await pusher.push(new CoreWorld().state, routes, { servers, problems: {} }, signal)
     await clock.advance(pace.push)
   }
+  for (let count = 0; count < 3; count++) await turn()
   expect(table.generation).toBe(expected)
+
+  // A failure must end with its cause, although the table is still the same.
+  channel.recordError({ kind: "routes-unknown", server: "local" }, new Error("waiting to renew the lease"))
+  await turn()
+  expect(channel.failures.all).toEqual([])
 })

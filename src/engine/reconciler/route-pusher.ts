@@ -98,6 +98,7 @@ export class RoutePusher {
       known !== undefined &&
       known.generation === last?.generation &&
       router?.degraded === undefined &&
+      !channel.failures.has({ kind: "routes-unknown", server }) &&
       routes.every(staysApplied)
     const interval = isConfirmed ? confirmedFactor * pace.push : pace.push
     const due = !last || last.table !== table || clock.mono() - last.at >= interval

@@ -39,6 +39,7 @@ it("remembers anonymous GET requests that are shown to be public, and nothing el
   await request("/api/nightly-report", 1)
   await request("/api/locker/770N", 10)
   await request("/api/stock/N", 10)
+  await request("/api/prices/N", 3, { headers: { "sec-fetch-site": "same-origin" } })
   for (const personal of ["/results/jane-doe", "/api/locker/4821", "/api/jobs?word=swordfish"])
     await request(personal, 4)
   await request("/cart", 10, { headers: { cookie: "session=abc" } })
@@ -49,6 +50,7 @@ it("remembers anonymous GET requests that are shown to be public, and nothing el
   const requests = await popular()
   expect(requests?.map(({ target }) => target).sort()).toEqual([
     "/api/items?page=2",
+    "/api/prices/2",
     "/api/stock/9",
     "/pricing",
     "/products/1",

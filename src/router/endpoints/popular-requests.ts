@@ -60,7 +60,8 @@ export class PopularRequests {
     entry.clients.add(client)
     const isWitness = looksPublic(request, response)
     if (isWitness) entry.witnesses.add(client)
-    const isListed = isWitness && this.#seeItem(request, client) >= limits.clients
+    const needed = isFromSite(request) && isJson(response) ? limits.witnesses : limits.clients
+    const isListed = isWitness && this.#seeItem(request, client) >= needed
     if (isListed || entry.clients.size >= limits.clients || entry.witnesses.size >= limits.witnesses)
       this.#promote(key, entry, now)
   }
@@ -122,15 +123,16 @@ export class PopularRequests {
 }
 
 /** A personal link comes from outside the site, and opens a page or a file, or has a code in it. */
-function looksPublic({ target, host, headers }: RequestHead, response: ResponseHead): boolean {
-  const isFromSite =
-    headerValue(headers, "sec-fetch-site") === "same-origin" ||
-    (host !== undefined && headerValue(headers, "referer")?.split("/")[2] === host)
-  const isRefused = response.status >= 400
-  return (
-    target === "/" || isFromSite || ((isRefused || typeFeature(response) === "type:JSON") && isPlain(target))
-  )
-}
+const looksPublic = (request: RequestHead, response: ResponseHead): boolean =>
+  request.target === "/" ||
+  isFromSite(request) ||
+  ((response.status >= 400 || isJson(response)) && isPlain(request.target))
+
+const isFromSite = ({ host, headers }: RequestHead): boolean =>
+  headerValue(headers, "sec-fetch-site") === "same-origin" ||
+  (host !== undefined && headerValue(headers, "referer")?.split("/")[2] === host)
+
+const isJson = (response: ResponseHead): boolean => typeFeature(response) === "type:JSON"
 
 /** Only headers that choose a site or a format; none of them describes the client. */
 function headersOf(

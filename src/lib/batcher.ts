@@ -50,7 +50,8 @@ export class Batcher<Key, Result> {
     const batches = Map.groupBy(this.#waiting, (_, index) => Math.floor(index / maxSize))
     this.#waiting.clear()
     return [...batches.values()].map((requests) => {
-      const result = Promise.try(run, [...new Set(requests.map(({ key }) => key))])
+      const keys = [...new Set(requests.map(({ key }) => key))]
+      const result = new Promise<Result>((resolve) => resolve(run(keys)))
       for (const { resolve } of requests) resolve(result)
       return result
     })

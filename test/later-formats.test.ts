@@ -14,9 +14,8 @@ import { aesSealer } from "../src/providers/sealer/aes.ts"
 import { openStore } from "../src/store/store.ts"
 import { testFolder } from "../src/testing/folders.ts"
 
-// Written under traffic by 73b371d (format 2), a87d8e2 (format 3) and 42252ea (format 4): two good releases, and one
-// that was rolled back. Format 3 adds a secret, release commands, scaling, maintenance and a one-off command. Format 4
-// has rehearsals, windows that ended early and closed pools.
+// Written under traffic by 73b371d, a87d8e2 and 42252ea (formats 2 to 4): two good releases and a rollback. Format 3
+// adds a secret, release commands, scaling, maintenance and a one-off command; format 4 has rehearsals and early ends.
 const fixture = (format: number, name: string) =>
   gunzipSync(readFileSync(new URL(`fixtures/format-${format}/${name}.gz`, import.meta.url)))
 const backupRows: Record<number, number> = { 2: 144, 3: 288, 4: 1_118 }

@@ -50,7 +50,7 @@ it("reports a production outage first, with the reason why instances cannot star
       message: "the agent refused: there is no artifact sha256:5a",
     }) as const
   expect(appSummary(world.state, [failure("sandbox1")], 0).todo).toMatch(
-    /^Replacement instances .* papi-9 cannot start in sandbox1/,
+    /^A new instance .* papi-9 cannot start in sandbox1/,
   )
   expect(appSummary(world.state, [failure("prod3")], 0).todo).toMatch(
     /^Instances cannot start: .* no artifact sha256:5a\. Fix this problem/,

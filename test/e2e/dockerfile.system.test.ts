@@ -105,6 +105,16 @@ describe.skipIf(!engine)("a server that is started without --compute", () => {
       expect((await cli("drift", "papi", "--exit-code")).code).toBe(0)
       expect(JSON.stringify(await cluster.timeline())).not.toMatch(/process \S+ (was )?added|drift/i)
 
+      // The workers change over after the rollout has ended, and a drill is refused until they have.
+      await cluster.until(
+        "the new worker alone",
+        async () => {
+          const instances = await cluster.call<readonly InstanceView[]>("GET", "/v1/apps/papi/servers")
+          const workers = instances.filter(({ process }) => process !== undefined)
+          return (workers.length === 1 && instances.every(({ state }) => state === "ready")) || undefined
+        },
+        slowMinute,
+      )
       expect(await cli("drill", "papi", "--yes", "--reason", "test")).toMatchObject({ code: 0 })
       await cluster.quiet()
 

@@ -147,6 +147,19 @@ describe("a drill", () => {
     expect(startDrill(world)?.message).toBe("cannot start a drill now: locked by Mira: look")
   })
 
+  it("does not report missing capacity while a surplus instance is stopping", () => {
+    const world = served()
+    for (const web of [8, 1]) {
+      world.settle()
+      world.dispatch({ type: "scale", region: "prod3", sizes: { web }, reason: "test" })
+    }
+    expect(startDrill(world)?.message).toBe(
+      "cannot start a drill now: an instance in prod3 is starting, stopping or unhealthy",
+    )
+    world.settle()
+    expect(startDrill(world)).toBeUndefined()
+  })
+
   it("runs automatically once per interval in each production region, one at a time", () => {
     const world = drilling({ every: 7 * day })
     for (let i = 0; i < 6; i++) later(world, hour)

@@ -52,18 +52,22 @@ export function whyNotIdle(draft: Draft): string | undefined {
   if (state.regions.some((region) => stableIn(state, region)?.suspicion))
     return "a region is worse than before its latest release"
   if (Object.keys(state.left ?? {}).length > 0) return "a server is unreachable or drained"
-  const weak = state.regions.find((region) => !isWell(state, region))
-  return weak && `${weak.name} is below full capacity`
+  const weak = state.regions.find((region) => !hasFullCapacity(state, region))
+  if (weak) return `${weak.name} is below full capacity`
+  const changing = state.regions.find((region) => !isSteady(region))
+  return changing && `an instance in ${changing.name} is starting, stopping or unhealthy`
 }
 
-function isWell(app: Application, region: Region): boolean {
-  if (region.stable === undefined) return Object.keys(region.instances).length === 0
+function hasFullCapacity(app: Application, region: Region): boolean {
+  if (region.stable === undefined) return true
   const { ready, size } = strengthOf(app, region, region.stable)
-  const calm = Object.values(region.instances).every(
-    ({ state, retired, condemned }) => state === "ready" && !retired && !condemned,
-  )
-  return calm && ready >= size && (region.weights[region.stable] ?? 0) > 99.99
+  return ready >= size && (region.weights[region.stable] ?? 0) > 99.99
 }
+
+const isSteady = ({ stable, instances }: Region): boolean =>
+  Object.values(instances).every(
+    ({ state, retired, condemned }) => stable !== undefined && state === "ready" && !retired && !condemned,
+  )
 
 /** Whether a moment lies within the hours; false for an unknown time zone. */
 export function isWithin(

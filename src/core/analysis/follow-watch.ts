@@ -1,7 +1,6 @@
 import type { Draft } from "../evolve/draft.ts"
 import { comparedPool } from "../instances/experiment-traffic.ts"
 import type { Instant } from "../model/time.ts"
-import { obstacleToReturn } from "../releases/return-rule.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Fact } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
@@ -9,7 +8,7 @@ import type { Rollout } from "../state/rollout.ts"
 import { isExperimenting, type Suspicion } from "../state/suspicion.ts"
 import { handleLateFault } from "./late-faults.ts"
 import { carryOn, handleSharedHarm } from "./shared-harm.ts"
-import { endSuspicion, maxStepDuration, reportHarm } from "./suspicions.ts"
+import { endSuspicion, maxStepDuration, obstacleToPrevious, reportHarm } from "./suspicions.ts"
 import { watchedIn, watchedUntil } from "./watch.ts"
 
 export type AssessedFact = Extract<Fact, { type: "assessed" }>
@@ -21,6 +20,8 @@ export function handleAssessment(draft: Draft, { rollout: number, since, assessm
   if (!rollout || !region || watchedIn(draft.state, region, draft.at) !== rollout) return
   // The assessment may have been made before the latest step began.
   if (region.maintenance || since !== rollout.suspicion?.since) return
+  // A lock may keep a release withdrawn after its experiment has been abandoned.
+  if (isExperimenting(rollout) && obstacleToPrevious(draft.state, rollout)) return
   if (rollout.phase.name === "succeeded") handleLateFault(draft, rollout, assessment)
   else handleSharedHarm(draft, rollout, assessment)
 }
@@ -45,7 +46,7 @@ function limitExperiment(
   const obstacle =
     draft.limits.killed ??
     (region.maintenance && "maintenance began") ??
-    (isComparison ? obstacleToReturn(draft.state, "after-rollout", rollout)?.because : undefined) ??
+    obstacleToPrevious(draft.state, rollout) ??
     (isComparison && comparedPool(draft.state, region) === undefined
       ? "the previous release is no longer kept"
       : undefined)

@@ -3,6 +3,7 @@ import type { Symptom } from "../model/symptom.ts"
 import { type Duration, formatTime } from "../model/time.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
+import type { Application } from "../state/application.ts"
 import { webInstances } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import type { Cause, Experiment } from "../state/suspicion.ts"
@@ -47,9 +48,8 @@ export function obstacleToExperiment(draft: Draft, rollout: Rollout): string | u
 export function whyPreviousCannotServe(draft: Draft, rollout: Rollout): string | undefined {
   const region = draft.region(rollout.region)
   if (draft.limits.killed) return draft.limits.killed
-  const path = rollout.phase.name === "succeeded" ? "after-rollout" : "withdrawal"
-  const obstacle = obstacleToReturn(draft.state, path, rollout)
-  if (obstacle) return obstacle.because
+  const obstacle = obstacleToPrevious(draft.state, rollout)
+  if (obstacle !== undefined) return obstacle
   const previous = fallbackPool(draft.state, rollout)
   const isRunning =
     region &&
@@ -58,6 +58,10 @@ export function whyPreviousCannotServe(draft: Draft, rollout: Rollout): string |
     )
   return isRunning ? undefined : "the previous release is not running"
 }
+
+/** Why an experiment may not give requests to the previous release. It can change while the experiment runs. */
+export const obstacleToPrevious = (app: Application, rollout: Rollout): string | undefined =>
+  obstacleToReturn(app, rollout.phase.name === "succeeded" ? "after-rollout" : "withdrawal", rollout)?.because
 
 /** The likely cause of harm that the previous release shares; `finding` says how that was established. */
 export function attribute(

@@ -127,6 +127,22 @@ it("ends a comparison when an operator closes the older releases", () => {
   expect(service.weightOf("a1")).toBe(0)
 })
 
+it.each([false, true])(
+  "stops no instance once a withdrawn release is named a hotfix (paused: %s)",
+  (isPaused) => {
+    const service = serviceWith()
+    const { world } = service
+    world.push("b2", watchedPolicy())
+    service.run(10 * minute, () => service.weightOf("b2") > 0)
+    service.behaviour = () => ({ errors: 0.2 })
+    service.run(10 * minute, () => experimentsOf(service).length > 0)
+    if (isPaused) world.dispatch({ type: "pause", reason: "test" })
+    world.dispatch({ type: "close-pools", reason: "a security hole" })
+    service.run(3 * minute)
+    expect([experimentsOf(service), service.weightOf("b2") > 0]).toEqual([["withdrawal"], !isPaused])
+  },
+)
+
 it("keeps a rotation in the regions where it succeeded when a later region rolls it back", () => {
   const world = served(papiPolicy())
   setSecret(world, "old")

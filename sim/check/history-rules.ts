@@ -52,6 +52,8 @@ export class HistoryRules {
   /** Call it before the events are added to the log. */
   appending({ stream, command }: Append, stored: readonly StoredEvent[]): void {
     const state = this.#plan && this.#findings.log.state(stream)
+    // The rollbacks in further regions only follow from the first one.
+    let isFirstBlame = true
     for (const { event, because } of stored) {
       const rollout = "rollout" in event ? state?.rollouts[event.rollout ?? 0] : undefined
       if (!state || !rollout) continue
@@ -60,8 +62,9 @@ export class HistoryRules {
         (event.type === "abort-started" && event.automatic && event.then === "rolled-back") ||
         (event.type === "held" && event.hold.why === "halted" && !command) ||
         (event.type === "harm-reported" && event.cause === "release")
-      if (isBlamed && this.#isInnocent(rollout))
+      if (isBlamed && isFirstBlame && this.#isInnocent(rollout))
         this.#findings.violated("I41", `rollout ${rollout.number} is good, but was blamed: ${because}`)
+      isFirstBlame &&= !isBlamed
       if (event.type === "rollout-succeeded") this.#checkMigration(state, rollout)
     }
   }

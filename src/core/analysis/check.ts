@@ -60,7 +60,7 @@ export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
   const withUnmeasured = markUnmeasured(draft.state, rollout, phase, judged)
   // One side may report later than the other, so it has until the end of the window.
   const verdicts = isOver ? withUnmeasured : judged
-  const rampBudget = budgetFor(rollout, phase, withUnmeasured)
+  const rampBudget = budgetFor(rollout, phase, withUnmeasured, fact.isIncomplete === true)
   // Trouble in several applications at once is no time for shortcuts, and a ramp has its own budget.
   const isFixed = !hasKnownTraffic || draft.limits.slower !== undefined || rampBudget !== undefined
   return {

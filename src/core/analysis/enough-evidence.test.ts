@@ -158,6 +158,12 @@ describe("a window of default length", () => {
     expect(watch(world, { perSecond: 0 })).toBe(610)
   })
 
+  it("does not end for lack of users while logs are missing", () => {
+    expect(watch(rollingOut(), { perSecond: 0, more: (second) => ({ isIncomplete: second < 100 }) })).toBe(
+      100,
+    )
+  })
+
   it("gives workers a minute, also without traffic", () => {
     expect(watch(rollingOut({ more: "processes: { jobs: work }" }), { perSecond: 0 })).toBe(70)
   })

@@ -73,6 +73,7 @@ function hasDoubt(
   const { canary, control: baseline } = errorVerdict(rollout, verdicts) ?? {}
   return (
     fact.hasDoubt === true ||
+    fact.isIncomplete === true ||
     fact.sourceBroken ||
     window.extensions > 0 ||
     rollout.crashes > 0 ||

@@ -52,6 +52,17 @@ describe("an adaptive ramp", () => {
     expect(weightOf(world)).toBe(5)
   })
 
+  it.each([1_000, 600_000])("does not advance after %ims while logs are missing", (observed) => {
+    const world = climbing()
+    const fact = { rollout: 2, stage: "shifting", sourceBroken: false, observed, evidence: "e" } as const
+    world.dispatch(
+      { type: "evaluated", ...fact, verdicts: seen("ok", 0.001), isIncomplete: true },
+      "immunity",
+    )
+    world.settle()
+    expect(weightOf(world)).toBe(1)
+  })
+
   it("respects its budget even if every metric is ok, and eventually requires a decision", () => {
     const world = climbing()
     world.evaluate(seen("ok", 0.5))

@@ -25,11 +25,13 @@ export function budgetFor(
   rollout: Rollout,
   active: Underway,
   verdicts: readonly Verdict[],
+  isIncomplete: boolean,
 ): Budget | undefined {
   const { ramp } = regionPolicy(rollout)
   if (!ramp || active.name !== "shifting" || active.reachedAt === undefined) return undefined
   const next: Step | undefined = rollout.schedule[active.step + 1]
   if (!next || next === rollout.schedule.at(-1)) return undefined
+  if (isIncomplete) return { enough: false, because: "the instances' logs or resources are missing" }
   const share = allowedShare(ramp, verdicts)
   const isConclusive = verdicts.some(({ kind }) => kind === "worse" || kind === "nodata")
   const enough = !isConclusive && share >= next.weight

@@ -206,6 +206,8 @@ export type Fact =
       readonly traffic?: StageTraffic | undefined
       /** A default signal has a hint of a regression that is too weak for its verdict. */
       readonly hasDoubt?: boolean | undefined
+      /** Logs or resources are missing at present, so a regression could go unnoticed. */
+      readonly isIncomplete?: boolean | undefined
       /** The start of the comparison that was measured; 0 for a rollout's first one. */
       readonly comparedSince?: Instant | undefined
     }

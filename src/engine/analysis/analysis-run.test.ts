@@ -59,6 +59,8 @@ class Second {
   })
   /** The epoch of the present holder. */
   epoch = 1
+  /** The canary's isolated failures per second. */
+  isolated = 0
   servers = new Map<string, Observed>([["local", serverWith("local", ["r1-1", "r2-1"])]])
   log: Agent["log"] = async () => ({ text: "", next: 0, ended: false })
   readonly #stored = new Map<number, string[]>()
@@ -116,7 +118,8 @@ class Second {
       latency: [[bucket, past.requests + 40]],
     })
     this.#dropped += this.dropping
-    this.#canary = grown(this.#canary, failed, 210)
+    const isolated = (this.#canary.isolated ?? 0) + this.isolated
+    this.#canary = { ...grown(this.#canary, failed, 210), isolated }
     this.#baseline = grown(this.#baseline, beside, 200)
     const counters: RouterCounters = {
       boot: "b",
@@ -442,6 +445,33 @@ describe("an agent that reports requests but is too slow for the other signals",
   it("stops the window while a log is overdue", async () => {
     const world = new Second()
     world.log = () => new Promise(() => undefined)
-    expect(await observedAfter(60, world, await world.open(measure))).toBe(0)
+    const run = await world.open(measure)
+    expect(await observedAfter(60, world, run)).toBe(0)
+    expect(await world.evaluate(run, measure, 0)).toMatchObject({ isIncomplete: true })
   })
+})
+
+it.each([
+  [1, "ok"],
+  [0, "worse"],
+])("judges a new exception each second, beside %i isolated failures, as %s", async (isolated, expected) => {
+  const measure: MeasureSpec = {
+    ...spec(2),
+    metrics: [errors],
+    signals: { enabled: ["log_errors"], accept: [] },
+  }
+  const world = new Second()
+  const line = "TypeError: page is not a number\n"
+  world.isolated = isolated
+  world.log = async (of, from, limit) => {
+    const all = "instance" in of && of.instance === "r2-1" ? line.repeat(world.at / 1_000) : ""
+    const text = all.slice(from, from + limit)
+    return { text, next: Math.min(from, all.length) + text.length, ended: false }
+  }
+  const run = await world.open(measure)
+  for (let second = 0; second < 120; second++) {
+    await world.evaluate(run, measure, 0)
+    await new Promise((resolve) => setImmediate(resolve))
+  }
+  expect(run.verdicts().find(({ metric }) => metric === "log_errors")?.kind).toBe(expected)
 })

@@ -173,6 +173,7 @@ export class AnalysisRun {
       hasDoubt:
         this.#comparison.doubts().length > 0 ||
         inFlightOn(spec.canary, servers) > (this.#counted?.canary ?? 0),
+      ...(this.#signals.isBehind && { isIncomplete: true }),
     }
   }
 

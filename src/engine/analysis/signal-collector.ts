@@ -135,7 +135,11 @@ export class SignalCollector {
           errors,
           instances: sampled.length,
           requests: grown(({ requests }) => requests),
-          repeatedFailures: grown(({ repeated }) => (repeated ? repeated.bad + repeated.rejected : 0)),
+          // The isolated failures of a sticky client are in both counts.
+          repeatedFailures: Math.max(
+            grown(({ repeated }) => (repeated ? repeated.bad + repeated.rejected : 0)),
+            grown(({ isolated = 0 }) => isolated),
+          ),
         }
       )
     }

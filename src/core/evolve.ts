@@ -4,7 +4,7 @@ import { evolveDrill } from "./evolve/evolve-drill.ts"
 import { evolveExternal } from "./evolve/evolve-external.ts"
 import { evolveGroups } from "./evolve/evolve-groups.ts"
 import { evolveHooks } from "./evolve/evolve-hooks.ts"
-import { crashed, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
+import { becameReady, crashed, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
 import {
   built,
   commitOf,
@@ -295,12 +295,7 @@ function happened(app: Application, recorded: Recorded): Application {
         },
       }))
     case "instance-ready":
-      return inInstance(app, event, (instance) => ({
-        ...instance,
-        state: "ready",
-        address: event.address,
-        ...(instance.replaces && { readyAt: at }),
-      }))
+      return becameReady(app, event, at)
     case "instance-unready":
       return inInstance(app, event, (instance) => ({ ...instance, state: "unready", unreadyAt: at }))
     case "instance-crashed":

@@ -9,7 +9,7 @@ import { groupOf } from "./instances/groups.ts"
 import { replacementTimes } from "./instances/hung-instances.ts"
 import { instanceSpec, runPolicyOf } from "./instances/instance-spec.ts"
 import { replacementPause } from "./instances/instances.ts"
-import { keptUntil } from "./instances/kept-pools.ts"
+import { keptPoolRestartsAt, keptUntil } from "./instances/kept-pools.ts"
 import { poolHealth, routeHealth } from "./instances/route-health.ts"
 import { isLeft } from "./instances/servers.ts"
 import {
@@ -530,9 +530,10 @@ function wakeTimes(app: Application, now: Instant): readonly Instant[] {
     const pools = [region.stable, region.active, ...region.kept].flatMap(
       (pool = 0) => app.rollouts[pool] ?? [],
     )
-    const restarts = pools.flatMap((pool) =>
-      Object.keys(pool.restarts ?? {}).map((type) => restartAt(pool, type)),
-    )
+    const restarts = pools.flatMap((pool) => [
+      ...Object.keys(pool.restarts ?? {}).map((type) => restartAt(pool, type)),
+      keptPoolRestartsAt(app, region, pool),
+    ])
     times.push(
       ...[spentAt(app, region, now), keptUntil(app, region), ...restarts].filter((at) => at !== undefined),
     )

@@ -4,7 +4,8 @@ import type { Application } from "../state/application.ts"
 import type { Event } from "../state/events.ts"
 import { originalOf, poolOf, poolsIn } from "../state/places.ts"
 import { ofType, typeOf, web } from "../state/process-types.ts"
-import { stableAfter, withFailedReplacement, withReplacement } from "../state/restarts.ts"
+import { withFailedReplacement, withReplacement } from "../state/replacements.ts"
+import { stableAfter } from "../state/restarts.ts"
 import { regionPolicy } from "../state/rollout.ts"
 import { inInstance, inPool, inRegion } from "./update.ts"
 
@@ -27,8 +28,7 @@ export function crashed(
   const instance = region?.instances[event.instance]
   if (!region || !instance || event.lost) return ended
   // A replacement that cannot start points to a dependency, and does not count against the release.
-  if (originalOf(region, instance))
-    return inPool(ended, instance.pool, (rollout) => withFailedReplacement(rollout, at))
+  if (originalOf(region, instance)) return inPool(ended, instance.pool, withFailedReplacement)
   const type = typeOf(instance)
   // Many workers exit on purpose after a number of jobs, and expect to be restarted.
   if (type !== web && code === 0 && instance.state === "ready") return ended
@@ -39,10 +39,39 @@ export function crashed(
     const total = (before?.total ?? 0) + Number(counts)
     const hadRun = instance.state !== "starting" && at - instance.requestedAt >= stableAfter
     const consecutive = hadRun ? 1 : (before?.consecutive ?? 0) + 1
+    const failedStarts = (before?.failedStarts ?? 0) + Number(instance.state === "starting")
     return {
       ...rollout,
       ...(type === web && counts ? { crashes: rollout.crashes + 1, crashed: because } : {}),
-      restarts: { ...rollout.restarts, [type]: { total, consecutive, at, instance: instance.id, because } },
+      restarts: {
+        ...rollout.restarts,
+        [type]: { total, consecutive, failedStarts, at, instance: instance.id, because },
+      },
+    }
+  })
+}
+
+export function becameReady(
+  app: Application,
+  event: Extract<Event, { type: "instance-ready" }>,
+  at: Instant,
+): Application {
+  const ready = inInstance(app, event, (instance) => ({
+    ...instance,
+    state: "ready",
+    address: event.address,
+    readyAt: instance.readyAt ?? at,
+  }))
+  const instance = app.regions.find(({ name }) => name === event.region)?.instances[event.instance]
+  if (instance?.state !== "starting") return ready
+  const type = typeOf(instance)
+  // The pool can start again.
+  return inPool(ready, instance.pool, (rollout) => {
+    const [restarts, { replacements }] = [ofType(rollout.restarts, type), rollout]
+    return {
+      ...rollout,
+      ...(restarts && { restarts: { ...rollout.restarts, [type]: { ...restarts, failedStarts: 0 } } }),
+      ...(replacements && type === web && { replacements: { ...replacements, failures: 0 } }),
     }
   })
 }

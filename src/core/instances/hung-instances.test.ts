@@ -29,8 +29,8 @@ it("replaces all hung instances within a minute, and says what it is doing", () 
 })
 
 it.each([
-  ["wait for it", false, 2],
-  ["crash without it", true, 4],
+  ["wait for it", false, 6],
+  ["crash without it", true, 6],
 ])("keeps its instances through ten minutes without a database, if new ones %s", (_, crashes, starts) => {
   const { world, ids } = failing(oneRegion({}, { size: 4 }))
   world.faults = { neverHealthy: new Set([world.stableRelease("prod") ?? ""]) }
@@ -41,6 +41,36 @@ it.each([
   for (const id of ids) world.recover(id)
   world.settle()
   expect([idsOf(world), startsIn(world) - 4, world.state.rollouts[1]?.crashes]).toEqual([ids, starts, 0])
+})
+
+it("replaces instances that never reconnect within three minutes of the database's return, kept ones last", () => {
+  const world = served(oneRegion())
+  world.push("b2", oneRegion())
+  world.allTheWay()
+  const ids = idsOf(world)
+  world.faults = { neverHealthy: new Set(world.instances("prod").map(({ release }) => release)) }
+  for (const id of ids) world.fail(id)
+  const poolsStarting = new Set<number>()
+  for (let second = 0; second < 1_800; second += 5) {
+    world.turn(5_000)
+    for (const { pool, state } of world.instances("prod")) if (state === "starting") poolsStarting.add(pool)
+  }
+  expect([...poolsStarting]).toEqual([2])
+  world.faults = {}
+  world.turns(180)
+  expect(statesOf(world)).toEqual(ids.map(() => "ready"))
+})
+
+it("gives a replacement more time if its original was slow to start", () => {
+  const world = new CoreWorld()
+  const release = world.push("a1", oneRegion({}, { size: 1, deadline: 600_000 }))
+  world.faults = { neverHealthy: new Set([release]) }
+  world.turns(100)
+  world.recover(idsOf(world)[0] ?? "")
+  world.allTheWay()
+  world.fail(idsOf(world)[0] ?? "")
+  world.turns(280)
+  expect(startsIn(world)).toBe(2)
 })
 
 it("keeps an instance that recovers just after its replacement has become healthy", () => {

@@ -2,9 +2,9 @@ import type { Draft } from "../evolve/draft.ts"
 import { formatDuration } from "../model/durations.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
-import { originalOf, webInstances } from "../state/places.ts"
+import { originalOf, stableIn, webInstances } from "../state/places.ts"
 import { isSingleton, sizeOf, web } from "../state/process-types.ts"
-import { nextReplacementAt } from "../state/restarts.ts"
+import { attemptInterval, nextReplacementAt } from "../state/replacements.ts"
 import { requestInstance, retire } from "./instances.ts"
 import { instancesOf, readyCount, stepOf, wantedCount } from "./pool-sizes.ts"
 import { isLeft } from "./servers.ts"
@@ -54,8 +54,10 @@ export function replacementDueAt(
   // Maintenance and migrations make healthy instances fail, and a halted release stays as it is for inspection.
   if (replaceAfter === "never" || region.maintenance || app.releaseJob || isLeaving(rollout)) return undefined
   if (!wantedCount(app, region, rollout, web)) return undefined
-  // An error may come from a dependency: a singleton might not start again, and a kept pool can wait.
-  if (!isUnresponsive && (isSingleton(rollout, web) || region.kept.includes(pool))) return undefined
+  // An error may come from a dependency: a singleton might not start again, and a kept pool waits for the stable one.
+  const stable = stableIn(app, region)
+  const awaitsStable = region.kept.includes(pool) && (!stable || readyCount(region, stable, web) === 0)
+  if (!isUnresponsive && (isSingleton(rollout, web) || awaitsStable)) return undefined
   const live = instancesOf(region, rollout, web).filter((one) => !one.retired)
   if (live.some(({ replaces }) => replaces === id)) return undefined
   if (readyCount(region, rollout, web) === 0) {
@@ -71,24 +73,48 @@ export function replacementDueAt(
 
 /** When `replaceHungInstances` may have to act without an event. */
 export const replacementTimes = (app: Application, region: Region): readonly Instant[] =>
-  webInstances(region).flatMap(
-    (instance) =>
-      (originalOf(region, instance)
-        ? provenAt(app, instance)
-        : replacementDueAt(app, region, instance, true)) ?? [],
-  )
+  webInstances(region).flatMap((instance) => {
+    const original = originalOf(region, instance)
+    return (
+      (original
+        ? (provenAt(app, instance) ?? givenUpAt(app, instance, original))
+        : replacementDueAt(app, region, instance, true)) ?? []
+    )
+  })
 
 /** Keeps one of the two instances once it is clear which; returns whether it was. */
 function finishReplacement(draft: Draft, region: Region, replacement: Instance, original: Instance): boolean {
+  const hasPassed = (time: Instant | undefined): boolean => time !== undefined && draft.at >= time
   if (original.state === "ready") retire(draft, region, replacement, `${original.id} has recovered`)
   else if (replacement.state === "unready")
     retire(draft, region, replacement, "it fails its health check too")
-  else if (draft.at >= (provenAt(draft.state, replacement) ?? Number.POSITIVE_INFINITY)) {
-    const because = describeFailure(draft, original)
-    const exit = { code: undefined, signal: undefined, because }
-    draft.conclude({ type: "instance-crashed", region: region.name, instance: original.id, exit }, because)
-  } else return false
+  else if (hasPassed(provenAt(draft.state, replacement))) countAsCrashed(draft, region, original)
+  // An instance that does not respond yet may still be starting, and has until the region's deadline.
+  else if (
+    hasPassed(givenUpAt(draft.state, replacement, original)) &&
+    !draft.unresponsive.has(replacement.id)
+  )
+    countAsCrashed(draft, region, replacement)
+  else return false
   return true
+}
+
+function countAsCrashed(draft: Draft, region: Region, instance: Instance): void {
+  const because = describeFailure(draft, instance)
+  const exit = { code: undefined, signal: undefined, because }
+  draft.conclude({ type: "instance-crashed", region: region.name, instance: instance.id, exit }, because)
+}
+
+/** A replacement that started without its database may never connect, so it makes way for the next attempt. */
+function givenUpAt(
+  { rollouts }: Application,
+  replacement: Instance,
+  original: Instance,
+): Instant | undefined {
+  const rollout = rollouts[replacement.pool]
+  if (!rollout || replacement.state !== "starting" || original.readyAt === undefined) return undefined
+  const usualStart = original.readyAt - original.requestedAt
+  return replacement.requestedAt + Math.max(attemptInterval(rollout), 3 * usualStart)
 }
 
 /** When a dependency returns, the original needs a few checks longer, and may hold sessions that are worth keeping. */
@@ -97,7 +123,10 @@ function provenAt({ rollouts }: Application, { pool, readyAt }: Instance): Insta
   return health && readyAt && readyAt + health.timeout + (health.healthy + 1) * health.every
 }
 
-function describeFailure({ at, probes }: Draft, { id, unreadyAt = at }: Instance): string {
+function describeFailure(
+  { at, probes }: Draft,
+  { id, requestedAt, unreadyAt = requestedAt }: Instance,
+): string {
   const probe = probes.get(id)
   return `it has failed its health check for ${formatDuration(at - unreadyAt)}${probe ? `: ${probe}` : ""}`
 }

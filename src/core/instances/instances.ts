@@ -4,10 +4,10 @@ import type { Duration } from "../model/time.ts"
 import type { Group, Instance, Region } from "../state/application.ts"
 import { groupsIn, originalOf, poolsIn, runningIn } from "../state/places.ts"
 import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
-import { isBackingOff } from "../state/restarts.ts"
+import { cannotStart, isBackingOff } from "../state/restarts.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { groupOf, membersOf, restoreCapacity, sizeGroup, usesGroup } from "./groups.ts"
-import { awaitsKeptPool } from "./kept-pools.ts"
+import { awaitsKeptPool, keptPoolRestartsAt } from "./kept-pools.ts"
 import { instancesOf, leastUsefulFirst, stepOf, wantedCount } from "./pool-sizes.ts"
 import { isLeft, isLost, placeFor } from "./servers.ts"
 
@@ -114,9 +114,11 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
   const paused =
     (replacing && draft.at < newest + replacementPause) ||
     isBackingOff(rollout, type, draft.at) ||
+    draft.at < (keptPoolRestartsAt(draft.state, region, rollout) ?? 0) ||
     awaitsKeptPool(draft.state, region, rollout)
   const missing = Math.min(
     wanted - good.length,
+    startsAllowed(rollout, type, live),
     capacityFor(draft, rollout, wanted, instances),
     singletonCapacity(draft, region, rollout, type, wanted),
   )
@@ -130,6 +132,12 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
     wanted,
   )
 }
+
+/** A pool that cannot start tries one instance at a time on each server, until one becomes healthy. */
+const startsAllowed = (rollout: Rollout, type: string, live: readonly Instance[]): number =>
+  cannotStart(rollout, type)
+    ? regionPolicy(rollout).servers.length - live.filter(({ state }) => state === "starting").length
+    : Number.POSITIVE_INFINITY
 
 /** A singleton starts only after its predecessor has exited, or an operator has drained its unreachable server. */
 function singletonCapacity(

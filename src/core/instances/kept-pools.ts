@@ -1,7 +1,9 @@
 import type { Draft } from "../evolve/draft.ts"
-import type { Instant } from "../model/time.ts"
+import type { Duration, Instant } from "../model/time.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
 import { activeIn, stableIn } from "../state/places.ts"
+import { web } from "../state/process-types.ts"
+import { cannotStart } from "../state/restarts.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { waitsForItsServer } from "./servers.ts"
 import { isLeaving } from "./traffic.ts"
@@ -12,6 +14,19 @@ export function keptUntil(app: Application, region: Region): Instant | undefined
   return region.kept.length > 0 && endedAt !== undefined && policy?.keepFor !== undefined
     ? endedAt + Math.max(policy.keepFor, policy.migrations?.window ?? 0)
     : undefined
+}
+
+const sharedFailureDelay: Duration = 5 * 60_000
+
+/** A kept pool that cannot start, like the stable one, tries rarely: both probably lack a dependency. */
+export function keptPoolRestartsAt(app: Application, region: Region, rollout: Rollout): Instant | undefined {
+  const stable = stableIn(app, region)
+  const isWaiting =
+    region.kept.includes(rollout.number) &&
+    stable?.phase.name === "succeeded" &&
+    cannotStart(stable, web) &&
+    cannotStart(rollout, web)
+  return isWaiting ? (rollout.restarts?.[web]?.at ?? 0) + sharedFailureDelay : undefined
 }
 
 export function expireKeptPools(draft: Draft, region: Region): void {

@@ -313,7 +313,7 @@ export type Instance = {
   readonly unreadyAt?: Instant | undefined
   /** The unhealthy instance that it was started beside; see `originalOf`. */
   readonly replaces?: InstanceId | undefined
-  /** When such a replacement became healthy. */
+  /** When it first became healthy. */
   readonly readyAt?: Instant | undefined
   readonly address: string | undefined
   /** Why it must stop once a replacement is ready: drift, or an operator's command. */

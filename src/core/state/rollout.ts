@@ -98,8 +98,7 @@ type Pool = {
   readonly crashed?: string | undefined
   /** By process type. */
   readonly restarts?: Readonly<Record<string, Restarts>> | undefined
-  /** The recent attempts to replace hung instances, and the time of the latest. */
-  readonly replacements?: { readonly count: number; readonly at: Instant } | undefined
+  readonly replacements?: Replacements | undefined
   /** An operator let it continue although its workers keep crashing. */
   readonly workersWaived?: true | undefined
   /** Sizes that replace those of the policy. */
@@ -121,9 +120,21 @@ export type Restarts = {
   readonly total: number
   /** Crashes since an instance last ran for a while. */
   readonly consecutive: number
+  /** Instances that crashed before they were healthy, since the last one that became healthy. */
+  readonly failedStarts?: number | undefined
   readonly at: Instant
   readonly instance: InstanceId
   readonly because: string
+}
+
+/** The recent attempts to replace the hung instances of a pool. */
+export type Replacements = {
+  /** Attempts that have not failed. */
+  readonly count: number
+  /** Attempts in a row whose instance never became healthy. */
+  readonly failures: number
+  /** The start of the latest attempt. */
+  readonly at: Instant
 }
 
 /** One step of a schedule. Capacity and weight are shares, 0 to 1, of a full pool and of the route. */

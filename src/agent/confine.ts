@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { constants, tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import type { Sandbox, SandboxOutcome, SandboxSpec } from "../ports/sandbox.ts"
+import { coverSockets } from "./cover-sockets.ts"
 import { lowerSessionPriority, lowPriority } from "./low-priority.ts"
 
 /** The kinds of confinement, strongest first; the first one that works on this machine is used. */
@@ -14,7 +15,7 @@ type Confinement = {
   readonly hasNamespaces: boolean
 }
 
-type Request = Pick<SandboxSpec, "network" | "jobFolder">
+type Request = Pick<SandboxSpec, "network" | "jobFolder" | "coveredSockets">
 
 /** User ids that distributions leave free, between systemd's users and those of our instances. */
 const free = Array.from({ length: 22 }, (_, i) => 60_578 + i)
@@ -55,13 +56,14 @@ const hideOtherJobs = (folder: string): readonly string[] => [
 
 const inNamespaces =
   (user: readonly string[], then: readonly string[]) =>
-  ({ network, jobFolder }: Request): readonly string[] => [
+  ({ network, jobFolder, coveredSockets = [] }: Request): readonly string[] => [
     ...withUs,
     "unshare",
     ...user,
     ...(network === "none" ? ["--net"] : []),
     ...["--pid", "--fork", "--kill-child", "--mount-proc"],
     ...first,
+    ...coverSockets(coveredSockets),
     ...(jobFolder === undefined ? [] : hideOtherJobs(jobFolder)),
     ...then,
   ]
@@ -156,7 +158,7 @@ export const processSandbox: Sandbox = {
     const { env, restore } = deferred(request.env)
     const [file, ...args] = [
       ...(request.priority === "low" ? lowPriority : []),
-      ...argv({ network: request.network, jobFolder: hidesOtherJobs() ? request.jobFolder : undefined }),
+      ...argv(hidesOtherJobs() ? request : { network: request.network }),
       "sh",
       "-c",
       `${restore}exec sh -c "$1"`,

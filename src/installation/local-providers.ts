@@ -10,6 +10,7 @@ import type { ArtifactTransfer, Trees } from "../ports/artifacts.ts"
 import type { Builder } from "../ports/builder.ts"
 import type { Compute } from "../ports/compute.ts"
 import type { NodeRuntimes } from "../ports/node-runtimes.ts"
+import type { Sandbox } from "../ports/sandbox.ts"
 import { processBuilder, provenancesIn, treesOfImages } from "../providers/builder/index.ts"
 import { systemClock } from "../providers/clock/system.ts"
 import { ContainerSpecs, processCompute, sideBySide } from "../providers/compute/index.ts"
@@ -21,6 +22,8 @@ import { serverNodes } from "./server-nodes.ts"
 /** Without `socket`, the engine is looked for when the first image needs it. */
 export type LocalOptions = Omit<ContainerOptions, "socket" | "artifacts"> & {
   readonly socket?: string | undefined
+  /** For builds without a Dockerfile; absent: that of an agent. */
+  readonly sandbox?: Sandbox | undefined
 }
 
 export type LocalProviders = {
@@ -33,13 +36,13 @@ export type LocalProviders = {
 
 /** The providers of `--compute process`: processes, and containers for applications with `build.dockerfile`. */
 export function localProviders(options: LocalOptions): LocalProviders {
-  const { dir, path, host } = options
+  const { dir, path, host, sandbox = processSandbox } = options
   const artifacts = artifactFolder(join(dir, "artifacts"))
   const runtimes = serverNodes(resolve(dir))
   const provenances = provenancesIn(join(dir, "images"))
   const isImage = async (digest: Digest): Promise<boolean> => (await provenances.of(digest)) !== undefined
   const trees = treesOfImages(provenances, artifacts)
-  const folderBuilder = processBuilder({ sandbox: processSandbox, artifacts, path })
+  const folderBuilder = processBuilder({ sandbox, artifacts, path })
 
   let opening: Promise<ContainerProviders> | undefined
   /** A failure is not kept, so that an engine can be installed while the agent runs. */

@@ -16,6 +16,8 @@ export type SandboxSpec = {
   readonly priority?: JobPriority | undefined
   /** `none`: only a private loopback, where the machine supports that; otherwise the log says so. */
   readonly network: "none" | "allowed"
+  /** Unix sockets that the command cannot connect to, where the machine supports that. */
+  readonly coveredSockets?: readonly string[] | undefined
 }
 
 export type SandboxOutcome =

@@ -10,8 +10,8 @@ const usualPlaces = [
   "/cloudsql/*/.s.*",
 ]
 
-/** They resolve the names of users. */
-const nameService = /\/(nscd|nslcd|sss|userdb)\//
+/** They resolve the names of users and hosts. */
+const nameService = /\/(nscd|nslcd|sss|userdb|resolve)\//
 
 /** The Unix sockets in this machine's file system, which a network namespace leaves reachable. */
 export function hostSockets(): readonly string[] {

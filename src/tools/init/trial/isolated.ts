@@ -3,17 +3,17 @@ import { once } from "node:events"
 import { existsSync } from "node:fs"
 import { extname, join } from "node:path"
 import { text } from "node:stream/consumers"
+import { processSandbox } from "../../../agent/confine.ts"
+import { coverSockets } from "../../../agent/cover-sockets.ts"
+import type { Sandbox } from "../../../ports/sandbox.ts"
 import { closeBeforeCleanup } from "../../demo/on-interruption.ts"
 import { hostSockets } from "./host-sockets.ts"
 import type { Observation, RunRequest } from "./observation.ts"
 
-/** Covers each socket before `--`, unless it has gone, and runs the command after it. */
-const script = `PATH=$PATH:/usr/sbin:/sbin ip link set lo up || exit
-while [ "$1" != -- ]; do mount -nc --bind /dev/null "$1" 2>/dev/null || [ ! -S "$1" ] || exit; shift; done
-shift; exec "$@"`
+const withLoopback = ["sh", "-c", 'PATH=$PATH:/usr/sbin:/sbin ip link set lo up && exec "$@"', "immunity"]
 
 function prefix(): readonly string[] {
-  const isolated = ["--net", "--mount", "sh", "-c", script, "immunity", ...hostSockets(), "--"]
+  const isolated = ["--net", "--mount", ...withLoopback, ...coverSockets(hostSockets())]
   return process.getuid?.() === 0
     ? ["unshare", ...isolated]
     : [
@@ -27,6 +27,11 @@ export function canIsolate(): boolean {
   if (!existsSync("/proc/net/unix")) return false
   const [file = "", ...args] = [...prefix(), "true"]
   return spawnSync(file, args, { stdio: "ignore", timeout: 30_000 }).status === 0
+}
+
+/** For builds, which need the network for their packages, but no database of this machine. */
+export const withoutHostSockets: Sandbox = {
+  run: (spec, log, signal) => processSandbox.run({ ...spec, coveredSockets: hostSockets() }, log, signal),
 }
 
 /** Observes a run in a child process, which removes its instances if this process dies. */

@@ -122,7 +122,10 @@ it("keeps a migration from a database that the code itself names", async () => {
     expect(stdout).toMatch(/does not work yet: the release command exited with code 1: .*ECONNREFUSED/)
 })
 
-it("keeps a migration from a database on a Unix socket", async () => {
+it.each([
+  ["the release command", "release: node migrate.js\n", []],
+  ["the build", "", ["--build", "node migrate.js"]],
+])("keeps %s from a database on a Unix socket", async (_, release, args) => {
   let connections = 0
   const path = join(testFolder(), "the database")
   chmodSync(dirname(path), 0o755)
@@ -132,11 +135,14 @@ it("keeps a migration from a database on a Unix socket", async () => {
   })
   onTestFinished(() => void database.close())
   await once(database, "listening")
-  const { stdout } = await init({
-    Procfile: "web: node server.js\nrelease: node migrate.js\n",
-    "server.js": server(""),
-    "migrate.js": `require("node:net").connect(${JSON.stringify(path)}).resume()`,
-  })
+  const { stdout } = await init(
+    {
+      Procfile: `web: node server.js\n${release}`,
+      "server.js": server(""),
+      "migrate.js": `require("node:net").connect(${JSON.stringify(path)}).resume()`,
+    },
+    ...args,
+  )
   expect(connections).toBe(0)
   if (canIsolate()) expect(stdout).toContain("ECONNREFUSED")
 })

@@ -13,7 +13,7 @@ import { routesOf } from "../listening.ts"
 import type { Project } from "../project.ts"
 import { sourceOf } from "../source.ts"
 import { connection } from "./after-failure.ts"
-import { observeInChild } from "./isolated.ts"
+import { observeInChild, withoutHostSockets } from "./isolated.ts"
 import { nextStep } from "./next-step.ts"
 import type { Observation } from "./observation.ts"
 import { archiveSource } from "./source-archive.ts"
@@ -49,8 +49,13 @@ export async function runTrial(
   const dir = cleanup.adopt(temporaryFolder("immunity-trial"), removeFolder)
   // Builds and instances run as other users.
   chmodSync(dir, 0o711)
-  const { app, folder, project, engine: socket } = options
-  const providers = localProviders({ dir, path: toolPath(), socket })
+  const { app, folder, project, engine: socket, isOffline } = options
+  const providers = localProviders({
+    dir,
+    path: toolPath(),
+    socket,
+    ...(isOffline && { sandbox: withoutHostSockets }),
+  })
   const builds = new TrialBuilds(dir, archiveSource(folder, project, dir), app, providers)
   const runner = new TrialRunner(dir, builds, options)
   let best = await runner.try(guesses[0])

@@ -20,8 +20,8 @@ export function handleAssessment(draft: Draft, { rollout: number, since, assessm
   if (!rollout || !region || watchedIn(draft.state, region, draft.at) !== rollout) return
   // The assessment may have been made before the latest step began.
   if (region.maintenance || since !== rollout.suspicion?.since) return
-  // A lock may keep a release withdrawn after its experiment has been abandoned.
-  if (isExperimenting(rollout) && obstacleToPrevious(draft.state, rollout)) return
+  // A pause or a lock may keep a release withdrawn although its experiment must not continue.
+  if (isExperimenting(rollout) && obstacleToContinue(draft, region, rollout) !== undefined) return
   if (rollout.phase.name === "succeeded") handleLateFault(draft, rollout, assessment)
   else handleSharedHarm(draft, rollout, assessment)
 }
@@ -42,20 +42,21 @@ function limitExperiment(
   rollout: Rollout,
   { symptom, step, since }: Suspicion,
 ): void {
-  const isComparison = step === "comparison"
-  const obstacle =
-    draft.limits.killed ??
-    (region.maintenance && "maintenance began") ??
-    obstacleToPrevious(draft.state, rollout) ??
-    (isComparison && comparedPool(draft.state, region) === undefined
-      ? "the previous release is no longer kept"
-      : undefined)
+  const obstacle = obstacleToContinue(draft, region, rollout)
   if (obstacle !== undefined) return carryOn(draft, rollout, `the experiment was abandoned: ${obstacle}`)
   if (draft.at < since + maxStepDuration) return
-  if (!isComparison) return carryOn(draft, rollout, "the experiment was inconclusive")
+  if (step !== "comparison") return carryOn(draft, rollout, "the experiment was inconclusive")
   const because = `${symptom.because}. The comparison with the previous release was inconclusive`
   reportHarm(draft, rollout, symptom, { cause: "unknown", because })
 }
+
+const obstacleToContinue = (draft: Draft, region: Region, rollout: Rollout): string | undefined =>
+  draft.limits.killed ??
+  (region.maintenance && "maintenance began") ??
+  obstacleToPrevious(draft.state, rollout) ??
+  (rollout.suspicion?.step === "comparison" && comparedPool(draft.state, region) === undefined
+    ? "the previous release is no longer kept"
+    : undefined)
 
 /** Whether the rollout has been stopped or completed by other means during an experiment. */
 function hasMovedOn({ phase, suspicion }: Rollout): boolean {

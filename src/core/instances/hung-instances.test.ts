@@ -151,3 +151,15 @@ it("replaces nothing during maintenance, or with replaceAfter: never", () => {
     expect(idsOf(world)).toEqual(ids)
   }
 })
+
+it("keeps the original when its server returns before the replacement has proved itself", () => {
+  const { world, ids } = failing(oneRegion({}, { size: 1 }))
+  world.turn()
+  world.turn(30_000)
+  world.turn(0)
+  world.silent.set("local", 60_000)
+  world.turn(0)
+  world.silent.clear()
+  world.turn(0)
+  expect(world.instances("prod").find(({ id }) => id === ids[0])).toMatchObject({ retired: undefined })
+})

@@ -205,6 +205,8 @@ export function retireSurplus(draft: Draft, region: Region, because: string, onl
       const good = instancesOf(region, rollout, type)
         .filter(({ retired, condemned, server }) => !retired && !condemned && !isLeft(draft.state, server))
         .sort(leastUsefulFirst)
+        // A replacement that has not proved itself yet goes before its original.
+        .sort((a, b) => Number(!originalOf(region, a)) - Number(!originalOf(region, b)))
       for (const instance of good.slice(0, Math.max(0, good.length - wanted)))
         retire(draft, region, instance, because)
     }

@@ -7,8 +7,8 @@ import { obstacleToReturn } from "../releases/return-rule.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { originOf, previousIn } from "../releases/rollback-target.ts"
 import type { Application, Region } from "../state/application.ts"
-import { stableIn } from "../state/places.ts"
-import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import { activeIn, stableIn } from "../state/places.ts"
+import { type Rollout, regionPolicy, underway } from "../state/rollout.ts"
 import { receivedTraffic } from "../state/soundness.ts"
 import { endTrial } from "./end-trial.ts"
 import { cannotRollBack, halt, holdRollout, propose } from "./hold.ts"
@@ -107,12 +107,13 @@ type OtherRegion = {
   readonly to: RolloutNumber | undefined
 }
 
-/** The other production regions on the same release that are rolled back with it. */
+/** The other production regions that are rolled back with it, because they run the release or are rolling it out. */
 function otherRegions(draft: Draft, rollout: Rollout, { automatic }: Retreat): readonly OtherRegion[] {
   if (rollout.policy.rollback.scope !== "production" || !regionPolicy(rollout).production) return []
   return draft.state.regions.flatMap((region) => {
-    const serving = stableIn(draft.state, region)
-    if (region.name === rollout.region || region.active !== undefined) return []
+    const active = activeIn(draft.state, region)
+    if (region.name === rollout.region || (active && !isReplacing(active))) return []
+    const serving = active ?? stableIn(draft.state, region)
     if (serving?.release !== rollout.release || !regionPolicy(serving).production) return []
     if (automatic && obstacleToReturn(draft.state, "failed-elsewhere", serving)) return []
     if (automatic && autonomyOf(draft, serving, "rollback") !== "auto") return []
@@ -120,6 +121,9 @@ function otherRegions(draft: Draft, rollout: Rollout, { automatic }: Retreat): r
     return [{ region, serving, to: fallbackPool(draft.state, serving) }]
   })
 }
+
+const isReplacing = ({ purpose, phase, from }: Rollout): boolean =>
+  purpose === "deploy" && from !== undefined && underway(phase) !== undefined
 
 function rollBackOther(
   draft: Draft,

@@ -162,3 +162,17 @@ it("keeps a rotation in the regions where it succeeded when a later region rolls
     /^a100000.c2 is still receiving traffic in prod3\. .* replaced value of API_KEY/,
   )
 })
+
+it("stops a release's rollout in the next region when it is rolled back in an earlier one", () => {
+  const world = served(papiPolicy())
+  const commit = world.push("b2", papiPolicy())
+  for (let i = 0; i < 20 && active(world, "prod4")?.phase.name !== "baking"; i++) {
+    world.evaluate([verdict("ok", true)])
+    world.approveAll()
+    world.settle()
+  }
+  const rollout = world.state.regions.find(({ name }) => name === "prod3")?.stable ?? 0
+  world.dispatch({ type: "rollback", rollout, reason: "a late fault" })
+  world.allTheWay()
+  expect(["prod3", "prod4"].map((name) => world.stableRelease(name))).not.toContain(commit)
+})

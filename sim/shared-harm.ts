@@ -30,10 +30,14 @@ function isHarmedByInstances({ server, timeline }: World, { route }: RouteSpec):
   return false
 }
 
-export function isHarmedByMigration({ server, source, timeline }: World, route: string): boolean {
+export function isHarmedByMigration(
+  { server, source, timeline }: World,
+  route: string,
+  at = timeline.now,
+): boolean {
   for (const { app, job, endsAt } of server.jobs.values()) {
     if (job.kind !== "task" || route !== `${app}/${job.instance.region}`) continue
-    const isBroken = endsAt <= timeline.now && timeline.now < endsAt + repairedAfter
+    const isBroken = endsAt <= at && at < endsAt + repairedAfter
     if (isBroken && source.natureOf(job.instance.release) === "harmful-migration") return true
   }
   return false

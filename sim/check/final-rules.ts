@@ -18,6 +18,8 @@ import { emptyApplication } from "../../src/core/state/empty-application.ts"
 import { typesOf } from "../../src/core/state/process-types.ts"
 import { terminal } from "../../src/core/state/rollout.ts"
 import type { Cluster } from "../cluster.ts"
+import { epoch } from "../policy.ts"
+import { isHarmedByMigration } from "../shared-harm.ts"
 import { commitId } from "../source.ts"
 import { linkHash } from "../store.ts"
 import type { RolloutHistory } from "./committed-log.ts"
@@ -255,7 +257,8 @@ export function checkOutcomes(cluster: Cluster): void {
             by !== "immunity",
         )
       const nature = serving?.from === undefined || accepted ? undefined : source.natureOf(serving.release)
-      if (releases[last]?.nature === "good" && stable !== commit && !behindBad(cluster, name, last))
+      const isExcused = behindBad(cluster, name, last) || metBrokenData(cluster, name, commit)
+      if (releases[last]?.nature === "good" && stable !== commit && !isExcused)
         check.violated("L1", `${name}: the good release is not in ${region.name}`)
       if (
         nature === "never-healthy" ||
@@ -297,3 +300,12 @@ function checkAutomaticRollback({ check, source, scenario, store }: Cluster, pas
 const behindBad = (cluster: Cluster, app: string, last: number): boolean =>
   cluster.check.log.state(app)?.quarantine[builtRelease(commitId(app, last))] !== undefined &&
   cluster.scenario.apps.some(({ releases }) => releases.some(({ irreversible }) => irreversible))
+
+/** A release cannot prove itself while an earlier migration makes the requests of both sides fail. */
+const metBrokenData = (cluster: Cluster, app: string, commit: string): boolean =>
+  Object.values(cluster.check.log.state(app)?.rollouts ?? {}).some(
+    ({ release, region, phase }) =>
+      release === commit &&
+      (phase.name === "not-proven" || phase.name === "rolled-back") &&
+      isHarmedByMigration(cluster, `${app}/${region}`, phase.at - epoch),
+  )

@@ -75,6 +75,28 @@ describe("ten minutes without a database cause two notifications", () => {
     expect(sent()).toEqual(matching(/may not fit the data.*immunity rollback papi#2/, /^alert-ended/))
   })
 
+  it("if a rollout is in progress, which continues afterwards", () => {
+    const { policy, service, world, run, sent } = watched()
+    world.push("c3", policy)
+    service.run(10 * minute, () => service.weightOf("c3") > 0)
+    service.behaviour = () => ({ errors: 0.9 })
+    run(10, errors)
+    service.behaviour = () => ({})
+    run(30)
+    expect(sent()).toEqual(matching(/^alert-raised .*Requests in prod are failing/, /^alert-ended/))
+    expect(service.weightOf("c3")).toBe(100)
+  })
+
+  it("if one instance recovers two minutes after the others", () => {
+    const { world, run, sent } = watched()
+    const instance = world.instances("prod")[0]?.id ?? ""
+    const unhealthy: Condition = { kind: "instance-unhealthy", instance, rollout: 1, message: "503" }
+    run(10, errors, unhealthy)
+    run(2.5, unhealthy)
+    run(5)
+    expect(sent()).toHaveLength(2)
+  })
+
   it("if health checks fail while nobody is online", () => {
     const { service, world, run, sent } = watched()
     const instances = world.instances("prod")
@@ -130,6 +152,14 @@ it.each<Condition>([
   run(2, ...others)
   run(2, ...others, condition)
   expect(sent().slice(2)).toEqual([expect.stringContaining(condition.message)])
+})
+
+it("announces a problem that outlasts an outage", () => {
+  const { run, sent } = watched()
+  const problem: Condition = { kind: "history-unreadable", message: "no table" }
+  run(2, errors, problem)
+  run(5, problem)
+  expect(sent()).toEqual(matching(/^alert-raised/, /^alert-ended/, /^alert-raised .*no table/))
 })
 
 it("does not call an outage over while its server is unreachable", () => {

@@ -6,6 +6,7 @@ import { gitHosts, type NotifyPolicy, type Topic } from "../core/model/policy.ts
 import type { Application } from "../core/state/application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
 import { headRelease, newestRelease } from "../core/state/newest-release.ts"
+import { awaitsRecovery } from "../core/state/rollout.ts"
 import { isSameSchedule } from "../core/state/schedules.ts"
 import { blamesRelease } from "../core/state/suspicion.ts"
 import { joinSentences } from "../core/status/finding.ts"
@@ -111,6 +112,8 @@ function suits({ schedules = [] }: Application, { states }: NotifyPolicy, event:
     case "experiment-started":
     case "suspicion-ended":
       return states === false
+    case "held":
+      return states === false || !awaitsRecovery(event.hold)
     case "harm-reported":
       return states === false || blamesRelease(event.cause)
     case "schedule-ran":

@@ -348,3 +348,8 @@ export function underway(phase: Phase): Underway | undefined {
       return undefined
   }
 }
+
+/** Whether a hold ends by itself once the region, or the source of its metrics, has recovered. */
+export const awaitsRecovery = ({ why, proposal, weight }: Hold): boolean =>
+  proposal === undefined &&
+  (why === "shared-harm" || why === "baseline-unhealthy" || (why === "no-data" && weight !== "zero"))

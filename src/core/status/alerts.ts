@@ -10,6 +10,8 @@ const delays = {
   raiseTotalOutage: 15_000,
   /** How long a state must stay away, so that one that comes and goes is announced once. */
   end: 60_000,
+  /** The time that other regions and kept pools get to recover after production has. */
+  afterOutage: 2 * 60_000,
   /** Conditions are not stored, so a control plane that has taken over needs time to observe them again. */
   takeOver: 3 * 60_000,
   /** A total outage that begins later than this after a partial one is news. */
@@ -18,7 +20,7 @@ const delays = {
 
 const outage = "outage"
 
-/** `since`: when a subject's state was first seen. `goneAt`: when it disappeared, if it has. */
+/** `since`: from when a subject's state counts. `goneAt`: when it disappeared, if it has. */
 type Presence = { readonly since: Instant; readonly goneAt?: Instant }
 
 /** By subject. It is kept in memory between reviews. */
@@ -40,7 +42,10 @@ export function reviewAlerts(situation: Situation, before: Presences): Review {
   for (const subject of new Set([...current.keys(), ...open.keys(), ...before.keys()])) {
     const [state] = current.get(subject) ?? []
     const [alert, known] = [open.get(subject), before.get(subject)]
-    if (state && !alert && isInOutage && isSymptom(state)) continue
+    if (state && !alert && isInOutage && isSymptom(state)) {
+      presences.set(subject, { since: at + delays.afterOutage })
+      continue
+    }
     const since = alert?.since ?? known?.since ?? at
     if (state || (subject === outage && isOutageUnsettled)) {
       presences.set(subject, { since })

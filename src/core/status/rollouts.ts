@@ -6,7 +6,7 @@ import { acceptCommand } from "../releases/intended-changes.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
-import { type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
+import { awaitsRecovery, type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
 import { isSound } from "../state/soundness.ts"
 import { blockingHook } from "./commits.ts"
 import { clause, type Finding, type Situation, type StateName, stoppedRelease } from "./finding.ts"
@@ -68,7 +68,9 @@ export const held = (situation: Situation): readonly RolloutFinding[] =>
   unfinished(situation.app).flatMap((rollout) => {
     const remedy = remedyFor(situation.app, rollout)
     const hold = freezeOf(situation, rollout) ?? (remedy && { action: remedy })
-    return hold ? [{ ...describe(situation, rollout), ...hold, announcement: stoppedRelease }] : []
+    const { phase } = rollout
+    const announcement = phase.name === "holding" && awaitsRecovery(phase.hold) ? "symptom" : stoppedRelease
+    return hold ? [{ ...describe(situation, rollout), ...hold, announcement }] : []
   })
 
 export const inProgress = (situation: Situation): readonly RolloutFinding[] =>

@@ -171,8 +171,9 @@ it("stops a release's rollout in the next region when it is rolled back in an ea
     world.approveAll()
     world.settle()
   }
+  expect(active(world, "prod4")).toMatchObject({ release: commit, hadTraffic: true })
   const rollout = world.state.regions.find(({ name }) => name === "prod3")?.stable ?? 0
-  world.dispatch({ type: "rollback", rollout, reason: "a late fault" })
-  world.allTheWay()
-  expect(["prod3", "prod4"].map((name) => world.stableRelease(name))).not.toContain(commit)
+  expect(world.dispatch({ type: "rollback", rollout, reason: "a late fault" }).refused).toBeUndefined()
+  world.settle()
+  expect(world.instances("prod4").map(({ release }) => release)).not.toContain(commit)
 })

@@ -120,7 +120,9 @@ async function beAtRest(
     cluster.pendingCommands.size > 0 ||
     (timeline.now < scenario.calmFrom + cleanUp && scenario.apps.some(({ name }) => isStopped(cluster, name)))
   let tables: string
+  let impulses: number
   do {
+    impulses = impulsesIn(cluster)
     tables = table()
     await until(timeline.now + 3_000)
   } while (
@@ -136,8 +138,15 @@ async function beAtRest(
   check.mutations = 0
   await until(timeline.now + rest)
   if (broken()) return
+  if (impulsesIn(cluster) > impulses) return beAtRest(cluster, until, broken, rest)
   // An idle cluster pushes only its unchanged tables.
   const pushes = scenario.apps.length * Math.ceil(rest / pushedEvery)
   if (check.mutations > pushes || table() !== tables)
     check.violated("L5", `${check.mutations} orders in ${rest / 1_000} s at rest`)
 }
+
+/** Events that may come late, and then give Immunity work: an operator's command, or an experiment about past errors. */
+const impulsesIn = ({ store }: Cluster): number =>
+  [...store.streams.values()]
+    .flat()
+    .filter(({ by, event }) => by !== "immunity" || event.type === "experiment-started").length

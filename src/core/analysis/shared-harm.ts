@@ -168,7 +168,8 @@ function onNoRecovery(draft: Draft, rollout: Rollout, { symptom, step }: Running
 
 /** Ends a suspicion without a finding against the release, once the rollout may continue. */
 export function carryOn(draft: Draft, rollout: Rollout, because: string): void {
-  if (isHeldForHarm(rollout) && blockerOf(draft, "advance", rollout)) return
+  // Under the kill switch, the release would not get its traffic back, and its window would pass without any.
+  if (isHeldForHarm(rollout) && (draft.limits.killed || blockerOf(draft, "advance", rollout))) return
   endSuspicion(draft, rollout, because)
   endHold(draft, rollout, because)
 }

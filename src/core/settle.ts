@@ -17,6 +17,7 @@ import { beginRestore } from "./operations/restore.ts"
 import { mayContract, reportContractWait } from "./releases/migrations.ts"
 import { progress, startProvisioning } from "./rollout/advance.ts"
 import { followMaintenance } from "./rollout/maintenance.ts"
+import { followOutage } from "./rollout/outage-hold.ts"
 import { cancelBlockedRecreate, mayRecreate } from "./rollout/recreate.ts"
 import { leaveWithdrawn } from "./rollout/supersede.ts"
 import { watchWorkers } from "./rollout/workers.ts"
@@ -40,7 +41,7 @@ const onActive =
 const regionRules: readonly RegionRule[] = [
   beginRestore,
   limitSuspicions,
-  ...[gates, followMaintenance, watchWorkers, cancelBlockedRecreate, progress].map(onActive),
+  ...[gates, followMaintenance, followOutage, watchWorkers, cancelBlockedRecreate, progress].map(onActive),
   endCostlyPools,
   expireKeptPools,
   keepInstances,

@@ -5,6 +5,7 @@ import type { Verdict } from "../model/verdict.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
 import type { AnalysisFact } from "../state/input.ts"
 import {
+  isHeldForOutage,
   type Rollout,
   requiredTime,
   type Stage,
@@ -44,6 +45,7 @@ export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
   const phase = rollout && underway(rollout.phase)
   if (!rollout || !phase || stageOf(phase) !== fact.stage || lacksTraffic(draft.state, rollout))
     return undefined
+  if (isHeldForOutage(rollout)) return undefined
   // The comparison may have begun anew while this result was being measured.
   if (fact.comparedSince !== undefined && fact.comparedSince < (rollout.comparedSince ?? 0)) return undefined
   const window = "window" in phase ? phase.window : undefined

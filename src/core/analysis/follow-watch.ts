@@ -4,7 +4,7 @@ import type { Instant } from "../model/time.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Fact } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
-import type { Rollout } from "../state/rollout.ts"
+import { isHeldForOutage, type Rollout } from "../state/rollout.ts"
 import { isExperimenting, type Suspicion } from "../state/suspicion.ts"
 import { handleLateFault } from "./late-faults.ts"
 import { carryOn, handleSharedHarm } from "./shared-harm.ts"
@@ -19,7 +19,7 @@ export function handleAssessment(draft: Draft, { rollout: number, since, assessm
   const region = rollout && draft.region(rollout.region)
   if (!rollout || !region || watchedIn(draft.state, region, draft.at) !== rollout) return
   // The assessment may have been made before the latest step began.
-  if (region.maintenance || since !== rollout.suspicion?.since) return
+  if (region.maintenance || isHeldForOutage(rollout) || since !== rollout.suspicion?.since) return
   // A pause or a lock may keep a release withdrawn although its experiment must not continue.
   if (isExperimenting(rollout) && obstacleToContinue(draft, region, rollout) !== undefined) return
   if (rollout.phase.name === "succeeded") handleLateFault(draft, rollout, assessment)

@@ -11,7 +11,7 @@ import type { Application, Region } from "../state/application.ts"
 import type { Effect, JudgedBy, MeasureSpec } from "../state/effects.ts"
 import { poolName, routeName } from "../state/input.ts"
 import { stableIn, webInstances } from "../state/places.ts"
-import { type Rollout, regionPolicy, type Stage, underway } from "../state/rollout.ts"
+import { isHeldForOutage, type Rollout, regionPolicy, type Stage, underway } from "../state/rollout.ts"
 import { baselineRegion } from "./baseline.ts"
 import { stageOf } from "./check.ts"
 import { maxStepDuration } from "./suspicions.ts"
@@ -29,6 +29,7 @@ export function measurements(app: Application, rollout: Rollout): readonly Effec
     !region ||
     isLeaving(rollout) ||
     rollout.purpose === "restore" ||
+    isHeldForOutage(rollout) ||
     lacksTraffic(app, rollout)
   )
     return []

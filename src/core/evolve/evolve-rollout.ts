@@ -149,10 +149,12 @@ const expeditedBake = 30_000
 
 function resumed(rollout: Rollout, { at, by }: Recorded, isAfresh: true | undefined): Rollout {
   if (rollout.phase.name !== "holding") return rollout
-  const { during: phase } = rollout.phase
+  const { during: phase, hold } = rollout.phase
   return {
     ...rollout,
     ...(isAfresh ? { phase: afresh(phase, at), comparedSince: at } : { phase }),
+    // The previous release crashed too, so these crashes say nothing about this one.
+    ...(hold.why === "outage" && { crashes: 0 }),
     ...(by !== "immunity" && crashingWorker(rollout) ? { workersWaived: true } : {}),
   }
 }

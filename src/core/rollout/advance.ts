@@ -39,6 +39,7 @@ export function progress(draft: Draft, rollout: Rollout, region: Region): void {
       return
     case "holding":
       if (phase.hold.why === "no-capacity") return resumeWithCapacity(draft, rollout, region, phase.during)
+      if (phase.hold.why === "outage") return
       if (awaitsRollbackBudget(rollout)) return rollBackAtLast(draft, rollout)
       return standing(draft, rollout, phase.hold.until)
     case "aborting":

@@ -1,7 +1,7 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
-import { isHeldForHarm, isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
+import { isHeldForHarm, isHeldForOutage, isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { endTrial } from "./end-trial.ts"
 import { cannotRollBack } from "./hold.ts"
 import { fallbackPool } from "./rollback.ts"
@@ -47,8 +47,8 @@ export function leaveWithdrawn(draft: Draft): void {
 }
 
 /**
- * Replaces a rollout that is halted, is held for harm or never got traffic by a newer release. A first release that
- * serves alone stays until the newer one takes over.
+ * Replaces a rollout that is halted, is held for harm or an outage, or never got traffic by a newer release. A first
+ * release that serves alone stays until the newer one takes over.
  */
 export function yieldToNewer(draft: Draft, rollout: Rollout): void {
   const { number, region } = rollout
@@ -59,7 +59,8 @@ export function yieldToNewer(draft: Draft, rollout: Rollout): void {
     const because = "a newer release is waiting, and this one cannot be rolled back"
     return draft.conclude({ type: "hold-ended", rollout: number, because }, because)
   }
-  const isStuck = isHalted(rollout) || isHeldForHarm(rollout) || neverArrived(draft, rollout)
+  const isStuck =
+    isHalted(rollout) || isHeldForHarm(rollout) || isHeldForOutage(rollout) || neverArrived(draft, rollout)
   if (cannotRollBack(draft, rollout) || !isStuck) return
   if (blockerOf(draft, "prepare", { region, policy: rollout.policy })) return
   const because = "superseded by a newer release"

@@ -248,6 +248,8 @@ export type Hold = {
     | "baseline-unhealthy"
     /** The whole region is worse than before the release. */
     | "shared-harm"
+    /** Neither side has a healthy instance. */
+    | "outage"
     | "unsure"
     | "halted"
     | "paused"
@@ -330,6 +332,9 @@ export function regionPolicy(rollout: Rollout): RegionPolicy {
 export const isOpen = ({ phase }: Rollout): boolean =>
   !terminal(phase) && phase.name !== "aborting" && phase.name !== "rolling-back"
 
+export const isHeldForOutage = ({ phase }: Rollout): boolean =>
+  phase.name === "holding" && phase.hold.why === "outage"
+
 export const isHeldForHarm = ({ phase }: Rollout): boolean =>
   phase.name === "holding" && phase.hold.why === "shared-harm"
 
@@ -352,4 +357,4 @@ export function underway(phase: Phase): Underway | undefined {
 /** Whether a hold ends by itself once the region, or the source of its metrics, has recovered. */
 export const awaitsRecovery = ({ why, proposal, weight }: Hold): boolean =>
   proposal === undefined &&
-  (why === "shared-harm" || why === "baseline-unhealthy" || (why === "no-data" && weight !== "zero"))
+  (["outage", "shared-harm", "baseline-unhealthy"].includes(why) || (why === "no-data" && weight !== "zero"))

@@ -100,6 +100,8 @@ function remedyFor({ app }: Application, { phase, number }: Rollout): string | u
   const hold = phase.name === "holding" ? phase.hold : undefined
   if (hold?.why === "no-capacity" || (phase.name === "queued" && phase.lacks))
     return `The rollout continues when there is enough capacity. Free some or add a server: immunity servers ${app}`
+  if (hold?.why === "outage")
+    return `The rollout continues by itself, unless a newer release replaces it. Check the dependencies that both releases share: immunity logs ${app}`
   if (hold?.why === "baseline-unhealthy")
     return `The previous release is failing too, and the rollout continues when it recovers. Check the dependencies that they share: immunity why ${app}#${number}`
   if (hold?.why === "no-data")

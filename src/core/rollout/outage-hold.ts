@@ -1,0 +1,83 @@
+import { autonomyOf } from "../decision/autonomy.ts"
+import type { Draft } from "../evolve/draft.ts"
+import { instancesOf, isRecreating, readyCount } from "../instances/pool-sizes.ts"
+import { formatDuration } from "../model/durations.ts"
+import type { Duration } from "../model/time.ts"
+import type { Region } from "../state/application.ts"
+import { isUnhealthy } from "../state/places.ts"
+import { web } from "../state/process-types.ts"
+import { cannotStart } from "../state/restarts.ts"
+import { type Hold, type Rollout, underway } from "../state/rollout.ts"
+import { startProvisioning } from "./advance.ts"
+import { cannotRollBack, holdRollout } from "./hold.ts"
+import { rollBack } from "./rollback.ts"
+
+/** Once one side has recovered, the other gets the longest delay between two starts, and a minute to start. */
+const recoveryTime: Duration = 3 * 60_000
+
+const outageHold: Hold = {
+  why: "outage",
+  because: "neither it nor the previous release has a healthy instance",
+  until: undefined,
+  then: "the analysis starts again when both have recovered",
+  proposal: undefined,
+  weight: "frozen",
+}
+
+/** Suspends a rollout while both sides are down, as without their database, so that it neither passes nor fails. */
+export function followOutage(draft: Draft, rollout: Rollout, region: Region): void {
+  const baseline = draft.rollout(rollout.from ?? 0)
+  if (!baseline || !underway(rollout.phase)) return
+  const hold = rollout.phase.name === "holding" ? rollout.phase.hold : undefined
+  if (hold?.why === "outage") return awaitRecovery(draft, region, rollout, baseline, hold)
+  const isDown = (pool: Rollout): boolean =>
+    !isUp(region, pool) && (cannotStart(pool, web) || isUnhealthy(pool, region, draft.at))
+  if (isDown(rollout) && isDown(baseline) && maySuspend(draft, rollout, hold))
+    holdRollout(draft, rollout, outageHold)
+}
+
+/** A release that has never served may be broken itself, and an irreversible one could not make way for a fix. */
+const maySuspend = (draft: Draft, rollout: Rollout, hold: Hold | undefined): boolean =>
+  rollout.purpose === "deploy" &&
+  rollout.hadTraffic &&
+  !cannotRollBack(draft, rollout) &&
+  !isRecreating(draft.state, rollout) &&
+  autonomyOf(draft, rollout, "advance") !== "dry-run" &&
+  hold?.proposal === undefined &&
+  hold?.weight !== "zero"
+
+const isUp = (region: Region, pool: Rollout): boolean => readyCount(region, pool, web) > 0
+
+function awaitRecovery(
+  draft: Draft,
+  region: Region,
+  rollout: Rollout,
+  baseline: Rollout,
+  { until }: Hold,
+): void {
+  // An instance that is replaced later would count as a crash in the new analysis.
+  const hasRecovered = (pool: Rollout): boolean =>
+    isUp(region, pool) && instancesOf(region, pool, web).every(({ state }) => state !== "unready")
+  if (hasRecovered(rollout) && hasRecovered(baseline))
+    return resume(draft, rollout, "both releases have recovered")
+  const [isCanaryUp, isBaselineUp] = [isUp(region, rollout), isUp(region, baseline)]
+  if (until === undefined) return isCanaryUp || isBaselineUp ? awaitOtherInstances(draft, rollout) : undefined
+  if (draft.at < until) return
+  if (isCanaryUp || !isBaselineUp) return resume(draft, rollout, "the time for a recovery has passed")
+  const because = `it had no healthy instance ${formatDuration(recoveryTime)} after the previous release had recovered from an outage`
+  rollBack(draft, rollout, { because, automatic: true, judged: true })
+}
+
+function awaitOtherInstances(draft: Draft, rollout: Rollout): void {
+  const because = "the instances of both releases are still recovering from an outage"
+  const then = "the release is rolled back if it is still down, and otherwise analyzed again"
+  const hold = { ...outageHold, because, until: draft.at + recoveryTime, then }
+  draft.conclude({ type: "hold-ended", rollout: rollout.number, because }, because)
+  draft.conclude({ type: "held", rollout: rollout.number, hold }, because)
+}
+
+function resume(draft: Draft, rollout: Rollout, because: string): void {
+  draft.conclude({ type: "hold-ended", rollout: rollout.number, because, afresh: true }, because)
+  const phase = underway(rollout.phase)
+  if (phase?.name === "provisioning") startProvisioning(draft, rollout, phase.step)
+}

@@ -4,7 +4,7 @@ import { type Mutant, mutantsOf } from "./mutant.ts"
 export const historyMutants: readonly Mutant[] = [
   ...mutantsOf("src/core/analysis/follow-watch.ts", {
     "history: an experiment starts during maintenance": [
-      "region.maintenance || since !==",
+      "region.maintenance || isHeldForOutage(rollout) || since !==",
       "since !==",
       { scenario: "a release fails late during maintenance" },
     ],

@@ -4,7 +4,6 @@ import { readyCount } from "../instances/pool-sizes.ts"
 import type { Assessment, Symptom, Trend } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
 import { rollBack } from "../rollout/rollback.ts"
-import { isUnhealthy } from "../state/places.ts"
 import { sizeOf, web } from "../state/process-types.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import {
@@ -14,6 +13,7 @@ import {
   startExperiment,
   whyPreviousCannotServe,
 } from "./suspicions.ts"
+import { isUnhealthy } from "./watch.ts"
 
 /** A crash this recent happened while the kept release was serving well. */
 const recentCrash: Duration = 25_000

@@ -2,7 +2,7 @@ import type { Watch } from "../model/symptom.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { signalsOf } from "../releases/intended-changes.ts"
 import type { Application, Region } from "../state/application.ts"
-import { activeIn, isUnhealthy, stableIn, unhealthySince } from "../state/places.ts"
+import { activeIn, stableIn, unhealthySince } from "../state/places.ts"
 import { sizeOf, web } from "../state/process-types.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 
@@ -67,6 +67,13 @@ export function watchedUntil(rollout: Rollout): Instant | undefined {
 
 /** The longest delay between two restarts, and some time for the next crash. */
 const crashLoopEndsAfter: Duration = 90_000
+
+/** An instance that is unhealthy for less than this may only be pausing. */
+const unhealthyFor: Duration = 20_000
+
+/** Whether every web instance of the pool has been failing its health check for a while. */
+export const isUnhealthy = ({ number }: Rollout, region: Region, now: Instant): boolean =>
+  now - (unhealthySince(region, number) ?? now) >= unhealthyFor
 
 function outageOf(rollout: Rollout, region: Region, now: Instant): string | undefined {
   if (isUnhealthy(rollout, region, now)) return "all of its instances fail their health check"

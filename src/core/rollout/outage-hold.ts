@@ -4,7 +4,7 @@ import { instancesOf, isRecreating, readyCount } from "../instances/pool-sizes.t
 import { formatDuration } from "../model/durations.ts"
 import type { Duration } from "../model/time.ts"
 import type { Region } from "../state/application.ts"
-import { isUnhealthy } from "../state/places.ts"
+import { unhealthySince } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import { cannotStart } from "../state/restarts.ts"
 import { type Hold, type Rollout, underway } from "../state/rollout.ts"
@@ -31,7 +31,7 @@ export function followOutage(draft: Draft, rollout: Rollout, region: Region): vo
   const hold = rollout.phase.name === "holding" ? rollout.phase.hold : undefined
   if (hold?.why === "outage") return awaitRecovery(draft, region, rollout, baseline, hold)
   const isDown = (pool: Rollout): boolean =>
-    !isUp(region, pool) && (cannotStart(pool, web) || isUnhealthy(pool, region, draft.at))
+    !isUp(region, pool) && (cannotStart(pool, web) || unhealthySince(region, pool.number) !== undefined)
   if (isDown(rollout) && isDown(baseline) && maySuspend(draft, rollout, hold))
     holdRollout(draft, rollout, outageHold)
 }

@@ -1,6 +1,6 @@
 import type { RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { RegionPolicy } from "../model/policy.ts"
-import type { Duration, Instant } from "../model/time.ts"
+import type { Instant } from "../model/time.ts"
 import type { Application, Group, Instance, Region } from "../state/application.ts"
 import type { Rollout } from "./rollout.ts"
 
@@ -53,13 +53,6 @@ export function unhealthySince(region: Region, number: RolloutNumber | undefined
     ? Math.max(...started.map(({ unreadyAt = 0 }) => unreadyAt))
     : undefined
 }
-
-/** An instance that is unhealthy for less than this may only be pausing. */
-const unhealthyFor: Duration = 20_000
-
-/** Whether every web instance of the pool has been failing its health check for a while. */
-export const isUnhealthy = ({ number }: Rollout, region: Region, now: Instant): boolean =>
-  now - (unhealthySince(region, number) ?? now) >= unhealthyFor
 
 /** The unhealthy instance that this one was started to replace, as long as both are wanted. */
 export function originalOf({ instances }: Region, { replaces }: Instance): Instance | undefined {

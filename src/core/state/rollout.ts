@@ -354,7 +354,6 @@ export function underway(phase: Phase): Underway | undefined {
   }
 }
 
-/** Whether a hold ends by itself once the region, or the source of its metrics, has recovered. */
-export const awaitsRecovery = ({ why, proposal, weight }: Hold): boolean =>
-  proposal === undefined &&
-  (["outage", "shared-harm", "baseline-unhealthy"].includes(why) || (why === "no-data" && weight !== "zero"))
+/** Whether a hold is due to a failing region, and ends when that has recovered. */
+export const awaitsRecovery = ({ why }: Hold): boolean =>
+  why === "outage" || why === "shared-harm" || why === "baseline-unhealthy"

@@ -17,6 +17,7 @@ import { f16 } from "./f16-instances-lie.ts"
 import { f17 } from "./f17-upgrade.ts"
 import { f18 } from "./f18-two-on-one-file.ts"
 import { f19 } from "./f19-nemesis.ts"
+import { f20 } from "./f20-application-database.ts"
 import type { Fault } from "./stage/result.ts"
 
 /** All faults of the campaign, in order. */
@@ -40,4 +41,5 @@ export const faults: readonly Fault[] = [
   f17,
   f18,
   f19,
+  f20,
 ]

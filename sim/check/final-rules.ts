@@ -257,7 +257,7 @@ export function checkOutcomes(cluster: Cluster): void {
             by !== "immunity",
         )
       const nature = serving?.from === undefined || accepted ? undefined : source.natureOf(serving.release)
-      const isExcused = behindBad(cluster, name, last) || metBrokenData(cluster, name, commit)
+      const isExcused = behindBad(cluster, name, last) || metSharedHarm(cluster, name, commit)
       if (releases[last]?.nature === "good" && stable !== commit && !isExcused)
         check.violated("L1", `${name}: the good release is not in ${region.name}`)
       if (
@@ -301,11 +301,16 @@ const behindBad = (cluster: Cluster, app: string, last: number): boolean =>
   cluster.check.log.state(app)?.quarantine[builtRelease(commitId(app, last))] !== undefined &&
   cluster.scenario.apps.some(({ releases }) => releases.some(({ irreversible }) => irreversible))
 
-/** A release cannot prove itself while an earlier migration makes the requests of both sides fail. */
-const metBrokenData = (cluster: Cluster, app: string, commit: string): boolean =>
-  Object.values(cluster.check.log.state(app)?.rollouts ?? {}).some(
-    ({ release, region, phase }) =>
-      release === commit &&
-      (phase.name === "not-proven" || phase.name === "rolled-back") &&
-      isHarmedByMigration(cluster, `${app}/${region}`, phase.at - epoch),
-  )
+/** A release cannot prove itself while an earlier one, or its migration, makes the requests of both sides fail. */
+function metSharedHarm(cluster: Cluster, app: string, commit: string): boolean {
+  const rollouts = cluster.check.log.state(app)?.rollouts ?? {}
+  return Object.values(rollouts).some(({ release, region, phase, from = 0 }) => {
+    if (release !== commit || (phase.name !== "not-proven" && phase.name !== "rolled-back")) return false
+    const baseline = cluster.source.natureOf(rollouts[from]?.release ?? release)
+    return (
+      baseline === "harms-with-traffic" ||
+      baseline === "harms-while-running" ||
+      isHarmedByMigration(cluster, `${app}/${region}`, phase.at - epoch)
+    )
+  })
+}

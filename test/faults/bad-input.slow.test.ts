@@ -8,16 +8,20 @@ import { Traffic } from "../../src/tools/demo/traffic.ts"
 import { Cluster } from "../support/cluster.ts"
 import { immunity } from "../support/run.ts"
 
-const pipeline = (listen: number, more = "", build = "node --check server.js"): string => `version: 1
+/** Only a step that is meant to run out of time gets a short limit: jobs yield the CPU to everything else. */
+const pipeline = (
+  listen: number,
+  { build = "node --check server.js", buildTimeout = "5m", testTimeout = "5m", deadline = "5m" } = {},
+): string => `version: 1
 app: papi
-build: { command: ${JSON.stringify(build)}, timeout: 4s }
+build: { command: ${JSON.stringify(build)}, timeout: ${buildTimeout} }
 start: node server.js
-tests: { test: { run: node test.js, timeout: 3s } }
+tests: { test: { run: node test.js, timeout: ${testTimeout} } }
 run: { health: { path: /healthz, every: 200ms, healthy: 1 }, drain: 1s, memory: 300MB }
 regions:
-  - { name: production, listen: ${listen}, traffic: none, deadline: 8s, bake: 0s }
+  - { name: production, listen: ${listen}, traffic: none, deadline: ${deadline}, bake: 0s }
 metrics: none
-${more}`
+`
 
 describe("broken input", () => {
   let cluster: Cluster
@@ -63,14 +67,14 @@ describe("broken input", () => {
     )
 
   it("a malformed immunity.yaml fails its commit, with line and column, and nothing else", async () => {
-    const broken = cluster.commit("oops", "none", { "immunity.yaml": pipeline(listen(), "gaet: button\n") })
+    const broken = cluster.commit("oops", "none", { "immunity.yaml": `${pipeline(listen())}gaet: button\n` })
     const { detail } = await commitEnds(broken, "refused")
     expect(detail).toContain('immunity.yaml:10:1 C101 unknown key "gaet"')
   })
 
   it("a failed build reports its error", async () => {
     const bad = cluster.commit("no build", "none", {
-      "immunity.yaml": pipeline(listen(), "", "echo the compiler is missing; exit 3"),
+      "immunity.yaml": pipeline(listen(), { build: "echo the compiler is missing; exit 3" }),
     })
     expect((await commitEnds(bad, "failed")).detail).toBe(
       "the build failed with exit code 3: the compiler is missing",
@@ -80,9 +84,11 @@ describe("broken input", () => {
   it("a build that hangs, forks daemons and floods its log is killed completely", async () => {
     const nasty =
       "for i in 1 2 3 4 5; do (setsid sleep 987654 &) ; done; yes flood | head -c 30000000; sleep 1000"
-    const bad = cluster.commit("endless", "none", { "immunity.yaml": pipeline(listen(), "", nasty) })
+    const bad = cluster.commit("endless", "none", {
+      "immunity.yaml": pipeline(listen(), { build: nasty, buildTimeout: "15s" }),
+    })
     const { detail, job } = await commitEnds(bad, "failed")
-    expect(detail).toContain("timed out after 4s")
+    expect(detail).toContain("timed out after 15s")
     expect(processesOf(cluster.dir).filter(({ name }) => name.includes("987654"))).toEqual([])
     const log = readFileSync(join(cluster.dir, "server", "agent", "logs", `${job}.log`), "utf8")
     expect(log.length).toBeLessThan(11 * 1024 * 1024)
@@ -91,7 +97,7 @@ describe("broken input", () => {
 
   it("a hanging test fails the release before it receives traffic, without a lock", async () => {
     const bad = cluster.commit("slow test", "none", {
-      "immunity.yaml": pipeline(listen()),
+      "immunity.yaml": pipeline(listen(), { testTimeout: "3s" }),
       "test.js": "setTimeout(() => {}, 100000)\n",
     })
     await ends(bad, "failed")
@@ -100,6 +106,7 @@ describe("broken input", () => {
 
   it("an instance that never gets healthy is named before the deadline", async () => {
     const bad = cluster.commit("deaf", "none", {
+      "immunity.yaml": pipeline(listen(), { deadline: "8s" }),
       "test.js": "process.exit(0)\n",
       "server.js": "setInterval(() => {}, 1000)\n",
     })

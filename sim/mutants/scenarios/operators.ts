@@ -15,7 +15,8 @@ const good = (moment: number): ReleasePlan => ({ at: moment, nature: "good", irr
 
 const failsInBake = planned(world("errors"), { strategy: "blue-green", size: 1 })
 
-const gated = planned(world("good", [unusual]), { gate: true })
+/** The usual operator approves at each full second. This gate opens early enough for another command to come first. */
+const gated = planned(world("good", [unusual]), { gate: true, releases: [good(0), good(20_000)] })
 
 /** Submits a command as soon as the second release waits for its approval. */
 const atTheGate = (

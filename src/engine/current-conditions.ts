@@ -4,6 +4,7 @@ import type { AppName, RegionName } from "../core/model/ids.ts"
 import type { Instant } from "../core/model/time.ts"
 import type { Application } from "../core/state/application.ts"
 import { unhealthySince } from "../core/state/places.ts"
+import type { Rollout } from "../core/state/rollout.ts"
 import type { UserErrors } from "./analysis/user-errors.ts"
 import { certificateConditions, probeConditions, queueConditions } from "./cluster/cluster-conditions.ts"
 import { unreachableRegions } from "./cluster/unreachable-regions.ts"
@@ -65,9 +66,9 @@ function controlPlaneConditions(
 
 function errorConditions(app: AppName, loop: ApplicationLoop, userErrors: UserErrors): readonly Condition[] {
   return [...userErrors.of(app)].flatMap(([region, found]): readonly Condition[] => {
-    const { message, isIsolated, isCurrent, since } = found
+    const { message, isIsolated, isCurrent, lastFailedAfter } = found
     const state = loop.ledger.peek()
-    if (!isCurrent && hasChangedRelease(state, region, since)) return []
+    if (!isCurrent && hasChangedRelease(state, region, lastFailedAfter)) return []
     const errors: Condition = { kind: "requests-failing", region, message, ...(isIsolated && { isIsolated }) }
     const { releaseJob } = state
     if (!releaseJob || !userErrors.beganAfter(app, region, releaseJob.startedAt)) return [errors]
@@ -79,9 +80,11 @@ function errorConditions(app: AppName, loop: ApplicationLoop, userErrors: UserEr
 /** Earlier failures say nothing about the release that serves after a rollback or a fix. */
 const hasChangedRelease = ({ rollouts }: Application, name: RegionName, since: Instant): boolean =>
   Object.values(rollouts).some(
-    (rollout) =>
-      rollout.region === name && rollout.hadTraffic && (isLeaving(rollout) || (rollout.endedAt ?? 0) > since),
+    (rollout) => rollout.region === name && rollout.hadTraffic && trafficChangedAt(rollout) > since,
   )
+
+const trafficChangedAt = (rollout: Rollout): Instant =>
+  isLeaving(rollout) && "since" in rollout.phase ? rollout.phase.since : (rollout.endedAt ?? 0)
 
 /** The regions that serve their requests although all instances fail their health check. */
 const successConditions = ({ app, regions }: Application, userErrors: UserErrors): readonly Condition[] =>

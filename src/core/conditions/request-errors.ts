@@ -13,8 +13,8 @@ export type RequestPeriod = {
 export type RequestErrors = {
   readonly message: string
   readonly isIsolated: boolean
-  /** The end of the first of the recent periods with failures. */
-  readonly since: Instant
+  /** The start of the latest period with failures. */
+  readonly lastFailedAfter: Instant
   /** False if the latest reading had no failure, but too few requests have succeeded to call it a recovery. */
   readonly isCurrent: boolean
 }
@@ -23,8 +23,6 @@ export type RequestErrors = {
 const recent = { duration: 60_000, requests: 50, maxAge: 10 * 60_000 }
 /** Below these numbers, failures are too few to report. */
 export const reportedFrom = { failed: 5, share: 0.05 } as const
-/** Failures in fewer periods were a hiccup, which needs no proof of its end. */
-const lastingPeriods = 3
 const successCountsFor: Duration = 5 * 60_000
 
 /** The periods that still matter, oldest first. */
@@ -53,11 +51,16 @@ function errorsOf(
   if (!first || !last || failed < reportedFrom.failed || failed < requests * reportedFrom.share)
     return undefined
   const succeeded = requestsIn(periods.filter(({ to }) => to > last.to))
-  const avoidedFailures = (succeeded * failed) / (requests - succeeded)
+  const rate = failed / requestsIn(periods.filter(({ to }) => first.to <= to && to <= last.to))
   const isCurrent = last.to === readAt
-  if (!isCurrent && (failing.length < lastingPeriods || avoidedFailures >= reportedFrom.failed))
-    return undefined
-  return { message: describe(periods, readAt), isIsolated: key === "isolated", since: first.to, isCurrent }
+  // The errors are over once enough requests have succeeded that would have failed at their rate.
+  if (succeeded * rate >= reportedFrom.failed) return undefined
+  return {
+    message: describe(periods, readAt),
+    isIsolated: key === "isolated",
+    lastFailedAfter: last.from,
+    isCurrent,
+  }
 }
 
 /** Describes the requests since a time, if there were some and they show that the region works. */

@@ -153,3 +153,14 @@ it("keeps reporting an outage between the requests of a few users, until some su
   expect((await reportedAfter([...outage, [8, 7]])).size).toBe(1)
   expect((await reportedAfter([...outage, [12, 7]])).size).toBe(0)
 })
+
+it("keeps reporting the first errors of an outage through a pause between requests", async () => {
+  const counts = [
+    [0, 0],
+    [47, 0],
+    [62, 15],
+    [63, 15],
+  ] as const
+  expect((await reportedAfter(counts)).size).toBe(1)
+  expect((await reportedAfter([...counts, [68, 15]])).size).toBe(0)
+})

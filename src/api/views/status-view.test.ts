@@ -183,7 +183,7 @@ it("the status reports failing requests in any phase", () => {
     word: "Errors",
     sentence:
       "Requests in prod3 are failing: 22% of 500 requests failed in the last 10s; a100000 is live there.",
-    todo: expect.stringMatching(/then push a fix\.$/),
+    todo: expect.stringMatching(/push a fix if one is needed\.$/),
   })
   world.dispatch({ type: "lock", region: undefined, reason: "the database moves" })
   expect(summary(world, errors).todo).toMatch(/Locked: the database moves.*immunity lock release papi 1/)

@@ -4,7 +4,7 @@ import { readyCount } from "../instances/pool-sizes.ts"
 import type { Assessment, Symptom, Trend } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
 import { rollBack } from "../rollout/rollback.ts"
-import { sizeOf, web } from "../state/process-types.ts"
+import { web } from "../state/process-types.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import {
   endSuspicion,
@@ -29,7 +29,8 @@ export function handleLateFault(draft: Draft, rollout: Rollout, { symptom: found
   if (symptom && isGraver(symptom, suspicion.symptom)) return suspect(draft, rollout, symptom)
   // Without users, only the instances can show that their outage is over.
   const isOver =
-    trend === "normal" || (trend !== "worse" && isDown(suspicion.symptom) && isHealthy(draft, rollout))
+    trend === "normal" ||
+    (trend !== "worse" && isDown(suspicion.symptom) && hasHealthyInstance(draft, rollout))
   if (isOver && !isDown(symptom)) return endSuspicion(draft, rollout, "the region has recovered")
   // The obstacle may have gone, as when the kill switch is lifted.
   const wasPrevented = suspicion.cause === "unknown" || suspicion.cause === "release"
@@ -40,9 +41,9 @@ export function handleLateFault(draft: Draft, rollout: Rollout, { symptom: found
 const isDown = (symptom: Symptom | undefined): boolean =>
   symptom?.kind === "errors" && symptom.isDown === true
 
-function isHealthy(draft: Draft, rollout: Rollout): boolean {
+function hasHealthyInstance(draft: Draft, rollout: Rollout): boolean {
   const region = draft.region(rollout.region)
-  return region !== undefined && readyCount(region, rollout, web) >= sizeOf(rollout, web)
+  return region !== undefined && readyCount(region, rollout, web) > 0
 }
 
 /** An open report about a milder problem must not hide an outage. */

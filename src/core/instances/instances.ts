@@ -6,6 +6,7 @@ import { groupsIn, originalOf, poolsIn, runningIn } from "../state/places.ts"
 import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
 import { cannotStart, isBackingOff } from "../state/restarts.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import { isShutDown } from "../state/suspicion.ts"
 import { groupOf, membersOf, restoreCapacity, sizeGroup, usesGroup } from "./groups.ts"
 import { awaitsKeptPool, keptPoolRestartsAt } from "./kept-pools.ts"
 import { instancesOf, leastUsefulFirst, stepOf, wantedCount } from "./pool-sizes.ts"
@@ -46,11 +47,16 @@ function keepGroup(draft: Draft, name: Region["name"], rollout: Rollout, type: s
     ? live.find((member) => member.condemned)?.condemned
     : undefined
   if (group && (wanted === 0 || condemned))
-    return retireGroup(draft, name, group, condemned ?? "another instance takes over its work")
+    return retireGroup(draft, name, group, condemned ?? whyUnneeded(rollout))
   if (wanted === 0 || (!group && singletonCapacity(draft, region, rollout, type, wanted) < wanted)) return
   releaseCondemned(draft, region, live, wanted)
   sizeGroup(draft, region, rollout, type, wanted)
 }
+
+const whyUnneeded = (rollout: Rollout): string =>
+  isShutDown(rollout)
+    ? "an experiment tests whether the region recovers without it"
+    : "another instance takes over its work"
 
 function retireGroup(draft: Draft, name: Region["name"], group: Group, because: string): void {
   const region = draft.region(name)
@@ -101,8 +107,7 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
     ({ condemned, server }) =>
       wanted === 0 || (singleton && (condemned || draft.state.left?.[server]?.drained)),
   )
-  for (const instance of outgoing)
-    retire(draft, region, instance, instance.condemned ?? "another instance takes over its work")
+  for (const instance of outgoing) retire(draft, region, instance, instance.condemned ?? whyUnneeded(rollout))
   if (wanted === 0 || outgoing.length > 0) return
   const good = live.filter(
     (instance) =>

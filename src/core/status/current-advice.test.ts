@@ -1,6 +1,7 @@
 import { expect, it } from "vitest"
 import { oneRegion, served, setKey } from "../../testing/core-scenarios.ts"
-import type { CoreWorld } from "../../testing/core-world.ts"
+import { type CoreWorld, verdict } from "../../testing/core-world.ts"
+import { metricOf } from "../../testing/metric.ts"
 import type { Condition } from "../conditions/condition.ts"
 import { statusOf } from "./status.ts"
 
@@ -50,4 +51,17 @@ it("reports no outage while requests succeed, whatever the health checks say", (
   expect(
     textOf(world, [{ kind: "requests-succeeding", region: "prod", message: "0% of 90 failed" }]),
   ).toMatch(/^Degraded\. All instances in prod fail their health check, but still serve/)
+})
+
+it("does not call a canary live while requests fail", () => {
+  const policy = oneRegion({ metrics: [metricOf("error_rate", "error-proportion")] })
+  const world = served(policy)
+  world.push("b2", policy)
+  world.settle()
+  const sides = { canary: { value: 0.5, samples: 4 }, control: { value: 0.1, samples: 20 } }
+  world.evaluate([verdict("unsure", true, sides)], 1_000)
+  const conditions = [{ kind: "requests-failing", region: "prod", message: "24% of 62 failed" } as const]
+  expect(statusOf({ app: world.state, conditions, at: world.now }).sentence).toContain(
+    "b200000 is being rolled out there",
+  )
 })

@@ -89,13 +89,13 @@ function recentRollback({ app, at }: Situation, region: Region): Finding | undef
 function blameServingRelease({ app, at }: Situation, region: Region, summary: string): Finding {
   const serving = activeIn(app, region)?.hadTraffic ? region.active : (region.stable ?? region.active)
   const rollout = app.rollouts[serving ?? 0]
-  const release = rollout?.release
+  const role = region.stable === undefined || serving === region.stable ? "live" : "being rolled out"
   return {
-    sentence: `${summary}${release === undefined ? "" : `; ${shortCommit(release)} is live there`}.`,
+    sentence: `${summary}${rollout ? `; ${shortCommit(rollout.release)} is ${role} there` : ""}.`,
     action: joinSentences([
       approvalOfFix(app, region, at) ??
-        `Check the instance logs (immunity servers ${app.app}, immunity logs), then push a fix.`,
-      rollout && rollbackAdvice(app, rollout, at, "If the live release is the cause"),
+        `Check the application's dependencies and its log (immunity logs ${app.app}), and push a fix if one is needed.`,
+      rollout && rollbackAdvice(app, rollout, at, "If that release is the cause"),
     ]),
     rollout: serving,
   }

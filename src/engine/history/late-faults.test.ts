@@ -273,3 +273,24 @@ describe("other releases and regions", () => {
     expect(service.world.stableRelease("us")).toMatch(/^b2/)
   })
 })
+
+it("stops reporting that all instances are unhealthy as soon as one has recovered", () => {
+  const service = serviceWith()
+  const { world } = service
+  world.push(
+    "b2",
+    watchedPolicy({ autonomy: { advance: "auto", halt: "auto", rollback: "manual", regions: {} } }),
+  )
+  service.run(30 * minute)
+  service.requestsPerSecond = 0
+  const own = world.instances("prod").filter(({ release }) => release.startsWith("b2"))
+  world.faults = { neverHealthy: new Set(own.map(({ release }) => release)) }
+  for (const { id } of own) world.fail(id)
+  world.observe()
+  service.run(minute)
+  expect(statusText(service)).toContain("all of its instances fail")
+  world.recover(own[0]?.id ?? "")
+  world.observe()
+  service.run(minute / 2)
+  expect(statusText(service)).not.toContain("all of its instances fail")
+})

@@ -269,7 +269,7 @@ function happened(app: Application, recorded: Recorded): Application {
     case "group-resized":
     case "group-retired":
     case "group-removed":
-      return withoutEmpty(evolveGroups(app, event, recorded.because))
+      return withoutEmpty(evolveGroups(app, event, recorded.because, at))
     case "instance-requested":
       return inRegion(replacing(app, event.replaces, at), event.region, (region) => ({
         ...region,

@@ -5,7 +5,7 @@ import { hookEffects } from "./hooks/hook-effects.ts"
 import { hookTimes } from "./hooks/hooks.ts"
 import { spentAt } from "./instances/cost-budget.ts"
 import { groupEffects } from "./instances/group-effects.ts"
-import { groupOf } from "./instances/groups.ts"
+import { groupOf, membersDueAt } from "./instances/groups.ts"
 import { replacementTimes } from "./instances/hung-instances.ts"
 import { instanceSpec, runPolicyOf } from "./instances/instance-spec.ts"
 import { replacementPause } from "./instances/instances.ts"
@@ -46,7 +46,7 @@ import type {
   Wanted,
 } from "./state/effects.ts"
 import { poolName, previewName, routeName } from "./state/input.ts"
-import { activeIn, placesOf, webInstances } from "./state/places.ts"
+import { activeIn, groupsIn, placesOf, webInstances } from "./state/places.ts"
 import { typeOf, web } from "./state/process-types.ts"
 import { restartAt } from "./state/restarts.ts"
 import { type Rollout, regionPolicy, terminal, underway } from "./state/rollout.ts"
@@ -538,6 +538,7 @@ function wakeTimes(app: Application, now: Instant): readonly Instant[] {
       ...[spentAt(app, region, now), keptUntil(app, region), ...restarts].filter((at) => at !== undefined),
     )
     times.push(...suspicionTimes(app, region), ...replacementTimes(app, region))
+    times.push(...groupsIn(region).flatMap((group) => membersDueAt(region, group) ?? []))
     for (const instance of Object.values(region.instances)) {
       if (instance.retired || instance.condemned) times.push(instance.requestedAt + replacementPause)
       else if (instance.state === "starting") times.push(instance.requestedAt + region.policy.deadline)

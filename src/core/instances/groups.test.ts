@@ -96,6 +96,36 @@ describe("a pool on a platform that manages groups", () => {
     expect([sizes(), platform.undrained]).toEqual([{ [stable]: 1 }, []])
   })
 
+  describe("whose newest members have not been reported yet", () => {
+    function scaledUpAndDown() {
+      const all = serving()
+      const { world, platform } = all
+      const observe = platform.observe.bind(platform)
+      const { members } = observe()
+      platform.observe = () => ({ ...observe(), members })
+      for (const web of [6, 1]) {
+        world.dispatch({ type: "scale", sizes: { web }, reason: "a typo" })
+        world.settle()
+      }
+      return { ...all, report: () => Object.assign(platform, { observe }) }
+    }
+
+    it("keeps its size until it can choose the members to remove", () => {
+      const { world, platform, sizes, report } = scaledUpAndDown()
+      expect(sizes()).toEqual({ [stable]: 6 })
+      report()
+      world.settle()
+      expect([sizes(), platform.undrained]).toEqual([{ [stable]: 1 }, []])
+    })
+
+    it("shrinks after a minute if the platform never creates them", () => {
+      const { world, sizes } = scaledUpAndDown()
+      world.turn(60_000)
+      world.settle()
+      expect(sizes()).toEqual({ [stable]: 1 })
+    })
+  })
+
   it("follows an autoscaler between rollouts, and starts the next release from its size", () => {
     const { world, platform, sizes, resize } = serving()
     resize(stable, 10)

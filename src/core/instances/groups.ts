@@ -1,6 +1,7 @@
 import type { Draft } from "../evolve/draft.ts"
 import type { GroupId } from "../model/ids.ts"
 import { maxima } from "../model/maxima.ts"
+import type { Duration, Instant } from "../model/time.ts"
 import type { Application, Group, Instance, Region } from "../state/application.ts"
 import { activeIn, groupsIn } from "../state/places.ts"
 import { declaredSize, ofType, sizeOf, typeOf, web } from "../state/process-types.ts"
@@ -42,6 +43,7 @@ export function sizeGroup(draft: Draft, region: Region, rollout: Rollout, type: 
   if (group?.wanted === wanted && group.min === min && !(needsAll && group.size < wanted)) return
   const size = group ? Math.max(wanted, group.size - Math.max(0, group.wanted - wanted)) : wanted
   // The platform would choose the members that a lower size removes, and would not wait for their requests.
+  if (group && awaitsMembers(draft, region, group, size)) return
   const surplus = group && size < group.size ? surplusOf(region, group, size) : []
   const because = "its group is being scaled down"
   for (const { id } of surplus)
@@ -62,6 +64,18 @@ export function sizeGroup(draft: Draft, region: Region, rollout: Rollout, type: 
     },
     `the pool needs ${count === 1 ? "1 instance" : `${count} instances`}; ${why}`,
   )
+}
+
+const launchTime: Duration = 60_000
+
+/** Until when a group that has grown may have members that are not reported yet; undefined once all are. */
+export const membersDueAt = (region: Region, { id, size, grownAt }: Group): Instant | undefined =>
+  grownAt !== undefined && membersOf(region, id).length < size ? grownAt + launchTime : undefined
+
+/** Whether the released members are too few for a lower size, and others cannot be chosen before all are known. */
+function awaitsMembers({ at }: Draft, region: Region, group: Group, size: number): boolean {
+  const released = membersOf(region, group.id).filter((member) => member.released)
+  return size < group.size - released.length && at < (membersDueAt(region, group) ?? 0)
 }
 
 /** Members that still run although they are to be replaced; the group is larger until they are drained. */

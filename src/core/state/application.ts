@@ -290,6 +290,8 @@ export type Group = {
   readonly wanted: number
   readonly size: number
   readonly min: number
+  /** When `size` last rose. */
+  readonly grownAt?: Instant | undefined
   /** Why it is no longer wanted; it is removed once its members are released. */
   readonly retired?: string | undefined
 }

@@ -1,4 +1,5 @@
 import { once } from "node:events"
+import { rm } from "node:fs/promises"
 import type { IncomingMessage } from "node:http"
 import type { Socket } from "node:net"
 import { join } from "node:path"
@@ -36,8 +37,11 @@ const connectionTo = (peer: Peer, path: string): Connection => ({
   unreachable: () => new Unreachable(),
 })
 
-async function serve(peer: Peer, bound: readonly BoundMethod[]): Promise<Connection> {
-  const path = join(testFolder(), "rpc.sock")
+async function serve(
+  peer: Peer,
+  bound: readonly BoundMethod[],
+  path = join(testFolder(), "rpc.sock"),
+): Promise<Connection> {
   const server = await serveOnSocket(path, { peer, methods: bound, maxBodyBytes: 200 })
   onTestFinished(server.close)
   return connectionTo(peer, path)
@@ -124,6 +128,21 @@ it("reuses a connection, and repeats a call only if a reused one breaks", async 
   for (const note of ["", "", "break reused"]) await call(connection, methods.save, { note }, signal)
   await expect(call(connection, methods.save, { note: "break any" }, signal)).rejects.toThrow()
   expect(sockets.map((socket) => sockets.indexOf(socket))).toEqual([0, 0, 0, 3, 3, 5])
+})
+
+it("reuses no connection to a peer whose socket has been taken over or removed", async () => {
+  const path = join(testFolder(), "rpc.sock")
+  const reached: string[] = []
+  const start = (name: string) =>
+    serve("router", bind(methods, { save: async () => void reached.push(name) }), path)
+  const connection = await start("first")
+  const save = () => call(connection, methods.save, { note: "" }, signal)
+  await save()
+  await start("second")
+  await save()
+  expect(reached).toEqual(["first", "second"])
+  await rm(path)
+  await expect(save()).rejects.toThrow(Unreachable)
 })
 
 it("cancels a query when its caller gives up, but not a command", async () => {

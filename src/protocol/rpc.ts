@@ -1,3 +1,4 @@
+import { statSync } from "node:fs"
 import { chmod, rm } from "node:fs/promises"
 import {
   type ClientRequest,
@@ -172,8 +173,23 @@ export function closerOf(server: Server): () => Promise<void> {
 
 /** Reuses connections, except after a bulk request: older releases of Node 24 throw when the peer closes that one. */
 export function overSocket(socketPath: string): Connection["open"] {
-  const pool = new ConnectionPool({ keepAlive: true, timeout: idleTimeoutMs })
-  return (options, isBulk) => httpRequest({ ...options, socketPath, agent: isBulk ? false : pool })
+  let known: { readonly inode: number | undefined; readonly pool: ConnectionPool } | undefined
+  return (options, isBulk) => {
+    // Open connections outlive the socket's file, and would not reach a process that has taken it over.
+    const inode = inodeOf(socketPath)
+    if (!known || known.inode !== inode)
+      known = { inode, pool: new ConnectionPool({ keepAlive: true, timeout: idleTimeoutMs }) }
+    return httpRequest({ ...options, socketPath, agent: isBulk ? false : known.pool })
+  }
+}
+
+/** Undefined for a file that cannot be reached; connecting to it then reports the reason. */
+function inodeOf(path: string): number | undefined {
+  try {
+    return statSync(path).ino
+  } catch {
+    return undefined
+  }
 }
 
 /** Undefined for an empty body. Throws an `RpcError` for one that is too large or not JSON. */

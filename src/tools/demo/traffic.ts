@@ -33,7 +33,8 @@ const write: Outgoing = {
 /** Sends real requests at a steady rate, some of them writes, without waiting for earlier responses. */
 export class Traffic {
   readonly seen: Seen[] = []
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: 256 })
+  /** Closes idle connections long before the router does, so that no request is sent on one that is being closed. */
+  readonly #agent = new Agent({ keepAlive: true, maxSockets: 256, timeout: 10_000 })
   #timer: NodeJS.Timeout | undefined
   #open = 0
   #turn = 0

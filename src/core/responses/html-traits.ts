@@ -1,4 +1,4 @@
-import type { Page } from "./html-page.ts"
+import { type Page, urlOf } from "./html-page.ts"
 import { garbledValue, maxGarbledLength } from "./json-traits.ts"
 import { present, type Trait, type Traits } from "./traits.ts"
 
@@ -23,16 +23,16 @@ export const htmlSigns: Readonly<Record<string, Sign>> = {
   value: {
     description: "showed a value such as NaN, undefined or [object Object]",
     isIn: (page) =>
-      inText(garbledValue, maxGarbledLength)(page) ||
-      inText(/^[$€£]?null$|&lt;no value&gt;|%!\w\(/, 200)(page),
+      inText(garbledValue, maxGarbledLength)(page) || inText(/^[$€£]?null$|<no value>|%!\w\(/, 200)(page),
   },
   url: {
     description: "linked to a URL with undefined, null or NaN in it",
-    isIn: ({ urls }) => urls.some((url) => /(^|\/)(undefined|null|NaN|\[object)($|[/.?])/.test(url)),
+    isIn: ({ elements }) =>
+      elements.some((one) => /(^|\/)(undefined|null|NaN|\[object)($|[/.?\s])/.test(urlOf(one) ?? "")),
   },
   template: {
     description: "showed template syntax such as {{ name }}",
-    isIn: inText(/\{\{\s?[\w.$]{1,60}\s?\}\}|\{%\s?\w|(<|&lt;)%=|\$\{[\w.]{1,60}\}/, 300),
+    isIn: inText(/\{\{\s?[\w.$]{1,60}\s?\}\}|\{%\s?\w|<%=|\$\{[\w.]{1,60}\}/, 300),
   },
   translation: {
     description: "showed a missing translation",
@@ -51,11 +51,13 @@ export const htmlSigns: Readonly<Record<string, Sign>> = {
   // Minifiers omit optional end tags, and then also that of the head.
   incomplete: {
     description: "ended in the middle of the page",
-    isIn: ({ tags }) => tags.has("/head") && !tags.has("/body") && !tags.has("/html"),
+    isIn: ({ tags, isPartial }) =>
+      !isPartial && tags.has("/head") && !tags.has("/body") && !tags.has("/html"),
   },
   blank: {
     description: "were blank pages",
-    isIn: ({ texts, tags }) =>
+    isIn: ({ texts, tags, isPartial }) =>
+      !isPartial &&
       texts.length <= Number(tags.has("title")) &&
       (tags.has("body") || tags.has("title")) &&
       !["script", "img", "iframe", "svg", "input", "pre"].some((name) => tags.has(name)),

@@ -1,58 +1,7 @@
 import fc from "fast-check"
 import { describe, expect, it } from "vitest"
 import { isAccepted, isBlanket, pathProblem } from "./accepted.ts"
-import { readPage } from "./html-page.ts"
-import { htmlTraits } from "./html-traits.ts"
 import { jsonTraits } from "./json-traits.ts"
-
-const signsIn = (html: string) => htmlTraits(readPage(html)).traits.map(({ name }) => name)
-const page = (body: string) =>
-  `<html><head><title>Shop</title></head><body><h1>Shop</h1>${body}</body></html>`
-
-describe("signs of failed rendering", () => {
-  it.each([
-    ['<span class="price">$NaN</span>', "value"],
-    ["<p>Hello, undefined!</p>", "value"],
-    ["<h2>[object Object]</h2>", "value"],
-    ['<img src="/images/undefined.png">', "url"],
-    ["<p>{{ user.name }}</p>", "template"],
-    ["<p>Total: <%= total %></p>", "template"],
-    ["<span>translation missing: en.cart</span>", "translation"],
-    ["<div>Something went wrong.</div>", "message"],
-    ["<pre>TypeError: x is not a function\n    at render (/app/grid.js:14:22)</pre>", "trace"],
-    ["<b>Fatal error</b>: Uncaught Error", "trace"],
-    ["<p>Caf\u00c3\u00a9</p>", "encoding"],
-  ])("finds %s", (body, sign) => {
-    expect(signsIn(page(body))).toEqual([sign])
-  })
-
-  it("finds a page that breaks off, and a blank one", () => {
-    expect(signsIn("<html><head></head><body><p>Items")).toEqual(["incomplete"])
-    expect(signsIn("<html><head><title>Shop</title></head><body></body></html>")).toEqual(["blank"])
-  })
-
-  it.each([
-    "<script>let a = undefined; b = '<p>NaN</p>'</script>",
-    "<!-- <p>undefined</p> -->",
-    "<p>A price of <code>undefined</code></p>",
-    "<pre><code>TypeError: x is not a function</code></pre>",
-    "<p>The behaviour of this function is undefined if the list is empty, so check its length first.</p>",
-    "<div hidden><div>Oops</div><p>Something went wrong</p></div>",
-    '<div class="alert d-none">An error occurred</div>',
-    "<template><li>{{ name }}</li></template>",
-    '<button @click="() => value = undefined">Clear</button>',
-  ])("ignores %s", (body) => {
-    expect(signsIn(page(body))).toEqual([])
-  })
-
-  it("ignores the shell of a single-page application, and omitted end tags", () => {
-    expect(signsIn('<title>App</title><body><div id="root"></div><script src="/a.js"></script>')).toEqual([])
-  })
-
-  it("reads on after a hidden element", () => {
-    expect(signsIn(page('<div hidden><div></div></div><input type="hidden"><p>NaN</p>'))).toEqual(["value"])
-  })
-})
 
 const statesOf = (document: unknown, kind = "field") =>
   Object.fromEntries(

@@ -5,10 +5,12 @@ import { isRedirectLoop, typeFeature } from "../../router/endpoints/response-fea
 import type { Header } from "../../router/http/headers.ts"
 import { anonymousAccess } from "../../router/samples/anonymous-access.ts"
 import { inspect, textOf } from "../../router/samples/inspect.ts"
+import { readPage } from "../../router/samples/read-page.ts"
+import { readRobots } from "../../router/samples/read-robots.ts"
 import { maxBodyBytes } from "../../router/samples/sample.ts"
 import { isHtml } from "../../router/skew/request-kind.ts"
 import { type Fetched, fetchFrom, isEventStream } from "./fetch-response.ts"
-import { disallowedBy, referencesIn } from "./page-references.ts"
+import { referencesIn } from "./page-references.ts"
 
 /** The `endpoints` signal counts a request as hanging after this long. */
 const timeoutMs = 5_000
@@ -79,9 +81,9 @@ function examine(
     isSignIn: namesSignIn(target),
     isLimited: status === 429 && Object.keys(received).some((name) => /retry-after|rate-?limit/.test(name)),
     ...(isServed && url && isHtml(response)
-      ? referencesIn(text, url)
+      ? referencesIn(readPage(text), url)
       : { links: [], assets: [], disallowed: [] }),
-    ...(isServed && target === "/robots.txt" && { disallowed: disallowedBy(text) }),
+    ...(isServed && target === "/robots.txt" && { disallowed: readRobots(text).disallowed }),
   }
 }
 

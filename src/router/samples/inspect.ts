@@ -1,5 +1,4 @@
 import { brotliDecompressSync, constants, inflateSync, unzipSync, zstdDecompressSync } from "node:zlib"
-import { readPage } from "../../core/responses/html-page.ts"
 import { htmlTraits } from "../../core/responses/html-traits.ts"
 import { jsonTraits } from "../../core/responses/json-traits.ts"
 import type { Traits } from "../../core/responses/traits.ts"
@@ -7,6 +6,7 @@ import { maxBatch } from "../endpoints/operations.ts"
 import { headerValue } from "../http/headers.ts"
 import { isHtml } from "../skew/request-kind.ts"
 import { protectionTraits } from "./protection-traits.ts"
+import { readPage } from "./read-page.ts"
 import { type Findings, maxBodyBytes, type Sample } from "./sample.ts"
 
 /** The traits of one response. Time and memory are linear in the size of its body. */

@@ -1,4 +1,4 @@
-import type { Page } from "../../core/responses/html-page.ts"
+import type { Element, Page } from "../../core/responses/html-page.ts"
 import { isFieldName } from "../../core/responses/json-traits.ts"
 import type { Trait, Traits } from "../../core/responses/traits.ts"
 import { headerValue } from "../http/headers.ts"
@@ -6,6 +6,7 @@ import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import { isAsset, pathOf } from "../skew/assets.ts"
 import { isFreshInSharedCache, isUnshareable } from "../skew/caching.ts"
+import { readRobots } from "./read-robots.ts"
 
 type States = Readonly<Record<string, string>>
 
@@ -24,7 +25,8 @@ export function protectionTraits(
     ...(isSuccess && crossOrigin(request, response)),
     ...(isSuccess && request.method === "GET" && caching(request, response)),
     ...(page && isDocument && { ...pageSecurity(response, page), ...indexing(request, response, page) }),
-    ...(text !== undefined && pathOf(request) === "/robots.txt" && { robots: robotsFile(text) }),
+    ...(text !== undefined &&
+      pathOf(request) === "/robots.txt" && { robots: readRobots(text).excludesSite ? "noindex" : "index" }),
   }
   const traits = Object.entries(states).map(([name, state]): Trait => ({ kind: "header", name, state }))
   return { traits, scopes: [] }
@@ -32,6 +34,18 @@ export function protectionTraits(
 
 const valuesOf = ({ headers }: ResponseHead, name: string): string =>
   headers.flatMap(({ lower, value }) => (lower === name ? value.toLowerCase() : [])).join()
+
+/** The attributes of the `meta` and `link` elements in which `name` has one of the values. */
+const tagged = (
+  { elements }: Page,
+  name: string,
+  ...values: readonly string[]
+): readonly Element["attributes"][] =>
+  elements.flatMap(({ tag, attributes }) =>
+    (tag === "meta" || tag === "link") && values.includes(attributes[name]?.toLowerCase() ?? "")
+      ? [attributes]
+      : [],
+  )
 
 const setIf = (isSet: boolean): string => (isSet ? "set" : "none")
 
@@ -42,9 +56,9 @@ const transport = (response: ResponseHead): States => ({
   "x-content-type-options": setIf(valuesOf(response, "x-content-type-options").includes("nosniff")),
 })
 
-function pageSecurity(response: ResponseHead, { head }: Page): States {
+function pageSecurity(response: ResponseHead, page: Page): States {
   const policy = valuesOf(response, "content-security-policy")
-  const hasTag = head.some((tag) => tag["http-equiv"] === "content-security-policy")
+  const hasTag = tagged(page, "http-equiv", "content-security-policy").length > 0
   // The directive replaces the older header.
   const limitsFraming =
     /deny|sameorigin/.test(valuesOf(response, "x-frame-options")) ||
@@ -106,14 +120,14 @@ function crossOrigin({ headers, host }: RequestHead, response: ResponseHead): St
 const unlisted =
   /search|cart|basket|checkout|order|thank|account|admin|settings|dashboard|(log|sign)[-_]?(in|up)/i
 
-function indexing(request: RequestHead, response: ResponseHead, { head }: Page): States {
+function indexing(request: RequestHead, response: ResponseHead, page: Page): States {
   const rules = [
     valuesOf(response, "x-robots-tag"),
-    ...head.flatMap(({ name, content = "" }) => (name === "robots" || name === "googlebot" ? content : [])),
+    ...tagged(page, "name", "robots", "googlebot").map(({ content = "" }) => content.toLowerCase()),
   ]
-  const isExcluded = rules.some((rule) => /noindex|(^|,)\s*none/.test(rule))
+  const isExcluded = rules.some((rule) => /noindex|(^|,)\s{0,9}none/.test(rule))
   const canonical =
-    head.find(({ rel }) => rel === "canonical")?.href ??
+    tagged(page, "rel", "canonical")[0]?.href?.toLowerCase() ??
     /<([^>]{0,500})>;\s*rel="?canonical/.exec(valuesOf(response, "link"))?.[1]
   return {
     robots: isExcluded ? "noindex" : unlisted.test(pathOf(request)) ? "optional" : "index",
@@ -130,16 +144,4 @@ function canonicalState(url: string | undefined, request: RequestHead): string {
   return /^127\.|(^|[.-])(localhost|staging|stage|preview|dev|test)[.:-]|^localhost$/.test(host)
     ? "internal"
     : "foreign"
-}
-
-/** Whether the group of rules for all crawlers excludes the whole site. */
-function robotsFile(text: string): string {
-  let [isForAll, isInRules] = [false, false]
-  for (const line of text.toLowerCase().split("\n", 1_000)) {
-    const [, field, value] = /^\s{0,9}([a-z-]{1,20})\s?:\s{0,9}([^\s#]*)/.exec(line) ?? []
-    if (field === "user-agent") isForAll = (isForAll && !isInRules) || value === "*"
-    else if (isForAll && field === "disallow" && value === "/") return "noindex"
-    if (field !== undefined) isInRules = field !== "user-agent"
-  }
-  return "index"
 }

@@ -8,8 +8,18 @@ export type Page = {
   readonly elements: readonly Element[]
   /** The names of its tags as written; an end tag begins with a slash. */
   readonly tags: ReadonlySet<string>
+  readonly boundaries: SuspenseBoundaries
   /** The rest of the page was not read, because its elements are nested too deeply. */
   readonly isPartial: boolean
+}
+
+/** React sends a page with status 200, and leaves the boundaries that it could not render to the browser. */
+export type SuspenseBoundaries = {
+  readonly total: number
+  /** An error was thrown in them. */
+  readonly failed: number
+  /** They give no reason, as for an error without a digest or a lazy component in `renderToString`. */
+  readonly skipped: number
 }
 
 /** Names are in lower case. */

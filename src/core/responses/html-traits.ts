@@ -6,6 +6,8 @@ type Sign = {
   /** Completes "9 of 9 responses ...". */
   readonly description: string
   readonly isIn: (page: Page) => boolean
+  /** The sign is compared only among the pages with Suspense boundaries. */
+  readonly needsBoundaries?: true
 }
 
 const inText =
@@ -48,6 +50,16 @@ export const htmlSigns: Readonly<Record<string, Sign>> = {
     description: "showed text in the wrong character encoding",
     isIn: inText(/\u00c3[\u00a0-\u00bf]|\u00e2(\u20ac|\u0080|\u201a\u00ac)|\ufffd/, 5_000),
   },
+  boundary: {
+    description: "had a React Suspense boundary that failed on the server",
+    isIn: ({ boundaries }) => boundaries.failed > 0,
+  },
+  // A page's first boundary may be meant for the browser alone.
+  boundaries: {
+    description: "had none of their React Suspense boundaries rendered by the server",
+    isIn: ({ boundaries: { total, failed, skipped } }) => total > 0 && failed + skipped >= total,
+    needsBoundaries: true,
+  },
   // Minifiers omit optional end tags, and then also that of the head.
   incomplete: {
     description: "ended in the middle of the page",
@@ -64,11 +76,11 @@ export const htmlSigns: Readonly<Record<string, Sign>> = {
   },
 }
 
-const scope = "page"
-
 export const htmlTraits = (page: Page): Traits => ({
-  traits: Object.entries(htmlSigns).flatMap(([name, { isIn }]): readonly Trait[] =>
-    isIn(page) ? [{ kind: "html", name, state: present, scope }] : [],
+  traits: Object.entries(htmlSigns).flatMap(([name, { isIn, needsBoundaries }]): readonly Trait[] =>
+    isIn(page)
+      ? [{ kind: "html", name, state: present, scope: needsBoundaries ? "boundaries" : "page" }]
+      : [],
   ),
-  scopes: [scope],
+  scopes: page.boundaries.total > 0 ? ["page", "boundaries"] : ["page"],
 })

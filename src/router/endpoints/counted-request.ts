@@ -111,7 +111,7 @@ export class CountedRequest {
       this.#count(outcomes.rejected, "missing-file")
   }
 
-  /** `hasBody`: false for streams and tunnels, which count when they open. */
+  /** `hasBody`: false for streams and tunnels, which count before they end. Only the first outcome counts. */
   succeeded(hasBody: boolean): void {
     const response = this.#response
     const counts =
@@ -162,6 +162,17 @@ export class CountedRequest {
   failed(): void {
     if (!this.#response) this.#discountRepeats(502, undefined)
     else if (this.#isSticky && !this.#countsFailure(0)) this.#target.counters.repeated.bad += 1
+    this.#count(outcomes.failed, "failed")
+  }
+
+  /** The instance closed a WebSocket with an error code. One that had lasted has also been counted as a success. */
+  closedWithError(): void {
+    this.#isCounted = false
+    this.#count(outcomes.failed, "websocket-error")
+  }
+
+  /** The instance dropped a WebSocket. That does not count once the connection has been counted as a success. */
+  dropped(): void {
     this.#count(outcomes.failed, "failed")
   }
 

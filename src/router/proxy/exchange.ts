@@ -275,13 +275,15 @@ export class Exchange implements Receiver, Ticking {
       this.failed("bad-response", "the instance switched protocols without an upgrade request")
       return
     }
-    this.#record.responded(head)
+    const outcome = this.#record.upgraded(head)
     this.#client.interim(head)
     this.#client.flush()
     const client = this.#client.detach()
-    openTunnel(this.#context, this.#member, client.socket, socket)
+    openTunnel(this.#context, this.#member, client.socket, socket, outcome)
     this.#upstream = undefined
     this.#close()
+    if (client.unread) outcome?.data("client", client.unread)
+    outcome?.data("instance", early)
     if (early.length > 0) client.socket.write(early)
     if (client.unread) socket.write(client.unread)
   }
@@ -350,6 +352,7 @@ export class Exchange implements Receiver, Ticking {
     if (this.#member && now > this.#patientUntil) {
       if (this.#phase === "waiting" && this.#bodyDone) this.#record.hanging()
       else if (this.#record.isGrpc) this.kind = "stream"
+      else this.#record.endStreamSample()
     }
     if (now > this.#deadline && this.#phase !== "over") this.#timedOut()
   }

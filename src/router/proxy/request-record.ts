@@ -2,6 +2,7 @@ import { type GrpcStatus, grpcStatusOf } from "../../core/model/grpc-status.ts"
 import { CountedRequest } from "../endpoints/counted-request.ts"
 import type { Template } from "../endpoints/path-templates.ts"
 import type { RequestEndpoints } from "../endpoints/request-endpoints.ts"
+import { WebSocketOutcome } from "../endpoints/websocket-outcome.ts"
 import { type Header, headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
@@ -87,21 +88,38 @@ export class RequestRecord implements AccessEntry {
     this.#latency = this.#context.now() - this.#attemptAt
     if (this.isGrpc && head.status === 200) this.#deferred = head
     else this.#count(head)
-    const isEndless = head.status === 101 || isEventStream(head)
+    const isEndless = isEventStream(head)
     if (isEndless) this.#counted?.succeeded(false)
-    if (this.#counted && !this.isGrpc) this.#inspect(this.#counted, head, isEndless)
+    if (this.#counted && !this.isGrpc) this.#inspect(this.#counted, head)
     return isEndless
   }
 
-  #inspect(counted: CountedRequest, head: ResponseHead, isEndless: boolean): void {
+  /** Undefined unless the tunnel is a WebSocket that is counted by endpoint. */
+  upgraded(head: ResponseHead): WebSocketOutcome | undefined {
+    this.responded(head)
+    const { after, limits } = this.#context
+    if (this.#counted && head.upgrade?.toLowerCase() === "websocket")
+      return new WebSocketOutcome(this.#counted, after(limits.patience))
+    this.#counted?.succeeded(false)
+    return undefined
+  }
+
+  #inspect(counted: CountedRequest, head: ResponseHead): void {
     const isRamping = this.route.isRamping(this.#context.coarse())
     counted.countVisit(head.status, !isRamping)
-    if (!isRamping && !isEndless) this.#capture = counted.sample(head, this.#context.inspector)
+    if (!isRamping && head.status !== 101) this.#capture = counted.sample(head, this.#context.inspector)
   }
 
   content(content: Buffer): void {
     this.bytes += content.length
     this.#capture?.add(content)
+  }
+
+  /** A stream may never end, so only its start is examined. */
+  endStreamSample(): void {
+    if (!this.#capture?.isStream) return
+    this.#capture.finish()
+    this.#capture = undefined
   }
 
   #count(head: ResponseHead): void {
@@ -226,6 +244,7 @@ export class RequestRecord implements AccessEntry {
 
   close(now: number): void {
     this.#countDeferred()
+    this.endStreamSample()
     this.#capture?.discard()
     this.#context.accessLog?.add(this, now)
   }

@@ -1,8 +1,13 @@
+import { formatOf } from "../../core/responses/body-traits.ts"
+import { headerValue } from "../http/headers.ts"
+import { isHtml } from "../skew/request-kind.ts"
 import type { Inspector } from "./inspector.ts"
 import { type Findings, maxBodyBytes, type Sample } from "./sample.ts"
 
 /** Copies one response while it passes, and hands it to the inspector once the client has all of it. */
 export class BodyCapture {
+  /** The body consists of records, so that its start can be examined alone. */
+  readonly isStream: boolean
   readonly #inspector: Inspector
   readonly #sample: Omit<Sample, "body">
   readonly #onFindings: (findings: Findings) => void
@@ -10,15 +15,14 @@ export class BodyCapture {
   #chunks: Uint8Array[] | undefined
   #bytes = 0
 
-  constructor(
-    inspector: Inspector,
-    sample: Omit<Sample, "body">,
-    readsBody: boolean,
-    onFindings: (findings: Findings) => void,
-  ) {
+  constructor(inspector: Inspector, sample: Omit<Sample, "body">, onFindings: (findings: Findings) => void) {
     this.#inspector = inspector
     this.#sample = sample
-    this.#chunks = readsBody ? [] : undefined
+    const { request, response } = sample
+    const format = formatOf(headerValue(response.headers, "content-type"))
+    const isReadable = format !== undefined || isHtml(response) || request.target === "/robots.txt"
+    this.isStream = format === "lines" || format === "events"
+    this.#chunks = isReadable && response.status < 300 && response.status !== 206 ? [] : undefined
     this.#onFindings = onFindings
   }
 

@@ -20,6 +20,7 @@ type Exchange = {
   sent?: Headers
   target?: string
   isGraphql?: boolean
+  isTrpcBatch?: boolean
 }
 
 const headersOf = (headers: Headers) =>
@@ -34,6 +35,7 @@ function sampleOf({
   sent = {},
   target = "/a",
   isGraphql = false,
+  isTrpcBatch = false,
 }: Exchange): Sample {
   const type = html === undefined ? "application/json" : "text/html"
   return {
@@ -48,7 +50,7 @@ function sampleOf({
       body ?? Buffer.from(html === undefined ? JSON.stringify(json ?? {}) : `<title>A</title>${html}<p>B`),
     signals: { content: true, protection: true },
     isGraphql,
-    isTrpcBatch: false,
+    isTrpcBatch,
   }
 }
 
@@ -99,6 +101,29 @@ const product = { name: "a", price: 5, tags: ["a"], ok: true }
 const shared = { "cache-control": "public, max-age=60" }
 const other = { origin: "https://partner.example" }
 const cors = { "access-control-allow-origin": other.origin }
+const streamed = (type: string, ...lines: readonly unknown[]): Exchange => ({
+  headers: { "content-type": type },
+  body: Buffer.from(
+    lines.map((line) => `${typeof line === "string" ? line : JSON.stringify(line)}\n`).join(""),
+  ),
+})
+const ndjson = (last: unknown) => streamed("application/x-ndjson", ...Array(50).fill(product), last)
+const events = (...lines: readonly string[]) => streamed("text/event-stream", ...lines)
+const trpc = (lines: readonly unknown[], wrap = (line: unknown) => line): Exchange => ({
+  ...streamed("application/json", ...[{ 0: [[0], [null, 0, 0]] }, ...lines].map(wrap)),
+  isTrpcBatch: true,
+})
+const trpcData = (data: unknown, ...parts: readonly unknown[]) => [
+  [0, 0, [[{ result: 0 }], ["result", 0, 1]]],
+  [1, 0, [[{ data: 0 }], ["data", 0, 2]]],
+  [2, 0, [[data], ...parts]],
+]
+const trpcError = [[0, 0, [[{ error: { code: -32603 } }]]]]
+const superjson = (json: unknown) => ({ json })
+const rendered = "<!--$--><b>Chair</b><!--/$-->"
+const givenUp = (attributes = "") => `<!--$!--><template${attributes}></template>Loading<!--/$-->`
+const givenUpLater = (digest = "") =>
+  `<!--$?--><template id="B:0"></template>Loading<!--/$--><script>$RX=function(b){};$RX("B:0"${digest})</script>`
 const credentials = { ...cors, "access-control-allow-credentials": "true" }
 
 describe("sampled responses", () => {
@@ -133,6 +158,43 @@ describe("sampled responses", () => {
     ],
     [{ json: product }, { body: Buffer.from('Warning: deprecated {"a":1}') }, "body", "were not valid JSON"],
     [{ html: "<b>$5</b>" }, { html: "<b>$NaN</b>" }, "html", "showed a value such as NaN"],
+    [trpc(trpcData(product)), trpc(trpcError), "body.error", "60 of 60 responses reported an error"],
+    [trpc(trpcData(product), superjson), trpc(trpcError, superjson), "body.error", "reported an error"],
+    [
+      trpc(trpcData(product)),
+      trpc(trpcData({ ...product, price: null })),
+      "body.result.data.price",
+      "had null",
+    ],
+    [
+      trpc([...trpcData(0, [null, 1, 3]), [3, 1, [[1]]], [3, 0, [[]]]]),
+      trpc([...trpcData(0, [null, 1, 3]), [3, 1, [[1]]], [3, 2, { code: -32603 }]]),
+      "body.error",
+      "reported an error",
+    ],
+    [ndjson({ done: true }), ndjson({ done: true, error: "timeout" }), "body[].error", "reported an error"],
+    [ndjson(product), ndjson("Traceback"), "body", "were not valid JSON"],
+    [
+      events("data: 1"),
+      events("data: 1", "", "event: serialized-error\r"),
+      "body[].error",
+      "reported an error",
+    ],
+    [events(": ping"), events('data: {"errors":[{}]}'), "body[].errors", "reported an error"],
+    [
+      { html: rendered + rendered },
+      { html: rendered + givenUp(' data-dgst="4711"') },
+      "html",
+      "boundary that failed",
+    ],
+    [
+      { html: rendered + rendered },
+      { html: rendered + givenUpLater(',"4711"') },
+      "html",
+      "boundary that failed",
+    ],
+    [{ html: "" }, { html: givenUpLater() }, "html", "boundary that failed"],
+    [{ html: rendered }, { html: givenUp() }, "html", "none of their React Suspense boundaries"],
     [{ status: 401 }, {}, "access", "60 of 60 anonymous requests succeeded (baseline 0 of 180)"],
     [
       { status: 302, headers: { location: "/login?next=/a" } },
@@ -243,6 +305,37 @@ describe("sampled responses", () => {
       (i) => ({ json: { errors: i % 3 ? [] : [1] } }),
     ],
     ["a sign that the baseline has too", { html: "<b>NaN</b>" }, { html: "<i>NaN</i>" }],
+    [
+      "a batch that is now streamed",
+      { json: [{ result: { data: product } }], isTrpcBatch: true },
+      trpc(trpcData(product)),
+    ],
+    [
+      "the same with superjson",
+      { json: [{ result: { data: { json: product } } }], isTrpcBatch: true },
+      trpc(trpcData(product), superjson),
+    ],
+    ["a result that is still to come", trpc(trpcData(product)), trpc(trpcData(product).slice(0, 2))],
+    ["a line that refers to itself", { status: 404 }, trpc([[0, 0, [[[0]], [0, 0, 0], ["length", 0, 0]]]])],
+    [
+      "a stream that is cut within a line",
+      ndjson(product),
+      { ...ndjson(product), body: Buffer.from(`${JSON.stringify(product)}\n{"na`) },
+    ],
+    ["other events", events('data: {"a":1}'), events("event: errors-cleared", 'data: {"error":null}')],
+    [
+      "a bailout of Next.js",
+      { html: rendered },
+      { html: givenUp(' data-dgst="BAILOUT_TO_CLIENT_SIDE_RENDERING"') },
+    ],
+    [
+      "a streamed redirect of Next.js",
+      { html: rendered },
+      { html: givenUpLater(',"NEXT_REDIRECT;replace;/a;307;"') },
+    ],
+    ["a bailout of React", { html: rendered }, { html: givenUp(' data-dgst=""') + givenUpLater(',""') }],
+    ["a first lazy component", { html: "" }, { html: givenUp() }],
+    ["another lazy component", { html: rendered }, { html: rendered + givenUp() }],
     ["a new endpoint", { status: 404 }, {}],
     ["a repaired sign-in", { status: 401, sent: { authorization: "a" } }, { sent: { authorization: "a" } }],
     ["caching of a public response", {}, { headers: shared }],

@@ -1,6 +1,6 @@
 import { brotliDecompressSync, constants, inflateSync, unzipSync, zstdDecompressSync } from "node:zlib"
+import { bodyTraits, formatOf } from "../../core/responses/body-traits.ts"
 import { htmlTraits } from "../../core/responses/html-traits.ts"
-import { jsonTraits } from "../../core/responses/json-traits.ts"
 import type { Traits } from "../../core/responses/traits.ts"
 import { maxBatch } from "../endpoints/operations.ts"
 import { headerValue } from "../http/headers.ts"
@@ -14,32 +14,13 @@ export function inspect(sample: Sample): Findings {
   const { request, response, signals } = sample
   const text = textOf(sample)
   const page = text !== undefined && isHtml(response) ? readPage(text) : undefined
-  const isJson = /json/i.test(headerValue(response.headers, "content-type") ?? "")
+  const format = formatOf(headerValue(response.headers, "content-type"))
   const content = (): readonly Traits[] =>
-    page ? [htmlTraits(page)] : text !== undefined && isJson ? traitsOfJson(text, sample) : []
+    page ? [htmlTraits(page)] : text !== undefined && format ? bodyTraits(text, format, sample, maxBatch) : []
   return {
     content: signals.content ? content() : [],
     protection: signals.protection ? protectionTraits(request, response, page, text) : undefined,
   }
-}
-
-const validJson = { kind: "garbled", name: "body" } as const
-
-function traitsOfJson(text: string, { isGraphql, isTrpcBatch }: Sample): readonly Traits[] {
-  let document: unknown
-  try {
-    document = JSON.parse(text)
-  } catch {
-    return [{ traits: [{ ...validJson, state: "invalid" }], scopes: [] }]
-  }
-  const results = isTrpcBatch && Array.isArray(document) ? document.slice(0, maxBatch) : [document]
-  return results.map((result) => {
-    const { traits, scopes } = jsonTraits(result, isGraphql)
-    return {
-      traits: typeof result === "string" ? traits : [...traits, { ...validJson, state: "intact" }],
-      scopes,
-    }
-  })
 }
 
 const limit = { maxOutputLength: maxBodyBytes }

@@ -1,5 +1,6 @@
 import { type Handler, Parser } from "htmlparser2"
 import { type Element, type Page, urlOf } from "../../core/responses/html-page.ts"
+import { BoundaryMarkers } from "./boundary-markers.ts"
 
 /** The parser searches its open elements at every tag, so only a limit keeps its time linear. Chromium has the same. */
 const maxDepth = 512
@@ -16,12 +17,14 @@ class PageReader implements Page, Partial<Handler> {
   readonly preformatted: string[] = []
   readonly elements: Element[] = []
   readonly tags = new Set<string>()
+  readonly boundaries = new BoundaryMarkers()
   isPartial = false
   #parser: Parser | undefined
   /** For each open element, the list that receives its text; undefined if it is not shown. */
   readonly #open: (string[] | undefined)[] = [this.texts]
   /** The parser reports a text with character references in pieces. */
   #text = ""
+  #isInScript = false
 
   onparserinit(parser: Parser): void {
     this.#parser = parser
@@ -30,12 +33,14 @@ class PageReader implements Page, Partial<Handler> {
   onopentagname(tag: string): void {
     this.#endText()
     this.tags.add(tag)
+    this.#isInScript = tag === "script"
     this.#open.push(this.#open.at(-1))
     this.isPartial ||= this.#open.length > maxDepth
     if (this.isPartial) this.#parser?.pause()
   }
 
   onopentag(tag: string, attributes: Element["attributes"]): void {
+    if (tag === "template") this.boundaries.template(attributes)
     if (!this.#open.at(-1)) return
     const element = { tag, attributes }
     const isShown = !isHidden(element)
@@ -48,13 +53,16 @@ class PageReader implements Page, Partial<Handler> {
     this.#endText()
     if (!isImplied) this.tags.add(`/${tag}`)
     this.#open.pop()
+    this.#isInScript = false
   }
 
   ontext(text: string): void {
-    if (this.#open.at(-1)) this.#text += text
+    if (this.#isInScript) this.boundaries.script(text)
+    else if (this.#open.at(-1)) this.#text += text
   }
 
-  oncomment(): void {
+  oncomment(text: string): void {
+    this.boundaries.comment(text)
     this.#endText()
   }
 

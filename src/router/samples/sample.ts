@@ -1,17 +1,15 @@
+import type { Calls } from "../../core/responses/body-traits.ts"
 import type { Traits } from "../../core/responses/traits.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 
 /** A response on its way to the inspector's thread. */
-export type Sample = {
+export type Sample = Calls & {
   readonly request: RequestHead
   readonly response: ResponseHead
   /** As it was sent, perhaps compressed. Undefined if it is not examined or too large. */
   readonly body: Uint8Array | undefined
   readonly signals: { readonly content: boolean; readonly protection: boolean }
-  readonly isGraphql: boolean
-  /** The body lists one result for each procedure of the request. */
-  readonly isTrpcBatch: boolean
 }
 
 /** Each part is undefined or empty if it was not examined. */

@@ -1,6 +1,6 @@
+import type { Calls } from "../../core/responses/body-traits.ts"
 import { examined, type Traits } from "../../core/responses/traits.ts"
 import { type FeatureCounts, increment } from "../endpoints/feature-counts.ts"
-import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 import { anonymousAccess } from "./anonymous-access.ts"
@@ -13,7 +13,7 @@ import { fullCapacity, TraitTable } from "./trait-table.ts"
 type EndpointCounts = readonly FeatureCounts[]
 
 /** A response whose pool the weights chose. */
-export type Candidate = Pick<Sample, "isGraphql" | "isTrpcBatch"> & {
+export type Candidate = Calls & {
   readonly request: RequestHead
   readonly response: ResponseHead
   readonly pool: number
@@ -86,18 +86,13 @@ export class Sampler {
     endpoint.nextAt = at + Math.min(gapMs.max, endpoint.samples * gapMs.perSample)
     const results = candidate.results()
     const sample = { request, response, signals, isGraphql, isTrpcBatch }
-    return new BodyCapture(
-      inspector,
-      sample,
-      hasReadableBody(request, response),
-      ({ content, protection }) => {
-        if (protection) this.#add(endpoint, protection, pool, "protection")
-        for (const [index, traits] of content.entries()) {
-          const counts = results[index]
-          if (counts) this.#add(this.#endpointOf(counts), traits, pool, "content")
-        }
-      },
-    )
+    return new BodyCapture(inspector, sample, ({ content, protection }) => {
+      if (protection) this.#add(endpoint, protection, pool, "protection")
+      for (const [index, traits] of content.entries()) {
+        const counts = results[index]
+        if (counts) this.#add(this.#endpointOf(counts), traits, pool, "content")
+      }
+    })
   }
 
   /** Needs no body, so it has a larger budget of its own: anonymous requests may be few among many. */
@@ -129,10 +124,3 @@ export class Sampler {
     return endpoint
   }
 }
-
-/** JSON lines and sequences are streams, not documents. */
-const hasReadableBody = ({ target }: RequestHead, { status, headers }: ResponseHead): boolean =>
-  status < 300 &&
-  status !== 206 &&
-  (target === "/robots.txt" ||
-    /^[^;]*(?:[/+]json|[/+]x?html(?:\+xml)?)\s*(?:;|$)/i.test(headerValue(headers, "content-type") ?? ""))

@@ -54,7 +54,7 @@ const moved = is("moved")
 export const successes: Features = anyOf(statusIn(100, 400), moved)
 export const serverErrors: Features = anyOf(
   statusIn(500, 1_000),
-  is("failed"),
+  is("failed", "websocket-error"),
   grpc("UNKNOWN", "DEADLINE_EXCEEDED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS"),
 )
 const rejections = anyOf(
@@ -81,6 +81,7 @@ const [sudden, lasting] = [{ intervals: 3 }, { intervals: maxIntervals }]
 
 const descriptions: Readonly<Record<string, string>> = {
   failed: "got no complete response",
+  "websocket-error": "opened a WebSocket that the server closed with an error code",
   "missing-file": "were for a file that the release lacks, although its own page uses it",
 }
 

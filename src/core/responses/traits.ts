@@ -30,6 +30,9 @@ export const maxTraits = 10_000
 /** Features of `EndpointCounts` under `wholeRoute`: the responses that each signal has examined. */
 export const examined = { content: "examined:content", protection: "examined:protection" } as const
 
+/** The same for the anonymous requests that were served or refused. */
+export const examinedAccess = "examined:access"
+
 export const signalOf = (kind: TraitKind): keyof typeof examined =>
   kind === "header" || kind === "access" ? "protection" : "content"
 

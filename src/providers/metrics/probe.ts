@@ -3,7 +3,7 @@ import type { Probe, ProbedResponse } from "../../core/responses/probe.ts"
 import type { ProbeRequest } from "../../ports/prober.ts"
 import { isRedirectLoop, typeFeature } from "../../router/endpoints/response-features.ts"
 import type { Header } from "../../router/http/headers.ts"
-import { anonymousAccess } from "../../router/samples/anonymous-access.ts"
+import { accessOutcome } from "../../router/samples/anonymous-access.ts"
 import { inspect, textOf } from "../../router/samples/inspect.ts"
 import { readPage } from "../../router/samples/read-page.ts"
 import { readRobots } from "../../router/samples/read-robots.ts"
@@ -73,7 +73,7 @@ function examine(
     traits: [
       ...content,
       protection,
-      signals.protection ? anonymousAccess(request, response) : undefined,
+      signals.protection ? accessOutcome(request, response) : undefined,
     ].filter((one) => one !== undefined),
     redirectsTo,
     canonicalSite: url && next ? canonicalSite(url, next) : undefined,

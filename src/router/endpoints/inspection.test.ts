@@ -180,6 +180,14 @@ describe("samples", () => {
     ]).toEqual([2, 8])
   })
 
+  it("of access have a total of their own", async () => {
+    const { address, total } = await openShop()
+    const before = await total("*", "examined:access")
+    for (const headers of [{}, {}, { authorization: "a" }, { cookie: "sid=a" }])
+      await fetchFrom(address, { method: "HEAD", path: "/item", headers })
+    expect(await total("*", "examined:access")).toBe(before + 2)
+  })
+
   it("are not taken, nor visits followed, unless the table asks for it", async () => {
     const { browser, stats } = await openShop({ inspect: [] })
     await browser().arrive()

@@ -1,15 +1,44 @@
 import { namesSignIn } from "../../core/model/visits.ts"
 import type { Traits } from "../../core/responses/traits.ts"
+import { RecentMap } from "../endpoints/recent-map.ts"
+import { hashOf } from "../endpoints/sightings.ts"
 import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
 
+/** The refusals after which the cookies of a request are taken to be no credentials. */
+const minRefusals = 3
+const maxCookieSets = 50
+
+/** Learns from the baseline which visitors of one endpoint are anonymous although they have cookies. */
+export class AnonymousAccess {
+  /** By the hash of a set of cookie names, the baseline's refusals; minus infinity once it has served such a request. */
+  readonly #refusals = new RecentMap<number>(maxCookieSets)
+
+  /** Only earlier responses decide whether this one counts, so the choice favours neither release. */
+  observe(request: RequestHead, response: ResponseHead, isBaseline: boolean): Traits | undefined {
+    const outcome = accessOutcome(request, response)
+    const cookies = outcome || response.status === 304 ? cookieSetOf(request) : undefined
+    if (cookies === undefined) return undefined
+    if (cookies === noCookies) return outcome
+    const refusals = this.#refusals.get(cookies) ?? 0
+    if (isBaseline) this.#refusals.set(cookies, outcome === refused ? refusals + 1 : -Infinity)
+    return refusals >= minRefusals ? outcome : undefined
+  }
+}
+
+/** Whether a request has nothing that could be a credential. */
+export const isAnonymous = (request: RequestHead): boolean => cookieSetOf(request) === noCookies
+
 const access = (state: string): Traits => ({ traits: [{ kind: "access", name: "", state }], scopes: [] })
 const [served, refused] = [access("served"), access("refused")]
 
-/** Whether a request without credentials was served or refused; undefined for any other request or outcome. */
-export function anonymousAccess(request: RequestHead, { status, headers }: ResponseHead): Traits | undefined {
-  if (request.method === "OPTIONS" || !isAnonymous(request)) return undefined
+/** Whether a request was served or refused; undefined for any other outcome. */
+export function accessOutcome(
+  { method }: RequestHead,
+  { status, headers }: ResponseHead,
+): Traits | undefined {
+  if (method === "OPTIONS") return undefined
   if (status < 300) return served
   const location = status < 400 ? headerValue(headers, "location")?.split("?", 1)[0] : undefined
   const leadsToSignIn =
@@ -19,11 +48,25 @@ export function anonymousAccess(request: RequestHead, { status, headers }: Respo
 
 const credentialHeader = /auth|token|key|jwt|session|signature|user(?!-agent)/
 /** The router's own cookies, and those of analytics and consent banners. */
-const harmlessCookie = /^\s*(?:immunity-|_ga|_gid|_gcl|_fbp|_pk_|[^=]{0,30}consent|$)/i
+const harmlessCookie = /^(?:immunity-|_ga|_gid|_gcl|_fbp|_pk_|.{0,30}consent)/i
 
-export const isAnonymous = ({ headers }: RequestHead): boolean =>
-  headers.every(({ lower, value }) =>
-    lower === "cookie"
-      ? value.split(";", 20).every((cookie) => harmlessCookie.test(cookie))
-      : lower.startsWith("sec-") || !credentialHeader.test(lower),
-  )
+const noCookies = 0
+const maxCookies = 100
+
+/** A hash of the names of the cookies that may be credentials, in any order. Undefined if a header may be one. */
+function cookieSetOf({ headers }: RequestHead): number | undefined {
+  let hash = noCookies
+  for (const { lower, value } of headers) {
+    if (lower !== "cookie") {
+      if (credentialHeader.test(lower) && !lower.startsWith("sec-")) return undefined
+      continue
+    }
+    const cookies = value.split(";", maxCookies)
+    if (cookies.length === maxCookies) return undefined
+    for (const cookie of cookies) {
+      const name = cookie.slice(0, Math.max(0, cookie.indexOf("="))).trim()
+      if (cookie.trim() !== "" && !harmlessCookie.test(name)) hash = (hash + hashOf(name)) | 0
+    }
+  }
+  return hash
+}

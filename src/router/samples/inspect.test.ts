@@ -1,11 +1,11 @@
 import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib"
 import { describe, expect, it } from "vitest"
 import { noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
-import { examined } from "../../core/responses/traits.ts"
+import { examined, examinedAccess } from "../../core/responses/traits.ts"
 import { asHeader } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
-import { anonymousAccess } from "./anonymous-access.ts"
+import { AnonymousAccess } from "./anonymous-access.ts"
 import { inspect } from "./inspect.ts"
 import { maxBodyBytes, type Sample } from "./sample.ts"
 import { fullCapacity, TraitTable } from "./trait-table.ts"
@@ -60,6 +60,7 @@ type Release = Exchange | ((i: number) => Exchange)
 function compare(baseline: Release, canary: Release, accept: string[] = []) {
   const reported: Record<string, number>[] = [{}, {}]
   const table = new TraitTable(reported, fullCapacity())
+  const access = new AnonymousAccess()
   const settings = {
     metrics: [],
     signals: { enabled: [], inspected: ["content", "protection"] as const, accept },
@@ -71,11 +72,15 @@ function compare(baseline: Release, canary: Release, accept: string[] = []) {
       const release = pool === 0 ? baseline : canary
       const sample = sampleOf(typeof release === "function" ? release(pool === 0 ? 3 * i + n : i) : release)
       const { content, protection } = inspect(sample)
-      for (const traits of [...content, protection, anonymousAccess(sample.request, sample.response)])
+      for (const traits of [
+        ...content,
+        protection,
+        access.observe(sample.request, sample.response, pool === 0),
+      ])
         if (traits) table.add(traits, pool, 0)
     }
     const side = (pool: number) => ({
-      "*": { [examined.content]: 1, [examined.protection]: 1 },
+      "*": { [examined.content]: 1, [examined.protection]: 1, [examinedAccess]: 1 },
       "GET /a": Object.fromEntries(
         Object.entries(reported[pool] ?? {}).flatMap(([name, n]) =>
           n === before[pool]?.[name] ? [] : [[name, n - (before[pool]?.[name] ?? 0)]],
@@ -195,6 +200,18 @@ describe("sampled responses", () => {
     ],
     [{ html: "" }, { html: givenUpLater() }, "html", "boundary that failed"],
     [{ html: rendered }, { html: givenUp() }, "html", "none of their React Suspense boundaries"],
+    [
+      (i) => ({ status: 401, sent: { cookie: `lang=en; sid=${i}` } }),
+      (i) => ({ sent: { cookie: `sid=${i}; _ga=1; lang=de` } }),
+      "access",
+      "59 of 59 anonymous requests succeeded (baseline 0 of 177)",
+    ],
+    [
+      (i) => (i % 2 ? { status: 403, sent: { cookie: "csrf=a" } } : { sent: { cookie: "csrf=a; user=b" } }),
+      (i) => ({ sent: { cookie: i % 2 ? "csrf=a" : "csrf=a; user=b" } }),
+      "access",
+      "anonymous requests succeeded (baseline 0 of",
+    ],
     [{ status: 401 }, {}, "access", "60 of 60 anonymous requests succeeded (baseline 0 of 180)"],
     [
       { status: 302, headers: { location: "/login?next=/a" } },
@@ -336,6 +353,21 @@ describe("sampled responses", () => {
     ["a bailout of React", { html: rendered }, { html: givenUp(' data-dgst=""') + givenUpLater(',""') }],
     ["a first lazy component", { html: "" }, { html: givenUp() }],
     ["another lazy component", { html: rendered }, { html: rendered + givenUp() }],
+    [
+      "signed-in and anonymous visitors with the same cookies",
+      (i) => ({ status: i > 4 && i % 2 ? 200 : 401, sent: { cookie: "sid=a" } }),
+      { sent: { cookie: "sid=b" } },
+    ],
+    [
+      "signed-in visitors whose browsers have the page",
+      (i) => ({ status: i % 2 ? 304 : 401, sent: { cookie: "sid=a" } }),
+      { sent: { cookie: "sid=b" } },
+    ],
+    [
+      "a renamed session cookie",
+      { status: 401, sent: { cookie: "sid=a" } },
+      { sent: { cookie: "session=a" } },
+    ],
     ["a new endpoint", { status: 404 }, {}],
     ["a repaired sign-in", { status: 401, sent: { authorization: "a" } }, { sent: { authorization: "a" } }],
     ["caching of a public response", {}, { headers: shared }],

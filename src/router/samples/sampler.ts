@@ -1,9 +1,9 @@
 import type { Calls } from "../../core/responses/body-traits.ts"
-import { examined, type Traits } from "../../core/responses/traits.ts"
+import { examined, examinedAccess, type Traits } from "../../core/responses/traits.ts"
 import { type FeatureCounts, increment } from "../endpoints/feature-counts.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
-import { anonymousAccess } from "./anonymous-access.ts"
+import { AnonymousAccess } from "./anonymous-access.ts"
 import { BodyCapture } from "./body-capture.ts"
 import type { Inspector } from "./inspector.ts"
 import type { Sample } from "./sample.ts"
@@ -33,7 +33,12 @@ export type SamplerSettings = {
   readonly baseline: number
 }
 
-type Endpoint = { readonly table: TraitTable; samples: number; nextAt: number }
+type Endpoint = {
+  readonly table: TraitTable
+  readonly access: AnonymousAccess
+  samples: number
+  nextAt: number
+}
 
 /** The time between two samples of an endpoint grows with their number. */
 const gapMs = { perSample: 5, max: 1_000 }
@@ -87,10 +92,10 @@ export class Sampler {
     const results = candidate.results()
     const sample = { request, response, signals, isGraphql, isTrpcBatch }
     return new BodyCapture(inspector, sample, ({ content, protection }) => {
-      if (protection) this.#add(endpoint, protection, pool, "protection")
+      if (protection) this.#add(endpoint, protection, pool, examined.protection)
       for (const [index, traits] of content.entries()) {
         const counts = results[index]
-        if (counts) this.#add(this.#endpointOf(counts), traits, pool, "content")
+        if (counts) this.#add(this.#endpointOf(counts), traits, pool, examined.content)
       }
     })
   }
@@ -99,8 +104,9 @@ export class Sampler {
   #countAccess({ request, response, pool, at, isIndependent }: Candidate, endpoint: Endpoint): void {
     if (!this.#mayCheckAccess(at)) return
     this.#accessChecks.count += 1
-    const access = this.#settings.signals.protection && anonymousAccess(request, response)
-    if (access && isIndependent("access")) this.#add(endpoint, access, pool, "protection")
+    const { signals, baseline } = this.#settings
+    const access = signals.protection && endpoint.access.observe(request, response, pool === baseline)
+    if (access && isIndependent("access")) this.#add(endpoint, access, pool, examinedAccess)
   }
 
   #mayCheckAccess(at: number): boolean {
@@ -109,16 +115,21 @@ export class Sampler {
     return this.#accessChecks.count < accessChecksPerSecond
   }
 
-  #add({ table }: Endpoint, traits: Traits, pool: number, signal: keyof typeof examined): void {
+  #add({ table }: Endpoint, traits: Traits, pool: number, total: string): void {
     const totals = this.#totals[pool]
-    if (totals) increment(totals, examined[signal])
+    if (totals) increment(totals, total)
     table.add(traits, pool, this.#settings.baseline)
   }
 
   #endpointOf(counts: EndpointCounts): Endpoint {
     let endpoint = this.#endpoints.get(counts)
     if (!endpoint) {
-      endpoint = { table: new TraitTable(counts, this.#capacity), samples: 0, nextAt: 0 }
+      endpoint = {
+        table: new TraitTable(counts, this.#capacity),
+        access: new AnonymousAccess(),
+        samples: 0,
+        nextAt: 0,
+      }
       this.#endpoints.set(counts, endpoint)
     }
     return endpoint

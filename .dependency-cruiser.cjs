@@ -25,10 +25,11 @@ const layers = {
     readdirSync(`${__dirname}/src/providers`).map((name) => [`src/providers/${name}/`, wire]),
   ),
   "src/providers/aws/": [...base, "src/providers/router/(routing-tables|state-file)"],
+  "src/providers/metrics/": [...wire, "src/providers/paired-requests/"],
   // A rehearsal examines responses by the rules that the router applies to its samples.
-  "src/providers/metrics/": [
+  "src/providers/paired-requests/": [
     ...wire,
-    "src/router/(samples/|http/headers|endpoints/response-features|skew/request-kind)",
+    "src/router/(samples/|http/(headers|summaries)|endpoints/response-features)",
   ],
   "src/providers/notify/": [...base, "src/providers/git-host/"],
   "src/api/": [...base, storedNames, "src/engine/"],

@@ -31,10 +31,10 @@ export type ProbedResponse = {
 }
 
 /** One request with its redirects. `last` is `first` if none was followed. */
-export type Visit = { readonly first: Probe; readonly last: Probe }
+export type ProbeChain = { readonly first: Probe; readonly last: Probe }
 
 export const statusOf = (probe: Probe): number | undefined =>
   probe.kind === "response" ? probe.status : undefined
 
 /** Whether a request got content, and not only a redirect, a refusal or an error. */
-export const reachedPage = ({ last }: Visit): boolean => last.kind === "response" && last.status < 300
+export const reachedPage = ({ last }: ProbeChain): boolean => last.kind === "response" && last.status < 300

@@ -27,7 +27,7 @@ describe("a flattened response", () => {
 
   it("ignores the instance's own identity in a response", () => {
     const [a, b] = ["papi-r1-1", "papi-r2-1"].map((id) => flatten(json({ by: id }), [id]))
-    if (!a || !b) throw new Error("two answers")
+    if (!a || !b) throw new Error("two responses")
     expect(differences(a, b)).toEqual([])
   })
 

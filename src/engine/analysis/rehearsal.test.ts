@@ -8,7 +8,7 @@ import type { Probe, ProbedResponse } from "../../core/responses/probe.ts"
 import type { RehearsalSpec } from "../../core/state/effects.ts"
 import type { Clock } from "../../ports/clock.ts"
 import type { Prober } from "../../ports/prober.ts"
-import { probe } from "../../providers/metrics/probe.ts"
+import { probe } from "../../providers/paired-requests/probe.ts"
 import { Rehearsal } from "./rehearsal.ts"
 
 const spec: RehearsalSpec = {

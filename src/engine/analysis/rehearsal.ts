@@ -14,10 +14,10 @@ import type { Verdict } from "../../core/model/verdict.ts"
 import { isDenied } from "../../core/responses/copied.ts"
 import {
   type Probe,
+  type ProbeChain,
   type ProbedResponse,
   reachedPage,
   statusOf,
-  type Visit,
 } from "../../core/responses/probe.ts"
 import { planRehearsal, type Rehearsed, rehearsed, siteOf } from "../../core/responses/rehearsal-plan.ts"
 import { type AnonymousRequest, isRepeatable } from "../../core/responses/repeatable.ts"
@@ -35,7 +35,7 @@ export type RehearsalParts = {
   readonly popular: readonly AnonymousRequest[]
 }
 
-type Front = { readonly front: Rehearsed; readonly pages?: Sides<Visit> | undefined }
+type Front = { readonly front: Rehearsed; readonly pages?: Sides<ProbeChain> | undefined }
 
 const limits = {
   /** Between two requests to one release. */
@@ -111,7 +111,7 @@ export class Rehearsal {
     const fixed = [front, robots].filter(({ target }) => !isDenied(deny, target))
     const rules = fixed.includes(robots) ? await this.#send(robots) : undefined
     this.#disallowed = [rules?.canary, rules?.baseline, pages?.canary].flatMap(
-      (visit) => responseOf(visit)?.disallowed ?? [],
+      (chain) => responseOf(chain)?.disallowed ?? [],
     )
     const plan = planRehearsal({
       front,
@@ -173,12 +173,12 @@ export class Rehearsal {
   }
 
   /** The previous release goes first, so the new one gets no request that is not already served. */
-  async #send(request: Rehearsed): Promise<Sides<Visit> | undefined> {
+  async #send(request: Rehearsed): Promise<Sides<ProbeChain> | undefined> {
     const addresses = await this.#chooseAddresses()
     if (!addresses) return undefined
     const { clock } = this.#parts
     const startedAt = clock.now()
-    const baseline = await this.#visit(addresses.baseline, {
+    const baseline = await this.#follow(addresses.baseline, {
       ...request,
       target: request.baselineTarget ?? request.target,
     })
@@ -189,7 +189,7 @@ export class Rehearsal {
     if (isMissing || baseline.first.kind === "timeout") this.#dropped.add(request)
     if (isRedirected(baseline)) this.#redirected.add(request)
     const canary =
-      isMissing || !isEvidence(baseline) ? undefined : await this.#visit(addresses.canary, request)
+      isMissing || !isEvidence(baseline) ? undefined : await this.#follow(addresses.canary, request)
     this.#noteHealth(baseline, canary)
     if (canary && isEvidence(canary)) this.#observe(request, addresses.canary, { canary, baseline })
     await clock.sleep(Math.max(limits.gap, 3 * busyFor) - (clock.now() - startedAt), this.#signal)
@@ -210,7 +210,7 @@ export class Rehearsal {
     return undefined
   }
 
-  async #visit(address: string, { target, headers }: AnonymousRequest): Promise<Visit> {
+  async #follow(address: string, { target, headers }: AnonymousRequest): Promise<ProbeChain> {
     const { deny, signals } = this.#spec
     const probe = (path: string): Promise<Probe> =>
       this.#parts.prober.probe({ address, target: path, headers, signals })
@@ -226,7 +226,7 @@ export class Rehearsal {
   }
 
   /** A release that is limiting its clients, or a previous one in trouble, must not get more requests. */
-  #noteHealth(baseline: Visit, canary: Visit | undefined): void {
+  #noteHealth(baseline: ProbeChain, canary: ProbeChain | undefined): void {
     const probes = [baseline.last, canary?.last]
     const isUnreachable = probes.some((probe) => probe?.kind === "unreachable")
     this.#failures = isUnreachable || (statusOf(baseline.first) ?? 500) >= 500 ? this.#failures + 1 : 0
@@ -238,13 +238,13 @@ export class Rehearsal {
         : "the previous release is failing"
   }
 
-  #observe(request: Rehearsed, address: string, visits: Sides<Visit>): void {
+  #observe(request: Rehearsed, address: string, chains: Sides<ProbeChain>): void {
     const key = `${address} ${request.target}`
     const instances = Math.max(1, this.#parts.addresses().canary.length)
     const isCold = this.#elapsed < this.#coldFor || this.#state.pairs < warmAfter * instances
     const warmth = !this.#served.has(key) ? "first" : isCold ? "cold" : "warm"
     this.#served.add(key)
-    const pair = { ...visits, endpoint: request.endpoint, at: this.#elapsed, warmth } as const
+    const pair = { ...chains, endpoint: request.endpoint, at: this.#elapsed, warmth } as const
     this.#state = observePair(this.#state, pair, this.#settings)
     if (this.#state.endpoints.get(request.endpoint)?.wasWorse) this.#suspects.set(request.endpoint, request)
   }
@@ -264,13 +264,13 @@ export class Rehearsal {
 
 const isLimited = (probe: Probe): boolean => probe.kind === "response" && probe.isLimited
 
-const isEvidence = ({ last }: Visit): boolean => last.kind !== "unreachable" && !isLimited(last)
+const isEvidence = ({ last }: ProbeChain): boolean => last.kind !== "unreachable" && !isLimited(last)
 
-const responseOf = (visit: Visit | undefined): ProbedResponse | undefined =>
-  visit?.last.kind === "response" ? visit.last : undefined
+const responseOf = (chain: ProbeChain | undefined): ProbedResponse | undefined =>
+  chain?.last.kind === "response" ? chain.last : undefined
 
-const isRedirected = (visit: Visit | undefined): boolean =>
-  Math.floor((responseOf(visit)?.status ?? 0) / 100) === 3
+const isRedirected = (chain: ProbeChain | undefined): boolean =>
+  Math.floor((responseOf(chain)?.status ?? 0) / 100) === 3
 
 /** The headers of the sites that clients address, the one with the most requests first, and of the configured one. */
 function sitesOf(

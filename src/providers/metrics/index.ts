@@ -1,4 +1,5 @@
 import type { MetricsSource } from "../../ports/metrics.ts"
+import { responsesMetrics } from "../paired-requests/mirror-metric.ts"
 import { cloudwatchMetrics } from "./cloudwatch.ts"
 import { datadogMetrics } from "./datadog.ts"
 import { graphiteMetrics } from "./graphite.ts"
@@ -8,7 +9,6 @@ import { type LogReader, logMetrics } from "./log.ts"
 import { newrelicMetrics } from "./newrelic.ts"
 import { prometheusMetrics } from "./prometheus.ts"
 import type { KeyOf } from "./query-system.ts"
-import { responsesMetrics } from "./responses.ts"
 import { scrapeMetrics } from "./scrape.ts"
 
 export { gatewayCounters } from "./gateway.ts"

@@ -183,7 +183,7 @@ describe("samples", () => {
   it("of access have a total of their own", async () => {
     const { address, total } = await openShop()
     const before = await total("*", "examined:access")
-    for (const headers of [{}, {}, { authorization: "a" }, { cookie: "sid=a" }])
+    for (const headers of [{}, {}, { authorization: "a" }, { cookie: "sid=a" }] as Record<string, string>[])
       await fetchFrom(address, { method: "HEAD", path: "/item", headers })
     expect(await total("*", "examined:access")).toBe(before + 2)
   })

@@ -1,6 +1,5 @@
 import { headerValue } from "../http/headers.ts"
-import type { RequestHead } from "../http/request-head.ts"
-import type { ResponseHead } from "../http/response-head.ts"
+import type { RequestSummary, ResponseSummary } from "../http/summaries.ts"
 
 /** Names by bit length, made once so that counting allocates nothing. */
 const family = (name: string): ((value: number) => string) => {
@@ -17,7 +16,7 @@ const [plain, compressed] = [family("bytes"), family("compressed")]
 /** An empty body is 20 bytes in gzip, and fewer in the other encodings. */
 const emptyWhenCompressed = 20
 
-export function sizeFeature(response: ResponseHead, bytes: number): string {
+export function sizeFeature(response: ResponseSummary, bytes: number): string {
   const encoding = headerValue(response.headers, "content-encoding")
   if (encoding === undefined) return plain(bytes)
   return bytes <= (encoding === "gzip" ? emptyWhenCompressed : 1) ? plain(0) : compressed(bytes)
@@ -36,7 +35,7 @@ const types: readonly (readonly [RegExp, string])[] = [
 const knownTypes = new Map<string, string>()
 const maxKnownTypes = 100
 
-export function typeFeature(response: ResponseHead): string {
+export function typeFeature(response: ResponseSummary): string {
   const value = headerValue(response.headers, "content-type") ?? ""
   let feature = knownTypes.get(value)
   if (feature === undefined) {
@@ -49,8 +48,8 @@ export function typeFeature(response: ResponseHead): string {
 
 /** The path and query of a redirect within the same origin. */
 export function redirectTarget(
-  { host }: RequestHead,
-  response: ResponseHead,
+  { host }: RequestSummary,
+  response: ResponseSummary,
   isSecure: boolean,
 ): string | undefined {
   const location = headerValue(response.headers, "location")
@@ -61,7 +60,7 @@ export function redirectTarget(
 
 /** A redirect to the same URL is a loop, unless it sets a cookie or follows a form post. */
 export const isRedirectLoop = (
-  { method, target }: RequestHead,
-  response: ResponseHead,
+  { method, target }: RequestSummary,
+  response: ResponseSummary,
   to: string | undefined,
 ): boolean => to === target && method === "GET" && headerValue(response.headers, "set-cookie") === undefined

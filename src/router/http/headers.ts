@@ -1,4 +1,5 @@
 import { badRequest, TooManyHeaders } from "./bad-message.ts"
+import type { HeaderField } from "./summaries.ts"
 
 /** A header. */
 export type Header = {
@@ -148,7 +149,7 @@ function trim(text: string, from: number): string {
 const isBlank = (code: number): boolean => code === 0x20 || code === 0x09
 
 /** The value of the first header with this lower-case name. */
-export function headerValue(headers: readonly Header[], lower: string): string | undefined {
+export function headerValue(headers: readonly HeaderField[], lower: string): string | undefined {
   for (const header of headers) if (header.lower === lower) return header.value
   return undefined
 }

@@ -3,8 +3,7 @@ import type { Traits } from "../../core/responses/traits.ts"
 import { RecentMap } from "../endpoints/recent-map.ts"
 import { hashOf } from "../endpoints/sightings.ts"
 import { headerValue } from "../http/headers.ts"
-import type { RequestHead } from "../http/request-head.ts"
-import type { ResponseHead } from "../http/response-head.ts"
+import type { RequestSummary, ResponseSummary } from "../http/summaries.ts"
 
 /** The refusals after which the cookies of a request are taken to be no credentials. */
 const minRefusals = 3
@@ -16,7 +15,7 @@ export class AnonymousAccess {
   readonly #refusals = new RecentMap<number>(maxCookieSets)
 
   /** Only earlier responses decide whether this one counts, so the choice favours neither release. */
-  observe(request: RequestHead, response: ResponseHead, isBaseline: boolean): Traits | undefined {
+  observe(request: RequestSummary, response: ResponseSummary, isBaseline: boolean): Traits | undefined {
     const outcome = accessOutcome(request, response)
     const cookies = outcome || response.status === 304 ? cookieSetOf(request) : undefined
     if (cookies === undefined) return undefined
@@ -28,15 +27,15 @@ export class AnonymousAccess {
 }
 
 /** Whether a request has nothing that could be a credential. */
-export const isAnonymous = (request: RequestHead): boolean => cookieSetOf(request) === noCookies
+export const isAnonymous = (request: RequestSummary): boolean => cookieSetOf(request) === noCookies
 
 const access = (state: string): Traits => ({ traits: [{ kind: "access", name: "", state }], scopes: [] })
 const [served, refused] = [access("served"), access("refused")]
 
 /** Whether a request was served or refused; undefined for any other outcome. */
 export function accessOutcome(
-  { method }: RequestHead,
-  { status, headers }: ResponseHead,
+  { method }: RequestSummary,
+  { status, headers }: ResponseSummary,
 ): Traits | undefined {
   if (method === "OPTIONS") return undefined
   if (status < 300) return served
@@ -54,7 +53,7 @@ const noCookies = 0
 const maxCookies = 100
 
 /** A hash of the names of the cookies that may be credentials, in any order. Undefined if a header may be one. */
-function cookieSetOf({ headers }: RequestHead): number | undefined {
+function cookieSetOf({ headers }: RequestSummary): number | undefined {
   let hash = noCookies
   for (const { lower, value } of headers) {
     if (lower !== "cookie") {

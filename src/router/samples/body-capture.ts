@@ -2,7 +2,7 @@ import { formatOf } from "../../core/responses/body-traits.ts"
 import { headerValue } from "../http/headers.ts"
 import { isHtml } from "../skew/request-kind.ts"
 import type { Inspector } from "./inspector.ts"
-import { type Findings, maxBodyBytes, type Sample } from "./sample.ts"
+import { maxBodyBytes, type Sample, type SampleTraits } from "./sample.ts"
 
 /** Copies one response while it passes, and hands it to the inspector once the client has all of it. */
 export class BodyCapture {
@@ -10,12 +10,12 @@ export class BodyCapture {
   readonly isStream: boolean
   readonly #inspector: Inspector
   readonly #sample: Omit<Sample, "body">
-  readonly #onFindings: (findings: Findings) => void
+  readonly #onTraits: (found: SampleTraits) => void
   /** Undefined if the body is not examined. */
   #chunks: Uint8Array[] | undefined
   #bytes = 0
 
-  constructor(inspector: Inspector, sample: Omit<Sample, "body">, onFindings: (findings: Findings) => void) {
+  constructor(inspector: Inspector, sample: Omit<Sample, "body">, onTraits: (found: SampleTraits) => void) {
     this.#inspector = inspector
     this.#sample = sample
     const { request, response } = sample
@@ -23,7 +23,7 @@ export class BodyCapture {
     const isReadable = format !== undefined || isHtml(response) || request.target === "/robots.txt"
     this.isStream = format === "lines" || format === "events"
     this.#chunks = isReadable && response.status < 300 && response.status !== 206 ? [] : undefined
-    this.#onFindings = onFindings
+    this.#onTraits = onTraits
   }
 
   add(content: Buffer): void {
@@ -38,9 +38,9 @@ export class BodyCapture {
   finish(): void {
     setImmediate(async () => {
       const body = this.#chunks && Buffer.concat(this.#chunks)
-      const findings = await this.#inspector.inspect({ ...this.#sample, body })
+      const found = await this.#inspector.inspect({ ...this.#sample, body })
       this.discard()
-      if (findings) this.#onFindings(findings)
+      if (found) this.#onTraits(found)
     })
   }
 

@@ -3,8 +3,6 @@ import { describe, expect, it } from "vitest"
 import { noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
 import { examined, examinedAccess } from "../../core/responses/traits.ts"
 import { asHeader } from "../http/headers.ts"
-import type { RequestHead } from "../http/request-head.ts"
-import type { ResponseHead } from "../http/response-head.ts"
 import { AnonymousAccess } from "./anonymous-access.ts"
 import { inspect } from "./inspect.ts"
 import { maxBodyBytes, type Sample } from "./sample.ts"
@@ -44,8 +42,8 @@ function sampleOf({
       target,
       host: "shop.example",
       headers: headersOf(sent),
-    } as unknown as RequestHead,
-    response: { status, headers: headersOf({ "content-type": type, ...headers }) } as unknown as ResponseHead,
+    },
+    response: { status, headers: headersOf({ "content-type": type, ...headers }) },
     body:
       body ?? Buffer.from(html === undefined ? JSON.stringify(json ?? {}) : `<title>A</title>${html}<p>B`),
     signals: { content: true, protection: true },

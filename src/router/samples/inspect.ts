@@ -1,5 +1,6 @@
 import { brotliDecompressSync, constants, inflateSync, unzipSync, zstdDecompressSync } from "node:zlib"
 import { bodyTraits, formatOf } from "../../core/responses/body-traits.ts"
+import type { Page } from "../../core/responses/html-page.ts"
 import { htmlTraits } from "../../core/responses/html-traits.ts"
 import type { Traits } from "../../core/responses/traits.ts"
 import { maxBatch } from "../endpoints/operations.ts"
@@ -7,13 +8,13 @@ import { headerValue } from "../http/headers.ts"
 import { isHtml } from "../skew/request-kind.ts"
 import { protectionTraits } from "./protection-traits.ts"
 import { readPage } from "./read-page.ts"
-import { type Findings, maxBodyBytes, type Sample } from "./sample.ts"
+import { maxBodyBytes, type Sample, type SampleTraits } from "./sample.ts"
+
+type Body = { readonly text: string | undefined; readonly page: Page | undefined }
 
 /** The traits of one response. Time and memory are linear in the size of its body. */
-export function inspect(sample: Sample): Findings {
+export function inspect(sample: Sample, { text, page }: Body = readBody(sample)): SampleTraits {
   const { request, response, signals } = sample
-  const text = textOf(sample)
-  const page = text !== undefined && isHtml(response) ? readPage(text) : undefined
   const format = formatOf(headerValue(response.headers, "content-type"))
   const content = (): readonly Traits[] =>
     page ? [htmlTraits(page)] : text !== undefined && format ? bodyTraits(text, format, sample, maxBatch) : []
@@ -21,6 +22,11 @@ export function inspect(sample: Sample): Findings {
     content: signals.content ? content() : [],
     protection: signals.protection ? protectionTraits(request, response, page, text) : undefined,
   }
+}
+
+export function readBody(sample: Sample): Body {
+  const text = textOf(sample)
+  return { text, page: text !== undefined && isHtml(sample.response) ? readPage(text) : undefined }
 }
 
 const limit = { maxOutputLength: maxBodyBytes }
@@ -35,7 +41,7 @@ const decoders: Readonly<Record<string, (body: Uint8Array) => Uint8Array>> = {
 }
 
 /** Undefined for a body that is missing, too large or not decodable. */
-export function textOf({ response, body }: Sample): string | undefined {
+function textOf({ response, body }: Sample): string | undefined {
   const encoding = headerValue(response.headers, "content-encoding")?.toLowerCase() ?? "identity"
   const decode = Object.hasOwn(decoders, encoding) ? decoders[encoding] : undefined
   if (!body || body.length === 0 || !decode) return undefined

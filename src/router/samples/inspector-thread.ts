@@ -1,13 +1,13 @@
 import { parentPort } from "node:worker_threads"
 import { inspect } from "./inspect.ts"
-import type { Findings, Sample } from "./sample.ts"
+import type { Sample, SampleTraits } from "./sample.ts"
 
 /** The reply to each sample, in order. */
-export type Reply = { readonly findings: Findings; readonly cpuMs: number }
+export type Reply = { readonly found: SampleTraits; readonly cpuMs: number }
 
 parentPort?.on("message", (sample: Sample) => {
   const before = process.threadCpuUsage()
-  const findings = inspect(sample)
+  const found = inspect(sample)
   const { user, system } = process.threadCpuUsage(before)
-  parentPort?.postMessage({ findings, cpuMs: (user + system) / 1_000 } satisfies Reply)
+  parentPort?.postMessage({ found, cpuMs: (user + system) / 1_000 } satisfies Reply)
 })

@@ -1,7 +1,7 @@
 import { Worker } from "node:worker_threads"
 import type { Log } from "../log.ts"
 import type { Reply } from "./inspector-thread.ts"
-import type { Findings, Sample } from "./sample.ts"
+import type { Sample, SampleTraits } from "./sample.ts"
 
 /** Examines samples for all routes of a process, within one budget of time and memory. */
 export interface Inspector {
@@ -11,7 +11,7 @@ export interface Inspector {
   hold(bytes: number): boolean
   free(bytes: number): void
   /** Resolves with undefined if the sample could not be examined. */
-  inspect(sample: Sample): Promise<Findings | undefined>
+  inspect(sample: Sample): Promise<SampleTraits | undefined>
 }
 
 const entry = new URL(
@@ -35,7 +35,7 @@ const overheadMs = { sample: 0.1, trait: 0.002 }
 export class ThreadInspector implements Inspector {
   readonly #log: Log
   #thread: { readonly worker: Worker; readonly idle: NodeJS.Timeout } | undefined
-  #waiting: ((findings: Findings | undefined) => void)[] = []
+  #waiting: ((found: SampleTraits | undefined) => void)[] = []
   #budgetMs = limits.burstMs
   #budgetAt = 0
   #heldBytes = 0
@@ -60,7 +60,7 @@ export class ThreadInspector implements Inspector {
     this.#heldBytes -= bytes
   }
 
-  inspect(sample: Sample): Promise<Findings | undefined> {
+  inspect(sample: Sample): Promise<SampleTraits | undefined> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve)
       try {
@@ -89,10 +89,10 @@ export class ThreadInspector implements Inspector {
     return { worker, idle: setTimeout(() => this.close(), limits.idleMs).unref() }
   }
 
-  #received({ findings, cpuMs }: Reply): void {
-    const traits = findings.content.reduce((sum, { traits }) => sum + traits.length, 0)
+  #received({ found, cpuMs }: Reply): void {
+    const traits = found.content.reduce((sum, { traits }) => sum + traits.length, 0)
     this.#budgetMs -= cpuMs + overheadMs.sample + traits * overheadMs.trait
-    this.#waiting.shift()?.(findings)
+    this.#waiting.shift()?.(found)
   }
 
   /** Spends the budget of the next 20 seconds, so that a thread that keeps failing is started rarely. */

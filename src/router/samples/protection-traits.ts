@@ -2,8 +2,7 @@ import type { Element, Page } from "../../core/responses/html-page.ts"
 import { isFieldName } from "../../core/responses/json-traits.ts"
 import type { Trait, Traits } from "../../core/responses/traits.ts"
 import { headerValue } from "../http/headers.ts"
-import type { RequestHead } from "../http/request-head.ts"
-import type { ResponseHead } from "../http/response-head.ts"
+import type { RequestSummary, ResponseSummary } from "../http/summaries.ts"
 import { isAsset, pathOf } from "../skew/assets.ts"
 import { isFreshInSharedCache, isUnshareable } from "../skew/caching.ts"
 import { readRobots } from "./read-robots.ts"
@@ -12,8 +11,8 @@ type States = Readonly<Record<string, string>>
 
 /** The headers and tags that security, caching, cross-origin calls and search engines depend on. */
 export function protectionTraits(
-  request: RequestHead,
-  response: ResponseHead,
+  request: RequestSummary,
+  response: ResponseSummary,
   page: Page | undefined,
   text: string | undefined,
 ): Traits {
@@ -32,7 +31,7 @@ export function protectionTraits(
   return { traits, scopes: [] }
 }
 
-const valuesOf = ({ headers }: ResponseHead, name: string): string =>
+const valuesOf = ({ headers }: ResponseSummary, name: string): string =>
   headers.flatMap(({ lower, value }) => (lower === name ? value.toLowerCase() : [])).join()
 
 /** The attributes of the `meta` and `link` elements in which `name` has one of the values. */
@@ -49,14 +48,14 @@ const tagged = (
 
 const setIf = (isSet: boolean): string => (isSet ? "set" : "none")
 
-const transport = (response: ResponseHead): States => ({
+const transport = (response: ResponseSummary): States => ({
   "strict-transport-security": setIf(
     /max-age="?0*[1-9]/.test(valuesOf(response, "strict-transport-security")),
   ),
   "x-content-type-options": setIf(valuesOf(response, "x-content-type-options").includes("nosniff")),
 })
 
-function pageSecurity(response: ResponseHead, page: Page): States {
+function pageSecurity(response: ResponseSummary, page: Page): States {
   const policy = valuesOf(response, "content-security-policy")
   const hasTag = tagged(page, "http-equiv", "content-security-policy").length > 0
   // The directive replaces the older header.
@@ -70,7 +69,7 @@ function pageSecurity(response: ResponseHead, page: Page): States {
   }
 }
 
-function cookies({ headers }: ResponseHead): States {
+function cookies({ headers }: ResponseSummary): States {
   const lines = headers.filter(({ lower }) => lower === "set-cookie").slice(0, 10)
   return Object.fromEntries(
     lines.flatMap(({ value: line }) => {
@@ -86,7 +85,7 @@ function cookies({ headers }: ResponseHead): States {
   )
 }
 
-function caching(request: RequestHead, response: ResponseHead): States {
+function caching(request: RequestSummary, response: ResponseSummary): States {
   const directives = valuesOf(response, "cache-control")
   if (isUnshareable(response)) return { "cache-control": isAsset(request) ? "revalidated" : "private" }
   const isShared = isFreshInSharedCache(response) || /public/.test(directives)
@@ -105,7 +104,7 @@ function caching(request: RequestHead, response: ResponseHead): States {
   }
 }
 
-function crossOrigin({ headers, host }: RequestHead, response: ResponseHead): States {
+function crossOrigin({ headers, host }: RequestSummary, response: ResponseSummary): States {
   const origin = headerValue(headers, "origin")?.toLowerCase()
   const isOwn = headerValue(headers, "sec-fetch-site") === "same-origin" || origin?.endsWith(`//${host}`)
   if (origin === undefined || isOwn) return {}
@@ -120,7 +119,7 @@ function crossOrigin({ headers, host }: RequestHead, response: ResponseHead): St
 const unlisted =
   /search|cart|basket|checkout|order|thank|account|admin|settings|dashboard|(log|sign)[-_]?(in|up)/i
 
-function indexing(request: RequestHead, response: ResponseHead, page: Page): States {
+function indexing(request: RequestSummary, response: ResponseSummary, page: Page): States {
   const rules = [
     valuesOf(response, "x-robots-tag"),
     ...tagged(page, "name", "robots", "googlebot").map(({ content = "" }) => content.toLowerCase()),
@@ -135,7 +134,7 @@ function indexing(request: RequestHead, response: ResponseHead, page: Page): Sta
   }
 }
 
-function canonicalState(url: string | undefined, request: RequestHead): string {
+function canonicalState(url: string | undefined, request: RequestSummary): string {
   if (url === undefined) return "none"
   const [, host, path] = /^(?:(?:https?:)?\/\/([^/]*))?(.*)$/s.exec(url) ?? []
   const isInnerPage = pathOf(request).split("/").filter(Boolean).length > 1

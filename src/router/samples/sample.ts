@@ -1,19 +1,18 @@
 import type { Calls } from "../../core/responses/body-traits.ts"
 import type { Traits } from "../../core/responses/traits.ts"
-import type { RequestHead } from "../http/request-head.ts"
-import type { ResponseHead } from "../http/response-head.ts"
+import type { RequestSummary, ResponseSummary } from "../http/summaries.ts"
 
 /** A response on its way to the inspector's thread. */
 export type Sample = Calls & {
-  readonly request: RequestHead
-  readonly response: ResponseHead
+  readonly request: RequestSummary
+  readonly response: ResponseSummary
   /** As it was sent, perhaps compressed. Undefined if it is not examined or too large. */
   readonly body: Uint8Array | undefined
   readonly signals: { readonly content: boolean; readonly protection: boolean }
 }
 
 /** Each part is undefined or empty if it was not examined. */
-export type Findings = {
+export type SampleTraits = {
   /** One entry, or one for each procedure of a batch. */
   readonly content: readonly Traits[]
   readonly protection: Traits | undefined

@@ -1,8 +1,7 @@
 import type { Calls } from "../../core/responses/body-traits.ts"
 import { examined, examinedAccess, type Traits } from "../../core/responses/traits.ts"
 import { type FeatureCounts, increment } from "../endpoints/feature-counts.ts"
-import type { RequestHead } from "../http/request-head.ts"
-import type { ResponseHead } from "../http/response-head.ts"
+import type { RequestSummary, ResponseSummary } from "../http/summaries.ts"
 import { AnonymousAccess } from "./anonymous-access.ts"
 import { BodyCapture } from "./body-capture.ts"
 import type { Inspector } from "./inspector.ts"
@@ -14,8 +13,8 @@ type EndpointCounts = readonly FeatureCounts[]
 
 /** A response whose pool the weights chose. */
 export type Candidate = Calls & {
-  readonly request: RequestHead
-  readonly response: ResponseHead
+  readonly request: RequestSummary
+  readonly response: ResponseSummary
   readonly pool: number
   readonly at: number
   /** The endpoint of the request. */

@@ -1,6 +1,5 @@
 import { headerValue } from "../http/headers.ts"
-import type { RequestHead } from "../http/request-head.ts"
-import type { ResponseHead } from "../http/response-head.ts"
+import type { RequestSummary, ResponseSummary } from "../http/summaries.ts"
 import { isHtml } from "./request-kind.ts"
 
 const assetExtension =
@@ -8,13 +7,13 @@ const assetExtension =
 const buildDirectory = /\/(?:_next\/(?:static|data)|_nuxt|_astro|_app\/immutable)\//
 const codeDestination = /^(?:script|style|font|worker|sharedworker)$/
 
-export function pathOf({ target }: RequestHead): string {
+export function pathOf({ target }: RequestSummary): string {
   const query = target.indexOf("?")
   return query === -1 ? target : target.slice(0, query)
 }
 
 /** Whether the request is for a static file. */
-export function isAsset(request: RequestHead): boolean {
+export function isAsset(request: RequestSummary): boolean {
   if (request.method !== "GET" && request.method !== "HEAD") return false
   const path = pathOf(request)
   return (
@@ -26,5 +25,5 @@ export function isAsset(request: RequestHead): boolean {
 }
 
 /** Whether a response to an asset request is a 404, or the catch-all page of a single-page application. */
-export const isAssetMiss = (response: ResponseHead): boolean =>
+export const isAssetMiss = (response: ResponseSummary): boolean =>
   response.status === 404 || (response.status === 200 && isHtml(response))

@@ -1,6 +1,7 @@
-import { asHeader, type Header, headerValue } from "../http/headers.ts"
+import { asHeader, headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
+import type { HeaderField, ResponseSummary } from "../http/summaries.ts"
 import { isAsset } from "./assets.ts"
 import { isBuildOutput } from "./build-output.ts"
 import { isHtml } from "./request-kind.ts"
@@ -16,20 +17,20 @@ export const isPubliclyCacheable = (response: ResponseHead): boolean =>
   directivesOf(response).some(allowsSharing)
 
 /** Includes the headers that CDNs and nginx prefer to Cache-Control, such as CDN-Cache-Control. */
-const controlsCaches = ({ lower }: Header): boolean =>
+const controlsCaches = ({ lower }: HeaderField): boolean =>
   lower.endsWith("cache-control") || lower === "surrogate-control" || lower === "x-accel-expires"
 
 const forbidsStoring = /(?:^|,)\s*(?:private|no-store)\s*(?:,|$)/i
 
 /** Whether the response tells a shared cache to reuse it without asking. */
-export function isFreshInSharedCache({ headers }: ResponseHead): boolean {
+export function isFreshInSharedCache({ headers }: ResponseSummary): boolean {
   const rules = headers.filter(controlsCaches)
   if (rules.length === 0) return Date.parse(headerValue(headers, "expires") ?? "") > Date.now()
   return rules.some(({ value }) => /(?:^|max-?age=)0*[1-9]/i.test(value) && !forbidsStoring.test(value))
 }
 
 /** Whether the response forbids every shared cache to store it. */
-export function isUnshareable({ headers }: ResponseHead): boolean {
+export function isUnshareable({ headers }: ResponseSummary): boolean {
   const rules = headers.filter(controlsCaches)
   return rules.length > 0 && rules.every(({ value }) => forbidsStoring.test(value))
 }

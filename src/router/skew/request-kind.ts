@@ -1,6 +1,5 @@
 import { headerValue } from "../http/headers.ts"
-import type { RequestHead } from "../http/request-head.ts"
-import type { ResponseHead } from "../http/response-head.ts"
+import type { RequestSummary, ResponseSummary } from "../http/summaries.ts"
 
 /**
  * `navigation` replaces the page in a tab, and a `service-worker` update the pages that the worker serves.
@@ -8,7 +7,7 @@ import type { ResponseHead } from "../http/response-head.ts"
  */
 export type RequestKind = "navigation" | "service-worker" | "dependent-page" | "other"
 
-export function requestKind({ method, headers: fields }: RequestHead): RequestKind {
+export function requestKind({ method, headers: fields }: RequestSummary): RequestKind {
   const destination = headerValue(fields, "sec-fetch-dest")
   if (destination === "serviceworker") return "service-worker"
   let isTopLevel: boolean
@@ -28,11 +27,11 @@ export function requestKind({ method, headers: fields }: RequestHead): RequestKi
   return isTopLevel && method === "GET" && !isPrefetch ? "navigation" : "dependent-page"
 }
 
-export const isHtml = ({ headers: fields }: ResponseHead): boolean =>
+export const isHtml = ({ headers: fields }: ResponseSummary): boolean =>
   /^(?:text\/html|application\/xhtml)/i.test(headerValue(fields, "content-type") ?? "")
 
 /** Whether a browser shows this response to a navigation as a page, unlike a redirect, a download or an image. */
-export function isPage(response: ResponseHead): boolean {
+export function isPage(response: ResponseSummary): boolean {
   const { status, headers: fields } = response
   if (status >= 300) return status === 304 || status >= 400
   if (status === 204 || /^attachment/i.test(headerValue(fields, "content-disposition") ?? "")) return false

@@ -1,5 +1,5 @@
 import { namesSignIn } from "../../model/visits.ts"
-import { type Probe, type ProbedResponse, statusOf, type Visit } from "../../responses/probe.ts"
+import { type Probe, type ProbeChain, type ProbedResponse, statusOf } from "../../responses/probe.ts"
 import { rulesFor } from "../../responses/trait-rules.ts"
 import { absent, type Trait, type Traits } from "../../responses/traits.ts"
 import { formatCount } from "../format-numbers.ts"
@@ -20,7 +20,7 @@ export type Worsening = {
   /** A slowdown that a cold instance may show. */
   readonly mayBeCold?: boolean
   /** Whether the previous release does the same on another request, so that it is no change. */
-  readonly isUsualIn?: (visit: Visit) => boolean
+  readonly isUsualIn?: (chain: ProbeChain) => boolean
 }
 
 /** The same limits as those of the `endpoints` signal. */
@@ -32,8 +32,8 @@ const margin = 0.1
  * different text, are no finding.
  */
 export function worsenings(
-  own: Visit,
-  other: Visit,
+  own: ProbeChain,
+  other: ProbeChain,
   isHome: boolean,
   tolerances: Tolerances,
 ): readonly Worsening[] {
@@ -72,8 +72,8 @@ const isRefusal = ({ traits }: ProbedResponse): boolean =>
   traits.some((some) => some.traits.some(({ kind, state }) => kind === "access" && state === "refused"))
 
 function failureOf(
-  { first, last }: Visit,
-  other: Visit,
+  { first, last }: ProbeChain,
+  other: ProbeChain,
 ): Pick<Worsening, "path" | "description"> | undefined {
   const error = (description: string) => ({ path: "errors", description: `requests ${description}` })
   if (first.kind === "timeout") return { path: "latency", description: "requests hung without a response" }
@@ -89,7 +89,7 @@ function failureOf(
 }
 
 /** A page that now has another address. Programs may not follow a redirect, so only pages count. */
-function isMove({ first, last }: Visit, before: ProbedResponse): boolean {
+function isMove({ first, last }: ProbeChain, before: ProbedResponse): boolean {
   if (first.kind !== "response" || first.redirectsTo === undefined || before.type !== "HTML") return false
   const isPermanent = first.status === 301 || first.status === 308
   const isFallback = first.redirectsTo === "/" || (namesSignIn(first.redirectsTo) && !before.isSignIn)
@@ -143,7 +143,7 @@ function slowdown(
 }
 
 /** Applies the rules of `content` and `protection` to one pair of responses. */
-function lostTraits(own: Visit, other: Visit, part: keyof Visit): readonly Worsening[] {
+function lostTraits(own: ProbeChain, other: ProbeChain, part: keyof ProbeChain): readonly Worsening[] {
   const [mine, theirs] = [statesOf(own[part]), statesOf(other[part])]
   const traits = new Map([...mine.traits, ...theirs.traits])
   return [...traits].flatMap(([key, trait]) => {
@@ -155,8 +155,8 @@ function lostTraits(own: Visit, other: Visit, part: keyof Visit): readonly Worse
           rule.among(state) && rule.among(otherState) && rule.onCanary(state) && !rule.onBaseline(otherState),
       )
       .map((rule): Worsening => {
-        const isUsualIn = (visit: Visit): boolean => {
-          const usual = statesOf(visit[part]).stateOf(key, trait)
+        const isUsualIn = (chain: ProbeChain): boolean => {
+          const usual = statesOf(chain[part]).stateOf(key, trait)
           return usual !== undefined && rule.among(usual) && rule.onBaseline(usual)
         }
         return {

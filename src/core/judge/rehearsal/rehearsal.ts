@@ -3,7 +3,7 @@ import { rehearsalName, type Sides } from "../../model/signals.ts"
 import type { Duration } from "../../model/time.ts"
 import type { Verdict } from "../../model/verdict.ts"
 import { isAccepted } from "../../responses/accepted.ts"
-import { reachedPage, type Visit } from "../../responses/probe.ts"
+import { type ProbeChain, reachedPage } from "../../responses/probe.ts"
 import { formatCount } from "../format-numbers.ts"
 import { pairedLogE, shareOfPath } from "../paired.ts"
 import type { Tolerances } from "../signals/endpoint-checks.ts"
@@ -13,7 +13,7 @@ import { type Worsening, worsenings } from "./differences.ts"
 export type RehearsalSettings = Tolerances & { readonly alpha: number; readonly accept: readonly string[] }
 
 /** The responses of both releases to one request. */
-export type Pair = Sides<Visit> & {
+export type Pair = Sides<ProbeChain> & {
   readonly endpoint: string
   /** Since the rehearsal began. */
   readonly at: Duration
@@ -37,7 +37,7 @@ type Endpoint = {
   readonly untilWarm: number
   /** The canary was worse in its latest pair. */
   readonly wasWorse: boolean
-  readonly baselines: readonly Visit[]
+  readonly baselines: readonly ProbeChain[]
 }
 
 /** The pairs in which only the canary (`raw`) or only the baseline (`noise`) was worse in one way. */
@@ -72,7 +72,7 @@ const anywhere = ""
 
 export function observePair(past: RehearsalState, pair: Pair, settings: RehearsalSettings): RehearsalState {
   const { endpoint, canary, baseline, warmth, at } = pair
-  const found = (own: Visit, other: Visit): readonly Worsening[] => {
+  const found = (own: ProbeChain, other: ProbeChain): readonly Worsening[] => {
     const all = worsenings(own, other, endpoint === "GET /", settings)
     const open = all.filter(({ path }) => !isAccepted(settings.accept, endpoint, path))
     return [...new Map(open.map((one) => [`${one.path} ${one.variant}`, one])).values()]

@@ -3,13 +3,13 @@ import type { MirroredRequest } from "../../core/responses/copied.ts"
 import type { Probe } from "../../core/responses/probe.ts"
 import type { ProbeRequest } from "../../ports/prober.ts"
 
-/** Messages between the control plane and the process that compares responses. */
-export type ToComparer = { readonly id: number } & Work
+/** Messages between the control plane and the process that sends paired requests. */
+export type ToSender = { readonly id: number } & Work
 
 /** A round of response comparison, or one request of a rehearsal. */
 export type Work = { readonly compare: ToCompare } | { readonly probe: ProbeRequest }
 
-export type FromComparer = { readonly id: number } & (
+export type FromSender = { readonly id: number } & (
   | { readonly seen: Observation | Probe }
   | { readonly because: string }
 )

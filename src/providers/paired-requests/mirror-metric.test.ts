@@ -4,7 +4,7 @@ import type { MirroredRequest } from "../../core/responses/copied.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { serveForTest } from "../../testing/http-server.ts"
 import { metricOf } from "../../testing/metric.ts"
-import { responsesMetrics } from "./responses.ts"
+import { responsesMetrics } from "./mirror-metric.ts"
 
 const requests: IncomingMessage[] = []
 
@@ -53,7 +53,7 @@ describe("response comparison", () => {
     const good = () => ({ price: 42, tax: 8, at: Math.random() })
     const bad = () => ({ price: -1, at: Math.random() })
     const seen = await observe(await instance(bad), [await instance(good), await instance(good)])
-    if (seen?.kind !== "answers") throw new Error("answers")
+    if (seen?.kind !== "answers") throw new Error("no comparison")
     // On a busy machine, a round ends before all requests were sent.
     const raw = seen.compared
     expect(raw).toBeGreaterThan(0)
@@ -83,7 +83,7 @@ describe("response comparison", () => {
       [],
     )
     expect(seen).toMatchObject({ compared: 3 })
-    if (seen?.kind !== "answers") throw new Error("answers")
+    if (seen?.kind !== "answers") throw new Error("no comparison")
     expect(seen.paths.map(({ endpoint, path, raw }) => [endpoint, path, raw])).toEqual([
       ["GET /a", "body.price", 1],
       ["GET /c", "body.price", 1],
@@ -117,7 +117,7 @@ describe("response comparison", () => {
       names.map((name) => copy(name)),
       [],
     )
-    if (seen?.kind !== "answers") throw new Error("answers")
+    if (seen?.kind !== "answers") throw new Error("no comparison")
     expect(max).toBeLessThanOrEqual(4)
     expect(seen.paths.map(({ endpoint }) => endpoint)).toEqual(
       names.slice(0, seen.compared).map((name) => `GET ${name}`),
@@ -138,7 +138,7 @@ describe("response comparison", () => {
         copy(`/page-${String.fromCharCode(97 + (round % 26), 97 + (n % 26))}`),
       )
       const seen = await observe(other, [same, same], many, [])
-      if (seen?.kind !== "answers") throw new Error("answers")
+      if (seen?.kind !== "answers") throw new Error("no comparison")
       expect(seen.compared).toBeLessThanOrEqual(20)
       for (const { endpoint } of seen.paths) names.add(endpoint)
     }
@@ -199,7 +199,7 @@ describe("response comparison", () => {
   it("sends each request twice if there is only one stable instance", async () => {
     const same = () => ({ price: 42 })
     const seen = await observe(await instance(same), [await instance(same)])
-    if (seen?.kind !== "answers") throw new Error("answers")
+    if (seen?.kind !== "answers") throw new Error("no comparison")
     expect(seen.paths).toEqual([])
     expect(requests).toHaveLength(3 * seen.compared)
   })

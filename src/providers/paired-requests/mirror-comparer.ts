@@ -4,8 +4,8 @@ import { type Discordance, discordances } from "../../core/responses/difference.
 import { endpointOf } from "../../core/responses/endpoint-name.ts"
 import { type Flat, flatten } from "../../core/responses/flatten.ts"
 import { redact } from "../../core/responses/redact.ts"
-import { fetchResponse } from "./fetch-response.ts"
-import type { RequestToRepeat, ToCompare } from "./responses-wire.ts"
+import type { RequestToRepeat, ToCompare } from "./messages.ts"
+import { type Responded, send } from "./send.ts"
 
 /** Maximum requests in one round, each sent at most twice; others are dropped. */
 export const maxRequests = 20
@@ -13,7 +13,7 @@ export const maxRequests = 20
 const maxKept = 200
 /** Maximum distinct endpoints per application. The rest share one name, since clients can invent paths. */
 const maxEndpoints = 100
-const timeoutMs = 1_200
+const limits = { timeoutMs: 1_200, maxBytes: 256 * 1024 }
 /** No new request starts after this time, in ms, because the caller of the round soon gives up. */
 const enoughMs = 2_500
 /** Maximum in-flight requests while the stable instances are fast; each goes to one or two of them. */
@@ -43,7 +43,7 @@ type Twice = Compared & { readonly again: readonly Discordance[] }
  * Sends the same harmless requests to two stable instances (or one twice) and the candidate, and counts where
  * exactly one of the latter two differs from the first; a different shape must occur twice.
  */
-export class Comparer {
+export class MirrorComparer {
   readonly #random: () => number
   /** The end of the pause, by application. */
   readonly #restUntil = new Map<string, number>()
@@ -127,10 +127,10 @@ export class Comparer {
       this.#shuffled([first, second, candidate].map((target, i) => ({ target, i }))).map(
         async ({ target, i }) => {
           const startedAt = performance.now()
-          const response = await fetchResponse(target.address, queried, timeoutMs)
-          flat[i] = response && flatten(response, target.own)
+          const outcome = await send(target.address, queried, limits)
+          flat[i] = outcome.kind === "response" ? flattened(outcome, target) : undefined
           if (target !== candidate)
-            tookMs = Math.max(tookMs, response ? performance.now() - startedAt : Infinity)
+            tookMs = Math.max(tookMs, flat[i] ? performance.now() - startedAt : Infinity)
         },
       ),
     )
@@ -155,6 +155,14 @@ export class Comparer {
 }
 
 const noResponse: Twice = { found: undefined, again: [], tookMs: 0 }
+
+function flattened({ response, body }: Responded, { own }: Target): Flat {
+  const fields = [...Map.groupBy(response.headers, ({ lower }) => lower)]
+  const headers = Object.fromEntries(
+    fields.map(([name, all]) => [name, all.map(({ value }) => value).join(", ")]),
+  )
+  return flatten({ status: response.status, headers, body: body?.toString("utf8") }, own)
+}
 
 const targetsIn = (addresses: Readonly<Record<string, string>>): readonly Target[] =>
   Object.entries(addresses).map(([id, address]) => ({ address, own: [id, address] }))

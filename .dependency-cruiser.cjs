@@ -16,7 +16,12 @@ const layers = {
   "src/ports/": ["src/core/"],
   "src/lib/": base,
   "src/protocol/": base,
-  "src/router/": ["src/core/model/(visits|grpc-status)", "src/core/responses/", "src/lib/", "src/protocol/"],
+  "src/router/": [
+    "src/core/model/(visits|grpc-status|word-lists)",
+    "src/core/responses/",
+    "src/lib/",
+    "src/protocol/",
+  ],
   "src/agent/": wire,
   "src/config/": base,
   "src/engine/": [...base, storedNames],

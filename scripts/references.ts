@@ -5,6 +5,15 @@ import type { Definition } from "../src/api/contract/definition.ts"
 import { type Operation, type Token, tokenFor } from "../src/api/contract/operation.ts"
 import { reads } from "../src/api/contract/reads.ts"
 import { createProgram } from "../src/cli/program.ts"
+import {
+  endpointWords,
+  fieldWords,
+  fileWords,
+  pageWords,
+  requestWords,
+  segmentWords,
+  type WordList,
+} from "../src/core/model/word-lists.ts"
 import { exit, exitMeanings } from "../src/lib/exit.ts"
 import { type OwnMetric, ownMetrics } from "../src/telemetry/metric-list.ts"
 import { type Input, inputs } from "../test/limits/inputs.ts"
@@ -30,6 +39,12 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
       ["operation", "no token", "push token", "server's token", "people with the role", "form on a page"],
       ...operations.map((operation) => [addressOf(operation), ...accessTo(operation)]),
     ],
+    "file words": wordsOf(fileWords),
+    "segment words": wordsOf(segmentWords),
+    "endpoint words": wordsOf(endpointWords),
+    "request words": wordsOf(requestWords),
+    "field words": wordsOf(fieldWords),
+    "page words": wordsOf(pageWords),
     metrics: [
       ["metric", "type", "labels", "description"],
       ...Object.entries<OwnMetric>(ownMetrics).map(([name, { type, labels = [], help }]) => [
@@ -44,7 +59,7 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
     ...Object.fromEntries(Object.entries(tables).map(([name, rows]) => [name, table(rows)])),
     keys: yamlReference(),
   }
-  const pages = ["access", "cli", "http-api", "immunity-yaml", "limits", "metrics"].map(
+  const pages = ["access", "cli", "http-api", "immunity-yaml", "limits", "metrics", "word-lists"].map(
     (name) => `docs/reference/${name}.md`,
   )
   return new Map(pages.map((page) => [page, filled(readFileSync(page, "utf8"), parts)]))
@@ -54,6 +69,11 @@ const limitOf = ({ name, unit, max, bring }: Input): readonly Promise<Row>[] =>
   max === undefined
     ? []
     : [bring(max + 1).then((refusal = "") => [name, `${max.toLocaleString("en")} ${unit}`.trim(), refusal])]
+
+const wordsOf = (lists: Readonly<Record<string, WordList>>): readonly Row[] => [
+  ["Meaning", "Words"],
+  ...Object.values(lists).map(({ reason, words }) => [reason, words.map((word) => `\`${word}\``).join(", ")]),
+]
 
 const addressOf = ({ method, path }: Operation): string => `\`${method.toUpperCase()} ${path}\``
 

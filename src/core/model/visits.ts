@@ -1,3 +1,5 @@
+import { endpointWords } from "./word-lists.ts"
+
 /** The features of `EndpointCounts` that describe visits. Except for `requests`, a visitor counts once in each. */
 export const visit = {
   /** Under `wholeRoute`. */
@@ -45,12 +47,8 @@ export const isVisitFeature = (feature: string): boolean => feature.startsWith("
 /** In place of an endpoint: totals of the route, and requests to endpoints that have no name yet. */
 export const wholeRoute = "*"
 
-/** Whether an endpoint receives reports about a visit, which are no part of it. A broken page may send more. */
-export const namesTelemetry = (endpoint: string): boolean =>
-  /[/#._-](analytics?|beacons?|track(ing)?|telemetry|metrics|rum|vitals|collect|logs?|errors?|sentry|monitoring|csp|ping|heartbeat|keep-?alive|pixel|impressions?)($|[/#._-](?!in|out|on))/i.test(
-    endpoint,
-  )
+/** Whether an endpoint receives reports about a visit. */
+export const namesTelemetry = (endpoint: string): boolean => endpointWords.telemetry.pattern.test(endpoint)
 
 /** Whether a path or an endpoint is a sign-in form, or the write that submits one. */
-export const namesSignIn = (path: string): boolean =>
-  /(?:^|[/#._-])(?:log|sign)[-_]?(?:in|on)(?![a-z])|\/sessions?(?:\/new)?$/i.test(path)
+export const namesSignIn = (path: string): boolean => endpointWords.signIn.pattern.test(path)

@@ -1,5 +1,6 @@
+import { pageWords } from "../model/word-lists.ts"
 import { type Page, urlOf } from "./html-page.ts"
-import { garbledValue, maxGarbledLength } from "./json-traits.ts"
+import { maxGarbledLength } from "./json-traits.ts"
 import { present, type Trait, type Traits } from "./traits.ts"
 
 type Sign = {
@@ -15,17 +16,13 @@ const inText =
   ({ texts }: Page): boolean =>
     texts.some((text) => text.length <= maxLength && pattern.test(text))
 
-const errorMessage =
-  /something went wrong|application error|internal server error|an? (unexpected )?error (has )?occurred|critical error on/i
-const serverError =
-  /^(PHP )?(Fatal error|Parse error)|Traceback \(most recent call last\)|\b(Type|Reference|Syntax|NoMethod)Error: |\bat \S{1,100} \(\S{1,200}:\d+(:\d+)?\)|template: \S{1,100}:\d+|Liquid error|SQLSTATE\[|\.php on line \d|^on line$/
-
 /** Signs of failed rendering, by the name under which they are stored. */
 export const htmlSigns: Readonly<Record<string, Sign>> = {
   value: {
     description: "showed a value such as NaN, undefined or [object Object]",
     isIn: (page) =>
-      inText(garbledValue, maxGarbledLength)(page) || inText(/^[$€£]?null$|<no value>|%!\w\(/, 200)(page),
+      inText(pageWords.garbled.pattern, maxGarbledLength)(page) ||
+      inText(/^[$€£]?null$|<no value>|%!\w\(/, 200)(page),
   },
   url: {
     description: "linked to a URL with undefined, null or NaN in it",
@@ -38,13 +35,13 @@ export const htmlSigns: Readonly<Record<string, Sign>> = {
   },
   translation: {
     description: "showed a missing translation",
-    isIn: inText(/translation[ _]missing|missing[ _](translation|message)/i, 300),
+    isIn: inText(pageWords.translation.pattern, 300),
   },
-  message: { description: "showed an error message", isIn: inText(errorMessage, 200) },
+  message: { description: "showed an error message", isIn: inText(pageWords.errorMessage.pattern, 200) },
   trace: {
     description: "showed a stack trace or a server's error",
     isIn: ({ texts, preformatted }) =>
-      [...texts, ...preformatted].some((text) => serverError.test(text.slice(0, 2_000))),
+      [...texts, ...preformatted].some((text) => pageWords.serverError.pattern.test(text.slice(0, 2_000))),
   },
   encoding: {
     description: "showed text in the wrong character encoding",

@@ -1,3 +1,4 @@
+import { fieldWords, pageWords } from "../model/word-lists.ts"
 import { isName, maxPaths } from "./flatten.ts"
 import { optional, present, type Trait, type Traits } from "./traits.ts"
 
@@ -25,7 +26,7 @@ export function jsonTraits(document: unknown, isSelected = false): Traits {
       (kind === "error" || state === "false" || state === "failure") && /^body\.[^.[]+$/.test(name),
   )
   const types = [...fields].flatMap(([path, field]): readonly Trait[] => {
-    if (isFailure || diagnostics.test(path)) return []
+    if (isFailure || fieldWords.diagnostics.pattern.test(path)) return []
     const scope = isSelected || field.parent === undefined ? undefined : `fields ${field.parent}`
     const state = typesOf(field, field.parent === undefined ? 0 : (objects.get(field.parent) ?? 0))
     return [{ kind: "field", name: path, state, scope }]
@@ -73,16 +74,16 @@ type JsonObject = Readonly<Record<string, unknown>>
 export const isFieldName = (key: string): boolean =>
   /^[@$_]{0,2}[A-Za-z][\w-]{0,39}$/.test(key) && !/\d{3}/.test(key) && !isName(key)
 
-const keyedByPeople =
-  /^by[A-Z_]|[a-z]By[A-Z]|_by_|^(people|staff|(user|member|author|customer|account|player|contact|owner|tenant)s)$/
-
 /** Whether the keys of an object are data, which may be personal. */
 function isMap(name: string, keys: readonly string[], object: JsonObject): boolean {
   if (keys.length > limits.keysPerObject) return true
   if (2 * keys.filter(isFieldName).length < keys.length) return true
   const shapes = new Set(keys.map((key) => shapeOf(object[key])))
   const [shape = ""] = shapes
-  return shapes.size === 1 && (keyedByPeople.test(name) || (keys.length >= 3 && shape.startsWith("{")))
+  return (
+    shapes.size === 1 &&
+    (fieldWords.keyedByPeople.pattern.test(name) || (keys.length >= 3 && shape.startsWith("{")))
+  )
 }
 
 const shapeOf = (value: unknown): string =>
@@ -90,16 +91,11 @@ const shapeOf = (value: unknown): string =>
     ? `{${Object.keys(value).slice(0, 5).join()}`
     : typeof value
 
-/** Fields that an improvement removes or empties. */
-const diagnostics = /\.(errors?|userErrors|warnings?|deprecations?|debug|trace|stack|extensions)($|[.[])/
-
-const amount = /price|total|amount/i
-
 function typeOf(value: unknown, key: string): string {
   if (value === null) return "null"
   if (Array.isArray(value)) return value.length === 0 ? "empty list" : "list"
   if (value === "") return "empty string"
-  return value === 0 && amount.test(key) ? "zero" : typeof value
+  return value === 0 && fieldWords.amount.pattern.test(key) ? "zero" : typeof value
 }
 
 /** `parents`: the objects that could have the field. It is optional if more than a tenth of them lack a value. */
@@ -109,30 +105,23 @@ function typesOf({ key, values }: Field, parents: number): string {
   return (withValue > 0 && withValue < 0.9 * parents ? [...types, optional] : types).join("|")
 }
 
-const errorKey = /^(errors?|userErrors|exception|error_?(message|code))$/i
-const flagKey =
-  /^(is_?)?(ok|success(ful)?|succeeded|valid|paid|approved|accepted|authenticated|authorized|(logged|signed)_?in|available|in_?stock|sent|saved|created|confirmed|healthy)$/i
-const statusKey = /^(status|state|result|outcome)$|[a-z_]status$/i
-const failureWord = /^(error|fail(ed|ure)?|declined|denied|rejected|unavailable)$/i
-
-/** The text that JavaScript makes of a value that is missing or has the wrong type. */
-export const garbledValue = /\bNaN\b|\bundefined\b|\[object Object\]|\bInvalid Date\b/
-
 /** Longer text is prose, which may mention such words. */
 export const maxGarbledLength = 60
 
 function outcomesOf(path: string, { key, parent, depth, values }: Field): readonly Trait[] {
   const texts = values.filter((value) => typeof value === "string")
-  if (errorKey.test(key) && parent !== undefined && depth <= limits.outcomeDepth)
+  if (fieldWords.error.pattern.test(key) && parent !== undefined && depth <= limits.outcomeDepth)
     return values.some(reportsError) ? [{ kind: "error", name: path, state: present, scope: parent }] : []
-  if (flagKey.test(key) && values.every((value) => typeof value === "boolean"))
+  if (fieldWords.flag.pattern.test(key) && values.every((value) => typeof value === "boolean"))
     return [{ kind: "flag", name: path, state: String(values.includes(true)) }]
-  if (texts.length === 0 || diagnostics.test(path)) return []
-  if (statusKey.test(key)) {
-    const state = texts.every((text) => failureWord.test(text)) ? "failure" : "other"
+  if (texts.length === 0 || fieldWords.diagnostics.pattern.test(path)) return []
+  if (fieldWords.status.pattern.test(key)) {
+    const state = texts.every((text) => fieldWords.failure.pattern.test(text)) ? "failure" : "other"
     return [{ kind: "flag", name: path, state }]
   }
-  const isGarbled = texts.some((text) => text.length <= maxGarbledLength && garbledValue.test(text))
+  const isGarbled = texts.some(
+    (text) => text.length <= maxGarbledLength && pageWords.garbled.pattern.test(text),
+  )
   return [{ kind: "garbled", name: path, state: isGarbled ? present : "intact" }]
 }
 

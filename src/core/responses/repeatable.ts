@@ -1,3 +1,4 @@
+import { assetExtensions, fileWords, requestWords } from "../model/word-lists.ts"
 import { endpointOf } from "./endpoint-name.ts"
 import { looksSecret, namesSecret } from "./secret.ts"
 
@@ -9,18 +10,6 @@ export type AnonymousRequest = {
 }
 
 const maxLength = 300
-
-/** Words by which a link acts on something, works only once, or carries a credential. */
-const unsafeWord = new RegExp(
-  `^(${[
-    "(log|sign)(out|off)|(un)?subscribe|(de)?activat(e|ion)|confirm(ation)?|verif(y|ication)|invit(e|ation)s?",
-    "add|new|create|update|set|toggle|delete|remove|destroy|cancel|reset|revoke|clear|purge|flush|send|export",
-    "approve|reject|accept|decline|redeem|claim|(up|down)?vote|(un)?like|(un)?follow|track|click|pixel",
-    "run|cron|trigger|(web)?hooks?|install|setup|migrate|backup|callback|o?auth\\d?|sso|saml|magic",
-    "tokens?|(wp)?nonce|otp|secret|password|sig|signature|(j|php)?sess(ion)?(id)?|sid|(api)?key",
-  ].join("|")})$`,
-)
-const unsafeParameter = /[?&](action|do|cmd|op|task|code|state|ticket|hash)=/i
 
 /** Whether a GET request for this path and query can be repeated, as far as its text tells. */
 export function isRepeatable(target: string): boolean {
@@ -36,7 +25,8 @@ export const isRepeatableAsset = (target: string): boolean =>
     ? !namesAction(target.replace(/^[^?]*/, ""))
     : /^[^?]*(\?(v|ver)=[\w.-]*)?$/.test(target) && !namesAction(target)
 
-export const isCode = (target: string): boolean => /^(m?js|css)$/i.test(assetExtension(target) ?? "")
+export const isCode = (target: string): boolean =>
+  fileWords.code.words.includes(assetExtension(target)?.toLowerCase() ?? "")
 
 /** Whether a target consists of a route's fixed words, and of numbers that are too short to protect anything. */
 export function isPlain(target: string): boolean {
@@ -49,12 +39,16 @@ export function isPlain(target: string): boolean {
 }
 
 function namesAction(text: string): boolean {
-  if (unsafeParameter.test(text) || text.match(/(?<=[?&])[^=&]+/g)?.some(namesSecret)) return true
+  if (requestWords.unsafeParameter.pattern.test(text) || text.match(/(?<=[?&])[^=&]+/g)?.some(namesSecret))
+    return true
   const words = text
     .split(/[^A-Za-z\d]+/)
     .flatMap((part) => [part, ...part.split(/(?<=[a-z])(?=[A-Z])/)])
     .map((word) => word.toLowerCase())
-  return words.some((word, i) => unsafeWord.test(word) || unsafeWord.test(word + words[i + 1]))
+  return words.some(
+    (word, i) =>
+      requestWords.unsafe.pattern.test(word) || requestWords.unsafe.pattern.test(word + words[i + 1]),
+  )
 }
 
 /** A code that is too long to be guessed may be all that protects a one-time link. */
@@ -71,8 +65,7 @@ export function decoded(path: string): string | undefined {
   }
 }
 
+const asset = new RegExp(`^[^?]*\\.(${assetExtensions.join("|")})(?:\\?|$)`, "i")
+
 /** The extension of a file that pages load by themselves. Its name may change with every release. */
-export const assetExtension = (target: string): string | undefined =>
-  /^[^?]*\.(m?js|css|map|wasm|png|jpe?g|gif|svg|webp|avif|ico|woff2?|[ot]tf|mp[34]|webm)(?:\?|$)/i.exec(
-    target,
-  )?.[1]
+export const assetExtension = (target: string): string | undefined => asset.exec(target)?.[1]

@@ -1,3 +1,5 @@
+import { fieldWords } from "../model/word-lists.ts"
+
 /** Whether a text may be confidential: a token, a hash, a card number, an email address. */
 export function looksSecret(text: string): boolean {
   return (
@@ -21,7 +23,5 @@ const isTokenLike = (word: string): boolean =>
 /** Whether the last name of a path suggests confidential content: `body.user.apiKey`. */
 export function namesSecret(path: string): boolean {
   const last = path.split(/[.\s]/).at(-1) ?? ""
-  return /pass|secret|token|api_?-?key|private|credential|session|cookie|auth|otp|\bpin\b|cvv|iban|ssn|e-?mail|phone/i.test(
-    last,
-  )
+  return fieldWords.secret.pattern.test(last)
 }

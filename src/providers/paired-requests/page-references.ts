@@ -1,3 +1,4 @@
+import { requestWords } from "../../core/model/word-lists.ts"
 import { type Element, type Page, urlOf } from "../../core/responses/html-page.ts"
 import type { ProbedResponse } from "../../core/responses/probe.ts"
 
@@ -35,11 +36,8 @@ export function referencesIn(
   }
 }
 
-/** Scripts turn a link with such an attribute into a write. */
-const actionAttribute =
-  /^(data-(turbo-)?(method|confirm|remote)|hx-(post|put|patch|delete)|onclick|download)\b/
-
 const isFollowed = ({ attributes }: Element): boolean =>
   !Object.entries(attributes).some(
-    ([name, value]) => actionAttribute.test(name) || /\bnofollow\b/i.test(`${name} ${value}`),
+    ([name, value]) =>
+      requestWords.actionAttribute.pattern.test(name) || /\bnofollow\b/i.test(`${name} ${value}`),
   )

@@ -1,3 +1,5 @@
+import { endpointWords } from "../../core/model/word-lists.ts"
+
 /** A GraphQL or JSON-RPC operation, which is an endpoint of its own. */
 export type Operation = { readonly name: string; readonly isWrite: boolean; readonly isGraphql: boolean }
 
@@ -28,10 +30,7 @@ export function operationsInQuery(target: string): readonly Operation[] {
 }
 
 /** Where the protocol does not say whether a call changes anything, its name usually does. */
-export const namesRead = (name: string): boolean =>
-  /(?:^|[/#._-])(?:[gG]et|[lL]ist|[sS]earch|[fF]etch|[fF]ind|[qQ]uery|[fF]ilter|[lL]ookup|[sS]uggest)(?![a-z])|Query$/.test(
-    name,
-  )
+export const namesRead = (name: string): boolean => endpointWords.read.pattern.test(name)
 
 function operationOf(call: unknown): readonly Operation[] {
   if (typeof call !== "object" || call === null) return []

@@ -1,12 +1,9 @@
+import { segmentWords } from "../../core/model/word-lists.ts"
 import { isLocale, prefix, words } from "../../core/responses/path-segments.ts"
 import { copyOf } from "./copy-of.ts"
 import { hashOf } from "./sightings.ts"
 
 const limits = { tenants: 8, words: 200 }
-
-/** Many resources of one application share these words, without being tenants. */
-const verb =
-  /^(|index|show|view|details?|list|all|get|search|count|new|create|add|edit|update|save|delete|remove|export|import|page|feed|settings|api)$/i
 
 /** Recognizes paths such as `/acme/invoices`, in which the same word follows many different first segments. */
 export class TenantSections {
@@ -24,7 +21,8 @@ export class TenantSections {
 
   learn(first: string, second: string): void {
     if (this.#sections.has(second) || this.#sections.size >= limits.words) return
-    if (!words.test(second) || verb.test(second) || !mayBeTenant(first)) return
+    if (second === "" || !words.test(second) || segmentWords.verb.pattern.test(second) || !mayBeTenant(first))
+      return
     if (this.#candidates.size >= limits.words) this.#candidates.clear()
     const firsts = this.#candidates.get(second) ?? new Set()
     if (firsts.size === 0) this.#candidates.set(copyOf(second), firsts)

@@ -1,4 +1,5 @@
 import { namesSignIn } from "../../core/model/visits.ts"
+import { endpointWords, requestWords } from "../../core/model/word-lists.ts"
 import type { Traits } from "../../core/responses/traits.ts"
 import { RecentMap } from "../endpoints/recent-map.ts"
 import { hashOf } from "../endpoints/sightings.ts"
@@ -41,13 +42,9 @@ export function accessOutcome(
   if (status < 300) return served
   const location = status < 400 ? headerValue(headers, "location")?.split("?", 1)[0] : undefined
   const leadsToSignIn =
-    location !== undefined && (namesSignIn(location) || /\/(o?auth|sso|saml)/i.test(location))
+    location !== undefined && (namesSignIn(location) || endpointWords.identityProvider.pattern.test(location))
   return status === 401 || status === 403 || leadsToSignIn ? refused : undefined
 }
-
-const credentialHeader = /auth|token|key|jwt|session|signature|user(?!-agent)/
-/** The router's own cookies, and those of analytics and consent banners. */
-const harmlessCookie = /^(?:immunity-|_ga|_gid|_gcl|_fbp|_pk_|.{0,30}consent)/i
 
 const noCookies = 0
 const maxCookies = 100
@@ -57,14 +54,15 @@ function cookieSetOf({ headers }: RequestSummary): number | undefined {
   let hash = noCookies
   for (const { lower, value } of headers) {
     if (lower !== "cookie") {
-      if (credentialHeader.test(lower) && !lower.startsWith("sec-")) return undefined
+      if (requestWords.credentialHeader.pattern.test(lower) && !lower.startsWith("sec-")) return undefined
       continue
     }
     const cookies = value.split(";", maxCookies)
     if (cookies.length === maxCookies) return undefined
     for (const cookie of cookies) {
       const name = cookie.slice(0, Math.max(0, cookie.indexOf("="))).trim()
-      if (cookie.trim() !== "" && !harmlessCookie.test(name)) hash = (hash + hashOf(name)) | 0
+      if (cookie.trim() !== "" && !requestWords.harmlessCookie.pattern.test(name))
+        hash = (hash + hashOf(name)) | 0
     }
   }
   return hash

@@ -1,7 +1,5 @@
+import { pageWords } from "../../core/model/word-lists.ts"
 import type { Element, SuspenseBoundaries } from "../../core/responses/html-page.ts"
-
-/** Next.js throws to redirect or to leave a part to the browser, and React's own bailout has an empty digest. */
-const intendedDigest = /^(?:$|BAILOUT_TO_CLIENT_SIDE_RENDERING|DYNAMIC_SERVER_USAGE|NEXT_)/
 
 /** The call with which a stream gives up a boundary whose fallback it has already sent. */
 const clientRender = /\$RX\("[^"]{1,100}"(?:,"([^"]{0,100}))?/g
@@ -32,6 +30,6 @@ export class BoundaryMarkers implements SuspenseBoundaries {
   }
 
   #gaveUp(digest: string | undefined): void {
-    if (digest === undefined || !intendedDigest.test(digest)) this.failed += 1
+    if (digest === undefined || !pageWords.intendedDigest.pattern.test(digest)) this.failed += 1
   }
 }

@@ -210,6 +210,12 @@ describe("sampled responses", () => {
       "access",
       "anonymous requests succeeded (baseline 0 of",
     ],
+    ...["/cartoons", "/recorders", "/research"].map((target): [Release, Release, string, string] => [
+      { target, html: "" },
+      { target, html: "", headers: { "x-robots-tag": "noindex" } },
+      "robots",
+      "not to index",
+    ]),
     [{ status: 401 }, {}, "access", "60 of 60 anonymous requests succeeded (baseline 0 of 180)"],
     [
       { status: 302, headers: { location: "/login?next=/a" } },
@@ -366,6 +372,11 @@ describe("sampled responses", () => {
       { status: 401, sent: { cookie: "sid=a" } },
       { sent: { cookie: "session=a" } },
     ],
+    ...["/shopping-cart", "/en/orders/7", "/thank-you.html"].map((target): [string, Release, Release] => [
+      `noindex on ${target}`,
+      { target, html: "" },
+      { target, html: "", headers: { "x-robots-tag": "noindex" } },
+    ]),
     ["a new endpoint", { status: 404 }, {}],
     ["a repaired sign-in", { status: 401, sent: { authorization: "a" } }, { sent: { authorization: "a" } }],
     ["caching of a public response", {}, { headers: shared }],

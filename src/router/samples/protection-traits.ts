@@ -1,3 +1,4 @@
+import { endpointWords, pageWords } from "../../core/model/word-lists.ts"
 import type { Element, Page } from "../../core/responses/html-page.ts"
 import { isFieldName } from "../../core/responses/json-traits.ts"
 import type { Trait, Traits } from "../../core/responses/traits.ts"
@@ -115,10 +116,6 @@ function crossOrigin({ headers, host }: RequestSummary, response: ResponseSummar
   return { "access-control-allow-origin": state }
 }
 
-/** Pages that sites often keep out of search engines on purpose. */
-const unlisted =
-  /search|cart|basket|checkout|order|thank|account|admin|settings|dashboard|(log|sign)[-_]?(in|up)/i
-
 function indexing(request: RequestSummary, response: ResponseSummary, page: Page): States {
   const rules = [
     valuesOf(response, "x-robots-tag"),
@@ -129,7 +126,11 @@ function indexing(request: RequestSummary, response: ResponseSummary, page: Page
     tagged(page, "rel", "canonical")[0]?.href?.toLowerCase() ??
     /<([^>]{0,500})>;\s*rel="?canonical/.exec(valuesOf(response, "link"))?.[1]
   return {
-    robots: isExcluded ? "noindex" : unlisted.test(pathOf(request)) ? "optional" : "index",
+    robots: isExcluded
+      ? "noindex"
+      : endpointWords.unlisted.pattern.test(pathOf(request))
+        ? "optional"
+        : "index",
     ...(!isExcluded && { canonical: canonicalState(canonical, request) }),
   }
 }
@@ -140,7 +141,5 @@ function canonicalState(url: string | undefined, request: RequestSummary): strin
   const isInnerPage = pathOf(request).split("/").filter(Boolean).length > 1
   if (isInnerPage && (path === "/" || (host !== undefined && path === ""))) return "home"
   if (host === undefined || host === request.host) return "own"
-  return /^127\.|(^|[.-])(localhost|staging|stage|preview|dev|test)[.:-]|^localhost$/.test(host)
-    ? "internal"
-    : "foreign"
+  return pageWords.internalHost.pattern.test(host) ? "internal" : "foreign"
 }

@@ -1,9 +1,9 @@
+import { assetExtensions } from "../../core/model/word-lists.ts"
 import { headerValue } from "../http/headers.ts"
 import type { RequestSummary, ResponseSummary } from "../http/summaries.ts"
 import { isHtml } from "./request-kind.ts"
 
-const assetExtension =
-  /\.(?:[cm]?js|css|map|wasm|woff2?|[ot]tf|eot|png|jpe?g|gif|svg|webp|avif|ico|mp[34]|webm|webmanifest)$/i
+const assetExtension = new RegExp(`\\.(?:${assetExtensions.join("|")})$`, "i")
 const buildDirectory = /\/(?:_next\/(?:static|data)|_nuxt|_astro|_app\/immutable)\//
 const codeDestination = /^(?:script|style|font|worker|sharedworker)$/
 

@@ -1,3 +1,4 @@
+import { fileWords } from "../../core/model/word-lists.ts"
 import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { ResponseHead } from "../http/response-head.ts"
@@ -8,9 +9,9 @@ const plainPath = /^(?:\/(?!\.\.?(?:\/|$))(?:[\w.~@$+()[\]-]|%(?:5[BD]|40))+)+$/
 const frameworkFolder = /\/(?:_next\/static|_nuxt|_astro|_app\/immutable)\//
 const buildFolder = /\/(?:assets|static|build|dist|packs)(?:\/(?:media|img|images|fonts))?\/[^/]+$/
 
-const code = /\.(?:[cm]?js|css|wasm|woff2?|[ot]tf|eot)$/
+const code = new RegExp(`${fileWords.code.pattern.source}|${fileWords.binary.pattern.source}`)
 /** These may also be users' files, so they count only in a build's own folder. */
-const media = /\.(?:png|jpe?g|gif|svg|webp|avif|ico|json)$/
+const media = new RegExp(`${fileWords.image.pattern.source}|\\.json$`)
 
 /** Hexadecimal as from webpack, eight characters as from Vite and esbuild, or base 36 as from ASP.NET. */
 const hashes: readonly RegExp[] = [

@@ -1,4 +1,5 @@
 import { join } from "node:path"
+import { assetExtensions } from "../../../core/model/word-lists.ts"
 import { routerHealthPath } from "../../../protocol/router-paths.ts"
 import { checkRules, serverOptions } from "./checks.ts"
 import { clientRules, forwardedRules } from "./forwarded.ts"
@@ -254,8 +255,7 @@ function firstRules(frontend: Frontend): readonly string[] {
   ]
 }
 
-const assetExtensions =
-  ".js .cjs .mjs .css .map .wasm .woff .woff2 .otf .ttf .eot .png .jpg .jpeg .gif .svg .webp .avif .ico .mp3 .mp4 .webm .webmanifest"
+const assetEndings = assetExtensions.map((extension) => `.${extension}`).join(" ")
 const assetTypes =
   "image/ font/ audio/ video/ text/css text/javascript application/javascript application/wasm"
 
@@ -266,7 +266,7 @@ const assetTypes =
 const assignRules = ({ sticky }: Frontend): readonly string[] =>
   sticky.by === "cookie"
     ? [
-        `  http-request unset-var(txn.fresh) if METH_GET { path -i -m end ${assetExtensions} }`,
+        `  http-request unset-var(txn.fresh) if METH_GET { path -i -m end ${assetEndings} }`,
         "  http-request unset-var(txn.fresh) if { req.hdr(sec-fetch-site) -m str cross-site }",
         `  http-response unset-var(txn.fresh) if { res.fhdr(set-cookie) -m beg -- ${sticky.name}= }`,
         `  http-response unset-var(txn.fresh) if { res.hdr(content-type) -i -m beg ${assetTypes} }`,

@@ -8,7 +8,7 @@ import { UserErrors } from "./user-errors.ts"
  * pool counted them.
  */
 async function after(
-  counts: readonly (readonly [requests: number, bad: number, boot?: string])[],
+  counts: readonly (readonly [requests: number, bad: number, boot?: string, instance?: string])[],
   refused = false,
   otherApps = 0,
 ) {
@@ -18,14 +18,14 @@ async function after(
   const agent = {
     counters: async (apps: readonly string[]) => {
       if (!apps.includes("papi")) return { boot: "b1", at: now, routes: {} }
-      const [requests, bad, boot = "b1"] = counts[requestCount++] ?? [0, 0]
+      const [requests, bad, boot = "b1", instance = "papi-1"] = counts[requestCount++] ?? [0, 0]
       const counted = { requests, bad, latency: [] }
       return {
         boot,
         at: now,
         routes: {
           "papi/prod": {
-            pools: { r1: refused ? {} : { "papi-1": counted } },
+            pools: { r1: refused ? {} : { [instance]: counted } },
             mirror: undefined,
             ...(refused ? { all: counted } : {}),
           },
@@ -133,6 +133,14 @@ it("traffic totals are monotonic across counter resets", async () => {
     [90, 2, "b2"],
   ])
   expect(traffic).toEqual(new Map([["prod", { requests: 180, bad: 11 }]]))
+})
+
+it("counts the interval in which an instance is replaced", async () => {
+  const { traffic } = await after([
+    [500, 0],
+    [40, 30, "b1", "papi-3"],
+  ])
+  expect(traffic).toEqual(new Map([["prod", { requests: 40, bad: 30 }]]))
 })
 
 it("reports failing requests within a minute among ten thousand applications", async () => {

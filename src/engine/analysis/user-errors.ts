@@ -6,12 +6,13 @@ import {
   reportedFrom,
   successSince,
 } from "../../core/conditions/request-errors.ts"
+import { sumOf } from "../../core/model/counts.ts"
 import type { AppName, RegionName } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { errorText } from "../../lib/error-text.ts"
-import type { Counters, RouterCounters } from "../../ports/counters.ts"
 import type { Dependencies } from "../dependencies.ts"
 import { withTimeout } from "../with-timeout.ts"
+import { CounterGrowth, type Growth } from "./counter-growth.ts"
 import { readRouters } from "./read-routers.ts"
 
 /** Applications per router query. */
@@ -22,11 +23,8 @@ const maxRoundsPerPass = 6
 /** Live requests and failures among them, since this control plane began to count. */
 export type Traffic = { readonly requests: number; readonly bad: number }
 
-/** The sum over all routers since their counters began. */
-type Reading = Traffic & { readonly at: Instant; readonly boot: string; readonly isolated: number }
-
 type RegionRequests = {
-  readonly reading: Reading
+  readonly readAt: Instant
   readonly periods: readonly RequestPeriod[]
   readonly traffic: Traffic
   /** The first of the consecutive readings, up to the latest, in which too many requests failed. */
@@ -43,6 +41,7 @@ export class UserErrors {
   readonly #parts: Parts
   readonly #onFailing: ((app: AppName) => void) | undefined
   readonly #apps = new Map<AppName, Map<RegionName, RegionRequests>>()
+  readonly #growth = new CounterGrowth()
   #next = 0
 
   /** `onFailing` is called after each reading that finds errors in an application. */
@@ -54,8 +53,8 @@ export class UserErrors {
   /** Empty where few requests fail. */
   of(app: AppName): ReadonlyMap<RegionName, RequestErrors> {
     const found = new Map<RegionName, RequestErrors>()
-    for (const [region, { periods, reading }] of this.#apps.get(app) ?? []) {
-      const errors = errorsIn(periods, reading.at)
+    for (const [region, { periods, readAt }] of this.#apps.get(app) ?? []) {
+      const errors = errorsIn(periods, readAt)
       if (errors) found.set(region, errors)
     }
     return found
@@ -105,54 +104,34 @@ export class UserErrors {
     const readings = await readRouters([...agents.values()], (agent) =>
       withTimeout(clock, pace.call, until, (limit) => agent.counters(apps, limit)),
     )
-    const read = [...readings.values()]
-    this.#parts.history?.traffic.observe(read)
-    const byApp = totals(read, clock.now())
-    for (const app of apps) {
-      const regions = this.#apps.get(app) ?? new Map<RegionName, RegionRequests>()
-      this.#apps.set(app, regions)
-      for (const [region, reading] of byApp.get(app) ?? [])
-        regions.set(region, withReading(regions.get(region), reading))
-      if (this.of(app).size > 0) this.#onFailing?.(app)
+    const now = clock.now()
+    const grown = this.#growth.observe([...readings.values()], now)
+    this.#parts.history?.traffic.record(grown)
+    for (const app of apps) if (!this.#apps.has(app)) this.#apps.set(app, new Map())
+    for (const [route, growths] of grown) {
+      const [app = "", region = ""] = route.split("/")
+      const regions = this.#apps.get(app)
+      regions?.set(region, withGrowth(regions.get(region), growths, now))
     }
+    for (const app of apps) if (this.of(app).size > 0) this.#onFailing?.(app)
   }
 }
 
-function withReading(known: RegionRequests | undefined, reading: Reading): RegionRequests {
-  if (!known) return { reading, periods: [], traffic: { requests: 0, bad: 0 } }
-  const { reading: before, traffic, periods } = known
-  const requests = reading.requests - before.requests
-  const [failed, isolated] = [reading.bad - before.bad, reading.isolated - before.isolated]
-  // The sums fall when a router restarts, or drops the counters of a stopped instance.
-  const hasGrown = reading.boot === before.boot && requests > 0 && failed >= 0 && isolated >= 0
-  if (!hasGrown) return { ...known, reading, periods: recentPeriods(periods, reading.at) }
-  const period = { from: before.at, to: reading.at, requests, failed, isolated }
+function withGrowth(
+  known: RegionRequests | undefined,
+  growths: readonly Growth[],
+  readAt: Instant,
+): RegionRequests {
+  if (!known) return { readAt, periods: [], traffic: { requests: 0, bad: 0 } }
+  const { traffic, periods } = known
+  const requests = sumOf(growths, ({ all }) => all.requests)
+  if (requests === 0) return { ...known, readAt, periods: recentPeriods(periods, readAt) }
+  const [failed, isolated] = [sumOf(growths, ({ all }) => all.bad), sumOf(growths, (one) => one.isolated)]
+  const period = { from: known.readAt, to: readAt, requests, failed, isolated }
   return {
-    reading,
-    periods: recentPeriods([...periods, period], reading.at),
+    readAt,
+    periods: recentPeriods([...periods, period], readAt),
     traffic: { requests: traffic.requests + requests, bad: traffic.bad + failed + isolated },
-    failingSince: failed < reportedFrom.share * requests ? undefined : (known.failingSince ?? reading.at),
+    failingSince: failed < reportedFrom.share * requests ? undefined : (known.failingSince ?? readAt),
   }
-}
-
-function totals(
-  read: readonly RouterCounters[],
-  at: Instant,
-): ReadonlyMap<AppName, ReadonlyMap<RegionName, Reading>> {
-  const boot = read.map((counters) => counters.boot).join()
-  const found = new Map<AppName, Map<RegionName, Reading>>()
-  for (const { routes } of read)
-    for (const [route, { pools, all }] of Object.entries(routes)) {
-      const [app = "", region = "", preview] = route.split("/")
-      if (preview !== undefined) continue
-      const regions = found.get(app) ?? new Map<RegionName, Reading>()
-      const counted: readonly Partial<Counters>[] = all
-        ? [all]
-        : Object.values(pools).flatMap((pool) => Object.values(pool))
-      const sum = (key: "requests" | "bad" | "isolated"): number =>
-        counted.reduce((total, one) => total + (one[key] ?? 0), regions.get(region)?.[key] ?? 0)
-      regions.set(region, { at, boot, requests: sum("requests"), bad: sum("bad"), isolated: sum("isolated") })
-      found.set(app, regions)
-    }
-  return found
 }

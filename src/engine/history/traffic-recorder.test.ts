@@ -2,6 +2,7 @@ import { expect, it, onTestFinished, vi } from "vitest"
 import type { RouterCounters } from "../../ports/counters.ts"
 import { systemClock } from "../../providers/clock/system.ts"
 import { openStore } from "../../store/store.ts"
+import { CounterGrowth } from "../analysis/counter-growth.ts"
 import { TrafficRecorder } from "./traffic-recorder.ts"
 
 const router = (boot: string, instances: Readonly<Record<string, number>>): RouterCounters => {
@@ -28,9 +29,10 @@ async function setUp() {
   const { traffic, close } = await openStore({ path: ":memory:", clock })
   onTestFinished(close)
   const recorder = new TrafficRecorder(traffic, clock)
+  const growth = new CounterGrowth()
   const after = (minutes: number, ...routers: readonly RouterCounters[]): Promise<void> => {
     time.now += minutes * 60_000
-    recorder.observe(routers)
+    recorder.record(growth.observe(routers, time.now))
     return recorder.save()
   }
   return { time, traffic, after, recorder }

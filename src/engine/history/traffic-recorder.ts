@@ -9,17 +9,16 @@ import { middleOf } from "../../core/judge/histogram.ts"
 import { recentFor } from "../../core/judge/history/assess.ts"
 import { largestCounts } from "../../core/model/counts.ts"
 import type { Period, RequestTally, TrafficPoint } from "../../core/model/history.ts"
-import type { AppName, RegionName, RolloutNumber } from "../../core/model/ids.ts"
+import type { AppName, RegionName } from "../../core/model/ids.ts"
 import { bucketsPerOctave } from "../../core/model/measurement.ts"
 import type { Counts } from "../../core/model/signals.ts"
 import type { Instant } from "../../core/model/time.ts"
-import { poolNumber, routeName } from "../../core/state/input.ts"
+import { routeName } from "../../core/state/input.ts"
 import type { Clock } from "../../ports/clock.ts"
-import type { Counters, RouterCounters } from "../../ports/counters.ts"
+import type { Counters } from "../../ports/counters.ts"
 import { type TrafficHistory, trafficResolution } from "../../ports/traffic-history.ts"
-import { minus, noCounters, plus } from "../analysis/deltas.ts"
-
-type Reading = Pick<RouterCounters["routes"][string], "pools" | "all" | "failedAt"> & { readonly at: Instant }
+import type { Growth, GrowthByRoute } from "../analysis/counter-growth.ts"
+import { noCounters, plus } from "../analysis/deltas.ts"
 
 type Total = {
   readonly requests: number
@@ -30,28 +29,15 @@ type Total = {
 
 type Unsaved = { readonly from: Instant; to: Instant; readonly regions: Map<RegionName, Total> }
 
-/** The growth of a route's counters on one router, by pool. `all` counts refused requests too, where it is known. */
-type Growth = {
-  readonly from: Instant
-  readonly to: Instant
-  readonly pools: readonly (readonly [RolloutNumber, Counters])[]
-  readonly all: Counters
-  readonly failedAt: Counts
-}
-
-/** Older readings are discarded, because another control plane may have recorded the time since. */
-const maxReadingAge = 10 * 60_000
-
+const pruneEvery = 10 * 60_000
 const maxEndpoints = 5
 
 const noTraffic: Total = { requests: 0, failed: 0, latency: emptyHistogram, failedAt: {} }
 
-/** Turns the router counters that the engine already polls into history. An idle application causes no writes. */
+/** Turns the growth of the counters that the engine already polls into history. An idle application causes no writes. */
 export class TrafficRecorder {
   readonly #history: TrafficHistory
   readonly #clock: Pick<Clock, "now" | "sleep">
-  /** By router start and route. */
-  readonly #readings = new Map<string, Reading>()
   readonly #unsaved = new Map<AppName, Unsaved>()
   /** By route. */
   readonly #recent = new Map<string, readonly Period[]>()
@@ -63,26 +49,16 @@ export class TrafficRecorder {
     this.#clock = clock
   }
 
-  observe(routers: readonly RouterCounters[]): void {
-    const now = this.#clock.now()
-    const grown = new Map<string, Growth[]>()
-    for (const { boot, routes } of routers)
-      for (const [route, { pools, all, failedAt, delayed }] of Object.entries(routes)) {
-        const [app = "", , privateRoute] = route.split("/")
-        if (privateRoute !== undefined) continue
-        const before = this.#readings.get(`${boot} ${route}`)
-        const after = { at: delayed?.until ?? now, pools, all, failedAt }
-        if (after.at === before?.at) continue
-        this.#readings.set(`${boot} ${route}`, after)
-        if (!before || after.at < before.at || after.at - before.at > maxReadingAge) continue
-        const unsaved = this.#unsaved.get(app)
-        if (unsaved) unsaved.to = Math.max(unsaved.to, after.at)
-        const growth = growthBetween(before, after)
-        if (growth.all.requests === 0) continue
-        const allowed = this.#withEndpoints.has(app) ? growth : { ...growth, failedAt: {} }
-        grown.set(route, [...(grown.get(route) ?? []), allowed])
-      }
-    for (const [route, growths] of grown) this.#record(route, growths)
+  record(grown: GrowthByRoute): void {
+    for (const [route, growths] of grown) {
+      const [app = ""] = route.split("/")
+      const unsaved = this.#unsaved.get(app)
+      if (unsaved) unsaved.to = Math.max(unsaved.to, ...growths.map(({ to }) => to))
+      const busy = growths
+        .filter(({ all }) => all.requests > 0)
+        .map((growth) => (this.#withEndpoints.has(app) ? growth : { ...growth, failedAt: {} }))
+      if (busy.length > 0) this.#record(route, busy)
+    }
   }
 
   /** Failing endpoints are named only for applications that allow paths to be stored. */
@@ -120,8 +96,7 @@ export class TrafficRecorder {
     }
     const now = this.#clock.now()
     if (now < this.#pruneAt) return
-    this.#pruneAt = now + maxReadingAge
-    for (const [key, { at }] of this.#readings) if (now - at > maxReadingAge) this.#readings.delete(key)
+    this.#pruneAt = now + pruneEvery
     for (const [route, periods] of this.#recent)
       if (now - (periods.at(-1)?.to ?? 0) > recentFor) this.#recent.delete(route)
     await this.#history.prune()
@@ -136,30 +111,6 @@ export class TrafficRecorder {
     unsaved.regions.set(region, growths.reduce(add, unsaved.regions.get(region) ?? noTraffic))
     this.#unsaved.set(app, unsaved)
   }
-}
-
-/** Subtracts per instance, because the counters of a stopped instance disappear. */
-function growthBetween(before: Reading, after: Reading): Growth {
-  const pools = Object.entries(after.pools).flatMap(([pool, instances]) =>
-    Object.entries(instances).flatMap(([id, counters]) => {
-      const earlier = before.pools[pool]?.[id]
-      return counters.requests === earlier?.requests
-        ? []
-        : [[poolNumber(pool), minus(counters, earlier)] as const]
-    }),
-  )
-  const sum = pools.map(([, counters]) => counters).reduce(plus, noCounters)
-  const counted =
-    after.all && before.all && minus({ ...after.all, latency: [] }, { ...before.all, latency: [] })
-  const all = counted ? { ...counted, latency: sum.latency } : sum
-  const failedAt = Object.entries(all.bad === 0 ? {} : (after.failedAt ?? {})).flatMap(
-    ([endpoint, count]) => {
-      // An endpoint that the router had evicted may return with an old count.
-      const grown = Math.min(all.bad, count - (before.failedAt?.[endpoint] ?? 0))
-      return grown > 0 ? [[endpoint, grown] as const] : []
-    },
-  )
-  return { from: before.at, to: after.at, pools, all, failedAt: Object.fromEntries(failedAt) }
 }
 
 function periodOf(growths: readonly Growth[]): Period {

@@ -1,6 +1,6 @@
 import { metricRecords } from "../../src/core/learning/ledger.ts"
 import { emptyHistory, type History, learn } from "../../src/core/learning/trial.ts"
-import type { Finding } from "../../src/core/model/finding.ts"
+import type { LockOutcome } from "../../src/core/model/lock-outcome.ts"
 import type { Event, Recorded } from "../../src/core/state/events.ts"
 
 const rollouts = 300
@@ -51,7 +51,7 @@ function simulateYear(random: () => number): {
       log({ type: "abort-started", rollout, then: "rolled-back", automatic: true, because: "" })
       log({ type: "locked", lock: { id: rollout, rollout } })
       const errs = random() < reviewers.err
-      const finding: Finding = isBad !== errs ? "bad" : "false-alarm"
+      const finding: LockOutcome = isBad !== errs ? "bad" : "false-alarm"
       const isReviewed = random() < reviewers.answer
       log({ type: "unlocked", lock: rollout, reason: "I looked", ...(isReviewed ? { finding } : {}) }, "Mira")
       continue

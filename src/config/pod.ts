@@ -10,7 +10,7 @@ import {
 } from "../ports/pod-fields.ts"
 import type { File } from "./schema.ts"
 
-type Finding = {
+type PodProblem = {
   readonly code: string
   readonly path: readonly (string | number)[]
   readonly message: string
@@ -19,14 +19,14 @@ type Finding = {
 const maxDepth = 20
 
 /** Why fields that are passed on to Kubernetes cannot be kept with a release; undefined when they can. */
-export function podProblem({ run, regions }: File): Finding | undefined {
+export function podProblem({ run, regions }: File): PodProblem | undefined {
   return [
     sizeProblem(run?.pod, ["run", "pod"], "run.pod"),
     ...regions.map(({ autoscale }, i) => sizeProblem(autoscale, ["regions", i, "autoscale"], "autoscale")),
   ].find((problem) => problem !== undefined)
 }
 
-function sizeProblem(value: unknown, path: Finding["path"], key: string): Finding | undefined {
+function sizeProblem(value: unknown, path: PodProblem["path"], key: string): PodProblem | undefined {
   const fits = sizeWithin(value ?? {}, maxima.podBytes)
   if (fits === "deep")
     return { code: "C004", path, message: `${key} is nested deeper than ${maxDepth} levels` }
@@ -56,11 +56,11 @@ function sizeWithin(whole: unknown, limit: number): "fits" | "deep" | "large" {
 }
 
 /** Fields of `run.pod` without effect, with what decides instead. */
-export function podWarnings(file: File): readonly Finding[] {
+export function podWarnings(file: File): readonly PodProblem[] {
   const { run } = file
   const { pod } = run ?? {}
   const at = ["run", "pod"]
-  const ignored = (path: Finding["path"], fields: object, own: Readonly<Record<string, string>>) =>
+  const ignored = (path: PodProblem["path"], fields: object, own: Readonly<Record<string, string>>) =>
     Object.entries(own).flatMap(([name, instead]) =>
       name in fields
         ? [{ code: "C313", path: [...path, name], message: `${name} has no effect here: ${instead}` }]
@@ -102,7 +102,7 @@ const PodUtilization = Type.Object({
 })
 
 /** Kubernetes cannot compute the utilization of a pod in which one container lacks the request. */
-function utilizationWarnings({ run, regions }: File): readonly Finding[] {
+function utilizationWarnings({ run, regions }: File): readonly PodProblem[] {
   const { containers = [], initContainers = [] } = run?.pod ?? {}
   const sidecars = [
     ...containers.filter(({ name }) => name !== applicationContainer),

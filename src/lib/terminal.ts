@@ -1,5 +1,5 @@
 import { styleText } from "node:util"
-import type { Tone } from "../core/status/finding.ts"
+import type { Tone } from "../core/status/description.ts"
 
 /** Replaces control and direction characters, which a terminal could execute. */
 export const safe = (text: string): string =>

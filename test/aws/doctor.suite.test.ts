@@ -4,7 +4,7 @@ import type { RequestLaunchTemplateData } from "@aws-sdk/client-ec2"
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest"
 import { freePort } from "../../src/testing/http-server.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
-import type { Finding } from "../../src/tools/doctor/finding.ts"
+import type { Diagnosis } from "../../src/tools/doctor/diagnosis.ts"
 import { type PreflightOptions, preflight } from "../../src/tools/doctor/preflight.ts"
 import { immunity } from "../support/run.ts"
 import { errorReply, resultReply } from "./emulator/call.ts"
@@ -70,7 +70,7 @@ describe.skipIf(!hasMoto)("immunity doctor on AWS", () => {
     })
     return {
       code,
-      findings: (JSON.parse(stdout) as readonly Finding[]).filter(({ about }) => about === "aws"),
+      findings: (JSON.parse(stdout) as readonly Diagnosis[]).filter(({ about }) => about === "aws"),
     }
   }
 

@@ -1,5 +1,5 @@
 import type { RolloutNumber } from "../../core/model/ids.ts"
-import type { Situation } from "../../core/status/finding.ts"
+import type { Situation } from "../../core/status/description.ts"
 import { statusOf } from "../../core/status/status.ts"
 import type { StatusView } from "../contract/views.ts"
 

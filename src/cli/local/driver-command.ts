@@ -1,7 +1,7 @@
 import type { Command } from "commander"
 import { executable } from "../../installation/executable.ts"
 import { exit, Stop } from "../../lib/exit.ts"
-import type { Finding } from "../../tools/driver-check/check.ts"
+import type { RuleResult } from "../../tools/driver-check/check.ts"
 
 type Options = { readonly json?: boolean; readonly only?: string; readonly patience: string }
 
@@ -34,7 +34,8 @@ async function check(file: string, options: Options): Promise<void> {
   const chosen = { file: executable(file), only, patienceMs: timeout * 1_000 }
   const findings = await checkDriver(chosen, options.json ? undefined : print)
   const seconds = Math.round((performance.now() - began) / 100) / 10
-  const count = (result: Finding["result"]) => findings.filter((finding) => finding.result === result).length
+  const count = (result: RuleResult["result"]) =>
+    findings.filter((finding) => finding.result === result).length
   const counts = { kept: count("kept"), broken: count("broken"), notAsked: count("not-asked") }
   const ok = counts.broken === 0
   if (options.json)
@@ -48,7 +49,7 @@ async function check(file: string, options: Options): Promise<void> {
 
 const labels = { kept: "passed", broken: "failed", "not-asked": "skipped" } as const
 
-function print({ family, rule, result, found, because, advice }: Finding): void {
+function print({ family, rule, result, found, because, advice }: RuleResult): void {
   process.stdout.write(`${labels[result].padEnd(10)} ${family.padEnd(9)} ${rule}\n`)
   const more = (word: string, text: string) => process.stdout.write(`${" ".repeat(21)}${word}: ${text}\n`)
   if (found !== undefined) more(result === "broken" ? "found" : "reason", found.split("\n").join(" "))

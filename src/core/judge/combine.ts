@@ -7,7 +7,7 @@ import { evidenceWithoutTrial, logEValue, weightedEvidence } from "./warm-up-lea
 /** The basis of a regression: the baseline comparison, or an absolute target. */
 type Charge = "comparison" | "target"
 
-export type RegressionFinding = {
+export type WeighedEvidence = {
   /** Weighted log e-value of this metric. */
   readonly evidence: number
   /** The charge that is proven, if any. */
@@ -23,7 +23,7 @@ const criticalWeight = 3
 export function flagRegressions(
   metrics: readonly { readonly policy: MetricPolicy; readonly summary: MetricSummary }[],
   alpha: number,
-): readonly RegressionFinding[] {
+): readonly WeighedEvidence[] {
   // A metric with a baseline and a target shares its weight between the two charges.
   const charges = metrics.map(({ summary }) => chargesOf(summary))
   const shares = metrics.map(({ policy }, i) =>

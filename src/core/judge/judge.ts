@@ -3,7 +3,7 @@ import type { MetricPolicy, MetricSourcePolicy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Verdict, VerdictKind } from "../model/verdict.ts"
 import { type ColdStart, explainedMs, explainStart, foldColdStart } from "./cold-start.ts"
-import type { RegressionFinding } from "./combine.ts"
+import type { WeighedEvidence } from "./combine.ts"
 import { flagRegressions } from "./combine.ts"
 import { addCopies, noCopies } from "./copies.ts"
 import type { DataAvailability } from "./data-availability.ts"
@@ -355,7 +355,7 @@ type Conclusion = { readonly kind: VerdictKind; readonly because: string }
 function conclude(
   availability: DataAvailability,
   summary: MetricSummary,
-  { guilty }: RegressionFinding,
+  { guilty }: WeighedEvidence,
   doubt: Doubt | undefined,
 ): Conclusion {
   const verdictOf = (kind: VerdictKind, ...parts: readonly (string | undefined)[]): Conclusion => ({

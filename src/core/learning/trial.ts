@@ -1,6 +1,6 @@
 import { commitOf } from "../model/configuration.ts"
-import type { Finding } from "../model/finding.ts"
 import type { CommitId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
+import type { LockOutcome } from "../model/lock-outcome.ts"
 import { isRepeated, testOf } from "../model/test-jobs.ts"
 import type { Instant } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
@@ -159,7 +159,7 @@ function tested(history: History, job: string, ended: "passed" | "failed" | "fla
   return { ...history, tests: { ...history.tests, [name]: next } }
 }
 
-function badIn(finding: Finding): boolean | undefined {
+function badIn(finding: LockOutcome): boolean | undefined {
   switch (finding) {
     case "bad":
       return true

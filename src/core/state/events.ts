@@ -1,5 +1,4 @@
 import type { ConfigChange } from "../model/configuration.ts"
-import type { Finding } from "../model/finding.ts"
 import type {
   CommitId,
   Digest,
@@ -11,6 +10,7 @@ import type {
   RolloutNumber,
   ServerName,
 } from "../model/ids.ts"
+import type { LockOutcome } from "../model/lock-outcome.ts"
 import type { Migrations } from "../model/migrations.ts"
 import type { EarnedAction, HookStage, Policy, Strategy } from "../model/policy.ts"
 import type { Bound } from "../model/proof.ts"
@@ -341,7 +341,7 @@ export type Event =
       readonly reason: string
       readonly preventive: string | undefined
       /** The operator's assessment of the release that caused the lock. */
-      readonly finding?: Finding | undefined
+      readonly finding?: LockOutcome | undefined
     }
   // the search for a commit at fault
   | {

@@ -1,6 +1,5 @@
 import type { CertificateProblem } from "../model/certificate-problem.ts"
 import type { ConfigChange } from "../model/configuration.ts"
-import type { Finding } from "../model/finding.ts"
 import type {
   CommitId,
   Digest,
@@ -12,6 +11,7 @@ import type {
   RolloutNumber,
   ServerName,
 } from "../model/ids.ts"
+import type { LockOutcome } from "../model/lock-outcome.ts"
 import type { EarnedAction, Policy } from "../model/policy.ts"
 import type { Bound, Proof } from "../model/proof.ts"
 import type { SessionSpec } from "../model/session.ts"
@@ -122,7 +122,7 @@ export type Command =
       readonly lock: number
       readonly reason: string
       readonly preventive: string | undefined
-      readonly finding?: Finding | undefined
+      readonly finding?: LockOutcome | undefined
     }
   /** `at`: when users were harmed. */
   | {

@@ -1,7 +1,7 @@
 import { formatDuration } from "../model/durations.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Alert, AlertChange } from "../state/alerts.ts"
-import { joinSentences, type Situation } from "./finding.ts"
+import { joinSentences, type Situation } from "./description.ts"
 import { needsAttention, type State, statesOf, statusOf } from "./status.ts"
 
 const delays = {

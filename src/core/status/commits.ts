@@ -7,12 +7,12 @@ import type { Application, Commit, Quarantine, Release } from "../state/applicat
 import { productionRegions, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { blockOf, configurationBase, newestCommit, releaseOf } from "../state/soundness.ts"
-import { clause, type Finding, type Situation, stoppedRelease } from "./finding.ts"
+import { clause, type Description, type Situation, stoppedRelease } from "./description.ts"
 import { inProduction } from "./text.ts"
 
 const unaffected = "Running instances are unaffected."
 
-export function building({ app, at, conditions }: Situation): Finding | undefined {
+export function building({ app, at, conditions }: Situation): Description | undefined {
   const commit = app.commits.find(({ state }) => state.name === "building")
   if (commit?.state.name !== "building") return undefined
   const { job, since } = commit.state
@@ -31,7 +31,7 @@ export function building({ app, at, conditions }: Situation): Finding | undefine
   }
 }
 
-export function buildBlocked({ app, conditions }: Situation): Finding | undefined {
+export function buildBlocked({ app, conditions }: Situation): Description | undefined {
   const cause = ofKind(conditions, "job-blocked").find(
     (condition) =>
       isProblem(condition) &&
@@ -46,10 +46,10 @@ export function buildBlocked({ app, conditions }: Situation): Finding | undefine
   )
 }
 
-export const heldByHook = ({ app }: Situation): Finding | undefined => blockingHook(app, undefined)
+export const heldByHook = ({ app }: Situation): Description | undefined => blockingHook(app, undefined)
 
 /** The hook that holds a rollout or, without `rollout`, the build of a commit. */
-export function blockingHook(app: Application, rollout: RolloutNumber | undefined): Finding | undefined {
+export function blockingHook(app: Application, rollout: RolloutNumber | undefined): Description | undefined {
   const blocking = knownHooks(app).find(
     ({ run }) => run.rollout === rollout && run.stage.startsWith("before-") && run.answer?.passed === false,
   )
@@ -63,7 +63,7 @@ export function blockingHook(app: Application, rollout: RolloutNumber | undefine
   }
 }
 
-export function refused({ app }: Situation): Finding | undefined {
+export function refused({ app }: Situation): Description | undefined {
   const commit = newestCommit(app)
   if (commit?.state.name !== "refused") return undefined
   const [first = "its immunity.yaml is invalid", ...others] = commit.state.problems
@@ -75,7 +75,7 @@ export function refused({ app }: Situation): Finding | undefined {
   )
 }
 
-export function buildFailed({ app }: Situation): Finding | undefined {
+export function buildFailed({ app }: Situation): Description | undefined {
   const commit = newestCommit(app)
   if (commit?.state.name !== "failed") return undefined
   const { configuration = app.configuration.version, policy, job } = commit.state
@@ -92,19 +92,19 @@ export function buildFailed({ app }: Situation): Finding | undefined {
   )
 }
 
-export function inconclusive({ app }: Situation): Finding | undefined {
+export function inconclusive({ app }: Situation): Description | undefined {
   const commit = newestCommit(app)
   const rollout = commit && lastRolloutOf(app, commit)
   if (!commit || rollout?.phase.name !== "not-proven") return undefined
-  const finding = notDeployed(
+  const description = notDeployed(
     app,
     `${nameOf(commit)} was rolled back in ${rollout.region}: ${shortened(rollout.phase.because, 300)}`,
     `Nothing is quarantined or locked, and new commits deploy automatically. To retry when there is more traffic, run \`immunity retry ${app.app}#${rollout.number} --reason WHY\`.`,
   )
-  return { ...finding, rollout: rollout.number }
+  return { ...description, rollout: rollout.number }
 }
 
-export function quarantined({ app }: Situation): Finding | undefined {
+export function quarantined({ app }: Situation): Description | undefined {
   const commit = newestCommit(app)
   const release = commit && releaseOf(app, commit.id)
   const quarantine = release && blockOf(app, release)
@@ -140,7 +140,7 @@ function describeQuarantine(
   ]
 }
 
-export const sourceUnreadable = ({ app, conditions }: Situation): readonly Finding[] =>
+export const sourceUnreadable = ({ app, conditions }: Situation): readonly Description[] =>
   ofKind(conditions, "source-unreadable").map((condition) => ({
     explains: condition,
     sentence: `The repository cannot be read: ${clause(condition.message)}. Currently, ${inProduction(app)}.`,
@@ -151,7 +151,7 @@ export const sourceUnreadable = ({ app, conditions }: Situation): readonly Findi
     reminder: `Also, the repository cannot be read: ${clause(condition.message)}.`,
   }))
 
-const notDeployed = (app: Application, cause: string, action: string): Finding => ({
+const notDeployed = (app: Application, cause: string, action: string): Description => ({
   sentence: `Not deployed: ${clause(cause)}. Currently, ${inProduction(app)}.`,
   action,
   reminder: `Also, ${clause(cause)}. ${action}`,

@@ -8,10 +8,14 @@ import { activeIn, stableIn } from "../state/places.ts"
 import { sizeOf, web } from "../state/process-types.ts"
 import { restartAt } from "../state/restarts.ts"
 import type { Restarts, Rollout } from "../state/rollout.ts"
-import { clause, type Finding } from "./finding.ts"
+import { clause, type Description } from "./description.ts"
 
 /** The first crash loop in these regions, with its exit code and last log line. */
-export function crashLoopOf(app: Application, regions: readonly Region[], at: Instant): Finding | undefined {
+export function crashLoopOf(
+  app: Application,
+  regions: readonly Region[],
+  at: Instant,
+): Description | undefined {
   const [loop] = regions.flatMap((region) => crashLoopIn(app, region, at) ?? [])
   if (!loop) return undefined
   const { pool, type, restarts } = loop

@@ -9,11 +9,17 @@ import type { Application, DrillResult, Region } from "../state/application.ts"
 import type { ExternalAnalysis } from "../state/external.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
 import { newestCommit } from "../state/soundness.ts"
-import { type Finding, type Situation, type StateName, stoppedRelease, withReminder } from "./finding.ts"
+import {
+  type Description,
+  type Situation,
+  type StateName,
+  stoppedRelease,
+  withReminder,
+} from "./description.ts"
 import { acceptable } from "./operator-actions.ts"
 import { commandLine, inProduction } from "./text.ts"
 
-export function failedDrill({ app }: Situation): Finding | undefined {
+export function failedDrill({ app }: Situation): Description | undefined {
   const [failure] = app.regions.flatMap((region) => {
     const drill = lastDrill(app, region)
     return missedRecovery(app, region) ?? (drill?.kind === "failed" ? describeDrill(drill) : [])
@@ -75,7 +81,9 @@ export const describeAnalysis = ({ decision, intervals, spec }: ExternalAnalysis
   decision?.because ?? `${intervals} of ${intervalCount(spec)} intervals`
 
 /** The newest analysis of an application that another system deploys. */
-export function externalAnalysis({ app: { app, external } }: Situation): readonly (StateName & Finding)[] {
+export function externalAnalysis({
+  app: { app, external },
+}: Situation): readonly (StateName & Description)[] {
   if (!external) return []
   const [newest] = external.analyses
   if (!newest)
@@ -100,7 +108,7 @@ export function externalAnalysis({ app: { app, external } }: Situation): readonl
 }
 
 /** A force push does not move traffic, so the status reports that a withdrawn commit is live. */
-export function withdrawnInProduction({ app, at }: Situation): Finding | undefined {
+export function withdrawnInProduction({ app, at }: Situation): Description | undefined {
   const rollout = productionRegions(app)
     .flatMap((region) => stableIn(app, region) ?? [])
     .find(({ release }) => app.releases[release]?.withdrawn)
@@ -116,7 +124,7 @@ export function withdrawnInProduction({ app, at }: Situation): Finding | undefin
 }
 
 /** A region deleted from immunity.yaml may still have traffic, so only an operator removes it. */
-export function unusedRegion({ app }: Situation): Finding | undefined {
+export function unusedRegion({ app }: Situation): Description | undefined {
   const [region] = leftOver(app)
   if (!region) return undefined
   const command = commandLine(app.app, { type: "remove-region", region: region.name, reason: "WHY" })
@@ -126,7 +134,7 @@ export function unusedRegion({ app }: Situation): Finding | undefined {
   }
 }
 
-export function healthy({ app }: Situation): Finding | undefined {
+export function healthy({ app }: Situation): Description | undefined {
   // A preview has no production, so the region that it has counts.
   const hasProduction = app.regions.some(({ policy }) => policy.production)
   const live = app.regions.findLast(
@@ -135,7 +143,7 @@ export function healthy({ app }: Situation): Finding | undefined {
   return live && { sentence: `Healthy: ${inProduction(app)}.` }
 }
 
-export const noRelease = ({ app }: Situation): Finding => ({
+export const noRelease = ({ app }: Situation): Description => ({
   sentence: newestCommit(app)
     ? `Idle: ${inProduction(app)}.`
     : `No commit has been read from ${app.source.branch} yet; ${inProduction(app)}.`,

@@ -8,12 +8,12 @@ import { newestRelease } from "../state/newest-release.ts"
 import { stableIn } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import { configurationBase, isSound, newestCommit, releaseOf } from "../state/soundness.ts"
-import { clause, type Finding, joinSentences, type Situation } from "./finding.ts"
+import { clause, type Description, joinSentences, type Situation } from "./description.ts"
 import { activeRollouts } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
 
 /** Matters that an operator must know of in any state, but that are not a state themselves. */
-export function notesOn(situation: Situation, headline: Finding): readonly string[] {
+export function notesOn(situation: Situation, headline: Description): readonly string[] {
   const { app, conditions } = situation
   const running = headline.coversReleaseCommand ? undefined : runningReleaseCommand(situation)
   return [

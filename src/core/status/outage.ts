@@ -8,7 +8,7 @@ import type { Duration } from "../model/time.ts"
 import type { Instance, Region } from "../state/application.ts"
 import { activeIn, stableIn, webInstances } from "../state/places.ts"
 import { crashLoopOf, webSize } from "./crash-loops.ts"
-import { clause, type Finding, type Situation } from "./finding.ts"
+import { clause, type Description, type Situation } from "./description.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
 
 /** A `recreate` that takes longer is announced like any other outage. */
@@ -31,7 +31,7 @@ export const downRegions = ({ app, conditions }: Pick<Situation, "app" | "condit
       !ofKind(conditions, "requests-succeeding").some((one) => one.region === region.name),
   )
 
-export const failingProbes = ({ app, conditions }: Situation): readonly Finding[] =>
+export const failingProbes = ({ app, conditions }: Situation): readonly Description[] =>
   ofKind(conditions, "requests-succeeding").map(({ region, message }) => ({
     sentence: `All instances in ${region} fail their health check, but still serve: ${message}.`,
     action: `Check what run.health.path depends on: immunity logs ${app.app}`,
@@ -39,7 +39,7 @@ export const failingProbes = ({ app, conditions }: Situation): readonly Finding[
     explains: ofKind(conditions, "instance-unhealthy")[0],
   }))
 
-export function outage(situation: Situation): Finding | undefined {
+export function outage(situation: Situation): Description | undefined {
   const { app, conditions, at } = situation
   const down = downRegions(situation)
   const [first] = down

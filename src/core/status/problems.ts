@@ -1,13 +1,13 @@
 import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Application } from "../state/application.ts"
-import { type Announcement, clause, type Finding, type Situation } from "./finding.ts"
+import { type Announcement, clause, type Description, type Situation } from "./description.ts"
 import { inProduction } from "./text.ts"
 
-type Description = readonly [cause: string, action: string]
+type Explanation = readonly [cause: string, action: string]
 
 /** The problems that have no state of their own, so that none is shown beside "No action is needed". */
-export function remaining({ app, conditions }: Situation): readonly Finding[] {
+export function remaining({ app, conditions }: Situation): readonly Description[] {
   const described = conditions.filter(isProblem).flatMap((condition) => {
     const [cause, action] = describe(app, condition) ?? []
     return cause === undefined
@@ -33,7 +33,7 @@ function announcementOf(condition: Condition, all: readonly Condition[]): Announ
   return "server" in condition && lost.some(({ server }) => server === condition.server) ? "none" : "symptom"
 }
 
-function describe({ app, rollouts }: Application, condition: Condition): Description | undefined {
+function describe({ app, rollouts }: Application, condition: Condition): Explanation | undefined {
   const checkServer = "It is retried automatically. If it persists, run on that server: immunity doctor"
   const checkMetrics = `It is retried automatically. If it persists, run: immunity metrics check ${app}`
   switch (condition.kind) {

@@ -5,10 +5,10 @@ import type { Instant } from "../model/time.ts"
 import { isInterruptible } from "../rollout/release-command.ts"
 import type { Application } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { clause, type Finding, type Situation } from "./finding.ts"
+import { clause, type Description, type Situation } from "./description.ts"
 
 /** The release command that is running, and how to stop it; undefined if there is none. */
-export function runningReleaseCommand({ app, conditions, at }: Situation): Finding | undefined {
+export function runningReleaseCommand({ app, conditions, at }: Situation): Description | undefined {
   const { releaseJob } = app
   const rollout = releaseJob && app.rollouts[releaseJob.rollout]
   if (!rollout) return undefined

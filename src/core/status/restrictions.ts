@@ -8,7 +8,7 @@ import { acceptCommand } from "../releases/intended-changes.ts"
 import type { Application, Lock } from "../state/application.ts"
 import { placesOf, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { clause, type Finding, joinSentences, type Situation, withReminder } from "./finding.ts"
+import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
 import { acceptable, activeRollouts } from "./operator-actions.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
 import { describeRollout } from "./rollout-state.ts"
@@ -16,14 +16,14 @@ import { commandLine, formatMinute, inProduction } from "./text.ts"
 
 const liftKillSwitch = "immunity kill-switch lift --reason WHY"
 
-export const staleJournal = ({ app }: Situation): Finding | undefined =>
+export const staleJournal = ({ app }: Situation): Description | undefined =>
   app.ahead && {
     sentence: `Changes are suspended: ${whyBehind(app.ahead)}.`,
     action: `${recoveryAdvice(app)}. This status shows the journal's state.`,
   }
 
 /** Traffic is described from the routers' reported state, not the desired state. */
-export function beingRemoved({ app, conditions }: Situation): Finding | undefined {
+export function beingRemoved({ app, conditions }: Situation): Description | undefined {
   if (!app.removed || app.removed.clearedAt !== undefined) return undefined
   const instances = placesOf(app).flatMap((place) => Object.values(place.instances))
   const routed = instances.filter(({ released }) => !released).length
@@ -46,13 +46,13 @@ export function beingRemoved({ app, conditions }: Situation): Finding | undefine
   }
 }
 
-export const removed = ({ app: { app, removed } }: Situation): Finding | undefined =>
+export const removed = ({ app: { app, removed } }: Situation): Description | undefined =>
   removed && {
     sentence: `Removed by ${removed.by} on ${formatMinute(removed.at)}: ${removed.reason}. No instances are running.`,
     action: `Its history can still be read. ${addAgain(app)}`,
   }
 
-export function maintenance({ app: { app, regions } }: Situation): Finding | undefined {
+export function maintenance({ app: { app, regions } }: Situation): Description | undefined {
   const closed = regions.filter((region) => region.maintenance)
   const { by, reason } = closed[0]?.maintenance ?? {}
   if (by === undefined) return undefined
@@ -62,7 +62,7 @@ export function maintenance({ app: { app, regions } }: Situation): Finding | und
   })
 }
 
-export function locked(situation: Situation): Finding | undefined {
+export function locked(situation: Situation): Description | undefined {
   const { app, at } = situation
   const [lock] = app.locks
   if (!lock) return undefined
@@ -133,7 +133,7 @@ const unlockCommand = ({ app }: Application, { id }: Lock): string =>
   commandLine(app, { type: "unlock", lock: id, reason: "WHY", preventive: undefined })
 
 /** The engine changes nothing, not even to roll back or to replace an instance. */
-export const suspended = ({ conditions }: Situation): readonly Finding[] =>
+export const suspended = ({ conditions }: Situation): readonly Description[] =>
   ofKind(conditions, "kill-switch", "journal-unreadable").map(({ kind, message }) =>
     withReminder(
       kind === "kill-switch"
@@ -148,7 +148,7 @@ export const suspended = ({ conditions }: Situation): readonly Finding[] =>
     ),
   )
 
-export function paused({ app, conditions }: Situation): Finding | undefined {
+export function paused({ app, conditions }: Situation): Description | undefined {
   if (!app.paused) return undefined
   const [rollout] = activeRollouts(app)
   const pause = `Paused by ${app.paused.by}: ${clause(app.paused.reason)}`
@@ -166,7 +166,7 @@ export function paused({ app, conditions }: Situation): Finding | undefined {
   }
 }
 
-export const diskFull = ({ app, conditions }: Situation): readonly Finding[] =>
+export const diskFull = ({ app, conditions }: Situation): readonly Description[] =>
   ofKind(conditions, "disk-full").map(({ message }) => ({
     sentence: `New builds and rollouts cannot start; ${inProduction(app)}.`,
     action: `The cause: ${clause(message)}.`,

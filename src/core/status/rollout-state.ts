@@ -11,7 +11,7 @@ import type { Application } from "../state/application.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
 import { type Hold, type Rollout, requiredTime, type Window } from "../state/rollout.ts"
 import { isExperimenting } from "../state/suspicion.ts"
-import type { StateName } from "./finding.ts"
+import type { StateName } from "./description.ts"
 import { needsOperator } from "./operator-actions.ts"
 import { percent } from "./text.ts"
 

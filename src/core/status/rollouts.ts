@@ -9,16 +9,16 @@ import { awaitsReleaseCommand } from "../state/places.ts"
 import { awaitsRecovery, type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
 import { isSound } from "../state/soundness.ts"
 import { blockingHook } from "./commits.ts"
-import { clause, type Finding, type Situation, type StateName, stoppedRelease } from "./finding.ts"
+import { clause, type Description, type Situation, type StateName, stoppedRelease } from "./description.ts"
 import { acceptable, activeRollouts, decisionsAbout, hasTimedOut, needsOperator } from "./operator-actions.ts"
 import { describeRollout, rolloutState, runsReleaseCommand } from "./rollout-state.ts"
 import { commandLine, formatMinute } from "./text.ts"
 
 // A state that is about one rollout takes the name that the rollout has everywhere else.
-type RolloutFinding = StateName & Finding
+type RolloutDescription = StateName & Description
 
 /** A rollback runs under a lock, and matters more than the lock does. */
-export function restoring(situation: Situation): readonly RolloutFinding[] {
+export function restoring(situation: Situation): readonly RolloutDescription[] {
   const { app } = situation
   return activeRollouts(app)
     .filter((rollout) => rollout.purpose === "restore" && !needsOperator(rollout))
@@ -36,7 +36,7 @@ export function restoring(situation: Situation): readonly RolloutFinding[] {
     })
 }
 
-export function awaitingDecision(situation: Situation): readonly RolloutFinding[] {
+export function awaitingDecision(situation: Situation): readonly RolloutDescription[] {
   const { app, at } = situation
   return activeRollouts(app)
     .filter(needsOperator)
@@ -56,15 +56,15 @@ export function awaitingDecision(situation: Situation): readonly RolloutFinding[
     })
 }
 
-export const routingFailed = (situation: Situation): readonly Finding[] =>
+export const routingFailed = (situation: Situation): readonly Description[] =>
   unfinished(situation.app).flatMap((rollout) => routingFailure(situation, rollout) ?? [])
 
 /** Rollouts that cannot continue until an operator has fixed something outside of Immunity. */
-export const stalled = (situation: Situation): readonly Finding[] =>
+export const stalled = (situation: Situation): readonly Description[] =>
   unfinished(situation.app).flatMap((rollout) => obstacleOf(situation, rollout) ?? [])
 
 /** Rollouts that continue by themselves when the cause of their hold has ended. */
-export const held = (situation: Situation): readonly RolloutFinding[] =>
+export const held = (situation: Situation): readonly RolloutDescription[] =>
   unfinished(situation.app).flatMap((rollout) => {
     const remedy = remedyFor(situation.app, rollout)
     const hold = freezeOf(situation, rollout) ?? (remedy && { action: remedy })
@@ -73,7 +73,7 @@ export const held = (situation: Situation): readonly RolloutFinding[] =>
     return hold ? [{ ...describe(situation, rollout), ...hold, announcement }] : []
   })
 
-export const inProgress = (situation: Situation): readonly RolloutFinding[] =>
+export const inProgress = (situation: Situation): readonly RolloutDescription[] =>
   unfinished(situation.app).map((rollout) => ({
     ...describe(situation, rollout),
     action: nextStepAfterFailure(situation.app, rollout),
@@ -89,7 +89,7 @@ const nextStepAfterFailure = ({ app }: Application, { phase, number }: Rollout):
 const unfinished = (app: Application): readonly Rollout[] =>
   activeRollouts(app).filter(({ phase }) => !terminal(phase))
 
-const describe = ({ app, conditions }: Situation, rollout: Rollout): RolloutFinding => ({
+const describe = ({ app, conditions }: Situation, rollout: Rollout): RolloutDescription => ({
   ...rolloutState(rollout),
   sentence: describeRollout(app, rollout, conditions),
   rollout: rollout.number,
@@ -109,7 +109,7 @@ function remedyFor({ app }: Application, { phase, number }: Rollout): string | u
   return undefined
 }
 
-function freezeOf({ app, at }: Situation, rollout: Rollout): Finding | undefined {
+function freezeOf({ app, at }: Situation, rollout: Rollout): Description | undefined {
   const { phase } = rollout
   const isBetweenSteps =
     phase.name === "queued" ||
@@ -124,7 +124,7 @@ function freezeOf({ app, at }: Situation, rollout: Rollout): Finding | undefined
 }
 
 /** Why a router cannot send traffic to a rollout, such as a port in use. */
-function routingFailure({ conditions, at }: Situation, rollout: Rollout): Finding | undefined {
+function routingFailure({ conditions, at }: Situation, rollout: Rollout): Description | undefined {
   const phase = underway(rollout.phase)
   const [routes] = ofKind(conditions, "routes-unknown")
   if (!routes || phase?.name !== "shifting" || phase.reachedAt !== undefined) return undefined
@@ -136,7 +136,7 @@ function routingFailure({ conditions, at }: Situation, rollout: Rollout): Findin
   }
 }
 
-function obstacleOf(situation: Situation, rollout: Rollout): Finding | undefined {
+function obstacleOf(situation: Situation, rollout: Rollout): Description | undefined {
   const { app } = situation
   const phase = underway(rollout.phase)
   const found =
@@ -150,7 +150,7 @@ function blockedTest(
   { conditions }: Situation,
   { release, region }: Rollout,
   { tests }: Extract<Underway, { name: "verifying" }>,
-): Finding | undefined {
+): Description | undefined {
   const blocked = ofKind(conditions, "job-blocked").find(
     (condition) => isProblem(condition) && tests.some(({ job }) => job === condition.job),
   )
@@ -168,7 +168,7 @@ function blockedStart(
   situation: Situation,
   rollout: Rollout,
   { since, deadline }: Extract<Underway, { name: "provisioning" }>,
-): Finding | undefined {
+): Description | undefined {
   const { app, at } = situation
   if (awaitsReleaseCommand(app, rollout)) return blockedReleaseCommand(situation, rollout)
   const isLate = at - since >= (deadline - since) / 2
@@ -205,7 +205,7 @@ function waitingRelease(situation: Situation, rollout: Rollout): string | undefi
   return `${shortCommit(newer.id)} cannot reach ${region} until this rollout ends. If it is the fix, run: immunity rollback ${app.app}#${number}`
 }
 
-function blockedReleaseCommand({ app, conditions }: Situation, rollout: Rollout): Finding | undefined {
+function blockedReleaseCommand({ app, conditions }: Situation, rollout: Rollout): Description | undefined {
   const { releaseJob } = app
   const concernsJob = (condition: Condition): boolean =>
     (condition.kind === "job-blocked" && condition.job === releaseJob?.job && isProblem(condition)) ||

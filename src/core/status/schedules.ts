@@ -1,8 +1,8 @@
-import { clause, type Finding, type Situation, withReminder } from "./finding.ts"
+import { clause, type Description, type Situation, withReminder } from "./description.ts"
 import { formatMinute } from "./text.ts"
 
 /** A failure outside of production is reported too, because the schedule names its region. */
-export const failedSchedules = ({ app }: Situation): readonly Finding[] =>
+export const failedSchedules = ({ app }: Situation): readonly Description[] =>
   (app.schedules ?? []).flatMap(({ name, region, failure }) => {
     if (!failure) return []
     return withReminder({

@@ -2,13 +2,13 @@ import type { RolloutNumber } from "../model/ids.ts"
 import * as commits from "./commits.ts"
 import {
   type Announcement,
-  type Finding,
+  type Description,
   joinSentences,
   type Situation,
   type StateName,
   stoppedRelease,
   type Tone,
-} from "./finding.ts"
+} from "./description.ts"
 import * as idle from "./idle.ts"
 import { notesOn } from "./notes.ts"
 import { failingProbes, outage } from "./outage.ts"
@@ -31,7 +31,7 @@ export type Status = StateName & {
 export const noActionNeeded = "No action is needed."
 
 type Found<T> = T | readonly T[] | undefined
-export type State = StateName & Finding
+export type State = StateName & Description
 type Rule = (situation: Situation) => readonly State[]
 
 /** The journal of such an application does not describe what runs, so no other state applies. */
@@ -133,9 +133,9 @@ function compose(headline: State, outranked: readonly State[], notes: readonly s
 function named(
   name: string,
   tone: Tone,
-  find: (situation: Situation) => Found<Finding>,
+  find: (situation: Situation) => Found<Description>,
   announcement?: Announcement,
 ): Rule {
   return (situation) =>
-    [find(situation) ?? []].flat().map((finding) => ({ announcement, ...finding, name, tone }))
+    [find(situation) ?? []].flat().map((description) => ({ announcement, ...description, name, tone }))
 }

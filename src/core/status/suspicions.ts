@@ -12,12 +12,12 @@ import {
 } from "../state/suspicion.ts"
 import {
   type Announcement,
-  type Finding,
+  type Description,
   joinSentences,
   type Situation,
   type StateName,
   withReminder,
-} from "./finding.ts"
+} from "./description.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
 
 export const experimentLabels: Readonly<Record<Experiment, string>> = {
@@ -35,10 +35,10 @@ export const causeLabels: Readonly<Record<Cause, string>> = {
 }
 
 /** The regions that are worse than before their latest release. */
-export const suspicions = (situation: Situation): readonly (StateName & Finding)[] =>
+export const suspicions = (situation: Situation): readonly (StateName & Description)[] =>
   situation.app.regions.flatMap((region) => suspicionIn(situation, region) ?? [])
 
-export function suspicionIn({ app, at }: Situation, region: Region): (StateName & Finding) | undefined {
+export function suspicionIn({ app, at }: Situation, region: Region): (StateName & Description) | undefined {
   const rollout = [activeIn(app, region), stableIn(app, region)].find((known) => known?.suspicion)
   const suspicion = rollout?.suspicion
   if (!rollout || !suspicion) return undefined

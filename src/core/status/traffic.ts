@@ -7,23 +7,23 @@ import type { Application, Region } from "../state/application.ts"
 import { activeIn, productionRegions, stableIn } from "../state/places.ts"
 import { isOpen, terminal, underway } from "../state/rollout.ts"
 import { crashLoopOf } from "./crash-loops.ts"
-import { clause, type Finding, joinSentences, type Situation, withReminder } from "./finding.ts"
+import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
 import { acceptable } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
 import { rollbackAdvice } from "./rollback-advice.ts"
 import { suspicionIn } from "./suspicions.ts"
 import { commandLine } from "./text.ts"
 
-export const productionCrashLoop = ({ app, at }: Situation): Finding | undefined =>
+export const productionCrashLoop = ({ app, at }: Situation): Description | undefined =>
   crashLoopOf(app, productionRegions(app), at)
 
-export const otherCrashLoop = ({ app, at }: Situation): Finding | undefined =>
+export const otherCrashLoop = ({ app, at }: Situation): Description | undefined =>
   crashLoopOf(app, app.regions, at)
 
-export const productionErrors = (situation: Situation): readonly Finding[] => errorsIn(situation, true)
-export const otherErrors = (situation: Situation): readonly Finding[] => errorsIn(situation, false)
+export const productionErrors = (situation: Situation): readonly Description[] => errorsIn(situation, true)
+export const otherErrors = (situation: Situation): readonly Description[] => errorsIn(situation, false)
 
-export const isolatedErrors = ({ app, conditions }: Situation): readonly Finding[] =>
+export const isolatedErrors = ({ app, conditions }: Situation): readonly Description[] =>
   ofKind(conditions, "requests-failing")
     .filter(({ isIsolated }) => isIsolated)
     .map((condition) =>
@@ -34,7 +34,7 @@ export const isolatedErrors = ({ app, conditions }: Situation): readonly Finding
       }),
     )
 
-export const unreachableRegion = ({ app, conditions }: Situation): readonly Finding[] =>
+export const unreachableRegion = ({ app, conditions }: Situation): readonly Description[] =>
   ofKind(conditions, "region-unreachable").map(({ region, message }) => ({
     announcement: productionRegions(app).some(({ name }) => name === region) ? "outage" : "symptom",
     sentence: `Region ${region} is unreachable: ${clause(message)}.`,
@@ -43,7 +43,7 @@ export const unreachableRegion = ({ app, conditions }: Situation): readonly Find
     rollout: app.regions.find(({ name }) => name === region)?.stable,
   }))
 
-export const missingCertificate = ({ conditions }: Situation): readonly Finding[] =>
+export const missingCertificate = ({ conditions }: Situation): readonly Description[] =>
   ofKind(conditions, "certificate-missing").map(({ host, message }) => ({
     sentence: `${host} is unreachable over TLS.`,
     action: `${clause(message)}.`,
@@ -51,7 +51,7 @@ export const missingCertificate = ({ conditions }: Situation): readonly Finding[
   }))
 
 /** Failing requests are reported in any phase, because the analysis may have missed them. */
-function errorsIn(situation: Situation, isProduction: boolean): readonly Finding[] {
+function errorsIn(situation: Situation, isProduction: boolean): readonly Description[] {
   const { app, conditions } = situation
   const failing = ofKind(conditions, "requests-failing").filter(({ isIsolated }) => !isIsolated)
   return app.regions.flatMap((region) => {
@@ -76,7 +76,7 @@ function errorsIn(situation: Situation, isProduction: boolean): readonly Finding
 }
 
 /** The error rate covers the last minute, which must not suggest a second rollback. */
-function recentRollback({ app, at }: Situation, region: Region): Finding | undefined {
+function recentRollback({ app, at }: Situation, region: Region): Description | undefined {
   const latest = Object.values(app.rollouts).findLast((one) => one.region === region.name && one.hadTraffic)
   if (latest?.phase.name !== "rolled-back" || at - latest.phase.at > 30_000) return undefined
   return {
@@ -86,7 +86,7 @@ function recentRollback({ app, at }: Situation, region: Region): Finding | undef
   }
 }
 
-function blameServingRelease({ app, at }: Situation, region: Region, summary: string): Finding {
+function blameServingRelease({ app, at }: Situation, region: Region, summary: string): Description {
   const serving = activeIn(app, region)?.hadTraffic ? region.active : (region.stable ?? region.active)
   const rollout = app.rollouts[serving ?? 0]
   const role = region.stable === undefined || serving === region.stable ? "live" : "being rolled out"
@@ -117,7 +117,7 @@ function approvalOfFix(app: Application, region: Region, at: Instant): string | 
 }
 
 /** A migration can lock the data of the release that is serving. */
-function suspectedReleaseCommand(situation: Situation, { name }: Region): Finding | undefined {
+function suspectedReleaseCommand(situation: Situation, { name }: Region): Description | undefined {
   const isSuspected = ofKind(situation.conditions, "release-command-suspected").some(
     ({ region }) => region === name,
   )
@@ -131,7 +131,7 @@ function suspectedReleaseCommand(situation: Situation, { name }: Region): Findin
 }
 
 /** During a rollout, says so if the errors do not come from the new release, which may well be the fix. */
-function failingSide(app: Application, region: Region): Finding | undefined {
+function failingSide(app: Application, region: Region): Description | undefined {
   const [active, stable] = [activeIn(app, region), stableIn(app, region)]
   if (!active || !stable) return undefined
   const [next, previous] = [shortCommit(active.release), shortCommit(stable.release)]

@@ -5,10 +5,10 @@ import { runBrowserCheck } from "../../agent/browser/browser-check.ts"
 import { installBrowser } from "../../agent/browser/find-browser.ts"
 import { processSandbox } from "../../agent/confine.ts"
 import { toolPath } from "../../installation/folders.ts"
-import type { Finding } from "./finding.ts"
+import type { Diagnosis } from "./diagnosis.ts"
 
 /** Starts the browser as an agent would. It is optional, so only a rollout that waits for it is a problem. */
-export async function browserFinding(): Promise<Finding> {
+export async function browserFinding(): Promise<Diagnosis> {
   const about = "browser"
   const workspace = await mkdtemp(join(tmpdir(), "immunity-browser-")).catch(() => undefined)
   if (workspace === undefined) return { about, state: "unknown", says: `cannot write to ${tmpdir()}` }

@@ -15,7 +15,7 @@ import type { Killed } from "../../ports/kill-switch.ts"
 import type { Timeline } from "../../store/dialect.ts"
 import type { Store, StoreHealth } from "../../store/store.ts"
 import { browserFinding } from "./browser.ts"
-import type { Finding } from "./finding.ts"
+import type { Diagnosis } from "./diagnosis.ts"
 import { instanceFindings } from "./instances.ts"
 import { type PreflightOptions, preflight } from "./preflight.ts"
 import { units } from "./units.ts"
@@ -48,13 +48,13 @@ export async function doctor(where: DoctorOptions): Promise<void> {
   if (findings.some(({ state }) => state === "problem")) process.exitCode = exit.broken
 }
 
-function print({ about, state, says, next }: Finding): void {
+function print({ about, state, says, next }: Diagnosis): void {
   const shown = state === "well" ? "healthy" : state
   line(`${shown.padEnd(8)} ${about.padEnd(12)} ${says}`)
   if (next) line(`${" ".repeat(22)}next: ${next}`)
 }
 
-async function git(): Promise<Finding> {
+async function git(): Promise<Diagnosis> {
   try {
     const { stdout } = await run("git", ["--version"], { timeout: 10_000 })
     return { about: "git", state: "well", says: stdout.trim() }
@@ -69,7 +69,7 @@ async function git(): Promise<Finding> {
 }
 
 /** Checks existing files only: this command creates neither folders nor secrets. */
-async function folder(where: Where): Promise<readonly Finding[]> {
+async function folder(where: Where): Promise<readonly Diagnosis[]> {
   if (where.db === undefined && !existsSync(where.dir))
     return [
       {
@@ -87,7 +87,7 @@ async function folder(where: Where): Promise<readonly Finding[]> {
  * The size of artifacts of processes and of trees that images were built from; only engines know the size of
  * images.
  */
-async function artifacts({ dir }: Where): Promise<readonly Finding[]> {
+async function artifacts({ dir }: Where): Promise<readonly Diagnosis[]> {
   const folder = join(foldersIn(dir).agent, "artifacts")
   if (!existsSync(folder)) return []
   try {
@@ -99,7 +99,7 @@ async function artifacts({ dir }: Where): Promise<readonly Finding[]> {
   }
 }
 
-function secrets({ dir }: Where): Finding {
+function secrets({ dir }: Where): Diagnosis {
   const { token, pushToken, webhookSecret, webhooks, metricKeys, access } = foldersIn(dir)
   const named = [webhooks, metricKeys].flatMap((folder) =>
     secretNames(folder).map((name) => join(folder, name)),
@@ -119,7 +119,7 @@ function secrets({ dir }: Where): Finding {
     : { about: "secrets", state: "unknown", says: `none in ${dir} yet`, next: "immunity serve creates them" }
 }
 
-async function store(where: Where): Promise<readonly Finding[]> {
+async function store(where: Where): Promise<readonly Diagnosis[]> {
   let opened: Store
   try {
     opened = await storeAt(where, true)
@@ -129,7 +129,7 @@ async function store(where: Where): Promise<readonly Finding[]> {
   try {
     const health = await opened.health()
     const { damage, diskFree } = health
-    const whole: Finding = damage
+    const whole: Diagnosis = damage
       ? {
           about: "store",
           state: "problem",
@@ -155,7 +155,7 @@ async function store(where: Where): Promise<readonly Finding[]> {
 }
 
 /** Checks whether epochs can be raised after a fail-over, which needs the database's timeline. */
-function failOver(timeline: Timeline): readonly Finding[] {
+function failOver(timeline: Timeline): readonly Diagnosis[] {
   const about = "fail-over"
   switch (timeline) {
     case "none":
@@ -183,14 +183,14 @@ function failOver(timeline: Timeline): readonly Finding[] {
   }
 }
 
-function standby(awaited: string | undefined): readonly Finding[] {
+function standby(awaited: string | undefined): readonly Diagnosis[] {
   if (awaited === undefined) return []
   const [message = "", next] = awaited.split(". ")
   return [{ about: "standby", state: "problem", says: message, next }]
 }
 
 /** The row that all control planes share, and the file in this folder. */
-function killSwitchIn({ dir }: Where, killed: Killed | undefined): readonly Finding[] {
+function killSwitchIn({ dir }: Where, killed: Killed | undefined): readonly Diagnosis[] {
   const about = "kill switch"
   const file = join(dir, "kill-switch")
   const message = "it is set, so all deployments and rollbacks are stopped"
@@ -211,7 +211,7 @@ function killSwitchIn({ dir }: Where, killed: Killed | undefined): readonly Find
   ]
 }
 
-function diskSpace(free: number | undefined): readonly Finding[] {
+function diskSpace(free: number | undefined): readonly Diagnosis[] {
   if (free === undefined) return []
   const message = `${Math.floor(free / 1024 / 1024)} MiB free on the store's disk`
   return [
@@ -226,15 +226,15 @@ function diskSpace(free: number | undefined): readonly Finding[] {
   ]
 }
 
-function notices({ deadLetters, noticesWaitFor }: StoreHealth): readonly Finding[] {
+function notices({ deadLetters, noticesWaitFor }: StoreHealth): readonly Diagnosis[] {
   const [about, state] = ["notices", "problem"] as const
-  const late: Finding = {
+  const late: Diagnosis = {
     about,
     state,
     says: `some notifications are waiting for a retry: ${noticesWaitFor}`,
     next: "fix the receiver, or update its URL with immunity webhook",
   }
-  const dead: Finding = {
+  const dead: Diagnosis = {
     about,
     state,
     says: `${deadLetters} could not be delivered and will not be retried`,
@@ -243,7 +243,7 @@ function notices({ deadLetters, noticesWaitFor }: StoreHealth): readonly Finding
   return [...(noticesWaitFor === undefined ? [] : [late]), ...(deadLetters === 0 ? [] : [dead])]
 }
 
-function machine(view: ServerView): readonly Finding[] {
+function machine(view: ServerView): readonly Diagnosis[] {
   const { server, problem } = view
   const next = "fix this problem; until then, instances keep running but no changes are applied"
   return [
@@ -254,14 +254,14 @@ function machine(view: ServerView): readonly Finding[] {
   ]
 }
 
-const publiclyReadable: Finding = {
+const publiclyReadable: Diagnosis = {
   about: "dashboard",
   state: "note",
   says: "it is exposed beyond this machine, and anyone who can reach it can read logs and configuration",
   next: "require sign-in with: immunity user reading people (or keep it open with: immunity user reading everybody)",
 }
 
-async function server(given: string | undefined): Promise<readonly Finding[]> {
+async function server(given: string | undefined): Promise<readonly Diagnosis[]> {
   const url = serverUrl(given)
   const client = new Client(url)
   try {
@@ -293,7 +293,7 @@ async function server(given: string | undefined): Promise<readonly Finding[]> {
   }
 }
 
-async function application(client: Client, app: string): Promise<readonly Finding[]> {
+async function application(client: Client, app: string): Promise<readonly Diagnosis[]> {
   try {
     const { problems } = await client.get<AppView>(`/v1/apps/${app}`)
     return problems.map(({ part, problem }) => ({

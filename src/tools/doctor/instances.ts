@@ -1,10 +1,10 @@
 import { join } from "node:path"
 import { connectAgent } from "../../agent/client.ts"
 import { socketPath } from "../../agent/server.ts"
-import type { Finding } from "./finding.ts"
+import type { Diagnosis } from "./diagnosis.ts"
 
 /** The warnings of the agent in a data folder, or in the folder of a joined server; none if no agent runs. */
-export async function instanceFindings(dir: string): Promise<readonly Finding[]> {
+export async function instanceFindings(dir: string): Promise<readonly Diagnosis[]> {
   const warnings = await Promise.all(
     [join(dir, "agent"), dir].map((folder) => warningsOf(folder).catch(() => [])),
   )

@@ -10,7 +10,7 @@ import { programs, realCluster } from "../../../test/support/kubernetes.ts"
 import { readPolicy } from "../../config/read-policy.ts"
 import { until } from "../../testing/wait.ts"
 import { freePorts } from "../demo/free-ports.ts"
-import type { Finding } from "./finding.ts"
+import type { Diagnosis } from "./diagnosis.ts"
 import type { KubernetesChoice } from "./kubernetes/planned-pools.ts"
 import { kubernetesFindings } from "./kubernetes.ts"
 
@@ -73,7 +73,7 @@ describe.skipIf(!traefik)("doctor with a real cluster", () => {
 
   /** The findings of one state, each with its fix. */
   async function found(
-    state: Finding["state"],
+    state: Diagnosis["state"],
     file = fileWith(),
     more: Partial<KubernetesChoice> = {},
   ): Promise<readonly string[]> {
@@ -154,7 +154,9 @@ describe.skipIf(!traefik)("doctor with a real cluster", () => {
       ...["--gateway", traefik.name, "--gateway-metrics", traefik.metrics],
     ])
 
-    expect((JSON.parse(stdout) as readonly Finding[]).map(({ state, says }) => `${state}: ${says}`)).toEqual(
+    expect(
+      (JSON.parse(stdout) as readonly Diagnosis[]).map(({ state, says }) => `${state}: ${says}`),
+    ).toEqual(
       expect.arrayContaining([
         "well: this account has every permission that the agent uses",
         "well: the cluster admits the pods of shop in production",

@@ -1,7 +1,7 @@
 import type { Policy } from "../../core/model/policy.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { clusterApi, openAccess } from "../../providers/compute/index.ts"
-import type { Finding } from "./finding.ts"
+import type { Diagnosis } from "./diagnosis.ts"
 import { accessFindings, leaseFindings, permissionFindings } from "./kubernetes/access.ts"
 import { admit } from "./kubernetes/admission.ts"
 import { gatewayFindings } from "./kubernetes/gateway.ts"
@@ -16,7 +16,7 @@ import { selectorFindings } from "./kubernetes/selectors.ts"
 export async function kubernetesFindings(
   choice: KubernetesChoice,
   policies: readonly Policy[],
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   const access = await openAccess(choice).catch(errorText)
   if (typeof access === "string") {
     const next = "pass the kubeconfig of a running cluster with --kubeconfig"

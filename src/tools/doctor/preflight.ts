@@ -11,12 +11,12 @@ import { type ComputeFlags, computeOf } from "../../installation/compute-choice.
 import { isPlatform, recordedPlatform } from "../../installation/platform-record.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
-import type { Finding } from "./finding.ts"
+import type { Diagnosis } from "./diagnosis.ts"
 
 export type PreflightOptions = Where & ComputeFlags & { readonly file?: string }
 
 /** The policies to check, and the findings that say where they come from. */
-type Subject = { readonly policies: readonly Policy[]; readonly findings: readonly Finding[] }
+type Subject = { readonly policies: readonly Policy[]; readonly findings: readonly Diagnosis[] }
 
 const about = "preflight"
 const defaultFile = "immunity.yaml"
@@ -25,7 +25,7 @@ const defaultFile = "immunity.yaml"
  * Checks what a release needs from AWS or Kubernetes. With the flags of `serve`, it reads the repository's
  * immunity.yaml; without them, the platform and the applications of the server in the data folder.
  */
-export async function preflight(options: PreflightOptions): Promise<readonly Finding[]> {
+export async function preflight(options: PreflightOptions): Promise<readonly Diagnosis[]> {
   const given = computeOf(options)
   // A folder that cannot be read is reported by the other checks.
   const platform = isPlatform(given)

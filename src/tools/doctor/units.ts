@@ -4,7 +4,7 @@ import { homedir } from "node:os"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { errorText } from "../../lib/error-text.ts"
-import type { Finding } from "./finding.ts"
+import type { Diagnosis } from "./diagnosis.ts"
 
 /** Systemd's folders for units; the first one that contains a name takes precedence. */
 const usualFolders = ["/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"].map(
@@ -60,7 +60,7 @@ const needed: readonly {
 ]
 
 /** Checks the services on this machine that run a part of this program. */
-export async function units(): Promise<readonly Finding[]> {
+export async function units(): Promise<readonly Diagnosis[]> {
   const config = process.env.XDG_CONFIG_HOME ?? join(homedir(), ".config")
   const ofUser = unitsIn([join(config, "systemd/user")]).map((unit) => ({ ...unit, ofUser: true }))
   // A running systemd reports the effective settings.
@@ -80,7 +80,7 @@ export async function units(): Promise<readonly Finding[]> {
 }
 
 /** Judges the services of one systemd together, since two of them may start the same part. */
-export function judged(found: readonly Unit[]): readonly Finding[] {
+export function judged(found: readonly Unit[]): readonly Diagnosis[] {
   const ours = found.flatMap((unit) => {
     const parts = unit.commands.flatMap((command) => partOf(command) ?? [])
     return parts[0] === undefined ? [] : [{ unit, part: parts[0] }]
@@ -105,10 +105,10 @@ function partOf(command: string): Part | undefined {
 }
 
 /** `other`: the service that runs a component that this one would also start. */
-function findingsOf(unit: Unit, part: Part, other: Unit | undefined): readonly Finding[] {
+function findingsOf(unit: Unit, part: Part, other: Unit | undefined): readonly Diagnosis[] {
   const { name, settings, commands } = unit
   const edit = `systemctl${unit.ofUser ? " --user" : ""} edit ${name}`
-  const wrong = needed.flatMap(({ key, allowed, otherwise }): readonly Finding[] => {
+  const wrong = needed.flatMap(({ key, allowed, otherwise }): readonly Diagnosis[] => {
     const value = settings[key]
     if (value === undefined || allowed.includes(value)) return []
     return [
@@ -120,7 +120,7 @@ function findingsOf(unit: Unit, part: Part, other: Unit | undefined): readonly F
       },
     ]
   })
-  const twice: readonly Finding[] =
+  const twice: readonly Diagnosis[] =
     other === undefined || commands.some((command) => command.includes("--no-supervise"))
       ? []
       : [

@@ -1,14 +1,14 @@
 import type { ServerView } from "../../api/contract/views.ts"
 import { precedence } from "../../api/views/precedence.ts"
 import { program, version } from "../../lib/version.ts"
-import type { Finding } from "./finding.ts"
+import type { Diagnosis } from "./diagnosis.ts"
 
 const about = "version"
 
-export const ownVersion: Finding = { about, state: "well", says: `this command is ${program}` }
+export const ownVersion: Diagnosis = { about, state: "well", says: `this command is ${program}` }
 
 /** Compares the control plane with the installed command. Before 0.2.0, it reported no version. */
-export function controlPlaneVersion(reported = "0.1.0", installed = version): Finding {
+export function controlPlaneVersion(reported = "0.1.0", installed = version): Diagnosis {
   const [running = ""] = reported.split(" ")
   if (running === installed) return { about, state: "well", says: `the control plane runs ${reported}` }
   return {
@@ -23,13 +23,13 @@ export function controlPlaneVersion(reported = "0.1.0", installed = version): Fi
 }
 
 /** An outdated router is only a note, because without a supervisor its restart causes downtime. */
-export function versionsOnServer(view: ServerView): readonly Finding[] {
+export function versionsOnServer(view: ServerView): readonly Diagnosis[] {
   const { server, outdated, routerVersion, routerOutdated } = view
   const ofPart = (
     part: string,
     runs: string | undefined,
     mismatch: typeof outdated,
-    state: Finding["state"],
+    state: Diagnosis["state"],
   ) => {
     if (mismatch) return [{ about: part, state, says: `${server}: ${mismatch.says}`, next: mismatch.next }]
     return runs === undefined

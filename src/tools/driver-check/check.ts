@@ -21,7 +21,7 @@ export type CheckOptions = {
   readonly patienceMs: number
 }
 
-export type Finding = {
+export type RuleResult = {
   readonly family: string
   readonly rule: string
   readonly result: "kept" | "broken" | "not-asked"
@@ -36,8 +36,8 @@ export const families = ["protocol", ...new Set(computeRules.map(({ family }) =>
 /** Checks a driver against all rules, one after the other, in temporary folders. */
 export async function checkDriver(
   options: CheckOptions,
-  report: (finding: Finding) => void = () => undefined,
-): Promise<readonly Finding[]> {
+  report: (finding: RuleResult) => void = () => undefined,
+): Promise<readonly RuleResult[]> {
   const chosen = (family: string) => options.only.length === 0 || options.only.includes(family)
   const dir = mkdtempSync(join(tmpdir(), "immunity-driver-"))
   const driver: Driver = {
@@ -47,8 +47,8 @@ export async function checkDriver(
     patienceMs: options.patienceMs,
   }
   mkdirSync(driver.dir, { mode: 0o700 })
-  const findings: Finding[] = []
-  const note = (finding: Finding) => {
+  const findings: RuleResult[] = []
+  const note = (finding: RuleResult) => {
     findings.push(finding)
     report(finding)
   }
@@ -66,7 +66,7 @@ export async function checkDriver(
   return findings
 }
 
-async function checkRule(rule: ComputeRule, world: ComputeWorld): Promise<Finding> {
+async function checkRule(rule: ComputeRule, world: ComputeWorld): Promise<RuleResult> {
   const cannot = rule.cannot?.(world)
   if (cannot !== undefined) return skipped(rule, cannot)
   const { family, title, because, advice } = rule
@@ -76,7 +76,7 @@ async function checkRule(rule: ComputeRule, world: ComputeWorld): Promise<Findin
   return { family, rule: title, because, advice, ...result }
 }
 
-const skipped = ({ family, title, because, advice }: ComputeRule, found: string): Finding => ({
+const skipped = ({ family, title, because, advice }: ComputeRule, found: string): RuleResult => ({
   family,
   rule: title,
   result: "not-asked",

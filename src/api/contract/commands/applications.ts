@@ -1,6 +1,6 @@
 import { Type } from "typebox"
 import { branchName } from "../../../core/model/branch-name.ts"
-import type { Finding } from "../../../core/model/finding.ts"
+import type { LockOutcome } from "../../../core/model/lock-outcome.ts"
 import { maxima } from "../../../core/model/maxima.ts"
 import { define } from "../definition.ts"
 import { Added, Done, Name, Previewed, Reason, reason, region, strict, Yaml } from "../fields.ts"
@@ -254,7 +254,7 @@ export const applicationCommands = {
           }),
         ),
         finding: Type.Optional(
-          Type.Unsafe<Finding>(
+          Type.Unsafe<LockOutcome>(
             Type.Union(
               ["bad", "false-alarm", "other"].map((one) => Type.Literal(one)),
               { description: "bad, false-alarm or other; used to track the accuracy of each metric" },

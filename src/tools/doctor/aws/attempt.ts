@@ -1,6 +1,6 @@
 import { errorText } from "../../../lib/error-text.ts"
 import { codeOf, isDenied } from "../../../providers/aws/errors.ts"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 
 /** `denied`: by IAM. `rejected`: AWS responded with another error of the caller. `failed`: no usable response. */
 export type Failure = {
@@ -13,7 +13,7 @@ export type Failure = {
 export type Attempt<T> = { readonly kind: "done"; readonly value: T } | Failure
 
 /** A finding whose subject is added later. */
-export type Result = Omit<Finding, "about">
+export type Result = Omit<Diagnosis, "about">
 
 /** The outcome of a call that needs the IAM permission `action`. */
 export async function attempt<T>(action: string, call: Promise<T>): Promise<Attempt<T>> {

@@ -2,7 +2,7 @@ import type { Policy } from "../../../core/model/policy.ts"
 import type { ComputeChoice } from "../../../installation/compute-choice.ts"
 import { type Clients, openClients } from "../../../providers/aws/clients.ts"
 import { settingsOf } from "../../../providers/aws/names.ts"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 import { attempt, type Result } from "./attempt.ts"
 import { judgeSite } from "./judge-site.ts"
 import { permissionResults, unverifiable } from "./permissions.ts"
@@ -18,7 +18,7 @@ export async function awsFindings(
   choice: AwsChoice,
   policies: readonly Policy[],
   isRequested: boolean,
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   const regions = policies.flatMap(({ app, regions }) =>
     regions.map(({ name, platform }) => ({ app, name, settings: settingsOf(platform) })),
   )
@@ -43,7 +43,7 @@ async function regionFindings(
   region: string,
   sites: readonly Site[],
   owner: string | undefined,
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   const findings = [...of(region, await permissionResults(clients, sites, owner))]
   // One site at a time, because a running agent shares the account's API rate.
   for (const site of sites)
@@ -51,7 +51,7 @@ async function regionFindings(
   return findings
 }
 
-const of = (subject: string, results: readonly Result[]): readonly Finding[] =>
+const of = (subject: string, results: readonly Result[]): readonly Diagnosis[] =>
   results.map((result) => ({ about: "aws", ...result, says: `${subject}: ${result.says}` }))
 
 function settingsProblems(region: string | undefined, { regions }: AwsChoice): readonly Result[] {

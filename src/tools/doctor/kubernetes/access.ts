@@ -1,7 +1,7 @@
 import { Type } from "typebox"
 import { agentLabel } from "../../../ports/cluster-api.ts"
 import { agentPermissions } from "../../../providers/compute/kubernetes/permissions.ts"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 import { Anything, type Inspector, Labels, unchecked } from "./inspector.ts"
 import type { KubernetesChoice, PlannedPool } from "./planned-pools.ts"
 
@@ -11,9 +11,9 @@ const Version = Type.Object({ minor: Type.String(), gitVersion: Type.String() })
 const Identity = Type.Object({ status: Type.Object({ userInfo: Type.Object({ username: Type.String() }) }) })
 
 /** The API server, the credentials and the namespace. After a problem here, no other check is meaningful. */
-export async function accessFindings(cluster: Inspector, server: string): Promise<readonly Finding[]> {
+export async function accessFindings(cluster: Inspector, server: string): Promise<readonly Diagnosis[]> {
   const about = "kubernetes"
-  const problem = (says: string, next: string): readonly Finding[] => [
+  const problem = (says: string, next: string): readonly Diagnosis[] => [
     { about, state: "problem", says, next },
   ]
   const [version, identity, namespace] = await Promise.all([
@@ -60,13 +60,13 @@ export async function permissionFindings(
   cluster: Inspector,
   { gateway }: KubernetesChoice,
   pools: readonly PlannedPool[],
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   const about = "permissions"
   const autoscales = pools.some(({ autoscale }) => autoscale)
   const features = (Object.keys(agentPermissions) as readonly Feature[]).filter(
     (feature) => gateway || feature !== "gateway",
   )
-  const check = async (feature: Feature): Promise<readonly Finding[]> => {
+  const check = async (feature: Feature): Promise<readonly Diagnosis[]> => {
     const needed = agentPermissions[feature]
     const scope = feature === "nodes" ? "" : cluster.namespace
     const reviews = await Promise.all(needed.map((permission) => cluster.may(permission, scope)))
@@ -95,7 +95,7 @@ const Lease = Type.Object({ spec: Type.Object({ holderIdentity: Type.String() })
 const LabelledPod = Type.Object({ metadata: Type.Object({ labels: Type.Optional(Labels) }) })
 
 /** The Lease never expires, so one that a removed agent has left blocks every other agent. */
-export async function leaseFindings(cluster: Inspector): Promise<readonly Finding[]> {
+export async function leaseFindings(cluster: Inspector): Promise<readonly Diagnosis[]> {
   const lease = await cluster.get("apis/coordination.k8s.io/v1 leases/immunity", Lease)
   if (!lease.ok) return []
   const holder = lease.value.spec.holderIdentity

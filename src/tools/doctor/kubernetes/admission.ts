@@ -1,6 +1,6 @@
 import { type Static, Type } from "typebox"
 import { autoscalerOf } from "../../../providers/compute/kubernetes/group-objects.ts"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 import { Anything, type Failure, type Inspector, type Outcome, unchecked } from "./inspector.ts"
 import { type PlannedPool, placeholderDigest } from "./planned-pools.ts"
 
@@ -11,14 +11,14 @@ export type CheckedPool = PlannedPool & {
   readonly admitted: object | undefined
 }
 
-type Admission = { readonly pools: readonly CheckedPool[]; readonly findings: readonly Finding[] }
+type Admission = { readonly pools: readonly CheckedPool[]; readonly findings: readonly Diagnosis[] }
 
 const about = "pods"
 
 /** Submits the objects of each pool as dry runs, to which Pod Security, quotas and webhooks apply. */
 export async function admit(cluster: Inspector, planned: readonly PlannedPool[]): Promise<Admission> {
   const pools: CheckedPool[] = []
-  const findings: Finding[] = []
+  const findings: Diagnosis[] = []
   for (const pool of planned) {
     const pod = await tryPod(cluster, pool.replicaSet)
     pools.push({ ...pool, admitted: pod.ok ? pod.value.spec : undefined })
@@ -43,7 +43,7 @@ function tryPod(
   )
 }
 
-async function podRefusal(cluster: Inspector, pool: PlannedPool, failure: Failure): Promise<Finding> {
+async function podRefusal(cluster: Inspector, pool: PlannedPool, failure: Failure): Promise<Diagnosis> {
   const subject = `the pods of ${pool.app} in ${pool.region}`
   if (!(await isRefusal(cluster, "pods", failure))) return unchecked(about, subject, failure)
   const isOwnFields = pool.plain !== undefined && (await tryPod(cluster, pool.plain)).ok
@@ -60,14 +60,14 @@ async function podRefusal(cluster: Inspector, pool: PlannedPool, failure: Failur
 async function otherRefusals(
   cluster: Inspector,
   { app, region, size, autoscale, replicaSet }: PlannedPool,
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   const check = async (
     kind: string,
     group: string,
     version: string,
     body: object,
     next: string,
-  ): Promise<readonly Finding[]> => {
+  ): Promise<readonly Diagnosis[]> => {
     const resource = `${kind.toLowerCase()}s`
     const outcome = await cluster.dryRun(`apis/${group}/${version} ${resource}`, body, Anything)
     if (outcome.ok) return []

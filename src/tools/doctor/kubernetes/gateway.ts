@@ -1,6 +1,6 @@
 import { Type } from "typebox"
 import type { Policy } from "../../../core/model/policy.ts"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 import { Anything, type Inspector, Labels, unchecked } from "./inspector.ts"
 import { allowsNamespace, Listener, servesHost, takesHttpRoutes } from "./listeners.ts"
 import { type KubernetesChoice, regionsHere } from "./planned-pools.ts"
@@ -14,14 +14,14 @@ const Namespace = Type.Object({ metadata: Type.Object({ labels: Labels }) })
 const about = "gateway"
 const api = "/apis/gateway.networking.k8s.io/v1"
 
-const problem = (says: string, next: string): Finding => ({ about, state: "problem", says, next })
+const problem = (says: string, next: string): Diagnosis => ({ about, state: "problem", says, next })
 
 /** Checks that the Gateway would accept the HTTPRoutes of these policies. */
 export async function gatewayFindings(
   cluster: Inspector,
   { gateway }: KubernetesChoice,
   policies: readonly Policy[],
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   const routed = policies.filter(({ router }) => router === "gateway")
   const hosts = routed.flatMap(regionsHere).flatMap((region) => region.hosts ?? [])
   if (!gateway)
@@ -62,7 +62,7 @@ async function listenerFinding(
   gateway: string,
   listeners: readonly Listener[],
   hosts: readonly string[],
-): Promise<Finding> {
+): Promise<Diagnosis> {
   const [namespace, name, section] = gateway.split("/")
   const subject = `the Gateway ${namespace}/${name}`
   const usable = listeners.filter(
@@ -94,7 +94,7 @@ async function listenerFinding(
   return { about, state: "well", says: `${subject} accepts ${routes}` }
 }
 
-async function classFindings(cluster: Inspector, name: string): Promise<readonly Finding[]> {
+async function classFindings(cluster: Inspector, name: string): Promise<readonly Diagnosis[]> {
   const found = await cluster.get(`${api}/gatewayclasses/${name}`, GatewayClass)
   const subject = `the GatewayClass ${name}`
   if (!found.ok)

@@ -3,7 +3,7 @@ import { errorText } from "../../../lib/error-text.ts"
 import { type ClusterApi, ClusterRefused, type ClusterRequest } from "../../../ports/cluster-api.ts"
 import { isAllowed, type Permission } from "../../../providers/compute/kubernetes/permissions.ts"
 import { readAs } from "../../../providers/compute/kubernetes/read-as.ts"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 
 /** `status` is that of the API server's refusal, and undefined for any other failure. */
 export type Failure = { readonly ok: false; readonly status: number | undefined; readonly message: string }
@@ -62,7 +62,7 @@ async function attempt<T>(act: (signal: AbortSignal) => Promise<T>): Promise<Out
 }
 
 /** The finding for a check that could not be made. */
-export const unchecked = (about: string, subject: string, { status, message }: Failure): Finding =>
+export const unchecked = (about: string, subject: string, { status, message }: Failure): Diagnosis =>
   status === 403
     ? {
         about,

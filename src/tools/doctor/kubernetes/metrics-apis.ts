@@ -1,5 +1,5 @@
 import { Type } from "typebox"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 import { Anything, type Inspector, unchecked } from "./inspector.ts"
 import type { PlannedPool } from "./planned-pools.ts"
 
@@ -15,14 +15,14 @@ const Group = Type.Object({ preferredVersion: Type.Object({ groupVersion: Type.S
 export function metricsFindings(
   cluster: Inspector,
   pools: readonly PlannedPool[],
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   const about = "autoscale"
   const metrics = pools.flatMap(({ autoscale }) =>
     autoscale ? (autoscale.metrics ?? [{ type: "Resource" }]) : [],
   )
   const needed = apis.filter(({ types }) => metrics.some(({ type }) => types.includes(String(type))))
   return Promise.all(
-    needed.map(async ({ group, provider }): Promise<Finding> => {
+    needed.map(async ({ group, provider }): Promise<Diagnosis> => {
       const listed = await cluster.get(`/apis/${group}`, Group)
       const served = listed.ok
         ? await cluster.get(`/apis/${listed.value.preferredVersion.groupVersion}`, Anything)

@@ -4,7 +4,7 @@ import { declaredSize, typesOf, web } from "../../../core/state/process-types.ts
 import type { ComputeChoice } from "../../../installation/compute-choice.ts"
 import { replicaSetOf } from "../../../providers/compute/kubernetes/group-objects.ts"
 import { unsupportedIn } from "../../../providers/compute/kubernetes/unsupported.ts"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 
 export type KubernetesChoice = Extract<ComputeChoice, { readonly kind: "kubernetes" }>
 
@@ -66,7 +66,7 @@ export function plannedPools(policy: Policy, choice: KubernetesChoice): readonly
 export function unsupportedFindings(
   { app, run }: Policy,
   { podFields = false }: KubernetesChoice,
-): readonly Finding[] {
+): readonly Diagnosis[] {
   const refusal = unsupportedIn(run, app, podFields)
   return refusal === undefined ? [] : [{ about: "pods", state: "problem", says: `${app}: ${refusal}` }]
 }

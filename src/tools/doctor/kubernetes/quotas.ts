@@ -1,7 +1,7 @@
 import { type Static, Type } from "typebox"
 import { Value } from "typebox/value"
 import { Quantity, quantityOf } from "../../import/kubernetes/quantity.ts"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 import type { CheckedPool } from "./admission.ts"
 import { type Inspector, Labels, unchecked } from "./inspector.ts"
 
@@ -22,7 +22,7 @@ const about = "quota"
 export async function quotaFindings(
   cluster: Inspector,
   pools: readonly CheckedPool[],
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   if (!pools.some(({ admitted }) => admitted)) return []
   const subject = "whether all pods fit into the namespace's quotas"
   const [quotas, pods] = await Promise.all([cluster.list("resourcequotas", Quota), cluster.list("pods", Pod)])
@@ -36,10 +36,10 @@ export async function quotaFindings(
 function shortages(
   { metadata, spec, status }: Static<typeof Quota>,
   pools: readonly CheckedPool[],
-): readonly Finding[] {
+): readonly Diagnosis[] {
   // A scope may exclude these pods.
   if (spec.scopes || spec.scopeSelector) return []
-  return Object.entries(status.hard ?? {}).flatMap(([resource, hard]): readonly Finding[] => {
+  return Object.entries(status.hard ?? {}).flatMap(([resource, hard]): readonly Diagnosis[] => {
     const used = status.used?.[resource] ?? 0
     const needed = pools.reduce((sum, { size, admitted }) => sum + size * usageOf(admitted, resource), 0)
     // Sums of millicores are not exact in floating point.

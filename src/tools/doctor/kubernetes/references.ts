@@ -1,6 +1,6 @@
 import { Type } from "typebox"
 import { Value } from "typebox/value"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 import type { CheckedPool } from "./admission.ts"
 import { Anything, type Inspector, type Outcome, unchecked } from "./inspector.ts"
 import type { KubernetesChoice } from "./planned-pools.ts"
@@ -23,7 +23,7 @@ export async function referenceFindings(
   cluster: Inspector,
   pools: readonly CheckedPool[],
   choice: KubernetesChoice,
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   // The pools of an application differ in nothing that is checked here.
   const apps = [...new Map(pools.map((pool) => [pool.app, pool])).values()]
   const findings = apps.flatMap((pool) => [
@@ -40,12 +40,12 @@ function referencesOf({ replicaSet, admitted }: CheckedPool): readonly Reference
   return [{ kind: "ServiceAccount", name: spec.serviceAccountName, keys: [] }, ...referencesIn(spec)]
 }
 
-async function check(cluster: Inspector, reference: Reference, app: string): Promise<readonly Finding[]> {
+async function check(cluster: Inspector, reference: Reference, app: string): Promise<readonly Diagnosis[]> {
   const subject = `the ${reference.kind} ${reference.name}`
   const found = await contentOf(cluster, reference)
   if (!found.ok) return [unchecked(about, subject, found)]
   const content = found.value
-  const problem = (cause: string, fix: string): readonly Finding[] => [
+  const problem = (cause: string, fix: string): readonly Diagnosis[] => [
     {
       about,
       state: "problem",
@@ -67,7 +67,7 @@ async function pullSecretFindings(
   cluster: Inspector,
   { app, admitted }: CheckedPool,
   { registry }: KubernetesChoice,
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   if (!admitted) return []
   const next = `create a docker-registry Secret for ${registry.repository}, and list it in imagePullSecrets of the pods' service account`
   if (!Value.Check(PullSecrets, admitted)) {
@@ -82,7 +82,7 @@ async function pullSecretFindings(
   )
   const isFatal =
     registry.login !== undefined && secrets.every(({ found }) => found.ok && found.value === "missing")
-  return secrets.map(({ name, found }): Finding => {
+  return secrets.map(({ name, found }): Diagnosis => {
     const subject = `the pull secret ${name}`
     if (!found.ok) return unchecked(about, subject, found)
     if (found.value !== "missing") return { about, state: "well", says: `${subject} exists` }

@@ -1,6 +1,6 @@
 import { type Static, Type } from "typebox"
 import { agentLabel } from "../../../ports/cluster-api.ts"
-import type { Finding } from "../finding.ts"
+import type { Diagnosis } from "../diagnosis.ts"
 import { type Inspector, Labels, unchecked } from "./inspector.ts"
 import { LabelSelector, selects } from "./label-selector.ts"
 import type { PlannedPool } from "./planned-pools.ts"
@@ -28,7 +28,7 @@ const about = "selectors"
 export async function selectorFindings(
   cluster: Inspector,
   pools: readonly PlannedPool[],
-): Promise<readonly Finding[]> {
+): Promise<readonly Diagnosis[]> {
   const [sets, deployments, services] = await Promise.all([
     cluster.list("apis/apps/v1 replicasets", Workload),
     cluster.list("apis/apps/v1 deployments", Workload),
@@ -76,9 +76,9 @@ function overlaps(
   { metadata: { labels = {} }, spec }: Workload,
   workloads: readonly Selecting[],
   services: readonly Selecting[],
-): readonly Finding[] {
+): readonly Diagnosis[] {
   const app = labels["immunity.app"]
-  const selectingPods = (all: readonly Selecting[], effect: string): readonly Finding[] =>
+  const selectingPods = (all: readonly Selecting[], effect: string): readonly Diagnosis[] =>
     all
       .filter(({ selector }) => selects(selector, spec.template.metadata.labels))
       .map(({ name }) => ({
@@ -90,7 +90,7 @@ function overlaps(
   const adopting = workloads.filter(({ selector }) => selects(selector, labels))
   return [
     ...adopting.map(
-      ({ name }): Finding => ({
+      ({ name }): Diagnosis => ({
         about,
         state: "problem",
         says: `the ${name} selects the ReplicaSets of ${app}, so it adopts them and scales them down`,

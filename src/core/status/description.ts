@@ -18,7 +18,7 @@ export type Situation = {
 }
 
 /** The description of one state that an application is in. */
-export type Finding = {
+export type Description = {
   readonly sentence: string
   /** The operator's next step; absent if none is needed. */
   readonly action?: string | undefined
@@ -28,7 +28,7 @@ export type Finding = {
   readonly reminder?: string | undefined
   /** The rollout that explains the state. */
   readonly rollout?: RolloutNumber | undefined
-  /** The condition or suspicion that this finding reports, so that no reminder repeats it. */
+  /** The condition or suspicion that this description reports, so that no reminder repeats it. */
   readonly explains?: Condition | Suspicion | undefined
   /** The sentence names the running release command, so that no note repeats it. */
   readonly coversReleaseCommand?: boolean | undefined
@@ -53,10 +53,10 @@ export type Announcement =
 /** One stopped release passes through several states, which end together. */
 export const stoppedRelease: Announcement = { topic: "hold", subject: "release" }
 
-/** For a finding whose sentence and action matter whatever else happens. */
-export const withReminder = (finding: Finding): Finding => ({
-  ...finding,
-  reminder: joinSentences([finding.sentence, finding.action]),
+/** For a description whose sentence and action matter whatever else happens. */
+export const withReminder = (description: Description): Description => ({
+  ...description,
+  reminder: joinSentences([description.sentence, description.action]),
 })
 
 /** A full stop is added only between the parts, so that a final command can be copied. */

@@ -1,2 +1,2 @@
 /** An operator's assessment of an automatic halt or rollback. `other`: the release was not the cause. */
-export type Finding = "bad" | "false-alarm" | "other"
+export type LockOutcome = "bad" | "false-alarm" | "other"

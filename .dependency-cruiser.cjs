@@ -57,6 +57,7 @@ const layers = {
 const core = [
   "model/",
   "responses/",
+  "findings/",
   "judge/",
   "state/",
   "conditions/",
@@ -78,7 +79,7 @@ const core = [
 const anchored = (paths) => paths.map((path) => `^${path}`)
 const rule = (name, comment, from, to) => ({ name, comment, severity: "error", from, to })
 const judge = { path: "^src/core/judge/" }
-const rollout = { path: "^src/core/(?!judge/|model/|responses/)" }
+const rollout = { path: "^src/core/(?!judge/|model/|responses/|findings/)" }
 
 module.exports = {
   forbidden: [
@@ -116,8 +117,8 @@ module.exports = {
       { path: "^src/core/", pathNot: test },
       { dependencyTypesNot: ["local"] },
     ),
-    rule("judge-is-independent", "Only a Verdict passes between the judge and a rollout.", judge, rollout),
-    rule("rollout-is-independent", "Only a Verdict passes between the judge and a rollout.", rollout, judge),
+    rule("judge-is-independent", "Only findings and verdicts pass between the judge and a rollout.", judge, rollout),
+    rule("rollout-is-independent", "Only findings and verdicts pass between the judge and a rollout.", rollout, judge),
     rule(
       "router-starts-without-typebox",
       "Importing TypeBox would add to the start-up time and memory of every router.",

@@ -10,7 +10,7 @@ import { join } from "node:path"
 import { json, text } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
 import { parseArgs, promisify } from "node:util"
-import { inspectedSignalNames } from "../../src/core/model/signals.ts"
+import { signalsFrom } from "../../src/core/model/signal-table.ts"
 import type { TableUpdate } from "../../src/protocol/route-table.ts"
 import { temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { median, ratios, rounded } from "../router/figures.ts"
@@ -68,7 +68,7 @@ async function inspectTraffic(folder: string): Promise<void> {
     return json(response)
   }
   const { router: table } = ((await call("GET", "/state")) as { apps: { router: TableUpdate } }).apps
-  const routes = table.routes.map((route) => ({ ...route, inspect: inspectedSignalNames }))
+  const routes = table.routes.map((route) => ({ ...route, inspect: signalsFrom("inspection") }))
   await call("PUT", "/table", { app: "router", epoch: table.epoch, generation: table.generation + 1, routes })
 }
 

@@ -1,5 +1,5 @@
 import { project } from "../../src/core/judge/projection.ts"
-import { defaultAlpha } from "../../src/core/model/verdict.ts"
+import { defaultAlpha } from "../../src/core/model/false-alarms.ts"
 import type { Behaviour } from "./cases.ts"
 
 /** Of the service: its share of failures, and the spread of its log-normal latencies with their p95. */

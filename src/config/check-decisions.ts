@@ -1,7 +1,7 @@
 import { checkTable, type DeadRow } from "../core/decision/check-table.ts"
 import { inWords, type Situation } from "../core/decision/decide-action.ts"
 import type { DecisionTable, MetricPolicy, Policy } from "../core/model/policy.ts"
-import { enabledSignals } from "../core/model/signals.ts"
+import { judgedSignals } from "../core/model/signals.ts"
 import type { Yaml } from "./document.ts"
 import { didYouMean } from "./problem.ts"
 import { decisionsOf } from "./resolve.ts"
@@ -11,8 +11,8 @@ import type { File } from "./schema.ts"
 export function checkDecisions(yaml: Yaml, file: File, policy: Policy): void {
   if (!file.decisions) return
   const named = new Set(file.decisions.rules.flatMap(({ when }) => Object.keys(when.metric ?? {})))
-  const signals = enabledSignals(policy.signals).filter((name) => named.has(name))
-  const metrics = [...policy.metrics, ...signals.map((name) => ({ name, critical: false }))]
+  const signals = judgedSignals(policy.signals).filter(({ name }) => named.has(name))
+  const metrics = [...policy.metrics, ...signals]
   const table: DecisionTable = { fallback: "hold", rules: decisionsOf(file.decisions).rules }
   checkRows(yaml, table, metrics)
   const found = checkTable(table, metrics)

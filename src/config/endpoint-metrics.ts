@@ -1,6 +1,6 @@
 import { httpMetrics } from "../core/model/http-metrics.ts"
 import type { MetricPolicy } from "../core/model/policy.ts"
-import { signalNames } from "../core/model/signals.ts"
+import { signalNames } from "../core/model/signal-table.ts"
 import { usesAws } from "./aws.ts"
 import type { MetricFile } from "./metric-schema.ts"
 import type { File } from "./schema.ts"

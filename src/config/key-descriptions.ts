@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs"
 import { parse } from "yaml"
+import { historySignal, signalTable } from "../core/model/signal-table.ts"
 
 export type KeyDescription = {
   readonly about: string
@@ -21,8 +22,25 @@ export type KeyDescription = {
 }
 
 /** By the paths of `keysOf`. */
-export const keyDescriptions = (): Readonly<Record<string, KeyDescription>> =>
-  parse(readFileSync(new URL("keys.yaml", import.meta.url), "utf8"))
+export const keyDescriptions = (): Readonly<Record<string, KeyDescription>> => ({
+  ...parse(readFileSync(new URL("keys.yaml", import.meta.url), "utf8")),
+  ...Object.fromEntries(
+    Object.entries(signalTable).map(([name, { about, source }]) => [
+      `signals.${name}`,
+      {
+        about,
+        ...(source === "inspection" ? { otherwise: "the value of `signals.endpoints`" } : { default: true }),
+        example: false,
+      },
+    ]),
+  ),
+  "signals.history": {
+    about: historySignal.about,
+    default: true,
+    see: "analysis/watching.md",
+    example: false,
+  },
+})
 
 export const defaultOf = ({ default: value, otherwise }: KeyDescription): string | undefined =>
   value === undefined ? otherwise : `\`${Array.isArray(value) ? `[${value.join(", ")}]` : value}\``

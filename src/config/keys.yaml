@@ -723,39 +723,6 @@ signals:
   otherwise: "all are on, except with `metrics: none`, `metrics.http: false` or Kayenta's judge"
   see: analysis/signals.md
   example: { cpu_usage: false }
-signals.endpoints:
-  about: Compares the status, latency and size of responses for each endpoint.
-  default: true
-  example: false
-signals.visitors:
-  about: Compares how many visitors reach each write and each page behind the sign-in.
-  otherwise: the value of `signals.endpoints`
-  example: false
-signals.content:
-  about: Examines sampled responses for lost JSON fields, errors in a body and failed rendering.
-  otherwise: the value of `signals.endpoints`
-  example: false
-signals.protection:
-  about: Examines sampled responses for lost access control, and for lost security, cache and indexing headers.
-  otherwise: the value of `signals.endpoints`
-  example: false
-signals.log_errors:
-  about: Looks for errors that only the new release logs.
-  default: true
-  example: false
-signals.memory_growth:
-  about: Looks for memory leaks.
-  default: true
-  example: false
-signals.cpu_usage:
-  about: Compares CPU usage.
-  default: true
-  example: false
-signals.history:
-  about: Compares a region with the time before its latest release.
-  default: true
-  see: analysis/watching.md
-  example: false
 
 responses:
   about: Rehearsals, intended changes, and the comparison of mirrored responses.

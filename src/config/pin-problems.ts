@@ -3,7 +3,7 @@ import { decideAction } from "../core/decision/decide-action.ts"
 import { defaultTable } from "../core/decision/default-table.ts"
 import { scheduleFor } from "../core/instances/schedule.ts"
 import type { Policy, RegionPolicy } from "../core/model/policy.ts"
-import { enabledSignals } from "../core/model/signals.ts"
+import { judgedSignals } from "../core/model/signals.ts"
 import { pinnedIn, pinnedMode } from "./pin-guarantees.ts"
 import { actions } from "./pins.ts"
 import type { File, Pins } from "./schema.ts"
@@ -89,7 +89,7 @@ function bypassIn(region: RegionPolicy, policy: Policy, pins: Pins): string | un
 /** Tries each metric and signal as the one that fails. A hold is no stop: the canary keeps its traffic. */
 function weaknessOfTable({ decisions, metrics, signals }: Policy, mustRollBack: boolean): string | undefined {
   if (decisions === defaultTable) return undefined
-  const judged = [...metrics, ...enabledSignals(signals).map((name) => ({ name, critical: false }))]
+  const judged = [...metrics, ...judgedSignals(signals)]
   for (const failing of judged)
     for (const others of ["ok", "unsure", "nodata", "worse"] as const) {
       const { action } = decideAction(decisions, {

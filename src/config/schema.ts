@@ -1,5 +1,6 @@
 import { type Static, Type } from "typebox"
 import { maxima } from "../core/model/maxima.ts"
+import { type SignalName, signalNames } from "../core/model/signal-table.ts"
 import { BrowserPages } from "../ports/browser-pages.ts"
 import { PodFields } from "../ports/pod-fields.ts"
 import { Autoscale } from "./autoscale.ts"
@@ -175,21 +176,13 @@ const ResponsesSchema = Type.Object(
 )
 
 const onOff = maybe(Type.Boolean())
+const signalKeys = Object.fromEntries(signalNames.map((name) => [name, onOff])) as Record<
+  SignalName,
+  typeof onOff
+>
 const SignalsSchema = Type.Union([
   Type.Literal("none", { description: "none: judge releases by metrics only" }),
-  Type.Object(
-    {
-      endpoints: onOff,
-      visitors: onOff,
-      content: onOff,
-      protection: onOff,
-      log_errors: onOff,
-      memory_growth: onOff,
-      cpu_usage: onOff,
-      history: onOff,
-    },
-    strict,
-  ),
+  Type.Object({ ...signalKeys, history: onOff }, strict),
 ])
 
 const percent = Type.Number({ minimum: 0, maximum: 100 })

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest"
-import { enabledSignals, signalNames } from "../core/model/signals.ts"
+import { signalNames } from "../core/model/signal-table.ts"
+import { enabledSignals } from "../core/model/signals.ts"
 import { readPolicy } from "./read-policy.ts"
 import { unavailableProtections } from "./signals.ts"
 

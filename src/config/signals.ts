@@ -1,6 +1,12 @@
 import type { Policy } from "../core/model/policy.ts"
 import { featuresOf } from "../core/model/routers.ts"
-import { basicSignalNames, inspectedSignalNames, type SignalName } from "../core/model/signals.ts"
+import {
+  historyName,
+  type SignalName,
+  signalNames,
+  signalsFrom,
+  signalTable,
+} from "../core/model/signal-table.ts"
 import { usesAws } from "./aws.ts"
 import type { File } from "./schema.ts"
 
@@ -12,9 +18,9 @@ export function signalsPolicy(file: File): Pick<Policy, "signals"> {
   const byDefault = metrics !== "none" && own?.http !== false && judge === "sequential"
   const isOn = (name: SignalName, isDefault: boolean): boolean =>
     (signals?.[name] ?? isDefault) && !own?.list?.[name] && applies(name, file)
-  const enabled = basicSignalNames.filter((name) => isOn(name, byDefault))
+  const enabled = signalsFrom("requests", "logs", "resources").filter((name) => isOn(name, byDefault))
   // Turning off `endpoints` promises that no paths are stored.
-  const inspected = inspectedSignalNames.filter((name) =>
+  const inspected = signalsFrom("inspection").filter((name) =>
     isOn(name, byDefault && signals?.endpoints !== false),
   )
   const history = signals?.history ?? byDefault
@@ -29,12 +35,11 @@ export function signalsPolicy(file: File): Pick<Policy, "signals"> {
   }
 }
 
-const needsRouter = (name: SignalName): boolean =>
-  name === "endpoints" || inspectedSignalNames.some((inspected) => inspected === name)
+const needsRouter = (name: SignalName): boolean => signalsFrom("requests", "inspection").includes(name)
 
 /** A worker's load is unknown, so only its logs can be compared. */
 const applies = (name: SignalName, { run, router }: File): boolean =>
-  run?.health === "none" ? name === "log_errors" : !needsRouter(name) || countsEndpoints(router)
+  run?.health === "none" ? signalTable[name].source === "logs" : !needsRouter(name) || countsEndpoints(router)
 
 /** Beside a platform's router, the built-in one serves and counts the regions without a host name. */
 export const countsEndpoints = (router: string | undefined): boolean =>
@@ -44,7 +49,7 @@ export const countsEndpoints = (router: string | undefined): boolean =>
 export function unavailableProtections({ router, run }: Policy): readonly string[] {
   if (router === "alb")
     return [
-      "Unavailable on AWS: the default signals (endpoints, visitors, content, protection, log_errors, memory_growth, cpu_usage, history), drift detection, " +
+      `Unavailable on AWS: the default signals (${[...signalNames, historyName].join(", ")}), drift detection, ` +
         "version-skew protection, instance logs, maintenance mode, immunity run, drills and previews. " +
         "Errors and latency come from CloudWatch, several minutes late.",
     ]
@@ -54,12 +59,12 @@ export function unavailableProtections({ router, run }: Policy): readonly string
     ...(featuresOf(router).endpointCounts
       ? []
       : [
-          `Unavailable with ${behind}: the endpoints signal (status, latency and size per endpoint), the visitors, content and protection signals, ` +
+          `Unavailable with ${behind}: the signals ${signalsFrom("requests", "inspection").join(", ")}; ` +
             "version-skew protection, and counting each sticky client once. To get them, use router: embedded.",
         ]),
     ...(onKubernetes
       ? [
-          "Unavailable on Kubernetes: the memory_growth and cpu_usage signals. Add them as metrics from Prometheus.",
+          `Unavailable on Kubernetes: the ${signalsFrom("resources").join(" and ")} signals. Add them as metrics from Prometheus.`,
         ]
       : []),
   ]

@@ -1,6 +1,6 @@
 import { httpMetrics } from "../core/model/http-metrics.ts"
 import type { MetricPolicy, Policy } from "../core/model/policy.ts"
-import { inspectedSignalNames, signalNames } from "../core/model/signals.ts"
+import { signalNames, signalsFrom } from "../core/model/signal-table.ts"
 import { isBlanket } from "../core/responses/accepted.ts"
 import { isDenied } from "../core/responses/copied.ts"
 import { longForm } from "./pins.ts"
@@ -45,8 +45,7 @@ function ofSignals({ signals = {} }: File): readonly Weakening[] {
 
 function ofRouter({ router }: File, { signals, router: pinned }: Pins): readonly Weakening[] {
   const needsEndpoints =
-    typeof signals === "object" &&
-    ["endpoints" as const, ...inspectedSignalNames].some((name) => signals[name])
+    typeof signals === "object" && signalsFrom("requests", "inspection").some((name) => signals[name])
   return needsEndpoints && pinned === undefined && !countsEndpoints(router)
     ? [{ path: ["router"], setting: "a router that lacks a pinned signal", pin: "router" }]
     : []

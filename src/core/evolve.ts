@@ -29,11 +29,10 @@ import { evolveSuspicion } from "./evolve/evolve-suspicion.ts"
 import { forgetOld } from "./evolve/forget.ts"
 import { failuresAfter } from "./evolve/rehearsed.ts"
 import { inInstance, inPool, inRegion, inRelease } from "./evolve/update.ts"
-import { spend } from "./model/false-alarms.ts"
+import { alphaOfRollout, spend } from "./model/false-alarms.ts"
 import type { RolloutNumber } from "./model/ids.ts"
 import type { Instant } from "./model/time.ts"
 import { unreachable } from "./model/unreachable.ts"
-import { defaultAlpha } from "./model/verdict.ts"
 import { alertsAfter } from "./state/alerts.ts"
 import type { Application, Region } from "./state/application.ts"
 import type { Recorded } from "./state/events.ts"
@@ -426,11 +425,13 @@ function started(app: Application, number: RolloutNumber, at: Instant): Applicat
   return inRegion(counted, rollout.region, (region) => ({ ...region, kept: [] }))
 }
 
-/** A comparison can raise a false alarm on both mirrored and live traffic. */
 function comparisonCounted(app: Application, rollout: Rollout, at: Instant): Application {
-  const { compare, mirror } = regionPolicy(rollout)
-  if (!compare || rollout.from === undefined || rollout.purpose === "restore") return app
-  const expected = (rollout.alpha ?? defaultAlpha) * (mirror ? 2 : 1)
+  const expected = alphaOfRollout(
+    regionPolicy(rollout),
+    rollout.policy.rehearsal !== undefined,
+    rollout.alpha,
+  )
+  if (expected === 0 || rollout.from === undefined || rollout.purpose === "restore") return app
   return { ...app, falseAlarms: spend(app.falseAlarms, expected, at) }
 }
 

@@ -81,6 +81,7 @@ export function createEngine(given: Dependencies): Engine {
     parts,
     budget,
     observer: new ServerObserver(parts),
+    userErrors,
     leases,
     snapshots: new SnapshotKeeper(parts),
     stateCache: new StateCache(maxUnpackedStates),

@@ -1,7 +1,6 @@
-import { allowance, defaultFalseAlarms, spentAt } from "../core/model/false-alarms.ts"
+import { allowance, defaultAlpha, defaultFalseAlarms, spentAt } from "../core/model/false-alarms.ts"
 import type { AppName } from "../core/model/ids.ts"
 import type { Instant } from "../core/model/time.ts"
-import { defaultAlpha } from "../core/model/verdict.ts"
 import type { Application } from "../core/state/application.ts"
 
 type Judged = Pick<Application, "app" | "falseAlarms">

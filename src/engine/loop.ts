@@ -14,6 +14,7 @@ import type { Snapshot } from "../ports/snapshots.ts"
 import { type Activity, activityAt } from "./activity.ts"
 import { AlertReviewer } from "./alert-reviewer.ts"
 import { AnalysisRunner } from "./analysis/analysis-runner.ts"
+import type { UserErrors } from "./analysis/user-errors.ts"
 import { recordServerConditions } from "./cluster/cluster-conditions.ts"
 import { type ClusterView, capacityIn, factsFor, taskReportsIn } from "./cluster/cluster-view.ts"
 import { actWithin, type Holding, type LeaseManager } from "./cluster/lease-manager.ts"
@@ -43,6 +44,7 @@ export type Shared = {
   readonly parts: Dependencies
   readonly budget: RollbackBudget
   readonly observer: ServerObserver
+  readonly userErrors: UserErrors
   readonly leases: LeaseManager
   readonly snapshots: SnapshotKeeper
   /** Caches states and cluster views. */
@@ -352,6 +354,7 @@ export class ApplicationLoop implements Holding {
         cluster: () => this.cluster,
         wanted: () => this.#measures,
         assessmentOf: (rollout) => this.#watcher?.assessmentOf(rollout),
+        requestErrors: () => this.#shared.userErrors.of(this.ledger.app),
         onFenced: () => this.#shared.leases.lost(this.ledger.app),
       },
       until,

@@ -1,15 +1,11 @@
-import {
-  checksFor,
-  type Features,
-  responses,
-  serverErrors,
-} from "../../core/judge/signals/endpoint-checks.ts"
-import { toleratedBy } from "../../core/judge/signals/signals.ts"
 import { type Visits, visitorsOf } from "../../core/judge/signals/visits.ts"
 import { sumOf } from "../../core/model/counts.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
 import type { Sides } from "../../core/model/signals.ts"
 import { wholeRoute } from "../../core/model/visits.ts"
+import { outcomeRules, tolerancesOf } from "../../core/responses/outcome-rules.ts"
+import { responses, serverErrors } from "../../core/responses/outcomes.ts"
+import type { States } from "../../core/responses/rules.ts"
 import type { SignalRow, SignalTable } from "../contract/dashboard.ts"
 import { comparisonChart, type Periods, type Side } from "./comparison-charts.ts"
 import { type EndpointFinding, findingsByEndpoint, type Judged } from "./findings.ts"
@@ -31,12 +27,12 @@ export function endpointTable(
 ): SignalTable {
   const { policy } = judged
   const visits = visitsIn(checked)
-  const findings = findingsByEndpoint(judged, checked, visits)
+  const findings = findingsByEndpoint(judged, visits)
   const all = periods.measurements.flat()
   // Other signals store these counts too, but then nothing has compared them.
   const compared = policy.signals?.enabled.includes("endpoints") ? byImportance(all) : []
   const names = [...new Set([...findings.keys(), ...compared])]
-  const checks = checksFor({ errorRate: toleratedBy(policy.metrics, "error-proportion"), latencyMs: 0 })
+  const checks = outcomeRules(tolerancesOf(policy.metrics))
   const rows = names.slice(0, maxRows).flatMap((name): readonly SignalRow[] => {
     const found = findings.get(name) ?? []
     const [path, title] = found[0]?.path === "status" ? ["status", "4xx rate"] : ["errors", "5xx rate"]
@@ -142,8 +138,8 @@ const countsOf = (measurements: readonly Measurement[], endpoint: string, side: 
     signal?.kind === "endpoints" ? Object.entries(signal[side][endpoint] ?? {}) : [],
   )
 
-const count = (counts: FeatureCounts, features: Features): number =>
-  sumOf(counts, ([feature, n]) => (features.has(feature) ? n : 0))
+const count = (counts: FeatureCounts, features: States): number =>
+  sumOf(counts, ([feature, n]) => (features(feature) ? n : 0))
 
 /** The router counts an endpoint's latencies in powers of two: `ms:7` is below 128ms. */
 function p95Bound(counts: FeatureCounts): number {

@@ -5,7 +5,7 @@ import { visit, wholeRoute } from "../../core/model/visits.ts"
 import type { Rollout } from "../../core/state/rollout.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import type { Funnel, FunnelStep } from "../contract/dashboard.ts"
-import { type Finding, findingsByEndpoint } from "./findings.ts"
+import { type EndpointFinding, findingsByEndpoint } from "./findings.ts"
 import { checkedIntervals, measurementsIn, shareOfVisitors, visitsIn } from "./visits.ts"
 
 const maxSteps = 10
@@ -16,8 +16,8 @@ export function funnelView(rollout: Rollout, intervals: readonly Interval[]): Fu
   const visits = visitsIn(checked)
   const visitors = visitorsOf(visits)
   if (visitors.canary === 0 || visitors.baseline === 0) return undefined
-  const findings = findingsByEndpoint(rollout, checked, visits)
-  const findingOf = ({ endpoint }: Step): Finding | undefined =>
+  const findings = findingsByEndpoint(rollout, visits)
+  const findingOf = ({ endpoint }: Step): EndpointFinding | undefined =>
     findings.get(endpoint)?.find(({ signal }) => signal === "visitors")
   const rankOf = (step: Step): number => {
     const state = findingOf(step)?.state
@@ -50,7 +50,7 @@ export function stepsByEndpoint(visits: Visits): ReadonlyMap<string, Step> {
   return steps
 }
 
-function viewOf(step: Step, finding: Finding | undefined, visits: Visits): FunnelStep {
+function viewOf(step: Step, finding: EndpointFinding | undefined, visits: Visits): FunnelStep {
   const { endpoint, kind, reached, logE } = step
   const proven = logE > 0 ? "lost" : "regression"
   return {

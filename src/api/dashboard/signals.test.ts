@@ -72,8 +72,8 @@ it.each([
 it("calls no endpoint OK that has a widespread change", () => {
   const endpoints = ["GET /a", "GET /b", "GET /c"]
   const rows = rowsOf(changed({ kind: "header", name: "x-frame-options" }, "set", "none", endpoints))
-  expect(rows.protection?.verdict).toMatchObject({ paths: [{ endpoint: "", state: "proven" }] })
-  expect(endpoints.map((name) => rows[name]?.status)).toEqual(Array(3).fill("Suspected"))
+  expect(rows.protection?.verdict).toMatchObject({ paths: endpoints.map((endpoint) => ({ endpoint })) })
+  expect(endpoints.map((name) => rows[name]?.status)).toEqual(Array(3).fill("Regression"))
   expect(rows["GET /fine"]?.status).toBe("OK")
 })
 

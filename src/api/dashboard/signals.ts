@@ -3,12 +3,8 @@ import { sumOf } from "../../core/model/counts.ts"
 import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
-import {
-  inspectedSignalNames,
-  type ResourceSample,
-  type Sides,
-  type SignalName,
-} from "../../core/model/signals.ts"
+import { signalTable as definitions, historyName, historySignal } from "../../core/model/signal-table.ts"
+import { type ResourceSample, rehearsalName, type Sides } from "../../core/model/signals.ts"
 import type { Verdict } from "../../core/model/verdict.ts"
 import { type Rollout, regionPolicy } from "../../core/state/rollout.ts"
 import { rolloutState } from "../../core/status/rollout-state.ts"
@@ -28,18 +24,11 @@ const signalRanks: Readonly<Record<Tone, number>> = { bad: 1, wait: 3, busy: 4, 
 type Labels = Pick<SignalRow, "detail" | "sampleUnit">
 
 /** The meaning of a signal's value and samples, where its name does not give it. */
-const signalLabels: ReadonlyMap<string, Labels> = new Map<SignalName | "history" | "rehearsal", Labels>([
-  ["rehearsal", { detail: "findings before the first user", sampleUnit: "requests" }],
-  ["history", { detail: "compared with the time before the release", sampleUnit: "requests" }],
-  ["visitors", { detail: "requests per visitor", sampleUnit: "visitors" }],
-  ["content", { detail: "findings", sampleUnit: "sampled responses" }],
-  ["protection", { detail: "findings", sampleUnit: "sampled responses" }],
-  ["memory_growth", { detail: "", sampleUnit: "readings" }],
-  ["cpu_usage", { detail: "", sampleUnit: "readings" }],
+const signalLabels: ReadonlyMap<string, Labels> = new Map<string, Labels>([
+  [rehearsalName, { detail: "findings before the first user", sampleUnit: "requests" }],
+  [historyName, historySignal],
+  ...Object.entries(definitions),
 ])
-
-/** With fewer visitors or sampled responses on either release, the absence of a finding means little. */
-const minSamples = 10
 
 /** Metrics, default signals and endpoints in one table, worst first. */
 export function signalTable(rollout: Rollout, intervals: readonly Interval[]): SignalTable {
@@ -47,7 +36,7 @@ export function signalTable(rollout: Rollout, intervals: readonly Interval[]): S
   const checked = checkedIntervals(rollout, intervals)
   const checkedPeriods = periodsOf(rollout, checked)
   const endpoints = endpointTable(rollout, periods, measurementsIn(checked))
-  const signals = (rollout.lastEvaluation?.verdicts ?? []).map(
+  const rows = (rollout.lastEvaluation?.verdicts ?? []).map(
     (verdict): SignalRow => ({
       ...verdict,
       ...statusOf(rollout, verdict),
@@ -57,7 +46,7 @@ export function signalTable(rollout: Rollout, intervals: readonly Interval[]): S
       verdict,
     }),
   )
-  return withEndpoints(signals, endpoints)
+  return withEndpoints(rows, endpoints)
 }
 
 /** The rows of endpoints replace that of their signal. */
@@ -104,19 +93,10 @@ function sampleUnitOf(
   return isSticky && isCompared ? "independent requests" : "requests"
 }
 
-function statusOf(
-  rollout: Rollout,
-  { metric, kind, paths, canary, control: baseline }: Verdict,
-): Pick<SignalRow, "tone" | "status"> {
+function statusOf(rollout: Rollout, { kind, paths }: Verdict): Pick<SignalRow, "tone" | "status"> {
   const { phase } = rollout
   if (kind === "worse") return { tone: "bad", status: "Regression" }
-  // These signals are `ok` until they prove a regression, which must not look like proof of health.
-  const isSampled = inspectedSignalNames.some((name) => name === metric && !metricOf(rollout, name))
-  const isUnproven =
-    (isSampled && Math.min(canary?.samples ?? 0, baseline?.samples ?? 0) < minSamples) ||
-    (metric === "endpoints" && !canary?.samples) ||
-    (metric === "log_errors" && (canary?.value ?? 0) > 0 && baseline?.value === 0)
-  if (kind === "ok" && !isUnproven) return { tone: "ok", status: "OK" }
+  if (kind === "ok") return { tone: "ok", status: "OK" }
   if (kind === "nodata") return { tone: "wait", status: "No data" }
   if (paths?.some(({ state }) => state === "suspected")) return { tone: "wait", status: "Suspected" }
   if (rolloutState(rollout).tone === "busy") return { tone: "busy", status: "Collecting" }

@@ -1,4 +1,4 @@
-import { noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
+import { judgeSignals, noSignals, observeSignal } from "../../core/judge/signals/signals.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
 import type { EndpointCounts, SignalsPolicy } from "../../core/model/signals.ts"
 import { visit, wholeRoute } from "../../core/model/visits.ts"
@@ -47,7 +47,7 @@ export function judged(
     noSignals,
   )
   const { world, rollout } = atProd3(papiPolicy(settings))
-  world.evaluate(signalVerdicts(state, settings), 1_000)
+  world.evaluate(judgeSignals(state, settings).verdicts, 1_000)
   const { lastEvaluation } = rollout()
   const newest = intervals.at(-1)
   if (!lastEvaluation || !newest) throw new Error("nothing was evaluated")

@@ -1,5 +1,5 @@
-import { formatCount } from "../../core/judge/format-numbers.ts"
 import { formatQuantity } from "../../core/judge/targets.ts"
+import { formatCount } from "../../core/model/format-numbers.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Observation } from "../../core/model/measurement.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"

@@ -1,6 +1,6 @@
 import { rehearsalName } from "../../core/model/signals.ts"
 import { acceptedChanges, withAccepted } from "../../core/releases/intended-changes.ts"
-import { isAccepted } from "../../core/responses/accepted.ts"
+import { acceptEntry, isAccepted } from "../../core/responses/accepted.ts"
 import type { Application } from "../../core/state/application.ts"
 import { type Rollout, regionPolicy } from "../../core/state/rollout.ts"
 import type { ResponsesView } from "../contract/views.ts"
@@ -23,10 +23,11 @@ export function responsesOf(app: Application, rollout: Rollout): ResponsesView |
         ?.samples ?? 0,
     accepted: [...accept],
     withdrawable: [...(app.releases[rollout.release]?.accepted ?? [])],
-    paths: paths.map(({ endpoint, path, state, structural, raw, noise, sample, because }) => ({
+    paths: paths.map(({ endpoint, path, variant, state, structural, raw, noise, sample, because }) => ({
       endpoint,
       path,
-      state: isAccepted(accept, endpoint, path) ? "accepted" : state,
+      entry: acceptEntry({ endpoint, path, variant }),
+      state: isAccepted(accept, { endpoint, path, variant }) ? "accepted" : state,
       structural,
       raw,
       noise,

@@ -22,7 +22,9 @@ export function addResponses(program: Command): void {
     const { answers: found } = view
     print(options, found, () => {
       for (const path of found?.paths ?? [])
-        line(`${path.state.padEnd(9)} ${`${path.endpoint} ${path.path}`.trim()}  ${path.because}`)
+        line(
+          `${path.state.padEnd(9)} ${path.entry ?? `${path.endpoint} ${path.path}`.trim()}  ${path.because}`,
+        )
       const withdrawable = new Set(found?.withdrawable)
       for (const path of found?.accepted ?? [])
         line(`accepted  ${path}${withdrawable.has(path) ? "" : "  by its commit"}`)

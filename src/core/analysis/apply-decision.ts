@@ -4,11 +4,12 @@ import type { Draft } from "../evolve/draft.ts"
 import type { Duration } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
 import { advanceStep } from "../rollout/advance.ts"
-import { cannotRollBack, endPassingHold, halt, holdRollout, propose } from "../rollout/hold.ts"
-import { fallbackPool, rollBack, rollBackInconclusive } from "../rollout/rollback.ts"
+import { cannotRollBack, endPassingHold, holdRollout, propose } from "../rollout/hold.ts"
+import { fallbackPool, rollBackInconclusive } from "../rollout/rollback.ts"
 import { type Decision, type Hold, type Rollout, regionPolicy } from "../state/rollout.ts"
 import type { Check } from "./check.ts"
 import type { Outcome } from "./choose-action.ts"
+import { stop } from "./stop.ts"
 import { leansTowardsWorse } from "./undecided.ts"
 
 /** For a region that has no comparison, and so no timeout of its own. */
@@ -42,19 +43,6 @@ export function applyDecision(draft: Draft, check: Check, { decision, isDue }: O
 /** Whether a decision is only recorded. Holding and extending delay an advance, so they follow its setting. */
 const isDryRun = (draft: Draft, rollout: Rollout, { action }: Decision): boolean =>
   autonomyOf(draft, rollout, action === "hold" || action === "extend" ? "advance" : action) === "dry-run"
-
-export function stop(draft: Draft, rollout: Rollout, decision: Decision): void {
-  const { action, autonomy, because } = decision
-  const evidence = rollout.lastEvaluation?.evidence
-  if (autonomy !== "auto") propose(draft, rollout, decision)
-  else if (action === "halt" && !haltsByRollback(draft, rollout)) halt(draft, rollout, because, evidence)
-  else rollBack(draft, rollout, { because, automatic: true, judged: true, evidence })
-}
-
-/** Removing traffic does not stop a worker or a trial, so it is rolled back where that is allowed. */
-const haltsByRollback = (draft: Draft, rollout: Rollout): boolean =>
-  (Boolean(rollout.policy.run.health.runs) || rollout.purpose === "bisect") &&
-  autonomyOf(draft, rollout, "rollback") === "auto"
 
 function advance(draft: Draft, rollout: Rollout, decision: Decision, isDue: boolean): void {
   const blocker = isDue ? blockerOf(draft, "advance", rollout) : undefined

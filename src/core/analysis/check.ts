@@ -1,5 +1,6 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
+import type { Gap } from "../model/finding.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Verdict } from "../model/verdict.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
@@ -13,8 +14,8 @@ import {
   underway,
   type Window,
 } from "../state/rollout.ts"
-import { type Sufficiency, sufficiencyOf } from "./enough-evidence.ts"
-import { historyVerdict } from "./history-verdict.ts"
+import { hintsOf, type Sufficiency, sufficiencyOf } from "./enough-evidence.ts"
+import { judgeHistory } from "./history-findings.ts"
 import { type Budget, budgetFor } from "./ramp.ts"
 import { markUnmeasured } from "./unmeasured.ts"
 
@@ -33,6 +34,9 @@ export type Check = {
   readonly verdicts: readonly Verdict[]
   /** The verdicts that the decision depends on. */
   readonly decisive: readonly Verdict[]
+  /** Weak findings, which keep the window from ending early. */
+  readonly hints: readonly string[]
+  readonly gaps: readonly Gap[]
   /** Whether a ramp has enough evidence for its next step; undefined without a ramp. */
   readonly rampBudget: Budget | undefined
   /** Whether the window may end early; undefined if its length is fixed. */
@@ -52,8 +56,9 @@ export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
   const isBake = fact.stage === "baking"
   const hasKnownTraffic = !isBake || !fact.routesUnknown
   // No experiment starts while requests are only mirrored, so nothing would end the wait.
-  const history = fact.stage === "mirroring" ? undefined : historyVerdict(rollout, fact.assessment)
-  const judged = history ? [...fact.verdicts, history] : fact.verdicts
+  const history = fact.stage === "mirroring" ? undefined : judgeHistory(rollout, fact.assessment)
+  const judged = [...fact.verdicts, ...(history?.verdicts ?? [])]
+  const hints = hintsOf(rollout, fact)
   const isPending =
     judged.some(({ pending }) => pending) && autonomyOf(draft, rollout, "advance") !== "dry-run"
   const hasElapsed =
@@ -73,10 +78,16 @@ export function checkOf(draft: Draft, fact: AnalysisFact): Check | undefined {
     hasKnownTraffic,
     isOver,
     verdicts,
-    decisive:
-      isBake && !fact.sourceBroken ? verdicts.filter((verdict) => decidesBake(verdict, isOver)) : verdicts,
+    decisive: verdicts.filter(
+      (verdict) =>
+        // Only an experiment can confirm `history`, so its absence of a finding speaks for nothing.
+        !(verdict.kind === "ok" && history?.verdicts.includes(verdict)) &&
+        (!isBake || fact.sourceBroken || decidesBake(verdict, isOver)),
+    ),
+    hints,
+    gaps: [...(fact.gaps ?? []), ...(history?.gaps ?? [])],
     rampBudget: fact.sourceBroken || isPending ? undefined : rampBudget,
-    sufficiency: isFixed ? undefined : sufficiencyOf(rollout, phase, fact, withUnmeasured),
+    sufficiency: isFixed ? undefined : sufficiencyOf(rollout, phase, fact, withUnmeasured, hints),
   }
 }
 

@@ -1,7 +1,6 @@
 import { autonomyOf } from "../decision/autonomy.ts"
-import { decideAction, situation } from "../decision/decide-action.ts"
+import { actionFor } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
-import { worstRegression } from "../model/verdict.ts"
 import { errorVerdict, escapeFailingBaseline } from "../rollout/failing-baseline.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
 import type { Decision } from "../state/rollout.ts"
@@ -34,19 +33,12 @@ function consultTable(draft: Draft, check: Check): Decision {
   const { rollout, decisive, fact } = check
   if (decisive.length === 0 && !fact.sourceBroken)
     return decisionOf(draft, check, "advance", "none", "no metrics apply here, and no instance is failing")
-  const { action, rule, because } = decideAction(
-    rollout.policy.decisions,
-    situation(decisive, {
-      sourceBroken: fact.sourceBroken,
-      probesFailing: hasFailingInstances(draft, check),
-      reversible: !cannotRollBack(draft, rollout),
-    }),
-  )
-  const worst = worstRegression(decisive)
-  if (worst) return decisionOf(draft, check, action, rule, `${worst.metric}: ${worst.because}`)
-  const missing = action === "hold" && decisive.find(({ kind }) => kind === "nodata")
-  const reason = missing ? `metric ${missing.metric} has no data (${missing.because})` : because
-  return decisionOf(draft, check, action, rule, reason)
+  const { action, rule, because } = actionFor(rollout.policy.decisions, decisive, {
+    sourceBroken: fact.sourceBroken,
+    failingInstances: describeFailingInstances(draft, check),
+    isIrreversible: cannotRollBack(draft, rollout),
+  })
+  return decisionOf(draft, check, action, rule, because)
 }
 
 /** The budget of a ramp decides between advancing and extending; other actions stay as the table says. */
@@ -89,7 +81,12 @@ const decisionOf = (
  * Evidence without monitoring: repeated crashes, or most instances failing probes or connections. If the old
  * pool fails equally, a machine may be lost, so the release is not flagged.
  */
-function hasFailingInstances(draft: Draft, { rollout, fact: { refusing = [] } }: Check): boolean {
+function describeFailingInstances(
+  draft: Draft,
+  { rollout, fact: { refusing = [] } }: Check,
+): string | undefined {
+  if (rollout.crashes >= 2)
+    return `its instances crashed ${rollout.crashes} times${rollout.crashed === undefined ? "" : `: ${rollout.crashed}`}`
   const instances = Object.values(draft.region(rollout.region)?.instances ?? {}).filter(
     ({ retired, process }) => !retired && process === undefined,
   )
@@ -106,5 +103,7 @@ function hasFailingInstances(draft: Draft, { rollout, fact: { refusing = [] } }:
   ).length
   const failingBaselines = unready.filter(({ pool }) => pool === rollout.from).length
   const canaries = instances.filter(({ pool }) => pool === rollout.number).length
-  return rollout.crashes >= 2 || (failingCanaries * 2 > canaries && failingCanaries > failingBaselines)
+  return failingCanaries * 2 > canaries && failingCanaries > failingBaselines
+    ? `${failingCanaries} of its ${canaries} instances fail their health check or refuse connections`
+    : undefined
 }

@@ -94,7 +94,7 @@ describe("a window of default length", () => {
   it("estimates its end, and gives the estimate up for a doubt", () => {
     const [calm, doubted] = [rollingOut(), rollingOut()]
     watch(calm, { perSecond: 20 }, 50)
-    watch(doubted, { perSecond: 20, more: (second) => ({ hasDoubt: second > 30 }) }, 50)
+    watch(doubted, { perSecond: 20, more: (second) => ({ hints: second > 30 ? ["a hint"] : [] }) }, 50)
     expect(sentenceOf(calm)).toMatch(/analysis \d+s of about 3m 5s, at most 5m/)
     const idle = rollingOut()
     watch(idle, { perSecond: 0 }, 12)
@@ -132,7 +132,7 @@ describe("a window of default length", () => {
   })
 
   it.each<[string, Partial<Load>]>([
-    ["a signal has a hint", { more: () => ({ hasDoubt: true }) }],
+    ["a signal has a hint", { more: () => ({ hints: ["a hint"] }) }],
     ["the router's counters were never read", { more: () => ({ traffic: undefined }) }],
     [
       "a comparison is unreliable",
@@ -147,7 +147,7 @@ describe("a window of default length", () => {
   it("does not end while a metric leans towards worse, or the region looks worse than before", () => {
     const leaning = { perSecond: 20, verdicts: () => [verdict("unsure", false, { logEvidence: 1 })] }
     expect(watch(rollingOut(), leaning)).toBe(700)
-    expect(watch(rollingOut(), { perSecond: 20, more: () => ({ assessment: { doubt: "5% failed" } }) })).toBe(
+    expect(watch(rollingOut(), { perSecond: 20, more: () => ({ assessment: { hint: "5% failed" } }) })).toBe(
       700,
     )
   })

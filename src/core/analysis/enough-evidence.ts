@@ -1,37 +1,28 @@
 import { formatDuration } from "../model/durations.ts"
 import type { MetricPolicy } from "../model/policy.ts"
+import { thresholds } from "../model/thresholds.ts"
 import type { Duration } from "../model/time.ts"
-import type { Verdict } from "../model/verdict.ts"
+import { type Verdict, worthWaiting } from "../model/verdict.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
 import type { AnalysisFact, StageTraffic } from "../state/input.ts"
-import { endsEarly, type Rollout, regionPolicy, type Underway, type Window } from "../state/rollout.ts"
-import { doubtful, undecided } from "./undecided.ts"
+import { endsEarly, type Rollout, type Underway, type Window } from "../state/rollout.ts"
+import { harmBudget } from "./harm-budget.ts"
+import { failsMore, undecided } from "./undecided.ts"
 
 /** `expected`: the observed time at which the window will probably end; absent if it will run in full. */
 export type Sufficiency =
   | { readonly isEnough: true; readonly because: string }
   | { readonly isEnough: false; readonly expected?: Duration }
 
-/** A fault that is due this often has shown at least once with a probability of 98%. */
-const occurrences = 4
+const { earlyEnd } = thresholds
 /** Added to the requests that were counted, so that a short lull is not taken for an idle service. */
 const unseenRequests = 2
-/** Failures per minute that may stay hidden: a few, or one request in a thousand. */
-const hidden = { perMinute: 5, share: 0.001 }
-const minimum = {
-  /** Logs, CPU usage and the comparison with the time before the release need this long to raise a doubt. */
-  withTraffic: 45_000,
-  /** Workers have work to do without any request. */
-  withWorkers: 60_000,
-  /** For the instances that a step adds to a release with enough evidence. */
-  afterProof: 15_000,
-} as const
 
 const never = Number.POSITIVE_INFINITY
 const fullWindow: Sufficiency = { isEnough: false }
 
 /**
- * Whether a window may end early: nothing raises a doubt, and the harm that could still be hidden is within the
+ * Whether a window may end early: there is no hint of a regression, and the harm that could still be hidden is within the
  * budget. Undefined where the window has a fixed length.
  */
 export function sufficiencyOf(
@@ -39,17 +30,18 @@ export function sufficiencyOf(
   phase: Underway,
   fact: AnalysisFact,
   verdicts: readonly Verdict[],
+  hints: readonly string[],
 ): Sufficiency | undefined {
   const { traffic, observed } = fact
   if (!("window" in phase) || !endsEarly(rollout, phase) || !traffic) return undefined
   const untilIdle = timeUntilIdle(rollout, traffic)
   const hasNoUsers = untilIdle <= 0 || (rollout.hasEnoughEvidence === true && requestsIn(traffic) === 0)
-  if (hasDoubt(rollout, phase.window, fact, verdicts)) return fullWindow
+  if (hints.length > 0 || !isSettled(phase.window, fact, verdicts)) return fullWindow
   if (verdicts.some((verdict) => isAwaited(rollout, verdict, observed, hasNoUsers))) return fullWindow
-  const untilChecked = rollout.hasEnoughEvidence ? minimum.afterProof : minimum.withTraffic
+  const untilChecked = rollout.hasEnoughEvidence ? earlyEnd.afterProof : earlyEnd.withTraffic
   const hasWorkers = !rollout.hasEnoughEvidence && Boolean(rollout.policy.processes?.length)
   const remaining = Math.max(
-    hasWorkers ? minimum.withWorkers - observed : 0,
+    hasWorkers ? earlyEnd.withWorkers - observed : 0,
     hasNoUsers
       ? 0
       : Math.min(untilIdle, Math.max(untilChecked - observed, timeUntilDue(rollout, phase, traffic))),
@@ -63,32 +55,41 @@ export function sufficiencyOf(
   return { isEnough: true, because: reasonOf(rollout, traffic, untilIdle <= 0) }
 }
 
-/** A doubt costs only time, so far less evidence raises one than a verdict needs. */
-function hasDoubt(
+/** The signals' hints, and those about the rollout as a whole. A hint costs only time, so it needs little evidence. */
+export function hintsOf(
   rollout: Rollout,
-  window: Window,
-  fact: AnalysisFact,
-  verdicts: readonly Verdict[],
-): boolean {
-  const { canary, control: baseline } = errorVerdict(rollout, verdicts) ?? {}
-  return (
-    fact.hasDoubt === true ||
-    fact.isIncomplete === true ||
-    fact.sourceBroken ||
-    window.extensions > 0 ||
-    rollout.crashes > 0 ||
-    (canary?.value ?? 0) > (baseline?.value ?? 0) + 0.05 ||
-    verdicts.some(
-      ({ kind, pending, advisory, controlAlsoBad, logEvidence }) =>
-        kind === "worse" ||
-        kind === "nodata" ||
-        pending === true ||
-        advisory !== undefined ||
-        controlAlsoBad ||
-        logEvidence >= doubtful,
-    )
-  )
+  { verdicts, hints = [], regionErrors }: AnalysisFact,
+): readonly string[] {
+  const errors = errorVerdict(rollout, verdicts)
+  return [
+    ...hints,
+    ...(rollout.crashes > 0 ? ["an instance of the release has crashed"] : []),
+    ...(errors && failsMore(errors) ? [`${errors.metric}: ${errors.because}`] : []),
+    ...(regionErrors !== undefined && !isWayOut(errors)
+      ? [`in all of ${rollout.region}, ${regionErrors}`]
+      : []),
+  ]
 }
+
+/** Whether only the baseline fails, so that waiting would prolong the incident. */
+function isWayOut({ canary, control: baseline }: Partial<Verdict> = {}): boolean {
+  if (!canary || !baseline) return false
+  return baseline.value * canary.samples >= 10 && canary.value <= baseline.value / 10
+}
+
+/** Whether everything is measured, and no verdict is leaning or waiting. */
+const isSettled = (window: Window, fact: AnalysisFact, verdicts: readonly Verdict[]): boolean =>
+  !fact.isIncomplete &&
+  !fact.sourceBroken &&
+  window.extensions === 0 &&
+  verdicts.every(
+    ({ kind, pending, advisory, controlAlsoBad, logEvidence }) =>
+      (kind === "ok" || kind === "unsure") &&
+      !pending &&
+      advisory === undefined &&
+      !controlAlsoBad &&
+      logEvidence < worthWaiting,
+  )
 
 /** The budget says nothing about a team's own metrics, so each must pass, on data of this step. */
 function isAwaited(
@@ -119,7 +120,7 @@ function timeUntilDue(rollout: Rollout, phase: Underway, traffic: StageTraffic):
   if (rollout.hasEnoughEvidence && phase.name === "baking") return 0
   const { canary, baseline = canary, duration } = traffic
   const { weight, exposure } = weightsOf(rollout, phase)
-  const needed = (occurrences * perMinute(traffic) * exposure) / budgetOf(rollout, traffic)
+  const needed = (earlyEnd.occurrences * perMinute(traffic) * exposure) / budgetOf(rollout, traffic)
   // One busy client on the canary is no substitute for its share of all clients.
   const compared = Math.min(canary, baseline, requestsIn(traffic) * weight)
   return compared > 0 ? (duration * needed) / compared - duration : never
@@ -132,11 +133,8 @@ function weightsOf({ schedule }: Rollout, phase: Underway): { weight: number; ex
   return { weight: schedule[step]?.weight ?? 1, exposure: next?.analysis ? next.weight : 1 }
 }
 
-function budgetOf(rollout: Rollout, traffic: StageTraffic): number {
-  const { compare, ramp } = regionPolicy(rollout)
-  const own = ramp ?? (compare?.undecided === "approve" ? undefined : compare?.undecided)
-  return own?.harm ?? Math.max(hidden.perMinute, hidden.share * perMinute(traffic))
-}
+const budgetOf = (rollout: Rollout, traffic: StageTraffic): number =>
+  harmBudget(rollout, perMinute(traffic), "early")
 
 const requestsIn = ({ canary, baseline = 0 }: StageTraffic): number => canary + baseline
 
@@ -148,7 +146,9 @@ function reasonOf(rollout: Rollout, traffic: StageTraffic, isIdle: boolean): str
   if (requests === 0) return `no user traffic in ${time}, so waiting would add no evidence`
   const budget = `${Number(budgetOf(rollout, traffic).toPrecision(2))} requests per minute`
   if (isIdle)
-    return `${requests} ${requests === 1 ? "request" : "requests"} in ${time}, so a fault can affect at most ${budget}`
+    return `${requests} ${requests === 1 ? "request" : "requests"} in ${time}, so at this traffic a fault can affect at most ${budget}`
   const served = `no sign of a regression in ${traffic.canary} requests`
-  return rollout.hasEnoughEvidence ? served : `${served}; a fault that affects ${budget} would have shown`
+  return rollout.hasEnoughEvidence
+    ? served
+    : `${served}, enough to include any kind that users send at ${budget}`
 }

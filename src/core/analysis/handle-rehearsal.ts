@@ -1,12 +1,12 @@
 import { autonomyOf } from "../decision/autonomy.ts"
-import { decideAction, situation } from "../decision/decide-action.ts"
+import { actionFor } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { type Verdict, worstRegression } from "../model/verdict.ts"
 import { isRehearsing } from "../rollout/rehearsal.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import type { AnalysisFact } from "../state/input.ts"
 import type { Decision, Rollout } from "../state/rollout.ts"
-import { stop } from "./apply-decision.ts"
+import { stop } from "./stop.ts"
 
 /** Acts on the result of a rehearsal. Without a proven regression, the rollout goes on to its live analysis. */
 export function handleRehearsal(draft: Draft, fact: AnalysisFact): void {
@@ -40,10 +40,7 @@ function decisionFrom(draft: Draft, rollout: Rollout, verdicts: readonly Verdict
   const because = `rehearsal: ${(worst ?? verdicts[0])?.because}`
   const pass: Decision = { action: "advance", rule: "rehearsal", because, autonomy: "auto" }
   if (!worst) return pass
-  const { action: ruled, rule } = decideAction(
-    rollout.policy.decisions,
-    situation(verdicts, { sourceBroken: false, probesFailing: false, reversible: true }),
-  )
+  const { action: ruled, rule } = actionFor(rollout.policy.decisions, verdicts)
   if (ruled === "advance" || ruled === "extend") return { ...pass, rule }
   // A hold waits for more data, which a finished rehearsal never gets.
   const action = ruled === "hold" ? "halt" : ruled

@@ -1,8 +1,8 @@
-import { decideAction, situation } from "../decision/decide-action.ts"
+import { actionFor, stopsRelease } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import type { Symptom } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
-import { worstRegression } from "../model/verdict.ts"
+import type { Verdict } from "../model/verdict.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
 import type { AnalysisFact } from "../state/input.ts"
 import type { Decision, Rollout } from "../state/rollout.ts"
@@ -43,18 +43,32 @@ export function handleComparison(draft: Draft, fact: AnalysisFact): void {
 
 /** `hold`: the kept release is no better. `extend`: it is too early to say. */
 function decisionFrom(rollout: Rollout, symptom: Symptom, fact: AnalysisFact): Decision {
-  const { verdicts, sourceBroken } = fact
-  const { action, rule } = decideAction(
-    rollout.policy.decisions,
-    situation(verdicts, { sourceBroken, probesFailing: false, reversible: true }),
-  )
-  const worst = worstRegression(verdicts)
-  // A halt also returns the traffic to the previous release, which after a rollout is a rollback.
-  if (worst && (action === "rollback" || action === "halt"))
-    return { action: "rollback", rule, because: `${worst.metric}: ${worst.because}`, autonomy: "auto" }
+  const proofs = fact.verdicts.flatMap((verdict) => proofOf(rollout, symptom, verdict) ?? [])
+  const { action, rule, because: proof } = actionFor(rollout.policy.decisions, proofs)
+  // This only establishes the cause. The table is asked again for the harm itself.
+  if (proofs.length > 0 && stopsRelease(action))
+    return { action: "rollback", rule, because: proof, autonomy: "auto" }
   const shared = sharedFinding(rollout, symptom, fact)
   const because = shared ?? "comparing the release with the previous one"
   return { action: shared === undefined ? "extend" : "hold", rule: "watch", because, autonomy: "auto" }
+}
+
+/** The part of a verdict that shows the symptom. Any other difference between the releases has passed the rollout. */
+function proofOf({ policy }: Rollout, symptom: Symptom, verdict: Verdict): Verdict | undefined {
+  if (verdict.kind !== "worse") return undefined
+  const [metricKind, path] =
+    symptom.kind === "errors" ? ["error-proportion", "errors"] : ["latency-quantile", "latency"]
+  const metric = policy.metrics.find(({ name }) => name === verdict.metric)
+  if (metric) return metric.kind === metricKind ? verdict : undefined
+  const endpoint = symptom.kind === "errors" ? symptom.endpoint : undefined
+  const shown = verdict.paths?.find(
+    (one) =>
+      one.state === "proven" &&
+      // Requests that hang end as errors.
+      (one.path === path || one.variant === "hanging") &&
+      (endpoint === undefined || one.endpoint === endpoint),
+  )
+  return shown && { ...verdict, critical: shown.structural, because: shown.because ?? verdict.because }
 }
 
 /** Says that the kept release is no better, once that is clear; undefined until then. */

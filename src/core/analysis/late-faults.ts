@@ -6,6 +6,7 @@ import type { Duration } from "../model/time.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { web } from "../state/process-types.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import { actionForHarm } from "./history-findings.ts"
 import {
   endSuspicion,
   obstacleToExperiment,
@@ -62,14 +63,17 @@ function suspect(draft: Draft, rollout: Rollout, symptom: Symptom): void {
 }
 
 /** Why the symptom cannot lead to an automatic rollback now. */
-function obstacleTo(draft: Draft, rollout: Rollout, { kind }: Symptom): string | undefined {
-  if (kind === "leak") return obstacleToRollback(draft, rollout)
+function obstacleTo(draft: Draft, rollout: Rollout, symptom: Symptom): string | undefined {
+  const { kind } = symptom
+  if (kind === "leak") return obstacleToRollback(draft, rollout, symptom)
   if (kind === "worker-errors") return "its workers cannot share jobs with older ones"
   if (regionPolicy(rollout).holdRequests) return "two releases may not serve at once (holdRequests)"
-  return obstacleToRollback(draft, rollout) ?? obstacleToExperiment(draft, rollout)
+  return obstacleToRollback(draft, rollout, symptom) ?? obstacleToExperiment(draft, rollout)
 }
 
-function obstacleToRollback(draft: Draft, rollout: Rollout): string | undefined {
+function obstacleToRollback(draft: Draft, rollout: Rollout, symptom: Symptom): string | undefined {
+  if (actionForHarm(rollout, symptom) !== "rollback")
+    return "the decision table does not roll back for `history`"
   if (autonomyOf(draft, rollout, "rollback") !== "auto") return "autonomy.rollback is not auto"
   if (draft.state.releaseJob) return "a release command is running"
   return whyPreviousCannotServe(draft, rollout) ?? draft.limits.noAutomaticRollback
@@ -84,7 +88,7 @@ export function blameLate(
   evidence?: string,
 ): void {
   const because = `a fault appeared after its rollout: ${finding}`
-  const obstacle = obstacleToRollback(draft, rollout)
+  const obstacle = obstacleToRollback(draft, rollout, symptom)
   if (obstacle !== undefined)
     return reportHarm(draft, rollout, symptom, {
       cause: "release",

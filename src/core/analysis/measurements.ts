@@ -1,8 +1,8 @@
 import { comparedPool } from "../instances/experiment-traffic.ts"
 import { holdsBack, isLeaving, routedInstances } from "../instances/traffic.ts"
 import { isEndpointMetric } from "../model/endpoint-metrics.ts"
+import { strictAlphaOf } from "../model/false-alarms.ts"
 import type { InstanceId } from "../model/ids.ts"
-import { defaultAlpha } from "../model/verdict.ts"
 import { acceptedChanges, signalsOf, withAccepted } from "../releases/intended-changes.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
 import { isRehearsing } from "../rollout/rehearsal.ts"
@@ -70,7 +70,7 @@ export function rehearsals(app: Application, rollout: Rollout): readonly Effect[
     ...cohorts(app, region, rollout, "rehearsing"),
     metrics,
     minSamples: 0,
-    alpha: Math.min(strictAlpha, rollout.alpha ?? strictAlpha),
+    alpha: strictAlphaOf(rollout.alpha),
     since: rollout.comparedSince,
     judgeFrom: 0,
     rehearsal: {
@@ -109,9 +109,6 @@ export function lateMeasurements(app: Application, region: Region): readonly Eff
 export const judgedBy = (app: Application, rollout: Rollout, stage: Stage): JudgedBy =>
   stage === "watching" ? judgedLateBy(app, rollout) : judgedInRolloutBy(app, rollout, stage)
 
-/** A rehearsal, which can repeat its requests at will, and a late rollback need stronger evidence than a canary. */
-const strictAlpha = defaultAlpha / 5
-
 /** Only failures and latency decide: the rollout has already passed every other difference between the releases. */
 function judgedLateBy(app: Application, rollout: Rollout): JudgedBy {
   const { enabled = [], accept = [] } = signalsOf(app, rollout) ?? {}
@@ -119,7 +116,7 @@ function judgedLateBy(app: Application, rollout: Rollout): JudgedBy {
     metrics: rollout.policy.metrics.filter(({ source }) => source.type === "router"),
     signals: { enabled: enabled.filter((name) => name === "endpoints"), accept },
     minSamples: regionPolicy(rollout).compare?.minSamples ?? 0,
-    alpha: Math.min(strictAlpha, rollout.alpha ?? strictAlpha),
+    alpha: strictAlphaOf(rollout.alpha),
   }
 }
 

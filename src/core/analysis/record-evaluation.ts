@@ -9,14 +9,16 @@ import { describeGaps } from "./unmeasured.ts"
 
 /** Adds the check to the journal if it is worth keeping; checks happen twice a second. */
 export function recordEvaluation(draft: Draft, check: Check, outcome: Outcome): void {
-  const { rollout, fact, verdicts, decisive } = check
+  const { rollout, fact, verdicts, decisive, hints, gaps } = check
   const evaluation: Evaluation = {
     number: rollout.evaluations + 1,
     at: draft.at,
     stage: fact.stage,
-    verdicts: verdicts.filter((verdict) => verdict.kind === "unsure" || decisive.includes(verdict)),
+    verdicts: verdicts.filter((verdict) => verdict.kind !== "nodata" || decisive.includes(verdict)),
     decision: withGaps(check, outcome.decision),
     evidence: fact.evidence,
+    ...(hints.length > 0 && { hints }),
+    ...(gaps.length > 0 && { gaps }),
     ...(fact.traffic && endsEarly(rollout, check.phase) && { requests: fact.traffic.canary }),
   }
   const isWorthKeeping =

@@ -1,7 +1,9 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import { autonomyOf } from "../decision/autonomy.ts"
+import { stopsRelease } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { commitOf } from "../model/configuration.ts"
+import { historyName } from "../model/signal-table.ts"
 import type { Assessment, Symptom } from "../model/symptom.ts"
 import type { Duration } from "../model/time.ts"
 import { startProvisioning } from "../rollout/advance.ts"
@@ -10,6 +12,8 @@ import { rollBack } from "../rollout/rollback.ts"
 import { type Hold, isHeldForHarm, type Rollout, type Underway, underway } from "../state/rollout.ts"
 import { isHotfix } from "../state/soundness.ts"
 import type { Experiment, Suspicion } from "../state/suspicion.ts"
+import { actionForHarm } from "./history-findings.ts"
+import { stop } from "./stop.ts"
 import { attribute, endSuspicion, obstacleToExperiment, reportHarm, startExperiment } from "./suspicions.ts"
 
 /** Caches and locks that the release left behind usually expire within this time. */
@@ -107,9 +111,11 @@ const obstacleToWithdrawal = (draft: Draft, rollout: Rollout): string | undefine
 
 function actOnLeak(draft: Draft, rollout: Rollout, symptom: Symptom): void {
   const { because } = symptom
-  if (autonomyOf(draft, rollout, "rollback") === "dry-run")
+  const action = actionForHarm(rollout, symptom)
+  const autonomy = autonomyOf(draft, rollout, action)
+  if (!stopsRelease(action) || autonomy === "dry-run")
     return reportHarm(draft, rollout, symptom, { cause: "release", because })
-  rollBack(draft, rollout, { because, automatic: true, judged: true })
+  stop(draft, rollout, { action, autonomy, because, rule: historyName })
 }
 
 function withdraw(draft: Draft, rollout: Rollout, how: Experiment, symptom: Symptom, because: string): void {
@@ -143,9 +149,10 @@ function onRecovery(draft: Draft, rollout: Rollout, { symptom, step, remedy }: R
   endHold(draft, rollout, because)
 }
 
-/** Where the rollback has to wait, the release stays withdrawn. */
+/** Where the decision table asks for no rollback, or that has to wait, the release stays withdrawn. */
 function blame(draft: Draft, rollout: Rollout, symptom: Symptom, because: string): void {
-  const isAutomatic = autonomyOf(draft, rollout, "rollback") === "auto"
+  const isAutomatic =
+    actionForHarm(rollout, symptom) === "rollback" && autonomyOf(draft, rollout, "rollback") === "auto"
   if (!isAutomatic || draft.limits.noAutomaticRollback)
     reportHarm(draft, rollout, symptom, { cause: "release", because })
   if (isAutomatic) rollBack(draft, rollout, { because, automatic: true, judged: true })

@@ -1,12 +1,9 @@
-import type { ComparePolicy } from "../model/policy.ts"
-import { leaning, type Verdict } from "../model/verdict.ts"
+import { leaning, type Verdict, worthWaiting } from "../model/verdict.ts"
 import { type Rollout, regionPolicy, type Underway } from "../state/rollout.ts"
+import { harmBudget } from "./harm-budget.ts"
 
 /** The decision after a window without a verdict. */
 export type Undecided = { readonly goesOn: boolean; readonly because: string }
-
-/** Evidence (log) that justifies another extension of the window. */
-export const doubtful = Math.log(2)
 
 export const leansTowardsWorse = (verdicts: readonly Verdict[]): boolean =>
   verdicts.some(
@@ -22,14 +19,14 @@ export function undecided(
   active: Underway,
   verdicts: readonly Verdict[],
 ): Undecided | undefined {
-  const { compare, ramp, sticky } = regionPolicy(rollout)
+  const { compare, sticky } = regionPolicy(rollout)
   if (!compare || compare.undecided === "approve") return undefined
   const suspect = verdicts.find((verdict) => leansTowardsWorse([verdict]))
   if (suspect)
     return { goesOn: false, because: `inconclusive: ${suspect.metric} is probably worse: ${suspect.because}` }
   const canWait = "window" in active && active.window.extensions < compare.extensions
   const doubt =
-    canWait && verdicts.find(({ kind, logEvidence }) => kind !== "nodata" && logEvidence >= doubtful)
+    canWait && verdicts.find(({ kind, logEvidence }) => kind !== "nodata" && logEvidence >= worthWaiting)
   if (doubt) return { goesOn: false, because: `${doubt.metric} may be worse: ${doubt.because}` }
   const responses =
     canWait && active.name === "mirroring" && verdicts.find((one) => isUncompared(rollout, one))
@@ -42,7 +39,7 @@ export function undecided(
   // One address or header value can stand for all users, as behind a load balancer.
   const exposed = sticky.by === "address" || sticky.by === "header" ? 1 : exposure(worst)
   const could = perMinute * exposed * worst.harm.upTo * next
-  const within = could <= (ramp?.harm ?? budgetOf(compare, perMinute))
+  const within = could <= harmBudget(rollout, perMinute, "at-end")
   return { goesOn: within, because: `${within ? "" : "inconclusive: "}${known(worst, could)}` }
 }
 
@@ -54,8 +51,11 @@ const isUncompared = ({ policy }: Rollout, { metric, kind }: Verdict): boolean =
  * A few sticky clients may all be on one side, where no amount of waiting compares them. The budget then counts
  * clients instead of their requests, unless the canary's own requests fail.
  */
-const exposure = ({ assignedPerRequest = 1, canary, control: baseline }: Verdict): number =>
-  (canary?.value ?? 0) <= (baseline?.value ?? 0) + 0.05 ? assignedPerRequest : 1
+const exposure = (verdict: Verdict): number => (failsMore(verdict) ? 1 : (verdict.assignedPerRequest ?? 1))
+
+/** Whether the canary's error rate is visibly higher, although that may be chance. */
+export const failsMore = ({ canary, control: baseline }: Verdict): boolean =>
+  (canary?.value ?? 0) > (baseline?.value ?? 0) + 0.05
 
 type Bounded = Verdict & { readonly harm: NonNullable<Verdict["harm"]> }
 
@@ -63,16 +63,6 @@ const mostHarmful = (verdicts: readonly Verdict[]): Bounded | undefined =>
   verdicts
     .filter((verdict): verdict is Bounded => verdict.harm !== undefined)
     .toSorted((a, b) => b.harm.perMinute * b.harm.upTo - a.harm.perMinute * a.harm.upTo)[0]
-
-/**
- * Extra failures per minute that may be risked: 5, or 25 per window, or 1% of the requests, whichever is
- * most.
- */
-function budgetOf({ undecided: own, for: window }: ComparePolicy, requestsPerMinute: number): number {
-  if (own !== undefined && own !== "approve") return own.harm
-  const [few, inWindow, ofMuch] = [5, 25, 0.01]
-  return Math.max(few, inWindow / (window / 60_000), requestsPerMinute * ofMuch)
-}
 
 /** For instance `14 requests, none failed; at most 2 a minute could`. */
 function known({ canary }: Verdict, could: number): string {

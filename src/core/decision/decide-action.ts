@@ -1,5 +1,5 @@
 import { type Action, actionsByCaution, type Condition, type DecisionTable } from "../model/policy.ts"
-import { type Verdict, type VerdictKind, verdictLabels } from "../model/verdict.ts"
+import { type Verdict, type VerdictKind, verdictLabels, worstRegression } from "../model/verdict.ts"
 
 /** The input of the decision table. */
 export type Situation = {
@@ -15,21 +15,33 @@ export type Situation = {
   readonly reversible: boolean
 }
 
+/** The inputs of the table besides verdicts. By default, nothing is wrong and the release can be rolled back. */
 export type Facts = {
-  readonly sourceBroken: boolean
-  readonly probesFailing: boolean
-  readonly reversible: boolean
+  readonly sourceBroken?: boolean | undefined
+  /** Describes how the release's instances crash or fail their probes, if they do. */
+  readonly failingInstances?: string | undefined
+  readonly isIrreversible?: boolean | undefined
 }
 
-export function situation(verdicts: readonly Verdict[], facts: Facts): Situation {
-  return {
+/** The only way from verdicts to an action, before, during and after a rollout. The reason names what was found. */
+export function actionFor(table: DecisionTable, verdicts: readonly Verdict[], facts: Facts = {}): Chosen {
+  const chosen = decideAction(table, {
     metrics: verdicts.map(({ metric, kind, critical }) => ({ name: metric, kind, critical })),
     monitoring: facts.sourceBroken ? "broken" : "ok",
     control: verdicts.some((verdict) => verdict.controlAlsoBad) ? "bad" : "ok",
-    probes: facts.probesFailing ? "failing" : "ok",
-    reversible: facts.reversible,
-  }
+    probes: facts.failingInstances === undefined ? "ok" : "failing",
+    reversible: !facts.isIrreversible,
+  })
+  const worst = worstRegression(verdicts)
+  if (worst) return { ...chosen, because: `${worst.metric}: ${worst.because}` }
+  if (stopsRelease(chosen.action)) return { ...chosen, because: facts.failingInstances ?? chosen.because }
+  const missing = chosen.action === "hold" && verdicts.find(({ kind }) => kind === "nodata")
+  return missing
+    ? { ...chosen, because: `metric ${missing.metric} has no data (${missing.because})` }
+    : chosen
 }
+
+export const stopsRelease = (action: Action): boolean => action === "rollback" || action === "halt"
 
 export type Chosen = { readonly action: Action; readonly rule: string; readonly because: string }
 

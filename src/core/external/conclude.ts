@@ -1,7 +1,7 @@
-import { doubtful, leansTowardsWorse } from "../analysis/undecided.ts"
-import { type Chosen, decideAction, situation } from "../decision/decide-action.ts"
+import { leansTowardsWorse } from "../analysis/undecided.ts"
+import { actionFor, type Chosen, stopsRelease } from "../decision/decide-action.ts"
 import { defaultTable } from "../decision/default-table.ts"
-import type { Verdict, VerdictKind } from "../model/verdict.ts"
+import { type Verdict, type VerdictKind, worthWaiting } from "../model/verdict.ts"
 import type { AnalysisSettings, Outcome, Progress } from "../state/external.ts"
 import { intervalCount } from "./settings.ts"
 
@@ -16,15 +16,12 @@ export function conclude(
   { verdicts, intervals, measured, waiting = 0 }: Progress,
 ): Conclusion | undefined {
   const relevant = verdicts.filter((one) => one.kind !== "unsure" || preventsPass(one))
-  const chosen = decideAction(
-    defaultTable,
-    situation(relevant, { sourceBroken: false, probesFailing: false, reversible: true }),
-  )
+  const chosen = actionFor(defaultTable, relevant)
   const end = (outcome: Outcome, kind: VerdictKind): Conclusion => {
     const cause = relevant.find((one) => one.kind === kind)
     return { ...chosen, outcome, because: cause ? `${cause.metric}: ${cause.because}` : chosen.because }
   }
-  if (chosen.action === "rollback" || chosen.action === "halt") return end("fail", "worse")
+  if (stopsRelease(chosen.action)) return end("fail", "worse")
   const isEmpty = measured === 0 && intervals - waiting >= maxEmptyIntervals
   if (intervals < intervalCount(settings) && !isEmpty) return undefined
   if (chosen.action === "hold") return end("no-data", "nodata")
@@ -45,4 +42,4 @@ const preventsPass = (verdict: Verdict): boolean =>
   verdict.metric === "error_rate" ||
   verdict.metric === "endpoints" ||
   verdict.exceeds !== undefined ||
-  (verdict.critical ? verdict.logEvidence >= doubtful : leansTowardsWorse([verdict]))
+  (verdict.critical ? verdict.logEvidence >= worthWaiting : leansTowardsWorse([verdict]))

@@ -1,8 +1,8 @@
+import { formatMilliseconds, formatNumber } from "../model/format-numbers.ts"
 import type { Sides } from "../model/signals.ts"
 import type { BucketRange, Verdict } from "../model/verdict.ts"
 import { excessOf } from "./coarse-buckets.ts"
 import { countBeyond, type DenseHistogram, quantileBucket } from "./dense-histogram.ts"
-import { formatMilliseconds, formatNumber } from "./format-numbers.ts"
 import { bucketOf, upperEdge } from "./histogram.ts"
 
 /** The roundest latency in a bucket, which is how a source states that bound: 100 rather than 100.9. */

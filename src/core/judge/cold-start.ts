@@ -1,5 +1,6 @@
 import type { MetricPolicy } from "../model/policy.ts"
-import type { Duration, Instant } from "../model/time.ts"
+import { thresholds } from "../model/thresholds.ts"
+import type { Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
 import { leaning } from "../model/verdict.ts"
 import { instancesOf } from "./instance-share.ts"
@@ -12,8 +13,9 @@ import {
 } from "./latency.ts"
 import type { ObservedInterval } from "./observed-interval.ts"
 import { type JudgeOptions, paceOf } from "./options.ts"
-import { latenciesAt, longestStart, type Progress, typicalLatencies } from "./previous-start.ts"
+import { latenciesAt, typicalLatencies } from "./previous-start.ts"
 import { amountsIn } from "./statistic.ts"
+import { isRechecked, isYoung, type Progress } from "./warmth.ts"
 
 /**
  * The start of the canary's instances, as one latency metric shows it. While they are cold, evidence of a
@@ -34,15 +36,11 @@ export type ColdStart = {
   readonly excused?: { readonly at: Instant; readonly numbers: string } | undefined
 }
 
-/** For this long after a step, any instance may be mildly slower. */
-export const graceTime: Duration = 2 * 60_000
+/** Any young instance may be this much slower. */
 const mild = { ratio: 2, ms: 50 }
-/** Without a record of the previous start, an instance may be this much slower for this many requests. */
-const unknownStart = { ms: 1_000, requests: 300 }
 /** The canary may be this many times as slow as the previous release was, and take as many times as long. */
 const slack = 2
-/** The time that a slowdown which persists gets to show again, before a window may end. */
-export const recheckTime: Duration = 60_000
+const { warmth } = thresholds
 
 type Fold = {
   readonly policy: MetricPolicy
@@ -72,14 +70,14 @@ export function foldColdStart(past: ColdStart | undefined, statistic: LatencySta
 
 /** The latency that the start explains while a slowdown that was put down to it may persist; otherwise 0. */
 export const explainedMs = (start: ColdStart | undefined, now: Instant): number =>
-  start?.excused && !start.isExceeded && now < start.excused.at + recheckTime ? (start.toleratedMs ?? 0) : 0
+  start?.excused && !start.isExceeded && isRechecked(now - start.excused.at) ? (start.toleratedMs ?? 0) : 0
 
 /** The verdict, with what the start explains or fails to explain. */
 export function explainStart(verdict: Verdict, start: ColdStart | undefined, now: Instant): Verdict {
   if (!start?.excused) return verdict
   if (verdict.kind === "worse")
     return { ...verdict, because: `${verdict.because}; the warm-up of new instances does not explain it` }
-  if (verdict.kind !== "unsure" || now >= start.excused.at + recheckTime) return verdict
+  if (verdict.kind !== "unsure" || !isRechecked(now - start.excused.at)) return verdict
   const because = `slower while new instances warm up (${start.excused.numbers}); checking whether it levels off`
   return { ...verdict, pending: true, because }
 }
@@ -116,7 +114,7 @@ function coldMargins(
   { control: baseline }: LatencyState,
   { previousStarts }: JudgeOptions,
 ): MetricPolicy | undefined {
-  if (age > longestStart) return undefined
+  if (age > warmth.longest) return undefined
   const widened = (ratio: number, ms: number): MetricPolicy => ({
     ...policy,
     tolerateRatio: Math.max(policy.tolerateRatio, mild.ratio, ratio),
@@ -124,14 +122,13 @@ function coldMargins(
   })
   const record = previousStarts?.[policy.name] ?? []
   const previous = latenciesAt(record, { age: age / slack, requests: requests / slack })
-  const isYoung = age <= graceTime
-  if (!previous && (requests < unknownStart.requests || (isYoung && record.length === 0)))
-    return widened(0, unknownStart.ms)
+  if (!previous && (requests < warmth.requests || (isYoung(age) && record.length === 0)))
+    return widened(0, warmth.slowdown)
   const slowdowns = typicalLatencies(baseline).flatMap((warm, i) => {
     const cold = previous?.[i] ?? 0
     return cold > warm * (1 + policy.tolerateRatio) + policy.tolerateDelta ? [cold / warm] : []
   })
-  return isYoung || slowdowns.length > 0 ? widened(slack * Math.max(0, ...slowdowns) - 1, 0) : undefined
+  return isYoung(age) || slowdowns.length > 0 ? widened(slack * Math.max(0, ...slowdowns) - 1, 0) : undefined
 }
 
 function excuse({ statistic, start }: Folded, { policy, options, to }: Fold): Folded {

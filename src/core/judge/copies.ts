@@ -1,5 +1,5 @@
+import { formatPercent } from "../model/format-numbers.ts"
 import type { Copies } from "../model/measurement.ts"
-import { formatPercent } from "./format-numbers.ts"
 
 export const noCopies: Copies = { made: 0, dropped: 0 }
 

@@ -40,17 +40,19 @@ describe("a metric without data is never ok and never worse", () => {
   })
 
   it("when the canary is silent while the baseline has traffic", () => {
-    const silent = watched(good(60), 3, (i) => second(60 + i, errors, requests(0, 0), requests(50, 25)))
+    const silent = watched(good(60), 20, (i) => second(60 + i, errors, requests(0, 0), requests(50, 25)))
     expect(only(silent).kind).toBe("nodata")
     expect(only(silent).because).toContain(
-      "the baseline had activity, but the canary had none in the last 3 intervals",
+      "the baseline had activity, but the canary had none in the last 20 intervals",
     )
   })
 
-  it("does not deny earlier traffic when both releases fall silent", () => {
-    const quiet = watched(good(60), 5, (i) => second(60 + i, errors, requests(0, 0), requests(0, 0)))
-    expect(only(quiet).canary?.samples).toBeGreaterThan(0)
-    expect(only(quiet).because).toContain("had traffic earlier, but none in the last 5 intervals")
+  it("but a pause between visitors, or one visitor's burst on the baseline, changes nothing", () => {
+    let state = good(60)
+    for (let i = 0; i < 120; i++) {
+      state = observe(state, second(60 + i, errors, requests(0, 0), requests(i % 60 < 2 ? 80 : 0, 0)))
+      expect(only(state).kind).toBe("ok")
+    }
   })
 
   it("distinguishes very low traffic from missing data", () => {
@@ -71,7 +73,7 @@ describe("a metric without data is never ok and never worse", () => {
     )
     const silence = (count: number) =>
       watched(small, count, (i) => second(20 + i, errors, requests(0, 0), requests(50, 0)))
-    expect(only(silence(4)).kind).toBe("unsure")
+    expect(only(silence(8)).kind).toBe("unsure")
     expect(only(silence(30)).kind).toBe("nodata")
   })
 

@@ -1,4 +1,5 @@
-import type { ConfiguredWeight } from "../model/measurement.ts"
+import type { Measurement } from "../model/measurement.ts"
+import { thresholds } from "../model/thresholds.ts"
 
 /** Whether a metric was measured recently. Runs count uninterrupted intervals up to now. */
 export type DataAvailability = {
@@ -15,6 +16,8 @@ export type DataAvailability = {
   readonly blind: string | undefined
   /** With sticky clients: the assignments that the canary was due during its present silence. */
   readonly due?: number | undefined
+  /** The most requests that it can have missed, if bursts count as one visitor each. Absent: no limit. */
+  readonly maxMissed?: number | undefined
 }
 
 export const nothingMeasured: DataAvailability = {
@@ -29,16 +32,20 @@ export const nothingMeasured: DataAvailability = {
 
 /** Intervals in a row that may be missing before earlier data is out of date. */
 const tolerable = 3
+const { silence } = thresholds
 
 /** `canary` and `control` are amounts; undefined is absent. */
 export function addAvailability(
   past: DataAvailability,
   canary: number | undefined,
   baseline: number | undefined,
-  noDataReason: string | undefined,
-  configured?: ConfiguredWeight | undefined,
+  { blind: noDataReason, told: configured, from, to }: Pick<Measurement, "blind" | "told" | "from" | "to">,
 ): DataAvailability {
   const silent = canary === undefined || canary === 0
+  const isActive = (configured?.assigned?.control ?? baseline ?? 0) > 0
+  const bursts = isActive
+    ? Math.min((to - from) / silence.perRequest, Math.ceil(silence.noData / tolerable))
+    : 0
   return {
     intervals: past.intervals + 1,
     unseen: canary === undefined ? past.unseen + 1 : 0,
@@ -49,6 +56,7 @@ export function addAvailability(
     baselineBefore: silent
       ? past.baselineBefore
       : past.baselineBefore + past.baselineMeanwhile + (baseline ?? 0),
+    maxMissed: silent ? (past.maxMissed ?? 0) + bursts : 0,
     blind: canary === undefined ? (noDataReason ?? past.blind) : undefined,
     ...(configured?.assigned
       ? { due: silent ? (past.due ?? 0) + configured.assigned.control * configured.share : 0 }
@@ -60,27 +68,24 @@ export function addAvailability(
 export function isDataMissing(availability: DataAvailability): boolean {
   if (availability.intervals === availability.unseen || availability.unseen >= tolerable) return true
   if (availability.unseen > 0 && availability.canary === 0) return true
-  return availability.silent >= tolerable && expectedMeanwhile(availability) >= certain
+  return availability.silent >= tolerable && missed(availability) >= silence.noData
 }
-
-/**
- * The expected number of requests from which silence is no chance: its probability is one in twenty thousand.
- */
-export const certain = 10
 
 /** The smallest useful weight, assumed for a canary that never had a request. */
 const leastShare = 0.01
 
 /** The expected canary requests during its silence, from the earlier shares. */
-function expectedMeanwhile({ canary, baselineBefore, baselineMeanwhile, due }: DataAvailability): number {
-  if (due !== undefined) return due
+function missed({ canary, baselineBefore, baselineMeanwhile, due, maxMissed }: DataAvailability): number {
   const share = canary > 0 && baselineBefore > 0 ? canary / baselineBefore : leastShare
-  return baselineMeanwhile * share
+  return Math.min(due ?? baselineMeanwhile * share, maxMissed ?? Number.POSITIVE_INFINITY)
 }
 
-/** Whether the canary is measured but has too little traffic to judge. */
-export const isTrafficMissing = (availability: DataAvailability): boolean =>
-  !isDataMissing(availability) && (availability.canary === 0 || availability.silent >= tolerable)
+/** Whether the canary is measured but has too little traffic to judge. A pause between visitors changes nothing. */
+export function isTrafficMissing(availability: DataAvailability): boolean {
+  const { canary, silent, maxMissed } = availability
+  const isOverdue = maxMissed === undefined || missed(availability) >= silence.inconclusive
+  return !isDataMissing(availability) && (canary === 0 || (silent >= tolerable && isOverdue))
+}
 
 export const isSourceBroken = (availability: DataAvailability): boolean => availability.unseen >= tolerable
 

@@ -1,4 +1,4 @@
-import { formatCount, formatPercent } from "./format-numbers.ts"
+import { formatCount, formatPercent } from "../model/format-numbers.ts"
 import type { IntervalCounts, Margin } from "./interval-counts.ts"
 
 /**

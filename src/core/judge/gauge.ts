@@ -1,5 +1,5 @@
+import { formatCount, formatNumber } from "../model/format-numbers.ts"
 import type { MetricPolicy } from "../model/policy.ts"
-import { formatCount, formatNumber } from "./format-numbers.ts"
 import type { MetricSummary, Promotion } from "./metric-summary.ts"
 import { nothingToCompare, promotionByTargets } from "./metric-summary.ts"
 import type { ObservedInterval } from "./observed-interval.ts"

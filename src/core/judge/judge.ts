@@ -106,21 +106,20 @@ export function observe(state: JudgeState, measurement: Measurement): JudgeState
 
 function observed(options: JudgeOptions, metric: MetricState, measurement: Measurement): MetricState {
   const { policy, availability } = metric
-  const { blind: noDataReason, told: configured, copies } = measurement
+  const { told: configured, copies } = measurement
   if (isLate(metric, measurement)) {
     return {
       ...metric,
-      availability: addAvailability(
-        availability,
-        undefined,
-        undefined,
-        "the source returned only stale data",
-      ),
+      availability: addAvailability(availability, undefined, undefined, {
+        ...measurement,
+        told: undefined,
+        blind: "the source returned only stale data",
+      }),
     }
   }
   const { canary, control: baseline } = amountsIn(policy, observedInterval(policy, measurement, "judged"))
   return addInterval(options, metric, measurement, "judged", {
-    availability: addAvailability(availability, canary, baseline, noDataReason, configured),
+    availability: addAvailability(availability, canary, baseline, measurement),
     split: configured ? addTraffic(metric.split, configured, canary ?? 0, baseline ?? 0) : metric.split,
     copies: copies ? addCopies(metric.copies, copies) : metric.copies,
   })
@@ -288,7 +287,8 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
   return summaries.map(({ policy, availability, summary, doubt, learned, split, start, until }, i) => {
     const accusation = accusations[i] ?? { evidence: 0, guilty: undefined }
     const { kind, because } = conclude(
-      availability,
+      // The first edition took any pause for missing traffic.
+      state.options.edition === 1 ? { ...availability, maxMissed: undefined } : availability,
       explainMargin(summary, policy, learned),
       accusation,
       doubt,

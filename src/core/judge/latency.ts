@@ -1,3 +1,4 @@
+import { formatCount, formatMilliseconds, quantileName } from "../model/format-numbers.ts"
 import type { MetricPolicy } from "../model/policy.ts"
 import type { Summary } from "../model/verdict.ts"
 import type { Bets } from "./bets.ts"
@@ -5,7 +6,6 @@ import { exceedsTolerance, formatRange, rangeOf } from "./bucket-ranges.ts"
 import type { DenseHistogram } from "./dense-histogram.ts"
 import { addHistogram, emptyHistogram } from "./dense-histogram.ts"
 import { differenceOf, quantileInterval } from "./display-interval.ts"
-import { formatCount, formatMilliseconds, quantileName } from "./format-numbers.ts"
 import { bucketAtOrAbove, countAbove, noTails, totalOf } from "./histogram.ts"
 import type { LevelRows } from "./latency-level.ts"
 import {

@@ -1,7 +1,7 @@
+import { formatPercent } from "../model/format-numbers.ts"
 import type { Copies } from "../model/measurement.ts"
 import type { MetricPolicy } from "../model/policy.ts"
 import { missingCopies } from "./copies.ts"
-import { formatPercent } from "./format-numbers.ts"
 import type { Differences, Learned, Sides } from "./instance-differences.ts"
 import { areInstancesKnown, learnedFrom } from "./instance-differences.ts"
 import type { Widened } from "./margins.ts"

@@ -1,5 +1,5 @@
+import { formatCount } from "../model/format-numbers.ts"
 import type { Verdict } from "../model/verdict.ts"
-import { formatCount } from "./format-numbers.ts"
 import type { TargetSummary } from "./targets.ts"
 import type { Evidence } from "./warm-up-learning.ts"
 

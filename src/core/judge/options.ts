@@ -1,5 +1,6 @@
+import { defaultAlpha } from "../model/false-alarms.ts"
 import type { Duration } from "../model/time.ts"
-import { defaultAlpha } from "../model/verdict.ts"
+import type { Edition } from "../model/verdict.ts"
 import type { StartRecord } from "./previous-start.ts"
 
 export type JudgeOptions = {
@@ -19,6 +20,8 @@ export type JudgeOptions = {
   readonly allowsColdStart?: boolean | undefined
   /** By latency metric: how the baseline's release started. */
   readonly previousStarts?: Readonly<Record<string, StartRecord>> | undefined
+  /** Only for recomputing the verdicts of an earlier version. */
+  readonly edition?: Edition | undefined
 }
 
 const defaults: JudgeOptions = { alpha: defaultAlpha, promotionAlpha: 0.05, minSamples: 100, solo: false }
@@ -30,6 +33,7 @@ export function withDefaults(given: Partial<JudgeOptions>): JudgeOptions {
     promotionAlpha: given.promotionAlpha ?? defaults.promotionAlpha,
     minSamples: given.minSamples ?? defaults.minSamples,
     solo: given.solo ?? defaults.solo,
+    ...(given.edition ? { edition: given.edition } : {}),
     ...(given.harm ? { harm: true } : {}),
     ...(given.added?.length ? { added: given.added } : {}),
     ...(given.allowsColdStart ? { allowsColdStart: true, previousStarts: given.previousStarts ?? {} } : {}),

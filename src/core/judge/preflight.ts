@@ -1,6 +1,6 @@
+import { defaultAlpha } from "../model/false-alarms.ts"
+import { formatCount, formatNumber, formatPercent } from "../model/format-numbers.ts"
 import type { MetricPolicy } from "../model/policy.ts"
-import { defaultAlpha } from "../model/verdict.ts"
-import { formatCount, formatNumber, formatPercent } from "./format-numbers.ts"
 import { project } from "./projection.ts"
 
 /** The regressions that a comparison can find at this traffic, estimated before it starts. */

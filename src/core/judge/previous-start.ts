@@ -1,18 +1,14 @@
 import type { Measurement } from "../model/measurement.ts"
-import type { Duration, Instant } from "../model/time.ts"
+import { thresholds } from "../model/thresholds.ts"
+import type { Instant } from "../model/time.ts"
 import { addHistogram, type DenseHistogram, emptyHistogram, quantileBuckets } from "./dense-histogram.ts"
 import { middleOf, totalOf } from "./histogram.ts"
 import { instancesOf } from "./instance-share.ts"
 import { readTails } from "./readings.ts"
-
-/** How far an instance has come since its first request. */
-export type Progress = { readonly age: Duration; readonly requests: number }
+import type { Progress } from "./warmth.ts"
 
 /** The latency of a release's first instances, in consecutive periods that each double the requests. */
 export type StartRecord = readonly { readonly until: Progress; readonly latenciesMs: readonly number[] }[]
-
-/** No instance counts as cold for longer than this. */
-export const longestStart: Duration = 10 * 60_000
 
 const firstPeriodRequests = 20
 
@@ -38,7 +34,7 @@ function recordStart(measurements: readonly Measurement[]): StartRecord {
     const tails = readTails(canary)
     if (!tails || totalOf(tails) === 0) continue
     since ??= from
-    if (from - since > longestStart) break
+    if (from - since > thresholds.warmth.longest) break
     for (const { id } of instancesOf(canary)) instances.add(id)
     requests += totalOf(tails) / Math.max(1, instances.size)
     period = addHistogram(period, tails.histogram)

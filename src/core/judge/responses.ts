@@ -1,9 +1,10 @@
+import type { Change } from "../model/finding.ts"
+import { formatCount } from "../model/format-numbers.ts"
 import type { Observation, PathCount } from "../model/measurement.ts"
 import type { MetricPolicy } from "../model/policy.ts"
 import type { DifferingPath } from "../model/verdict.ts"
 import { isAccepted } from "../responses/accepted.ts"
 import { logSum } from "./bets.ts"
-import { formatCount } from "./format-numbers.ts"
 import type { MetricSummary, Promotion } from "./metric-summary.ts"
 import { tooFewRequests } from "./metric-summary.ts"
 import type { ObservedInterval } from "./observed-interval.ts"
@@ -100,7 +101,7 @@ export function summariseResponses(
   options: JudgeOptions,
 ): MetricSummary {
   const intended = acceptedBy(policy)
-  const accepted = (path: PathCount) => isAccepted(intended, path.endpoint, path.path)
+  const accepted = (path: PathCount) => isAccepted(intended, changeOf(path))
   const weighed = state.paths
     .map((path, i) => ({ path, share: shareOfPath(i) }))
     .filter(({ path }) => !accepted(path))
@@ -141,7 +142,18 @@ export function summariseResponses(
   }
 }
 
-const withState = (path: PathCount, state: DifferingPath["state"]): DifferingPath => ({ ...path, state })
+const withState = (path: PathCount, state: DifferingPath["state"]): DifferingPath => ({
+  ...path,
+  ...changeOf(path),
+  state,
+})
+
+/** Accepting another content at a path must not accept the loss of the fields below it. */
+const changeOf = ({ endpoint, path, structural }: PathCount): Change => ({
+  endpoint,
+  path,
+  ...(!structural && { variant: "value" }),
+})
 
 const isStructuralProof = ({ structural, confirmed, noise }: PathCount): boolean =>
   structural && confirmed >= structuralProof && noise === 0

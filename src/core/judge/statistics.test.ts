@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest"
+import { formatCount, formatNumber, formatPercent } from "../model/format-numbers.ts"
 import type { Histogram } from "../model/measurement.ts"
 import {
   addHistogram,
@@ -12,7 +13,6 @@ import type { Dispersion } from "./dispersion.ts"
 import { phiOf, scatterOf, usualDispersion, withSplit } from "./dispersion.ts"
 import { differenceOf, poissonInterval, wilson } from "./display-interval.ts"
 import { binomial, chanceFrom } from "./fixtures.ts"
-import { formatCount, formatNumber, formatPercent } from "./format-numbers.ts"
 import {
   bucketAtOrAbove,
   bucketAtOrBelow,

@@ -1,6 +1,6 @@
+import { formatMilliseconds, formatNumber, formatPercent, quantileName } from "../model/format-numbers.ts"
 import type { MetricPolicy } from "../model/policy.ts"
 import { logSum } from "./bets.ts"
-import { formatMilliseconds, formatNumber, formatPercent, quantileName } from "./format-numbers.ts"
 import type { Counts } from "./interval-counts.ts"
 import type { JudgeOptions, Pace } from "./options.ts"
 import type { Bound, TargetEvidence } from "./target-evidence.ts"

@@ -1,11 +1,11 @@
+import { formatPercent } from "../model/format-numbers.ts"
 import type { ConfiguredWeight } from "../model/measurement.ts"
+import { thresholds } from "../model/thresholds.ts"
 import type { Bets } from "./bets.ts"
 import { bettingRules, openBets, settle } from "./bets.ts"
-import { certain } from "./data-availability.ts"
 import type { Dispersion } from "./dispersion.ts"
 import { scatterOf, usualDispersion, withSplit } from "./dispersion.ts"
 import { effectsOf } from "./effects.ts"
-import { formatPercent } from "./format-numbers.ts"
 import { riskRatioLogEs } from "./risk-ratio.ts"
 
 /**
@@ -95,7 +95,7 @@ function addUnits(past: Split, configured: ConfiguredWeight, canary: number, bas
  */
 function afterGap(split: Split, { due, before }: Gap): Split {
   const outages = split.outages ?? 0
-  if (due < certain || outages >= maxOutages) return { ...split, gap: undefined }
+  if (due < thresholds.silence.noData || outages >= maxOutages) return { ...split, gap: undefined }
   return { ...before, outages: outages + 1 }
 }
 

@@ -1,23 +1,15 @@
 import type { InstanceId } from "./ids.ts"
+import { historyName, type SignalName } from "./signal-table.ts"
 import type { Duration } from "./time.ts"
-
-/** Default signals need no configuration and look for gross regressions that overall metrics hide. */
-export const basicSignalNames = ["endpoints", "log_errors", "memory_growth", "cpu_usage"] as const
-
-/** The signals for which the router follows visits and samples responses. */
-export const inspectedSignalNames = ["visitors", "content", "protection"] as const
-
-export const signalNames = [...basicSignalNames, ...inspectedSignalNames] as const
-export type SignalName = (typeof signalNames)[number]
 
 /** The name of a rehearsal's verdict. */
 export const rehearsalName = "rehearsal"
 
 export type SignalsPolicy = {
-  readonly enabled: readonly (typeof basicSignalNames)[number][]
+  readonly enabled: readonly SignalName[]
   /** Stored apart, because after a downgrade an unknown name in `enabled` would break the judge. */
-  readonly inspected?: readonly (typeof inspectedSignalNames)[number][] | undefined
-  /** Whether regions are compared with the time before a release. It has no verdict of its own. */
+  readonly inspected?: readonly SignalName[] | undefined
+  /** Whether regions are compared with the time before a release. */
   readonly history?: true | undefined
   /** Intended changes, in the syntax of `responses.accept`. */
   readonly accept: readonly string[]
@@ -26,6 +18,14 @@ export type SignalsPolicy = {
 export const enabledSignals = (signals: SignalsPolicy | undefined): readonly SignalName[] => [
   ...(signals?.enabled ?? []),
   ...(signals?.inspected ?? []),
+]
+
+/** The signals that a decision table meets. Every finding of `history` is a failure. */
+export const judgedSignals = (
+  signals: SignalsPolicy | undefined,
+): readonly { readonly name: string; readonly critical: boolean }[] => [
+  ...enabledSignals(signals).map((name) => ({ name, critical: false })),
+  ...(signals?.history ? [{ name: historyName, critical: true }] : []),
 ]
 
 export type Sides<T> = { readonly canary: T; readonly baseline: T }

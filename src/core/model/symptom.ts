@@ -1,3 +1,4 @@
+import type { Report } from "./finding.ts"
 import type { Resource } from "./history.ts"
 import type { RegionName, RolloutNumber } from "./ids.ts"
 import type { Duration, Instant } from "./time.ts"
@@ -34,7 +35,9 @@ export type Trend = "normal" | "worse" | "unclear"
 export type Assessment = {
   readonly symptom?: Symptom | undefined
   /** The latest period was clearly worse, but it is too early to call that a symptom. */
-  readonly doubt?: string | undefined
+  readonly hint?: string | undefined
+  /** Whether its requests could be compared with the time before the release. */
+  readonly comparison?: Pick<Report, "coverage" | "summary"> | undefined
   /** The control plane has just taken over, and has not seen the region's traffic yet. */
   readonly isPending?: true | undefined
   /** The symptom of an open suspicion since its latest step. */

@@ -1,10 +1,19 @@
 import type { PathCount } from "./measurement.ts"
+import { thresholds } from "./thresholds.ts"
 
-/** One false alarm in two hundred comparisons at most. */
-export const defaultAlpha = 0.005
+/** The evidence (log) that is rare for an equal release, but too weak to call one worse. */
+export const leaning: number = Math.log(thresholds.evidence.leaning)
 
-/** Evidence (log) that is rare for an equal release, but too weak to call one worse. */
-export const leaning = Math.log(20)
+/** The evidence (log) from which an inconclusive window is extended. */
+export const worthWaiting: number = Math.log(thresholds.evidence.extension)
+
+/**
+ * Changes when the same measurements lead to other verdicts, so that stored ones can still be recomputed. Evidence
+ * without an edition is of the first.
+ */
+export type Edition = 1 | 2
+
+export const currentEdition: Edition = 2
 
 /**
  * `ok`: worse than the margin is excluded. `worse`: proven at the rollout's alpha. `unsure`: too little data.
@@ -64,8 +73,9 @@ export type Verdict = {
   readonly paths?: readonly DifferingPath[] | undefined
 }
 
-/** A response path that differs more often on the canary than between baseline instances. */
+/** The stored form of a finding. `structural`: it is a failure. `raw` and `noise`: its counts on the two sides. */
 export type DifferingPath = PathCount & {
+  readonly variant?: string | undefined
   /** `proven`: significant, or a structure that never varied before. `accepted`: marked as intended. */
   readonly state: "proven" | "suspected" | "accepted"
   /** For a default signal: the place and the numbers. */

@@ -32,7 +32,7 @@ export function haltingChanges(app: Application, rollout: Rollout): readonly Dif
   const accepted = acceptedChanges(app, rollout)
   return lastEvaluation.verdicts
     .flatMap((verdict) => (isSignal(rollout, verdict) ? (verdict.paths ?? []) : []))
-    .filter(({ endpoint, path }) => !isAccepted(accepted, endpoint, path))
+    .filter((change) => !isAccepted(accepted, change))
 }
 
 /**

@@ -1,15 +1,31 @@
+import type { Change } from "../model/finding.ts"
 import { endpointOf } from "./endpoint-name.ts"
 import { isName } from "./flatten.ts"
 
-/** Whether a change at this path, or at one above it, was accepted for this release. */
-export function isAccepted(accepted: readonly string[], endpoint: string, path: string): boolean {
-  return accepted.some((pattern) => {
-    if (pattern.startsWith("log ")) return path.startsWith("log ") && path.includes(pattern.slice(4), 4)
-    const [, template, bare = pattern] = /^([A-Z-]+ \/\S*) (.*)$/s.exec(pattern) ?? []
-    if (template !== undefined && !coversEndpoint(template, endpoint) && !isSpelledOut(template, endpoint))
-      return false
-    return path === bare || path.startsWith(`${bare}.`) || path.startsWith(`${bare}[`)
+/**
+ * Whether a change was accepted for this release. An entry with a variant, such as `body=smaller`, covers only that.
+ * One without covers all variants, and the paths below it.
+ */
+export function isAccepted(accepted: readonly string[], { endpoint, path, variant }: Change): boolean {
+  return accepted.some((entry) => {
+    if (entry.startsWith("log ")) return path.startsWith("log ") && path.includes(entry.slice(4), 4)
+    const named = changeAt(entry, endpoint)
+    if (named === undefined) return false
+    if (variant !== undefined && named === `${path}=${variant}`) return true
+    return path === named || path.startsWith(`${named}.`) || path.startsWith(`${named}[`)
   })
+}
+
+/** Whether an endpoint is meant to return another status, so that it no longer has to work. */
+export const isRetired = (accepted: readonly string[], endpoint: string): boolean =>
+  accepted.some((entry) => /^status(=|$)/.test(changeAt(entry, endpoint) ?? ""))
+
+/** An entry without its endpoint; undefined if it is about another one. */
+function changeAt(entry: string, endpoint: string): string | undefined {
+  const [, template, named = entry] = /^([A-Z-]+ \/\S*) (.*)$/s.exec(entry) ?? []
+  const applies =
+    template === undefined || coversEndpoint(template, endpoint) || isSpelledOut(template, endpoint)
+  return applies ? named : undefined
 }
 
 /** Up to 42252ea, comparisons of responses kept slugs and file names, so existing entries may have them. */
@@ -57,24 +73,19 @@ export function isBlanket(pattern: string): boolean {
 }
 
 /** The entry of `responses.accept` that accepts exactly this change. */
-export const acceptEntry = ({
-  endpoint,
-  path,
-}: {
-  readonly endpoint: string
-  readonly path: string
-}): string => (endpoint === "" ? path : `${endpoint} ${path}`)
+export const acceptEntry = ({ endpoint, path, variant }: Change): string =>
+  `${endpoint === "" ? "" : `${endpoint} `}${path}${variant === undefined ? "" : `=${variant}`}`
 
 /** Why a path cannot be accepted; undefined for a valid one. */
 export function pathProblem(path: string): string | undefined {
   const bare = path.replace(/^[A-Z-]+ \/\S* /, "")
   const isValid =
-    /^(status|errors|latency|disconnects|visitors|html|access|robots|canonical|header [a-z-]+|body([.[].{1,300})?)$/.test(
+    /^(status|errors|latency|disconnects|visitors|html|access|robots|canonical|header [a-z-]+|body([.[].{1,300})?)(=[\w@$ -]{1,80})?$/.test(
       bare,
     ) || /^(memory|files|connections|cpu|requests|log \S.{2,300})$/.test(path)
   return isValid
     ? undefined
     : `"${path}" is not a change that can be accepted. Use status, errors, latency, disconnects, visitors, body, ` +
         `body.FIELD, html, access, robots, canonical or ` +
-        `"header NAME", optionally after an endpoint ("GET /items/:id status"); or requests, memory, files, connections, cpu or "log TEXT"`
+        `"header NAME", optionally after an endpoint and with a variant ("GET /items/:id status=404"); or requests, memory, files, connections, cpu or "log TEXT"`
 }

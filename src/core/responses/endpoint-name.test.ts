@@ -21,6 +21,8 @@ it.each([
 ])("keeps %s", (path) => expect(endpointOf("GET", path)).toBe(`GET ${path}`))
 
 it("still accepts a change by the name that earlier versions gave its endpoint", () => {
-  expect(isAccepted(["GET /blog/top-10 status"], endpointOf("GET", "/blog/top-10"), "status")).toBe(true)
-  expect(isAccepted(["GET /blog/10 status"], "GET /blog/:id", "status")).toBe(false)
+  expect(
+    isAccepted(["GET /blog/top-10 status"], { endpoint: endpointOf("GET", "/blog/top-10"), path: "status" }),
+  ).toBe(true)
+  expect(isAccepted(["GET /blog/10 status"], { endpoint: "GET /blog/:id", path: "status" })).toBe(false)
 })

@@ -108,10 +108,10 @@ describe("differences", () => {
 
 describe("an accepted change", () => {
   it("covers its path and what is below it, everywhere or at one endpoint", () => {
-    expect(isAccepted(["body.price"], "GET /items", "body.price.net")).toBe(true)
-    expect(isAccepted(["body.price"], "GET /items", "body.prices")).toBe(false)
-    expect(isAccepted(["GET /items body.price"], "GET /items", "body.price")).toBe(true)
-    expect(isAccepted(["GET /items body.price"], "GET /orders", "body.price")).toBe(false)
+    expect(isAccepted(["body.price"], { endpoint: "GET /items", path: "body.price.net" })).toBe(true)
+    expect(isAccepted(["body.price"], { endpoint: "GET /items", path: "body.prices" })).toBe(false)
+    expect(isAccepted(["GET /items body.price"], { endpoint: "GET /items", path: "body.price" })).toBe(true)
+    expect(isAccepted(["GET /items body.price"], { endpoint: "GET /orders", path: "body.price" })).toBe(false)
   })
 
   it("must be a response path", () => {

@@ -80,7 +80,7 @@ describe("accepting a finding", () => {
     ["GET /blog/old status", "GET /:locale/old", false],
     ["GET /acme/old status", "GET /:tenant/old", true],
   ])("%s at %s: %s", (entry, endpoint, isCovered) => {
-    expect(isAccepted([entry], endpoint, "status")).toBe(isCovered)
+    expect(isAccepted([entry], { endpoint, path: "status" })).toBe(isCovered)
   })
 
   it.each(["visitors", "html", "access", "robots", "canonical"])(

@@ -30,11 +30,8 @@ export const maxTraits = 10_000
 /** Features of `EndpointCounts` under `wholeRoute`: the responses that each signal has examined. */
 export const examined = { content: "examined:content", protection: "examined:protection" } as const
 
-/** The same for the anonymous requests that were served or refused. */
+/** The same for the anonymous requests that were refused, without which an opened endpoint cannot show. */
 export const examinedAccess = "examined:access"
-
-export const signalOf = (kind: TraitKind): keyof typeof examined =>
-  kind === "header" || kind === "access" ? "protection" : "content"
 
 /** The feature of `EndpointCounts` that counts one state of a trait. */
 export const traitFeature = ({ kind, name }: TraitId, state: string): string =>

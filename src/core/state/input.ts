@@ -1,5 +1,6 @@
 import type { CertificateProblem } from "../model/certificate-problem.ts"
 import type { ConfigChange } from "../model/configuration.ts"
+import type { Gap } from "../model/finding.ts"
 import type {
   CommitId,
   Digest,
@@ -204,8 +205,11 @@ export type Fact =
       readonly assessment?: Assessment | undefined
       /** Absent if the router's counters were never read. */
       readonly traffic?: StageTraffic | undefined
-      /** A default signal has a hint of a regression that is too weak for its verdict. */
-      readonly hasDoubt?: boolean | undefined
+      /** Findings that are too weak for a verdict. */
+      readonly hints?: readonly string[] | undefined
+      readonly gaps?: readonly Gap[] | undefined
+      /** Describes the region's failing requests, while the status reports them. */
+      readonly regionErrors?: string | undefined
       /** Logs or resources are missing at present, so a regression could go unnoticed. */
       readonly isIncomplete?: boolean | undefined
       /** The start of the comparison that was measured; 0 for a rollout's first one. */

@@ -1,4 +1,5 @@
 import type { Cost } from "../model/cost.ts"
+import type { Gap } from "../model/finding.ts"
 import type { CommitId, InstanceId, JobId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { Migrations } from "../model/migrations.ts"
 import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
@@ -289,6 +290,10 @@ export type Evaluation = {
   readonly at: Instant
   readonly stage: Stage
   readonly verdicts: readonly Verdict[]
+  /** Weak findings, which keep a window from ending early. */
+  readonly hints?: readonly string[] | undefined
+  /** The signals and endpoints that could not have stopped the release. */
+  readonly gaps?: readonly Gap[] | undefined
   readonly decision: Decision
   readonly evidence: string
   /** The requests that the release has served in this stage; only in a rehearsal or a stage that may end early. */

@@ -2,7 +2,7 @@ import type { RolloutNumber } from "../../core/model/ids.ts"
 import type { ConfiguredWeight, Measurement, Observation } from "../../core/model/measurement.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
-import type { Verdict } from "../../core/model/verdict.ts"
+import { currentEdition, type Verdict } from "../../core/model/verdict.ts"
 import type { Application, Region } from "../../core/state/application.ts"
 import type { Cohort, MeasureSpec } from "../../core/state/effects.ts"
 import { type Fact, poolNumber, type StageTraffic } from "../../core/state/input.ts"
@@ -159,8 +159,11 @@ export class AnalysisRun {
       intervals: this.#intervals.length,
       observed,
       verdicts: found,
+      edition: currentEdition,
     })
     if (kept === "fenced") return "fenced"
+    const { hints, gaps } = this.#comparison.signals()
+    const isHanging = inFlightOn(spec.canary, servers) > (this.#counted?.canary ?? 0)
     return {
       type: "evaluated",
       rollout: spec.rollout,
@@ -170,9 +173,8 @@ export class AnalysisRun {
       observed,
       evidence: kept.hash,
       traffic: this.#counted,
-      hasDoubt:
-        this.#comparison.doubts().length > 0 ||
-        inFlightOn(spec.canary, servers) > (this.#counted?.canary ?? 0),
+      hints: isHanging ? [...hints, "most of the canary's requests are still waiting for a response"] : hints,
+      gaps,
       ...(this.#signals.isBehind && { isIncomplete: true }),
     }
   }

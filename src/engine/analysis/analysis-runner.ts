@@ -1,6 +1,7 @@
 import { ofKind, type Subject } from "../../core/conditions/condition.ts"
+import type { RequestErrors } from "../../core/conditions/request-errors.ts"
 import { runningAnalysis } from "../../core/external/analyses.ts"
-import type { RolloutNumber } from "../../core/model/ids.ts"
+import type { RegionName, RolloutNumber } from "../../core/model/ids.ts"
 import type { Assessment } from "../../core/model/symptom.ts"
 import type { MeasureSpec, RehearsalSpec } from "../../core/state/effects.ts"
 import type { ExternalAnalysis } from "../../core/state/external.ts"
@@ -21,6 +22,8 @@ export type RunnerParts = CounterSources & {
   /** The comparisons that the last turn wanted. */
   readonly wanted: () => readonly MeasureSpec[]
   readonly assessmentOf: (rollout: RolloutNumber) => Assessment | undefined
+  /** The failing requests that the status reports, by region. */
+  readonly requestErrors: () => ReadonlyMap<RegionName, RequestErrors>
   /** Called when the store reports that another control plane holds the application. */
   readonly onFenced: () => void
 }
@@ -163,9 +166,11 @@ export class AnalysisRunner {
   #withRouting(fact: Fact): Fact {
     if (fact.type !== "evaluated") return fact
     const routers = [...this.#of.cluster().servers.values()].flatMap(({ router }) => router ?? [])
+    const errors = this.#of.requestErrors().get(this.#of.ledger.state.rollouts[fact.rollout]?.region ?? "")
     return {
       ...fact,
       assessment: this.#of.assessmentOf(fact.rollout),
+      regionErrors: errors?.isIsolated ? undefined : errors?.message,
       refusing: routers.flatMap((router) => router.refusing ?? []),
       routesUnknown: routers.length === 0 || ofKind(this.#of.conditions.all, "routes-unknown").length > 0,
     }

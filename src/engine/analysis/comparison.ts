@@ -1,11 +1,10 @@
 import { recordStarts, type StartRecord } from "../../core/judge/previous-start.ts"
-import { type ColdAllowance, coldAllowance } from "../../core/judge/signals/cold-endpoints.ts"
-import { doubtsOf } from "../../core/judge/signals/doubts.ts"
-import type { Change } from "../../core/judge/signals/regression.ts"
-import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
+import { alphasOf, judgeSignals, noSignals, observeSignal } from "../../core/judge/signals/signals.ts"
+import { coldSlowdownAt } from "../../core/judge/warmth.ts"
 import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
+import type { Judgement } from "../../core/model/finding.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
-import type { Verdict } from "../../core/model/verdict.ts"
+import type { Edition, Verdict } from "../../core/model/verdict.ts"
 import type { JudgedBy } from "../../core/state/effects.ts"
 import type { Interval } from "../../ports/evidence.ts"
 import { isDelayedRouter, routerDelayOf } from "./delayed-counters.ts"
@@ -22,6 +21,8 @@ export type Basis = JudgedBy & {
   readonly answersWithin: Duration
   /** By latency metric: how the baseline's release started. */
   readonly previousStarts?: Readonly<Record<string, StartRecord>> | undefined
+  /** Absent: the current one. */
+  readonly edition?: Edition | undefined
 }
 
 /** How a release started, from the stored intervals of its own rollout. Mirrored requests are not user traffic. */
@@ -41,7 +42,7 @@ export class Comparison {
   readonly #judge: Judge
   #signals = noSignals
   /** Computed on demand, once for each state of the signals. */
-  #doubts: readonly Change[] | undefined
+  #judgement: Judgement | undefined
   /** Metrics with at least one measurement, including one that only says why there is no data. */
   readonly #measured = new Set<string>()
   readonly #judgedSince = new Map<number, Instant>()
@@ -50,7 +51,7 @@ export class Comparison {
     const others = basis.metrics.filter((metric) => !isEndpointMetric(metric))
     // Visitors are counted only beside a baseline.
     this.#basis = basis.compared ? basis : { ...basis, metrics: others }
-    this.#judge = judgeFor({ ...basis, metrics: others, alpha: alphaOfMetrics(this.#basis) })
+    this.#judge = judgeFor({ ...basis, metrics: others, alpha: alphasOf(this.#basis).ofMetrics })
   }
 
   /**
@@ -82,8 +83,10 @@ export class Comparison {
     // Default signals are collected after the warm-up only.
     for (const { signal } of all) {
       if (!signal) continue
-      this.#signals = observeSignal(this.#signals, signal, this.#basis, this.#coldAllowance(step, to))
-      this.#doubts = undefined
+      const slowdown = coldSlowdownAt(to - (this.#judgedSince.get(step) ?? to), this.#judge.coldLatencyMs())
+      const cold = this.#basis.allowsColdStart ? { at: to, slowdown } : undefined
+      this.#signals = observeSignal(this.#signals, signal, this.#basis, cold)
+      this.#judgement = undefined
     }
     const measurements = all.filter(({ signal }) => !signal)
     if (!judged) {
@@ -97,13 +100,8 @@ export class Comparison {
     }
   }
 
-  #coldAllowance(step: number, at: Instant): ColdAllowance | undefined {
-    if (!this.#basis.allowsColdStart) return undefined
-    return coldAllowance(at, this.#judgedSince.get(step) ?? at, this.#judge.coldLatencyMs())
-  }
-
   verdicts(): readonly Verdict[] {
-    return [...this.#judge.verdicts(), ...signalVerdicts(this.#signals, this.#basis)]
+    return [...this.#judge.verdicts(), ...this.signals().verdicts]
   }
 
   /** The verdicts, with "unsure" instead of "nodata" while a source's first response is pending. */
@@ -134,9 +132,9 @@ export class Comparison {
     )
   }
 
-  doubts(): readonly Change[] {
-    this.#doubts ??= doubtsOf(this.#signals, this.#basis.signals)
-    return this.#doubts
+  signals(): Judgement {
+    this.#judgement ??= judgeSignals(this.#signals, this.#basis)
+    return this.#judgement
   }
 
   sourceBroken(): boolean {

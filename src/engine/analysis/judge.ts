@@ -51,7 +51,8 @@ export function judgeFor({
   alpha,
   allowsColdStart,
   previousStarts,
-}: JudgedBy & Pick<JudgeOptions, "previousStarts"> & { readonly compared: boolean }): Judge {
+  edition,
+}: JudgedBy & Pick<JudgeOptions, "previousStarts" | "edition"> & { readonly compared: boolean }): Judge {
   const own = startJudge(metrics, {
     minSamples,
     solo: !compared,
@@ -60,6 +61,7 @@ export function judgeFor({
     alpha,
     allowsColdStart: allowsColdStart && judge === undefined,
     previousStarts,
+    edition,
   })
   const names = new Set(metrics.map(({ name }) => name))
   if (judge === undefined || !compared)

@@ -1,7 +1,8 @@
 import { noRehearsal, rehearsalVerdict } from "../../core/judge/rehearsal/rehearsal.ts"
-import { toleratedBy } from "../../core/judge/signals/signals.ts"
+import { defaultAlpha } from "../../core/model/false-alarms.ts"
 import type { Sides } from "../../core/model/signals.ts"
-import { defaultAlpha, type Verdict } from "../../core/model/verdict.ts"
+import type { Verdict } from "../../core/model/verdict.ts"
+import { tolerancesOf } from "../../core/responses/outcome-rules.ts"
 import type { Application, Instance } from "../../core/state/application.ts"
 import type { MeasureSpec, RehearsalSpec } from "../../core/state/effects.ts"
 import type { AnalysisFact } from "../../core/state/input.ts"
@@ -31,8 +32,7 @@ export class RehearsalRun {
     const settings = {
       alpha: spec.alpha ?? defaultAlpha,
       accept: rehearsal.accept,
-      errorRate: toleratedBy(spec.metrics, "error-proportion"),
-      latencyMs: toleratedBy(spec.metrics, "latency-quantile"),
+      ...tolerancesOf(spec.metrics),
     }
     const popular = "blind" in reading ? [] : (reading.routes[spec.canary.route]?.popular ?? [])
     const addresses = (): Sides<readonly string[]> => addressesOf(state(), spec)

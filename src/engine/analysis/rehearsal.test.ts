@@ -179,7 +179,7 @@ describe("over HTTP", () => {
     [
       "another kind of content",
       at("/api/item", { headers: { "content-type": "text/html" } }),
-      /HTML instead of JSON/,
+      /requests returned HTML/,
       false,
     ],
     [
@@ -199,7 +199,7 @@ describe("over HTTP", () => {
     [
       "a lost header",
       (reply) => delete reply.headers["x-frame-options"],
-      /x-frame-options.*other endpoints/,
+      /x-frame-options.*and 3 more/,
       false,
     ],
   ])("finds %s", async (_, change, because, critical) => {

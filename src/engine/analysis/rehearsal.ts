@@ -1,4 +1,3 @@
-import { graceTime } from "../../core/judge/cold-start.ts"
 import {
   endpointToRepeat,
   isProven,
@@ -7,6 +6,7 @@ import {
   type RehearsalSettings,
   rehearsalVerdict,
 } from "../../core/judge/rehearsal/rehearsal.ts"
+import { isYoung, mayBeCold } from "../../core/judge/warmth.ts"
 import { sumOf } from "../../core/model/counts.ts"
 import type { Sides } from "../../core/model/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
@@ -54,9 +54,6 @@ const limits = {
   /** Requests in a row that the previous release fails, or that reach no instance. */
   failures: 5,
 } as const
-
-/** The requests after which an instance must be warm, as in the live analysis. */
-const warmAfter = 300
 
 /**
  * Sends the same safe requests to the previous and the new release, one at a time, and repeats those that differ until
@@ -166,7 +163,7 @@ export class Rehearsal {
       const next = own[Math.floor(turn / 2) % own.length]
       if (!next) return
       const suspect = own.find((request) => request === this.#suspects.get(next.endpoint))
-      if (this.#state.pairs >= limits.pairs || this.#elapsed >= this.#coldFor + limits.time)
+      if (this.#state.pairs >= limits.pairs || this.#isOutOfTime)
         this.#cutShort = `${endpoint} still differed at the limit of its time`
       else await this.#send(turn % 2 === 0 ? (suspect ?? next) : next)
     }
@@ -203,8 +200,7 @@ export class Rehearsal {
       const [baseline, canary] = [all.baseline[0], all.canary[this.#state.pairs % all.canary.length]]
       if (baseline && canary) return { baseline, canary }
       if (!baseline) this.#cutShort = "the previous release has no healthy instance"
-      else if (this.#elapsed >= this.#coldFor + limits.time)
-        this.#cutShort = "the release has no healthy instance"
+      else if (this.#isOutOfTime) this.#cutShort = "the release has no healthy instance"
       else await this.#parts.clock.sleep(500, this.#signal)
     }
     return undefined
@@ -241,7 +237,10 @@ export class Rehearsal {
   #observe(request: Rehearsed, address: string, chains: Sides<ProbeChain>): void {
     const key = `${address} ${request.target}`
     const instances = Math.max(1, this.#parts.addresses().canary.length)
-    const isCold = this.#elapsed < this.#coldFor || this.#state.pairs < warmAfter * instances
+    const isCold = mayBeCold(
+      { age: this.#elapsed, requests: this.#state.pairs / instances },
+      this.#spec.warmup,
+    )
     const warmth = !this.#served.has(key) ? "first" : isCold ? "cold" : "warm"
     this.#served.add(key)
     const pair = { ...chains, endpoint: request.endpoint, at: this.#elapsed, warmth } as const
@@ -253,8 +252,8 @@ export class Rehearsal {
     return this.#parts.clock.now() - this.#startedAt
   }
 
-  get #coldFor(): Duration {
-    return Math.max(graceTime, this.#spec.warmup)
+  get #isOutOfTime(): boolean {
+    return !isYoung(this.#elapsed - limits.time, this.#spec.warmup)
   }
 
   get #isOver(): boolean {

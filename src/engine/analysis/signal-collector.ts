@@ -1,12 +1,11 @@
 import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
 import type { Measurement } from "../../core/model/measurement.ts"
+import { type SignalName, signalsFrom } from "../../core/model/signal-table.ts"
 import {
   type EndpointCounts,
   enabledSignals,
-  inspectedSignalNames,
   type LogCounts,
   type SignalData,
-  type SignalName,
 } from "../../core/model/signals.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Application } from "../../core/state/application.ts"
@@ -93,13 +92,13 @@ export class SignalCollector {
         })
     }
     const { clock, pace } = this.#parts
-    start("endpoints", ["endpoints", ...inspectedSignalNames], async () =>
+    start("endpoints", signalsFrom("requests", "inspection"), async () =>
       endpointsBetween(spec, last, current),
     )
-    start("logs", ["log_errors"], () =>
+    start("logs", signalsFrom("logs"), () =>
       withTimeout(clock, pace.call, signal, (limit) => this.#readLogs(spec, last, current, limit)),
     )
-    start("resources", ["memory_growth", "cpu_usage"], () => this.#readResources(state, spec, current))
+    start("resources", signalsFrom("resources"), () => this.#readResources(state, spec, current))
   }
 
   /** Why a signal cannot be measured at present. */

@@ -1,4 +1,4 @@
-import { decideAction, situation } from "../../core/decision/decide-action.ts"
+import { actionFor } from "../../core/decision/decide-action.ts"
 import type { Measurement, Observation } from "../../core/model/measurement.ts"
 import type { Action, Policy } from "../../core/model/policy.ts"
 import type { Duration } from "../../core/model/time.ts"
@@ -74,11 +74,8 @@ function endingOf(lines: readonly ComparisonLine[], basis: Basis, decisions: Pol
   for (const { interval, verdicts, sourceBroken } of evaluationsOf(lines, basis)) {
     began ??= interval.from
     harmed += harmIn(interval.measurements)
-    const current = situation(verdicts, { sourceBroken, probesFailing: false, reversible: true })
-    const { action, because } = decideAction(decisions, current)
-    const worst = verdicts.find(({ kind }) => kind === "worse")
-    const reason = worst ? `${worst.metric}: ${worst.because}` : because
-    last = { action, because: reason, after: interval.to - began, harmed: Math.round(harmed) }
+    const { action, because } = actionFor(decisions, verdicts, { sourceBroken })
+    last = { action, because, after: interval.to - began, harmed: Math.round(harmed) }
     if (action === "halt" || action === "rollback") return last
   }
   if (last?.action === "advance") return last

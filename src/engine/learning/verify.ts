@@ -1,7 +1,8 @@
 import { createHash } from "node:crypto"
 import { canonicalJson } from "../../core/model/canonical-json.ts"
+import type { Edition, Verdict } from "../../core/model/verdict.ts"
 import type { ComparisonLine } from "../analysis/comparison-export.ts"
-import { evaluationsOf, headerOf } from "../analysis/reevaluate.ts"
+import { evaluationsOf, headerOf, type Reevaluation } from "../analysis/reevaluate.ts"
 
 /** Everything that the decisions on one rollout rest on; it can be checked without a server. */
 export type Proof = {
@@ -22,20 +23,26 @@ export type Verified = {
   readonly differences: readonly string[]
 }
 
+type Recorded = { stage?: string; until?: number; verdicts?: unknown; edition?: Edition }
+
 export const digestOf = (value: unknown): string =>
   createHash("sha256").update(canonicalJson(value)).digest("hex")
 
 /** Judges the measurements again and compares each number with what was recorded. */
 export function verify({ stages, looks }: Proof): Verified {
-  const judged = stages.flatMap(({ lines }) => [...evaluationsOf(lines)])
+  const byEdition = new Map<Edition, readonly Reevaluation[]>()
   const numbers = looks.flatMap(({ evidence }, i) => {
-    const { stage, until, verdicts } = evidence as { stage?: string; until?: number; verdicts?: unknown }
+    const { stage, until, verdicts, edition = 1 } = evidence as Recorded
     // A rehearsal stores no responses, so only its hash can be checked.
     if (stage === "rehearsing") return []
+    const judged = byEdition.get(edition) ?? stages.flatMap(({ lines }) => evaluationsBy(edition, lines))
+    byEdition.set(edition, judged)
+    const comparable = (all: unknown): unknown =>
+      withoutWording(edition === 1 ? asFirstEdition(all, verdicts) : all)
     // A stage appears once for each of the settings that it was judged under.
     const found = judged
       .filter(({ interval }) => interval.stage === stage && interval.to === until)
-      .map((again) => firstDifference(withoutWording(verdicts), withoutWording(again.verdicts), ""))
+      .map((again) => firstDifference(comparable(verdicts), comparable(again.verdicts), ""))
     const differs = found.includes(undefined) ? undefined : (found[0] ?? ": its measurements are missing")
     return differs === undefined ? [] : [`check ${i + 1}${differs}`]
   })
@@ -50,6 +57,27 @@ export function verify({ stages, looks }: Proof): Verified {
     ),
   )
   return { looks: looks.length, differences: [...numbers, ...changedEvaluations, ...changedLines] }
+}
+
+function evaluationsBy(edition: Edition, lines: readonly ComparisonLine[]): readonly Reevaluation[] {
+  const basis = headerOf(lines)?.basis
+  return basis ? [...evaluationsOf(lines, { ...basis, edition })] : []
+}
+
+/**
+ * The first edition had no variants. It merged the findings of sampled responses that several endpoints share, so
+ * their list and their number are not compared in such a verdict.
+ */
+function asFirstEdition(verdicts: unknown, recorded: unknown): unknown {
+  if (!Array.isArray(verdicts) || !Array.isArray(recorded)) return verdicts
+  return verdicts.map((verdict: Verdict, i) => {
+    const { metric, paths }: Partial<Verdict> = recorded[i] ?? {}
+    const isMerged =
+      (metric === "content" || metric === "protection") && paths?.some(({ endpoint }) => endpoint === "")
+    return isMerged
+      ? { ...verdict, paths: undefined, canary: verdict.canary?.samples }
+      : { ...verdict, paths: verdict.paths?.map((path) => ({ ...path, variant: undefined })) }
+  })
 }
 
 /**

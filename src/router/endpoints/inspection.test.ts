@@ -12,6 +12,7 @@ const release = (name: string) =>
   instance(async (request, response) => {
     const { url = "" } = request
     await text(request)
+    if (url === "/account") return void response.writeHead(401).end()
     if (url === "/old" && name === "r2") return void response.writeHead(301, { location: "/new" }).end()
     if (url === "/gone" && name === "r2") return void response.writeHead(301, { location: "/" }).end()
     if (url === "/new" && name === "r1") return void response.writeHead(404).end()
@@ -180,11 +181,13 @@ describe("samples", () => {
     ]).toEqual([2, 8])
   })
 
-  it("of access have a total of their own", async () => {
+  it("of refused anonymous requests have a total of their own", async () => {
     const { address, total } = await openShop()
+    for (let i = 0; i < 3; i++)
+      await fetchFrom(address, { path: "/account", headers: { authorization: "a" } })
     const before = await total("*", "examined:access")
     for (const headers of [{}, {}, { authorization: "a" }, { cookie: "sid=a" }] as Record<string, string>[])
-      await fetchFrom(address, { method: "HEAD", path: "/item", headers })
+      for (const path of ["/item", "/account"]) await fetchFrom(address, { method: "HEAD", path, headers })
     expect(await total("*", "examined:access")).toBe(before + 2)
   })
 

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 import { describe, expect, it } from "vitest"
-import { noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
+import { judgeSignals, noSignals, observeSignal } from "../../core/judge/signals/signals.ts"
 import type { Stats } from "../../protocol/router.ts"
 import { until } from "../../testing/wait.ts"
 import { instance, pool, rawClient, rawInstance, routeTo, TestRouter } from "../router.fixture.ts"
@@ -61,7 +61,7 @@ describe("a WebSocket", () => {
     const settings = { metrics: [], signals: { enabled: ["endpoints"] as const, accept: [] } }
     const data = { kind: "endpoints", weight: 0.5, canary: all.r2 ?? {}, baseline: all.r1 ?? {} } as const
     const state = [data, data, data].reduce((past, one) => observeSignal(past, one, settings), noSignals)
-    expect(signalVerdicts(state, settings)).toMatchObject([
+    expect(judgeSignals(state, settings).verdicts).toMatchObject([
       {
         kind: "worse",
         because: expect.stringMatching(/GET \/live: (\d+) of \1 requests opened a WebSocket/),

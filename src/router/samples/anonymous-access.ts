@@ -31,7 +31,8 @@ export class AnonymousAccess {
 export const isAnonymous = (request: RequestSummary): boolean => cookieSetOf(request) === noCookies
 
 const access = (state: string): Traits => ({ traits: [{ kind: "access", name: "", state }], scopes: [] })
-const [served, refused] = [access("served"), access("refused")]
+const served = access("served")
+export const refused: Traits = access("refused")
 
 /** Whether a request was served or refused; undefined for any other outcome. */
 export function accessOutcome(

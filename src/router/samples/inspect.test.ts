@@ -1,6 +1,6 @@
 import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib"
 import { describe, expect, it } from "vitest"
-import { noSignals, observeSignal, signalVerdicts } from "../../core/judge/signals/signals.ts"
+import { judgeSignals, noSignals, observeSignal } from "../../core/judge/signals/signals.ts"
 import { examined, examinedAccess } from "../../core/responses/traits.ts"
 import { asHeader } from "../http/headers.ts"
 import { AnonymousAccess } from "./anonymous-access.ts"
@@ -91,7 +91,7 @@ function compare(baseline: Release, canary: Release, accept: string[] = []) {
       settings,
     )
   }
-  const verdicts = signalVerdicts(state, settings)
+  const verdicts = judgeSignals(state, settings).verdicts
   return {
     reported,
     findings: verdicts.flatMap(({ kind, because, paths }) =>

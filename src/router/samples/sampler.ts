@@ -2,7 +2,7 @@ import type { Calls } from "../../core/responses/body-traits.ts"
 import { examined, examinedAccess, type Traits } from "../../core/responses/traits.ts"
 import { type FeatureCounts, increment } from "../endpoints/feature-counts.ts"
 import type { RequestSummary, ResponseSummary } from "../http/summaries.ts"
-import { AnonymousAccess } from "./anonymous-access.ts"
+import { AnonymousAccess, refused } from "./anonymous-access.ts"
 import { BodyCapture } from "./body-capture.ts"
 import type { Inspector } from "./inspector.ts"
 import type { Sample } from "./sample.ts"
@@ -105,7 +105,8 @@ export class Sampler {
     this.#accessChecks.count += 1
     const { signals, baseline } = this.#settings
     const access = signals.protection && endpoint.access.observe(request, response, pool === baseline)
-    if (access && isIndependent("access")) this.#add(endpoint, access, pool, examinedAccess)
+    if (access && isIndependent("access"))
+      this.#add(endpoint, access, pool, access === refused ? examinedAccess : undefined)
   }
 
   #mayCheckAccess(at: number): boolean {
@@ -114,9 +115,9 @@ export class Sampler {
     return this.#accessChecks.count < accessChecksPerSecond
   }
 
-  #add({ table }: Endpoint, traits: Traits, pool: number, total: string): void {
+  #add({ table }: Endpoint, traits: Traits, pool: number, total: string | undefined): void {
     const totals = this.#totals[pool]
-    if (totals) increment(totals, total)
+    if (totals && total) increment(totals, total)
     table.add(traits, pool, this.#settings.baseline)
   }
 

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process"
 import { appendFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import type { SignalName } from "../../core/model/signals.ts"
+import type { SignalName } from "../../core/model/signal-table.ts"
 
 export const kinds = ["errors", "slow", "crash", "leak", "wrong", "button", "drift", "blind"] as const
 export type Kind = (typeof kinds)[number]

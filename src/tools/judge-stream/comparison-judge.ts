@@ -1,4 +1,4 @@
-import { decideAction, situation } from "../../core/decision/decide-action.ts"
+import { actionFor } from "../../core/decision/decide-action.ts"
 import { Comparison } from "../../engine/analysis/comparison.ts"
 import type { ComparisonLine } from "../../engine/analysis/comparison-export.ts"
 import { type ComparisonHeader, reevaluate } from "../../engine/analysis/reevaluate.ts"
@@ -22,8 +22,7 @@ export class ComparisonJudge {
     const poll = reevaluate(this.#comparison, line)
     if (!poll) return undefined
     const { verdicts, sourceBroken } = poll
-    const facts = { sourceBroken, probesFailing: false, reversible: true }
-    const { action } = decideAction(this.#header.decisions, situation(verdicts, facts))
+    const { action } = actionFor(this.#header.decisions, verdicts, { sourceBroken })
     return { ...summaryOf(action, true, verdicts), verdicts }
   }
 }

@@ -1,4 +1,4 @@
-import { decideAction, situation } from "../../core/decision/decide-action.ts"
+import { actionFor } from "../../core/decision/decide-action.ts"
 import { defaultTable } from "../../core/decision/default-table.ts"
 import type { JudgeState } from "../../core/judge/judge.ts"
 import { observe, observeWarmUp, sourceBroken, startJudge, verdicts } from "../../core/judge/judge.ts"
@@ -40,8 +40,7 @@ export class StreamJudge {
       this.#judge = observeInterval(this.#judge, measurement)
     }
     const found = verdicts(this.#judge)
-    const facts = { sourceBroken: sourceBroken(this.#judge), probesFailing: false, reversible: true }
-    const { action } = decideAction(defaultTable, situation(found, facts))
+    const { action } = actionFor(defaultTable, found, { sourceBroken: sourceBroken(this.#judge) })
     return summaryOf(action, end, found)
   }
 }

@@ -40,7 +40,7 @@ export function ResponseChanges({
     fixed: { rollout: String(summary.number), paths },
     given: { commit: summary.commit },
   })
-  const rows = answers.paths.map(({ endpoint, path, state, because }) => (
+  const rows = answers.paths.map(({ endpoint, path, entry, state, because }) => (
     <li>
       <div class="grow">
         <code>
@@ -51,9 +51,7 @@ export function ResponseChanges({
         </p>
       </div>
       <Badge {...changeBadges[state]} />
-      {state !== "accepted" && !behind && (
-        <CommandForm command="accept-answers" {...formFor(`${endpoint} ${path}`.trim())} />
-      )}
+      {state !== "accepted" && !behind && <CommandForm command="accept-answers" {...formFor(entry ?? "")} />}
     </li>
   ))
   return (

@@ -38,6 +38,8 @@ export const ResponsesView = Type.Object({
     Type.Object({
       endpoint: Type.String(),
       path: Type.String(),
+      /** The entry of `responses.accept` that accepts exactly this. Absent from older servers. */
+      entry: maybe(Type.String()),
       state: Type.Union([Type.Literal("proven"), Type.Literal("suspected"), Type.Literal("accepted")]),
       structural: Type.Boolean(),
       raw: Type.Number(),

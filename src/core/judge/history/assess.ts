@@ -1,13 +1,14 @@
 import { sumOf } from "../../model/counts.ts"
+import { countOfNoun } from "../../model/format-numbers.ts"
 import type { Period, TrafficPoint, WorkerPeriod } from "../../model/history.ts"
 import type { Assessment, Indicator, Symptom, Trend, Watch } from "../../model/symptom.ts"
 import type { Duration, Instant } from "../../model/time.ts"
+import { leakIn } from "../leaks/lasting-leak.ts"
 import { errorLimit, type Recent, samplesOf, trafficIndicators, workerIndicators } from "./indicators.ts"
-import { leakIn } from "./leaks.ts"
 import type { Records } from "./records.ts"
 import { expectedAt, type Level, type Reference } from "./reference.ts"
-import { doubtOf, shortestWindow, symptomOf } from "./symptoms.ts"
-import { trendOf } from "./trend.ts"
+import { hintOf, shortestWindow, symptomOf } from "./symptoms.ts"
+import { minEvents, trendOf } from "./trend.ts"
 
 /** Everything that is known about a region before and since a release. */
 type RegionHistory = {
@@ -44,8 +45,30 @@ export function assess(watch: Watch, history: RegionHistory, now: Instant): Asse
   const symptom = found && withOnset(found, history.stored ?? [])
   const trend = trendIn(watch, recent, now)
   if (!watch.isRollingOut) return { symptom, trend }
-  const doubt = symptom ? undefined : firstOf(candidates, doubtOf)
-  return { symptom, trend, doubt, wasHealthy: reference && wasHealthy(history.recent.periods, watch) }
+  const hint = symptom ? undefined : firstOf(candidates, hintOf)
+  return {
+    symptom,
+    trend,
+    hint,
+    comparison: comparisonOf(reference, recent),
+    wasHealthy: reference && wasHealthy(history.recent.periods, watch),
+  }
+}
+
+function comparisonOf(reference: Reference | undefined, { periods }: Recent): Assessment["comparison"] {
+  if (!reference)
+    return {
+      coverage: "too-little-data",
+      summary: "too little traffic was recorded before the release to compare with",
+    }
+  const requests = sumOf(periods, ({ all }) => all.requests)
+  const counted = `${countOfNoun(requests, "request")} since the rollout began`
+  return requests >= minEvents && (periods.at(-1)?.to ?? 0) - (periods[0]?.from ?? 0) >= shortestWindow
+    ? {
+        coverage: "checked",
+        summary: `errors and latency are no worse than before the release, in ${counted}`,
+      }
+    : { coverage: "too-little-data", summary: counted }
 }
 
 /** Recent periods do not survive a restart, which must not make a migration's harm look as if it began later. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest"
 import type { Watch } from "../../model/symptom.ts"
+import { leakIn } from "../leaks/lasting-leak.ts"
 import { assess } from "./assess.ts"
-import { leakIn } from "./leaks.ts"
 import { recordOf, thinned } from "./records.ts"
 import { expectedAt, referenceOf } from "./reference.ts"
 

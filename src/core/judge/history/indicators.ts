@@ -2,7 +2,7 @@ import { sumOf } from "../../model/counts.ts"
 import type { Period, RequestTally, WorkerPeriod } from "../../model/history.ts"
 import type { Counts } from "../../model/signals.ts"
 import type { Indicator, Watch } from "../../model/symptom.ts"
-import { isAccepted } from "../../responses/accepted.ts"
+import { isAccepted, isRetired } from "../../responses/accepted.ts"
 import { bucketAtOrAbove } from "../histogram.ts"
 import { linesIn, type ProcessRecord } from "./records.ts"
 import type { Level, Reference } from "./reference.ts"
@@ -82,7 +82,9 @@ export function sampleOf(
     return { from, to, total, bad: sumOf(latency, ([bucket, count]) => (bucket >= slow ? count : 0)) }
   }
   const intended = (endpoint: string): number =>
-    ["status", "errors"].some((path) => isAccepted(accept, endpoint, path)) ? (failedAt[endpoint] ?? 0) : 0
+    isRetired(accept, endpoint) || isAccepted(accept, { endpoint, path: "errors", variant: "5xx" })
+      ? (failedAt[endpoint] ?? 0)
+      : 0
   const { endpoint } = indicator
   const bad =
     endpoint === undefined
@@ -93,5 +95,7 @@ export function sampleOf(
 
 export const unacceptedErrors = (errors: Counts, { accept }: Watch): Counts =>
   Object.fromEntries(
-    Object.entries(errors).filter(([signature]) => !isAccepted(accept, "", `log ${signature}`)),
+    Object.entries(errors).filter(
+      ([signature]) => !isAccepted(accept, { endpoint: "", path: `log ${signature}` }),
+    ),
   )

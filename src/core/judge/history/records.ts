@@ -2,7 +2,7 @@ import { sumOf } from "../../model/counts.ts"
 import { type ProcessPoint, type Resource, resourceNames } from "../../model/history.ts"
 import type { Counts } from "../../model/signals.ts"
 import type { Instant } from "../../model/time.ts"
-import { speedOf, steadyGrowth } from "./growth.ts"
+import { speedOf, steadyGrowth } from "../leaks/lasting-growth.ts"
 
 /** How one process type of a release behaved. Its size does not depend on how long the release has run. */
 export type ProcessRecord = {

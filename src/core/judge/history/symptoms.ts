@@ -1,9 +1,9 @@
 import { largestCounts, sumOf } from "../../model/counts.ts"
+import { formatCount, formatMilliseconds, formatNumber, formatPercent } from "../../model/format-numbers.ts"
 import type { Counts } from "../../model/signals.ts"
 import type { Indicator, Symptom, Watch } from "../../model/symptom.ts"
 import type { Duration } from "../../model/time.ts"
 import { unreachable } from "../../model/unreachable.ts"
-import { formatCount, formatMilliseconds, formatNumber, formatPercent } from "../format-numbers.ts"
 import { baselineIn, type Recent, sampleOf, samplesOf, unacceptedErrors } from "./indicators.ts"
 import type { Level } from "./reference.ts"
 import { lastingExcess, type Sample } from "./trend.ts"
@@ -39,7 +39,7 @@ export function symptomOf(candidate: Candidate): Symptom | undefined {
 }
 
 /** Describes the indicator's latest period, if that alone is clearly too high. */
-export function doubtOf(candidate: Candidate): string | undefined {
+export function hintOf(candidate: Candidate): string | undefined {
   const { indicator, recent, watch } = candidate
   const latest = samplesOf(indicator, recent, watch).at(-1)
   return latest && latest.bad >= Math.max(3, indicator.limit * latest.total)

@@ -13,7 +13,7 @@ export type Sample = {
 export type Excess = Sample & { readonly window: Duration }
 
 /** Fewer events than this may be one unlucky client. */
-const minEvents = 10
+export const minEvents = 10
 
 /**
  * Finds an excess that lasts until the newest sample: each quarter of it must reach the limit, so that a hiccup

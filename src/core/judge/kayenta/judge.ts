@@ -1,7 +1,7 @@
+import { formatNumber } from "../../model/format-numbers.ts"
 import type { Measurement, Observation } from "../../model/measurement.ts"
 import type { KayentaPolicy, MetricPolicy } from "../../model/policy.ts"
 import type { Verdict } from "../../model/verdict.ts"
-import { formatNumber } from "../format-numbers.ts"
 import { type JudgeState, observe, observeWarmUp, tryAgain, verdicts } from "../judge.ts"
 import { noEffectRequired } from "./classify.ts"
 import { type JudgedMetric, judgeSeries, type KayentaMetric } from "./judge-series.ts"

@@ -1,67 +1,48 @@
+import type { Finding } from "../../model/finding.ts"
 import { namesSignIn } from "../../model/visits.ts"
+import type { OutcomeRule } from "../../responses/outcome-rules.ts"
 import { type Probe, type ProbeChain, type ProbedResponse, statusOf } from "../../responses/probe.ts"
+import { type ResponseRule, worseState } from "../../responses/rules.ts"
 import { rulesFor } from "../../responses/trait-rules.ts"
 import { absent, type Trait, type Traits } from "../../responses/traits.ts"
-import { formatCount } from "../format-numbers.ts"
-import type { Tolerances } from "../signals/endpoint-checks.ts"
 
 /** One way in which a response is worse than the other release's response to the same request. */
-export type Worsening = {
-  /** In the syntax of `responses.accept`. */
-  readonly path: string
-  /** Tells a change from its opposite at the same path, which the other direction of the comparison finds. */
-  readonly variant?: string
+export type Worsening = Pick<Finding, "path" | "variant" | "severity"> & {
+  /** Equal in both directions of the comparison if the two cancel out, which a change and its opposite do not. */
+  readonly key: string
   /** Completes "9 of 9 ...". */
   readonly description: string
-  /** A clear failure; anything else may be intended. */
-  readonly isClear?: boolean
   /** The tolerated share of an endpoint's requests. */
   readonly margin: number
-  /** A slowdown that a cold instance may show. */
-  readonly mayBeCold?: boolean
+  readonly slowdownMs?: number
   /** Whether the previous release does the same on another request, so that it is no change. */
   readonly isUsualIn?: (chain: ProbeChain) => boolean
 }
 
-/** The same limits as those of the `endpoints` signal. */
-const [minSlowdownMs, maxColdSlowdownMs, sizeFactor] = [128, 1_000, 8]
-const margin = 0.1
-
 /**
- * How `own` is worse than `other`. Only something that works in `other` can get worse, so new pages and fields, and
- * different text, are no finding.
+ * Applies the rules of the live signals to one pair of responses. Only something that works in `other` can get worse,
+ * so new pages and fields, and different text, are no finding.
  */
 export function worsenings(
   own: ProbeChain,
   other: ProbeChain,
-  isHome: boolean,
-  tolerances: Tolerances,
+  rules: readonly OutcomeRule[],
 ): readonly Worsening[] {
   const [mine, theirs] = [own.first, other.first]
   if (theirs.kind !== "response" || theirs.status >= 500 || theirs.isLoop) return []
   if (isRefusal(theirs) && (statusOf(mine) ?? 500) < 300) return lostTraits(own, other, "first")
   if (theirs.status >= 400) return []
-  const failure = failureOf(own, other)
-  if (failure) return [{ ...failure, isClear: true, margin: Math.max(0.02, tolerances.errorRate) }]
-  if (mine.kind !== "response") return []
-  if (
-    mine.status >= 400 ||
-    (theirs.status < 300 && mine.status >= 300 && mine.status !== 304 && !isMove(own, theirs))
-  )
-    return [
-      {
-        path: "status",
-        description: `requests returned ${mine.status}`,
-        margin,
-        isClear: isHome && mine.status >= 400,
-      },
-    ]
+  const outcome = firstWorsening(rules, outcomeOf(own, theirs), outcomeOf(other, theirs))
+  if (outcome.length > 0 || mine.kind !== "response") return outcome
   const [last, otherLast] = [own.last, other.last]
   const isSamePage = mine.redirectsTo === theirs.redirectsTo || theirs.status < 300
-  if (!isSamePage || !isOk(last) || !isOk(otherLast)) return slowdown(mine, theirs, tolerances)
+  if (!isSamePage || !isOk(last) || !isOk(otherLast)) return measured(rules, "latency", mine, theirs)
+  const isStream = last.bytes === undefined || otherLast.bytes === undefined
+  const body = isStream ? [] : firstWorsening(rules, bodyOf(last), bodyOf(otherLast))
+  const isResizable = !isStream && body.length === 0 && !["JavaScript", "CSS", "media"].includes(last.type)
   return [
-    ...changedBody(last, otherLast),
-    ...slowdown(last, otherLast, tolerances),
+    ...(isResizable ? measured(rules, "body", last, otherLast) : body),
+    ...measured(rules, "latency", last, otherLast),
     ...lostTraits(own, other, "last"),
   ]
 }
@@ -71,22 +52,23 @@ const isOk = (probe: Probe): probe is ProbedResponse => statusOf(probe) === 200
 const isRefusal = ({ traits }: ProbedResponse): boolean =>
   traits.some((some) => some.traits.some(({ kind, state }) => kind === "access" && state === "refused"))
 
-function failureOf(
-  { first, last }: ProbeChain,
-  other: ProbeChain,
-): Pick<Worsening, "path" | "description"> | undefined {
-  const error = (description: string) => ({ path: "errors", description: `requests ${description}` })
-  if (first.kind === "timeout") return { path: "latency", description: "requests hung without a response" }
-  if (first.kind !== "response") return error("got no complete response")
-  if (first.status >= 500) return error(`returned ${first.status}`)
-  if (first.isLoop) return error("redirected to the same URL")
-  const status = statusOf(last)
-  const leadsNowhere =
-    last !== first && isOk(other.last) && (status === undefined || status === 404 || status >= 500)
-  return leadsNowhere
-    ? error(`redirected to a URL that ${status ? `returns ${status}` : "does not respond"}`)
-    : undefined
+const bitsOf = (value: number): number => 32 - Math.clz32(value)
+
+/** The features that the router would count for this request. `before`: the response that it is compared with. */
+function outcomeOf(chain: ProbeChain, before: ProbedResponse): readonly string[] {
+  const { first, last } = chain
+  if (first.kind !== "response") return [first.kind === "timeout" ? "hanging" : "failed"]
+  const status = statusOf(last) ?? 500
+  const leadsNowhere = last !== first && (status === 404 || status >= 500)
+  return [
+    first.isLoop ? "loop" : isMove(chain, before) ? "moved" : `status:${first.status}`,
+    `ms:${bitsOf(first.ms)}`,
+    ...(leadsNowhere ? ["target:missing"] : []),
+  ]
 }
+
+const bodyOf = ({ bytes = 0, type }: ProbedResponse): readonly string[] =>
+  bytes === 0 ? ["bytes:0"] : [`bytes:${bitsOf(bytes)}`, `type:${type}`]
 
 /** A page that now has another address. Programs may not follow a redirect, so only pages count. */
 function isMove({ first, last }: ProbeChain, before: ProbedResponse): boolean {
@@ -96,53 +78,46 @@ function isMove({ first, last }: ProbeChain, before: ProbedResponse): boolean {
   return isPermanent && !isFallback && (last === first || isOk(last))
 }
 
-function changedBody({ bytes, type }: ProbedResponse, other: ProbedResponse): readonly Worsening[] {
-  const body = (variant: string, description: string): readonly Worsening[] => [
-    {
-      path: "body",
-      variant,
-      description: `requests returned ${description}`,
-      margin,
-      isClear: variant === "empty",
-    },
-  ]
-  if (bytes === undefined || other.bytes === undefined) return []
-  // Dropping a body such as "OK" or "{}" loses nothing.
-  if (bytes === 0) return other.bytes > 3 ? body("empty", "200 with an empty body") : []
-  if (type !== other.type && other.type !== "other") {
-    const kind = type === "other" ? "a missing or unusual content type" : type
+const worseningOf = (rule: ResponseRule, state: string): Worsening => {
+  const { path, severity, margin } = rule
+  const variant = rule.variant(state)
+  // A flaky endpoint fails in different ways on the two sides.
+  const key = ["errors", "status", "latency"].includes(path) ? path : `${path} ${rule.describe(state)}`
+  return { path, variant, severity, margin, key, description: rule.describe(state) }
+}
+
+const firstWorsening = (
+  rules: readonly OutcomeRule[],
+  own: readonly string[],
+  other: readonly string[],
+): readonly Worsening[] =>
+  rules
+    .flatMap((rule) => {
+      const state = rule.inPair ? undefined : worseState(rule, own, other)
+      return state === undefined ? [] : worseningOf(rule, state)
+    })
+    .slice(0, 1)
+
+/** The rules about response times or sizes. */
+function measured(
+  rules: readonly OutcomeRule[],
+  path: "latency" | "body",
+  own: ProbedResponse,
+  other: ProbedResponse,
+): readonly Worsening[] {
+  for (const rule of rules) {
+    const description =
+      rule.path === path
+        ? rule.inPair?.({ ...own, bytes: own.bytes ?? 0 }, { ...other, bytes: other.bytes ?? 0 })
+        : undefined
+    if (description === undefined) continue
     return [
-      {
-        path: "header content-type",
-        variant: type,
-        description: `requests returned ${kind} instead of ${other.type}`,
-        margin,
-      },
+      { ...worseningOf(rule, ""), description, ...(path === "latency" && { slowdownMs: own.ms - other.ms }) },
     ]
   }
-  // Bundlers split and merge files at will.
-  if (["JavaScript", "CSS", "media"].includes(type)) return []
-  const hasShrunk = bytes < 8_192 && other.bytes >= 2 * sizeFactor * bytes
-  const hasGrown = bytes >= 65_536 && bytes >= 2 * sizeFactor * other.bytes
-  return hasShrunk || hasGrown
-    ? body(
-        hasShrunk ? "smaller" : "larger",
-        `${formatCount(bytes)} bytes instead of ${formatCount(other.bytes)}`,
-      )
-    : []
+  return []
 }
 
-function slowdown(
-  { ms }: ProbedResponse,
-  other: ProbedResponse,
-  { latencyMs }: Tolerances,
-): readonly Worsening[] {
-  if (ms < 3 * other.ms || ms - other.ms < Math.max(minSlowdownMs, latencyMs)) return []
-  const description = `requests took about ${formatCount(ms)}ms instead of ${formatCount(other.ms)}ms`
-  return [{ path: "latency", description, margin: 0.5, mayBeCold: ms - other.ms < maxColdSlowdownMs }]
-}
-
-/** Applies the rules of `content` and `protection` to one pair of responses. */
 function lostTraits(own: ProbeChain, other: ProbeChain, part: keyof ProbeChain): readonly Worsening[] {
   const [mine, theirs] = [statesOf(own[part]), statesOf(other[part])]
   const traits = new Map([...mine.traits, ...theirs.traits])
@@ -150,22 +125,13 @@ function lostTraits(own: ProbeChain, other: ProbeChain, part: keyof ProbeChain):
     const [state, otherState] = [mine.stateOf(key, trait), theirs.stateOf(key, trait)]
     if (state === undefined || otherState === undefined || state === otherState) return []
     return rulesFor(trait)
-      .filter(
-        (rule) =>
-          rule.among(state) && rule.among(otherState) && rule.onCanary(state) && !rule.onBaseline(otherState),
-      )
+      .filter((rule) => rule.among(otherState) && worseState(rule, [state], [otherState]) !== undefined)
       .map((rule): Worsening => {
         const isUsualIn = (chain: ProbeChain): boolean => {
           const usual = statesOf(chain[part]).stateOf(key, trait)
-          return usual !== undefined && rule.among(usual) && rule.onBaseline(usual)
+          return usual !== undefined && rule.onBaseline(usual)
         }
-        return {
-          path: rule.path,
-          variant: `${key} ${rule.describe(state)}`,
-          description: rule.describe(state),
-          margin,
-          ...(rule.maxOnBaseline < 1 && { isUsualIn }),
-        }
+        return { ...worseningOf(rule, state), ...(rule.maxOnBaseline < 1 && { isUsualIn }) }
       })
   })
 }

@@ -1,13 +1,16 @@
+import { verdictOf } from "../../findings/judgement.ts"
 import { sumOf } from "../../model/counts.ts"
+import type { Finding } from "../../model/finding.ts"
+import { countOfNoun } from "../../model/format-numbers.ts"
+import { outOf } from "../../model/proportion.ts"
 import { rehearsalName, type Sides } from "../../model/signals.ts"
 import type { Duration } from "../../model/time.ts"
 import type { Verdict } from "../../model/verdict.ts"
 import { isAccepted } from "../../responses/accepted.ts"
+import { outcomeRules, type Tolerances } from "../../responses/outcome-rules.ts"
 import { type ProbeChain, reachedPage } from "../../responses/probe.ts"
-import { formatCount } from "../format-numbers.ts"
 import { pairedLogE, shareOfPath } from "../paired.ts"
-import type { Tolerances } from "../signals/endpoint-checks.ts"
-import { grouped, outOf, type Regression, verdictOf } from "../signals/regression.ts"
+import { isExplained } from "../warmth.ts"
 import { type Worsening, worsenings } from "./differences.ts"
 
 export type RehearsalSettings = Tolerances & { readonly alpha: number; readonly accept: readonly string[] }
@@ -70,20 +73,24 @@ const maxBaselines = 12
 /** In place of an endpoint: errors that are scattered over many of them. */
 const anywhere = ""
 
+const coldSlowdowns = { first: "any", cold: "usual", warm: "none" } as const
+
 export function observePair(past: RehearsalState, pair: Pair, settings: RehearsalSettings): RehearsalState {
   const { endpoint, canary, baseline, warmth, at } = pair
+  const rules = outcomeRules(settings)
   const found = (own: ProbeChain, other: ProbeChain): readonly Worsening[] => {
-    const all = worsenings(own, other, endpoint === "GET /", settings)
-    const open = all.filter(({ path }) => !isAccepted(settings.accept, endpoint, path))
-    return [...new Map(open.map((one) => [`${one.path} ${one.variant}`, one])).values()]
+    const open = worsenings(own, other, rules).filter(
+      (one) => !isAccepted(settings.accept, { ...one, endpoint }),
+    )
+    return [...new Map(open.map((one) => [one.key, one])).values()]
   }
-  const isExcused = ({ path, mayBeCold }: Worsening): boolean =>
-    path === "latency" && (warmth === "first" || (warmth === "cold" && mayBeCold === true))
+  const isExcused = ({ path, slowdownMs = Number.POSITIVE_INFINITY }: Worsening): boolean =>
+    path === "latency" && isExplained(coldSlowdowns[warmth], slowdownMs)
   const [worse, better] = [found(canary, baseline), found(baseline, canary)]
   const known = past.endpoints.get(endpoint) ?? { pairs: 0, untilWarm: 0, baselines: [] }
   const tallies = new Map(past.tallies)
   const count = (name: string, one: Worsening, isCanary: boolean): void => {
-    const key = `${name} ${one.path} ${one.variant}`
+    const key = `${name} ${one.key}`
     const tally = tallies.get(key)
     if (!tally && tallies.size >= maxTallies) return
     const before = one.path === "latency" ? known.pairs : 0
@@ -146,7 +153,7 @@ const suspicionsOf = (state: RehearsalState): Tally[] =>
       !(tally.isUsualIn && state.endpoints.get(tally.endpoint)?.baselines.some(tally.isUsualIn)),
   )
 
-function regressionsOf(state: RehearsalState, alpha: number): readonly Regression[] {
+function findingsOf(state: RehearsalState, alpha: number): readonly Finding[] {
   const all = suspicionsOf(state)
   const failing = all
     .filter(({ endpoint, path }) => path === "errors" && endpoint !== anywhere)
@@ -155,36 +162,41 @@ function regressionsOf(state: RehearsalState, alpha: number): readonly Regressio
   const others = failing.length === 2 ? "one other endpoint" : `${failing.length - 1} other endpoints`
   const scattered =
     pooled && failing.length > 1
-      ? regressionOf(state, pooled, alpha, `${failing[0]?.endpoint} and ${others}`)
+      ? findingOf(state, pooled, alpha, `${failing[0]?.endpoint} and ${others}`)
       : undefined
   const single = all.flatMap((tally) => {
-    if (tally === pooled || (scattered?.isProven && failing.includes(tally))) return []
-    const regression = regressionOf(state, tally, alpha, tally.endpoint)
+    if (tally === pooled || (scattered?.strength === "proven" && failing.includes(tally))) return []
+    const finding = findingOf(state, tally, alpha, tally.endpoint)
     // An operator may accept what is listed, so a single failure of a flaky endpoint is left out.
-    return regression.isProven || (2 * tally.raw >= pairsOf(state, tally) && !hasGone(state, tally))
-      ? regression
+    return finding.strength === "proven" || (2 * tally.raw >= pairsOf(state, tally) && !hasGone(state, tally))
+      ? finding
       : []
   })
-  return scattered?.isProven ? [scattered, ...single] : single
+  return scattered?.strength === "proven" ? [scattered, ...single] : single
 }
 
-function regressionOf(state: RehearsalState, tally: Tally, alpha: number, place: string): Regression {
-  const { endpoint, path, description, raw, noise, seconds, alphaShare, isClear = false } = tally
+function findingOf(state: RehearsalState, tally: Tally, alpha: number, place: string): Finding {
+  const { endpoint, path, variant, description, raw, noise, seconds, alphaShare } = tally
   const n = pairsOf(state, tally)
   const logEvidence = pairedLogE(raw, noise) + Math.log(alphaShare)
   return {
     endpoint,
     path,
+    variant,
     because: `${place}: ${outOf({ k: raw, n })} ${description} (previous release ${outOf({ k: noise, n })})`,
     counts: { canary: raw, baseline: noise },
-    isProven: logEvidence >= -Math.log(alpha) && seconds.size >= minSeconds,
-    isClear,
+    strength: logEvidence >= -Math.log(alpha) && seconds.size >= minSeconds ? "proven" : "suspected",
+    severity: isHomeLost(tally) ? "failure" : tally.severity,
     logEvidence,
   }
 }
 
+/** One endpoint may be removed on purpose, but not the home page. */
+const isHomeLost = ({ endpoint, path, variant }: Tally): boolean =>
+  endpoint === "GET /" && path === "status" && Number(variant) >= 400
+
 export const isProven = (state: RehearsalState, { alpha }: RehearsalSettings): boolean =>
-  regressionsOf(state, alpha).some((regression) => regression.isProven)
+  findingsOf(state, alpha).some(({ strength }) => strength === "proven")
 
 /** `cutShort`: why the rehearsal ended before its plan did. Without a proof, the live analysis decides. */
 export function rehearsalVerdict(
@@ -194,17 +206,18 @@ export function rehearsalVerdict(
 ): Verdict {
   const { reached: endpoints } = state
   const pairs = sumOf([...endpoints.values()], (count) => count)
-  const regressions = grouped(regressionsOf(state, settings.alpha), settings.accept)
-  const places = `${formatCount(endpoints.size)} ${endpoints.size === 1 ? "endpoint" : "endpoints"}`
+  const findings = findingsOf(state, settings.alpha)
   const summary =
     pairs === 0
       ? `not rehearsed: ${cutShort ?? "no request reached a page of the previous release; list a public path in responses.paths"}`
-      : `no regression found in ${formatCount(pairs)} requests to ${places}${cutShort === undefined ? "" : `; it ended early: ${cutShort}`}`
-  const sides = {
-    canary: { value: regressions.length, samples: pairs },
+      : `no regression found in ${countOfNoun(pairs, "request")} to ${countOfNoun(endpoints.size, "endpoint")}${cutShort === undefined ? "" : `; it ended early: ${cutShort}`}`
+  const figures = {
+    unit: "1",
+    canary: { value: findings.length, samples: pairs },
     baseline: { value: 0, samples: pairs },
-  }
-  const verdict = verdictOf(rehearsalName, { ...sides, unit: "1", regressions, summary }, settings.accept)
+  } as const
+  // The verdict is all that is stored of a rehearsal, so it has one even if it checked nothing.
+  const verdict = verdictOf(rehearsalName, { findings, summary, figures }, settings.accept)
   return verdict.kind === "ok" && (pairs === 0 || cutShort !== undefined)
     ? { ...verdict, kind: "unsure" }
     : verdict

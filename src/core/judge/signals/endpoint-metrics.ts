@@ -1,9 +1,9 @@
 import type { EndpointMetric } from "../../model/endpoint-metrics.ts"
+import { formatPercent } from "../../model/format-numbers.ts"
 import type { Verdict } from "../../model/verdict.ts"
 import { visit } from "../../model/visits.ts"
-import { formatPercent } from "../format-numbers.ts"
 import { expectation, fewerLogE, reachOf, withSidesSwapped } from "./reach.ts"
-import { describeReach } from "./visitors.ts"
+import { describeReach } from "./visitors-report.ts"
 import { countOf, tallyOf, type Visits, visitorsOf } from "./visits.ts"
 
 /** The verdict of a metric that counts the visitors who reach an endpoint successfully. */

@@ -1,219 +1,151 @@
-import { isGross, type Proportion, rateOf } from "../../model/proportion.ts"
+import { strongestOfEach } from "../../findings/judgement.ts"
+import { alphaShareOf } from "../../model/false-alarms.ts"
+import type { Finding } from "../../model/finding.ts"
+import { rateOf } from "../../model/proportion.ts"
 import type { Counts, Sides } from "../../model/signals.ts"
+import { thresholds } from "../../model/thresholds.ts"
 import type { Instant } from "../../model/time.ts"
-import type { Summary } from "../../model/verdict.ts"
-import { isAccepted } from "../../responses/accepted.ts"
-import {
-  type ColdAllowance,
-  type Excused,
-  isExplained,
-  isSlowdown,
-  pendingSlowdown,
-  withoutResponseTimes,
-} from "./cold-endpoints.ts"
-import {
-  type Check,
-  checksFor,
-  count,
-  type Features,
-  failures,
-  maxIntervals,
-  responses,
-  responseTimes,
-  successes,
-  type Tolerances,
-} from "./endpoint-checks.ts"
+import { minSlowdownMs, type OutcomeRule, type Tolerances } from "../../responses/outcome-rules.ts"
+import { responses, responseTimes, successes } from "../../responses/outcomes.ts"
+import { count, responseRules } from "../../responses/rules.ts"
+import { addToTally, emptyTally, type Tally } from "../tally.ts"
+import { unpairedFinding } from "../unpaired.ts"
+import { type ColdSlowdown, isExplained } from "../warmth.ts"
 import { type EndpointData, endpointsIn } from "./features.ts"
-import {
-  alphaShareOf,
-  type Change,
-  hint,
-  outOf,
-  type Regression,
-  type SignalResult,
-  suspicious,
-} from "./regression.ts"
-import { addToTally, emptyTally, type Tally } from "./tally.ts"
-import { excessLogE } from "./two-proportions.ts"
+import { medianMs, rulesOutDoubling, slowerThan } from "./response-times.ts"
 
-export type EndpointsState = {
-  readonly checks?: readonly Check[]
+/** The outcomes of requests by endpoint, in the order in which the endpoints were first seen. */
+export type Endpoints = {
   readonly intervals: number
   /** The end of the last interval, where cold instances are allowed for. */
   readonly at?: Instant | undefined
-  readonly endpoints: ReadonlyMap<string, Endpoint>
-}
-export type EndpointOptions = Tolerances & {
-  readonly alpha: number
-  readonly cold?: ColdAllowance | undefined
+  readonly byName: ReadonlyMap<string, Endpoint>
 }
 
-type Endpoint = Tally & {
+export type EndpointOptions = {
+  readonly alpha: number
+  readonly tolerances: Tolerances
+  readonly rules: readonly OutcomeRule[]
+  readonly cold?: { readonly at: Instant; readonly slowdown: ColdSlowdown } | undefined
+}
+
+export type Endpoint = Observed & { readonly findings: readonly Finding[] }
+
+type Observed = Tally & {
   readonly name: string
   readonly alphaShare: number
   /** By feature, the last intervals in which the canary showed it. */
   readonly seenIn: Readonly<Record<string, readonly number[]>>
-  readonly regressions: readonly Regression[]
-  readonly excused?: Excused | undefined
+  /** The last slowdown that was put down to cold instances. */
+  readonly excused?: { readonly at: Instant; readonly finding: Finding } | undefined
 }
 
-export const noEndpoints: EndpointsState = { intervals: 0, endpoints: new Map() }
+export const noEndpoints: Endpoints = { intervals: 0, byName: new Map() }
 
 const maxEndpoints = 1_000
+const { evidence, earlyEnd } = thresholds
 
 /** The state after one more interval. */
-export function observeEndpoints(
-  past: EndpointsState,
-  data: EndpointData,
-  options: EndpointOptions,
-): EndpointsState {
-  const endpoints = new Map(past.endpoints)
-  const checks = past.checks ?? checksFor(options)
+export function observeEndpoints(past: Endpoints, data: EndpointData, options: EndpointOptions): Endpoints {
+  const byName = new Map(past.byName)
   for (const name of endpointsIn(data)) {
-    const known = endpoints.get(name)
-    if (!known && endpoints.size >= maxEndpoints) continue
+    const known = byName.get(name)
+    if (!known && byName.size >= maxEndpoints) continue
     const counts = { canary: data.canary[name] ?? {}, baseline: data.baseline[name] ?? {} }
     const seenIn = { ...known?.seenIn }
     for (const feature of Object.keys(counts.canary))
-      seenIn[feature] = [...(seenIn[feature] ?? []), past.intervals].slice(-maxIntervals)
-    const endpoint = {
+      seenIn[feature] = [...(seenIn[feature] ?? []), past.intervals].slice(-evidence.slowIntervals)
+    const observed = {
       name,
-      alphaShare: known?.alphaShare ?? alphaShareOf(endpoints.size),
+      alphaShare: known?.alphaShare ?? alphaShareOf(byName.size),
       ...addToTally(known ?? emptyTally, data.weight, counts),
       seenIn,
       excused: known?.excused,
     }
-    endpoints.set(
-      name,
-      excuse({ ...endpoint, regressions: regressionsOf(endpoint, checks, options.alpha) }, options.cold),
-    )
+    byName.set(name, excuse(tested(observed, options), options))
   }
-  return { checks, intervals: past.intervals + 1, at: options.cold?.at, endpoints }
+  return { intervals: past.intervals + 1, at: options.cold?.at, byName }
 }
 
-/** Discards the canary's response times if they show a slowdown that cold instances explain. */
-function excuse(endpoint: Endpoint, cold: ColdAllowance | undefined): Endpoint {
-  const regression = endpoint.regressions.find(isSlowdown)
-  if (!regression || !cold || !isExplained(endpoint.total.canary, cold)) return endpoint
-  const strata = Object.entries(endpoint.strata).map(([weight, counts]) => [
-    weight,
-    withoutResponseTimes(counts),
-  ])
-  const seenIn = Object.entries(endpoint.seenIn).filter(([feature]) => !responseTimes.has(feature))
-  return {
-    ...endpoint,
-    strata: Object.fromEntries(strata),
-    total: withoutResponseTimes(endpoint.total),
-    seenIn: Object.fromEntries(seenIn),
-    regressions: endpoint.regressions.filter((other) => other !== regression),
-    excused: { at: cold.at, regression },
-  }
-}
-
-export function endpointsResult(
-  { endpoints, at = 0 }: EndpointsState,
-  accept: readonly string[],
-): SignalResult {
-  const compared = [...endpoints.values()].filter(isComparable)
-  const failureRate = (side: keyof Sides<Counts>): Summary => {
-    const counts = compared
-      .filter(({ name }) => !isAccepted(accept, name, "status"))
-      .map(({ total }) => total[side])
-    const sum = (matches: Features): number => counts.reduce((all, one) => all + count(one, matches), 0)
-    return { value: rateOf({ k: sum(failures), n: sum(responses) }), samples: sum(responses) }
-  }
-  const [canary, baseline] = [failureRate("canary"), failureRate("baseline")]
-  // One endpoint may be removed on purpose; half of the traffic is not, nor is the home page.
-  const home =
-    compared.find(({ name }) => name === "GET /" && !isAccepted(accept, name, "status"))?.total.canary ?? {}
-  const isHomeLost = count(home, failures) >= 2 && count(home, successes) === 0
-  const isWidespread = isHomeLost || canary.value - baseline.value >= 0.5
-  return {
-    unit: "%",
-    canary,
-    baseline,
-    regressions: compared
-      .flatMap(({ regressions, excused }) =>
-        regressions.some(isSlowdown) ? regressions : [...regressions, ...pendingSlowdown(excused, at)],
-      )
-      .map((found) => (isWidespread && found.path === "status" ? { ...found, isClear: true } : found)),
-    summary:
-      compared.length === 0
-        ? "no endpoint has had enough requests on both releases to be compared"
-        : `no regression found in ${compared.length} ${compared.length === 1 ? "endpoint" : "endpoints"}`,
-  }
-}
-
-type Observed = Omit<Endpoint, "regressions">
-
-/** Only what works on the baseline can regress, which leaves out new endpoints and scanners' guesses. */
-const isComparable = ({ total }: Observed): boolean =>
+/** Only what works on the baseline can get worse, which leaves out new endpoints and scanners' guesses. */
+export const isComparable = ({ total }: Tally): boolean =>
   Object.keys(total.canary).length > 0 &&
   count(total.baseline, successes) >= Math.max(3, 0.1 * count(total.baseline, responses))
 
-/** The strongest regression of each kind. */
-function regressionsOf(endpoint: Observed, checks: readonly Check[], alpha: number): readonly Regression[] {
-  if (!isComparable(endpoint)) return []
-  const found = checksOf(endpoint, checks)
-    .flatMap((check) => runCheck(check, endpoint, alpha) ?? [])
-    .sort((a, b) => Number(a.isProven) - Number(b.isProven) || a.logEvidence - b.logEvidence)
-  return [...new Map(found.map((regression) => [regression.path, regression])).values()]
-}
+export const isSlowdown = ({ variant, strength }: Finding): boolean =>
+  variant === "slower" && strength !== "hint"
 
-function checksOf({ name, total }: Observed, checks: readonly Check[]): readonly Check[] {
+/** A single request can be a hint about an endpoint that always worked. */
+function tested(endpoint: Observed, options: EndpointOptions): Endpoint {
+  const { name, total, seenIn, alphaShare } = endpoint
+  if (count(total.baseline, successes) === 0) return { ...endpoint, findings: [] }
   const features = Object.keys(total.canary)
   const isFile = name.includes("*.")
-  return checks.filter(
-    ({ onCanary, skipsFiles }) => !(isFile && skipsFiles) && features.some((one) => onCanary.has(one)),
-  )
-}
-
-/** A single request can raise a doubt about an endpoint that always worked. */
-export const doubtedEndpoints = ({ endpoints, checks = [] }: EndpointsState): readonly Change[] =>
-  [...endpoints.values()]
-    .filter(({ total }) => count(total.baseline, successes) > 0)
-    .flatMap((endpoint) =>
-      checksOf(endpoint, checks)
-        .filter((check) => excessOf(check, endpoint).logE >= hint)
-        .map(({ path }) => ({ endpoint: endpoint.name, path })),
+  const standard = {
+    hint: Math.log(evidence.hint),
+    suspected: isComparable(endpoint) ? Math.log(evidence.suspicion) : Number.POSITIVE_INFINITY,
+    proven: -Math.log(options.alpha),
+  }
+  const findings = options.rules
+    .filter(({ onCanary, skipsFiles }) => !(isFile && skipsFiles) && features.some(onCanary))
+    .flatMap(
+      (rule) =>
+        unpairedFinding(rule, name, endpoint, {
+          ...standard,
+          alphaShare: rule.share * alphaShare,
+          isLasting: (states) =>
+            new Set(states.flatMap((state) => seenIn[state] ?? [])).size >= rule.intervals,
+        }) ?? [],
     )
+  return { ...endpoint, findings: strongestOfEach([...possibleSlowdown(endpoint, options), ...findings]) }
+}
 
-/** `logE` is 0 unless the difference is gross. */
-function excessOf(check: Check, { total, strata }: Observed): Sides<Proportion> & { readonly logE: number } {
-  const proportions = (counts: Sides<Counts>): Sides<Proportion> => ({
-    canary: proportion(counts.canary, check.onCanary, check.among),
-    baseline: proportion(counts.baseline, check.onBaseline, check.among),
-  })
-  const { canary, baseline } = proportions(total)
-  const isLarge = isGross(rateOf(canary), rateOf(baseline), check.margin)
-  return {
-    canary,
-    baseline,
-    logE: isLarge ? excessLogE(Object.values(strata).map(proportions), check.margin) : 0,
+/** With widely varying times, a slowdown is slow to give a hint, so it is one until it has been ruled out. */
+function possibleSlowdown(
+  { name, total, excused }: Observed,
+  { tolerances }: EndpointOptions,
+): readonly Finding[] {
+  const ms = minSlowdownMs(tolerances)
+  const [canary, baseline] = [slowerThan(total.canary, ms), slowerThan(total.baseline, ms / 2)]
+  const hasRequests =
+    excused !== undefined || (canary.n >= earlyEnd.slowRequests && baseline.n >= canary.n / 10)
+  const wouldMatter = Math.max(rateOf(canary), rateOf(baseline)) >= 0.1
+  if (!hasRequests || !wouldMatter || rulesOutDoubling(total)) return []
+  const { path, severity } = responseRules.slower
+  return [
+    {
+      endpoint: name,
+      path,
+      variant: "slower",
+      severity,
+      strength: "hint",
+      because: `${name}: its response times do not rule out a slowdown yet`,
+      counts: { canary: canary.k, baseline: baseline.k },
+      logEvidence: Number.NEGATIVE_INFINITY,
+    },
+  ]
+}
+
+/** Discards the canary's response times if they show a slowdown that cold instances explain. */
+function excuse(endpoint: Endpoint, options: EndpointOptions): Endpoint {
+  const { cold } = options
+  const finding = endpoint.findings.find(isSlowdown)
+  if (!finding || !cold || !isExplained(cold.slowdown, medianMs(endpoint.total.canary))) return endpoint
+  const strata = Object.entries(endpoint.strata).map(([weight, counts]) => [weight, withoutTimes(counts)])
+  const rest = {
+    ...endpoint,
+    strata: Object.fromEntries(strata),
+    total: withoutTimes(endpoint.total),
+    seenIn: withoutResponseTimes(endpoint.seenIn),
+    excused: { at: cold.at, finding },
   }
+  return tested(rest, options)
 }
 
-function runCheck(check: Check, endpoint: Observed, alpha: number): Regression | undefined {
-  const { canary, baseline, logE } = excessOf(check, endpoint)
-  if (canary.k < 2 || logE < suspicious) return undefined
-  const logEvidence = logE + Math.log(check.share * endpoint.alphaShare)
-  const seen = endpoint.total.canary
-  const features = Object.keys(seen).filter((feature) => check.onCanary.has(feature))
-  const intervals = new Set(features.flatMap((feature) => endpoint.seenIn[feature] ?? [])).size
-  const [typical = ""] = features.sort().sort((a, b) => (seen[b] ?? 0) - (seen[a] ?? 0))
-  return {
-    endpoint: endpoint.name,
-    path: check.path,
-    because: `${endpoint.name}: ${outOf(canary)} requests ${check.describe(typical)} (baseline ${outOf(baseline)})`,
-    counts: { canary: canary.k, baseline: baseline.k },
-    isProven: intervals >= check.intervals && logEvidence >= -Math.log(alpha),
-    isClear: check.isClear === true,
-    // One burst must not end a rollout as "not proven" either.
-    logEvidence: intervals >= check.intervals ? logEvidence : Math.min(0, logEvidence),
-  }
-}
+const withoutResponseTimes = <T>(byFeature: Readonly<Record<string, T>>): Record<string, T> =>
+  Object.fromEntries(Object.entries(byFeature).filter(([feature]) => !responseTimes(feature)))
 
-function proportion(counts: Counts, matches: Features, among: Features): Proportion {
-  const n = count(counts, among)
-  return { k: Math.min(n, count(counts, matches)), n }
-}
+const withoutTimes = ({ canary, baseline }: Sides<Counts>): Sides<Counts> => ({
+  canary: withoutResponseTimes(canary),
+  baseline,
+})

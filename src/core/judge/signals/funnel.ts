@@ -7,8 +7,8 @@ import {
   visit,
   wholeRoute,
 } from "../../model/visits.ts"
+import type { Tally } from "../tally.ts"
 import { expectation, fewerLogE, type Reach, reachOf } from "./reach.ts"
-import type { Tally } from "./tally.ts"
 import { countOf, type Visits, visitorsOf } from "./visits.ts"
 
 /** An endpoint that visitors reach after their landing page. */
@@ -53,6 +53,13 @@ export function funnelOf(visits: Visits, browser?: Browser): readonly Step[] {
     ]
   })
 }
+
+/** The evidence that a step would have given if none of the canary's visitors had reached it. */
+export const logEIfLost = ({ reach }: Step): number =>
+  fewerLogE(
+    reach.map((stratum) => ({ ...stratum, canary: 0 })),
+    toleratedRatio,
+  )
 
 /** Visitors who have just signed in are far more frequent behind a sign-in than elsewhere. */
 function isPrivate(endpoint: string, tally: Tally, signInRate: number): boolean {

@@ -1,10 +1,10 @@
 import type { Sides, SignalData } from "../../model/signals.ts"
-import { formatCount } from "../format-numbers.ts"
-import { alphaShareOf, type Change, hint, type Regression, type SignalResult } from "./regression.ts"
 
 export type LogsState = {
   readonly requests: Sides<number>
   readonly repeatedFailures: number
+  /** The evidence against an error that only the canary had logged in every interval; absent before the first. */
+  readonly maxLogE?: number
   /** By signature, in the order in which they were found. */
   readonly errors: ReadonlyMap<string, LoggedError>
 }
@@ -24,10 +24,6 @@ export const noLogs: LogsState = {
 const maxErrors = 1_000
 /** The bet on an error that only one side logged in an interval: that this side is the canary. */
 const bet = 0.98
-/** Lines per request below which a new error does not stop a release. */
-const minRate = 0.01
-/** One failed request may log the same error in several layers. */
-const linesPerFailure = 3
 
 /** The state after one more interval. An interval is one piece of evidence, however many lines it has. */
 export function observeLogs(
@@ -60,60 +56,7 @@ export function observeLogs(
       baseline: past.requests.baseline + baseline.requests,
     },
     repeatedFailures: past.repeatedFailures + canary.repeatedFailures,
+    maxLogE: (past.maxLogE ?? 0) + Math.log(bet / share),
     errors,
-  }
-}
-
-const sumOf = ({ errors }: LogsState, of: (error: LoggedError) => number): number =>
-  [...errors.values()].reduce((all, error) => all + of(error), 0)
-
-/** The lines of one error that do not stop a release. */
-function toleratedLines(state: LogsState): number {
-  // An error that replaces one of the baseline's was only reworded.
-  const reworded = 2 * sumOf(state, ({ canary, expected }) => (canary === 0 ? expected : 0))
-  return minRate * state.requests.canary + reworded + linesPerFailure * state.repeatedFailures
-}
-
-export function doubtedLogErrors(state: LogsState): readonly Change[] {
-  const tolerated = toleratedLines(state)
-  return [...state.errors].flatMap(([signature, { canary, logE }]) =>
-    canary > tolerated && logE >= hint ? { endpoint: "", path: `log ${signature}` } : [],
-  )
-}
-
-export function logsResult(state: LogsState, alpha: number): SignalResult {
-  const { errors, requests } = state
-  const tolerated = toleratedLines(state)
-  const regressions = [...errors].flatMap(
-    ([signature, { canary, baseline, logE }], i): readonly Regression[] => {
-      const logEvidence = logE + Math.log(alphaShareOf(i))
-      if (canary <= tolerated || logEvidence < -Math.log(alpha)) return []
-      const because =
-        `"${signature}" was logged ${formatCount(canary)} times in ${formatCount(requests.canary)} requests ` +
-        `(baseline ${formatCount(baseline)} in ${formatCount(requests.baseline)})`
-      const counts = { canary, baseline }
-      return [
-        {
-          endpoint: "",
-          path: `log ${signature}`,
-          because,
-          counts,
-          isProven: true,
-          isClear: false,
-          logEvidence,
-        },
-      ]
-    },
-  )
-  const lines = {
-    canary: sumOf(state, ({ canary }) => canary),
-    baseline: sumOf(state, ({ baseline }) => baseline),
-  }
-  return {
-    unit: "1",
-    canary: { value: lines.canary, samples: requests.canary },
-    baseline: { value: lines.baseline, samples: requests.baseline },
-    regressions,
-    summary: `no frequent new error found in ${formatCount(lines.canary)} error lines (baseline ${formatCount(lines.baseline)})`,
   }
 }

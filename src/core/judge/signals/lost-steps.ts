@@ -1,9 +1,11 @@
+import { thresholds } from "../../model/thresholds.ts"
 import { unreachable } from "../../model/unreachable.ts"
 import { namesSignIn, visit, wholeRoute } from "../../model/visits.ts"
 import type { Step } from "./funnel.ts"
 import { expectation } from "./reach.ts"
-import { suspicious } from "./regression.ts"
 import { countOf } from "./visits.ts"
+
+export const suspicious: number = Math.log(thresholds.evidence.suspicion)
 
 /** The steps that the canary's visitors no longer reach, unless ordinary work explains it. */
 export const lostSteps = (funnel: readonly Step[]): readonly Step[] =>

@@ -1,7 +1,7 @@
 import type { Sides } from "../../model/signals.ts"
 import { visit } from "../../model/visits.ts"
 import { logSum } from "../bets.ts"
-import type { Tally } from "./tally.ts"
+import type { Tally } from "../tally.ts"
 import { countOf, routeOf, type Visits } from "./visits.ts"
 
 /** The visitors who reached an endpoint at one weight. `odds`: canary visitors for each baseline visitor. */

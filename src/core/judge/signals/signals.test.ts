@@ -1,15 +1,16 @@
 import fc from "fast-check"
 import { describe, expect, it } from "vitest"
-import { basicSignalNames, type Counts, type ResourceSample, type SignalData } from "../../model/signals.ts"
-import { checksFor } from "./endpoint-checks.ts"
-import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "./signals.ts"
-import { excessLogE } from "./two-proportions.ts"
+import { signalsFrom } from "../../model/signal-table.ts"
+import type { Counts, ResourceSample, SignalData } from "../../model/signals.ts"
+import { outcomeRules } from "../../responses/outcome-rules.ts"
+import { excessLogE } from "../unpaired.ts"
+import { alphasOf, judgeSignals, noSignals, observeSignal } from "./signals.ts"
 
 function judged(metric: string, intervals: number, data: (i: number) => SignalData, accept: string[] = []) {
-  const settings = { metrics: [], signals: { enabled: basicSignalNames, accept } }
+  const settings = { metrics: [], signals: { enabled: signalsFrom("requests", "logs", "resources"), accept } }
   let state = noSignals
   for (let i = 0; i < intervals; i++) state = observeSignal(state, data(i), settings)
-  return signalVerdicts(state, settings).find((verdict) => verdict.metric === metric)
+  return judgeSignals(state, settings).verdicts.find((verdict) => verdict.metric === metric)
 }
 
 const times = (n: number, features: string): Counts =>
@@ -101,12 +102,15 @@ describe("the endpoints signal", () => {
 
 describe("the false-alarm budget", () => {
   it("is shared by the metrics and all checks", () => {
-    const shares = checksFor({ errorRate: 0, latencyMs: 0 }).map(({ share }) => share)
+    const shares = outcomeRules({ errorRate: 0, latencyMs: 0 }).map(({ share }) => share)
     expect(shares.reduce((a, b) => a + b)).toBeLessThanOrEqual(1)
-    expect(alphaOfMetrics({ metrics: [] })).toBe(0.005)
-    expect(alphaOfMetrics({ metrics: [], signals: { enabled: basicSignalNames, accept: [] } })).toBeLessThan(
-      0.005,
-    )
+    expect(alphasOf({ metrics: [] }).ofMetrics).toBe(0.005)
+    expect(
+      alphasOf({
+        metrics: [],
+        signals: { enabled: signalsFrom("requests", "logs", "resources"), accept: [] },
+      }).ofMetrics,
+    ).toBeLessThan(0.005)
   })
 
   it("rests on evidence whose expected value is at most 1 within the margin", () => {
@@ -213,7 +217,7 @@ describe("the resource signals", () => {
     const verdictsOver = (seconds: number, curve: Curve) => {
       const settings = {
         metrics: [],
-        signals: { enabled: basicSignalNames, accept: [] },
+        signals: { enabled: signalsFrom("requests", "logs", "resources"), accept: [] },
         allowsColdStart: true,
       }
       let state = noSignals
@@ -225,7 +229,7 @@ describe("the resource signals", () => {
           baseline: [sample(i, () => 60)],
         } as const
         state = observeSignal(state, data, settings)
-        seen.push(signalVerdicts(state, settings).find(({ metric }) => metric === "memory_growth"))
+        seen.push(judgeSignals(state, settings).verdicts.find(({ metric }) => metric === "memory_growth"))
       }
       return seen
     }

@@ -1,158 +1,123 @@
+import { hasSuspicion, joinJudgements, judgementOf } from "../../findings/judgement.ts"
 import { isEndpointMetric } from "../../model/endpoint-metrics.ts"
+import { type AlphaShares, divideAlpha } from "../../model/false-alarms.ts"
+import type { Finding, Judgement, Report } from "../../model/finding.ts"
 import type { MetricPolicy } from "../../model/policy.ts"
-import { enabledSignals, type SignalData, type SignalName, type SignalsPolicy } from "../../model/signals.ts"
+import type { SignalName } from "../../model/signal-table.ts"
+import { enabledSignals, type SignalData, type SignalsPolicy } from "../../model/signals.ts"
 import { unreachable } from "../../model/unreachable.ts"
-import { defaultAlpha, type Verdict } from "../../model/verdict.ts"
+import type { Edition } from "../../model/verdict.ts"
 import { isVisitFeature } from "../../model/visits.ts"
 import { coversEndpoint } from "../../responses/accepted.ts"
+import { type OutcomeRule, outcomeRules, tolerancesOf } from "../../responses/outcome-rules.ts"
 import { isTraitFeature } from "../../responses/traits.ts"
-import type { ColdAllowance } from "./cold-endpoints.ts"
+import { memoryReport } from "../leaks/memory-report.ts"
+import { cpuReport } from "./cpu-report.ts"
+import type { Detector, Observed } from "./detector.ts"
 import { endpointMetricVerdict } from "./endpoint-metrics.ts"
-import { type EndpointsState, endpointsResult, noEndpoints, observeEndpoints } from "./endpoints.ts"
-import { type EndpointData, withFeatures } from "./features.ts"
-import { type LogsState, logsResult, noLogs, observeLogs } from "./logs.ts"
-import { type Regression, type SignalResult, verdictOf } from "./regression.ts"
-import { cpuResult, memoryResult, noResources, observeResources, type ResourcesState } from "./resources.ts"
-import { noTraits, observeTraits, type TraitsState, traitsResult } from "./traits.ts"
-import { visitorsResult } from "./visitors.ts"
-import { noVisits, observeVisits, type Visits } from "./visits.ts"
+import { type EndpointOptions, noEndpoints, observeEndpoints } from "./endpoints.ts"
+import { endpointsReport } from "./endpoints-report.ts"
+import { withFeatures } from "./features.ts"
+import { noLogs, observeLogs } from "./logs.ts"
+import { logsReport } from "./logs-report.ts"
+import { noResources, observeResources } from "./resources.ts"
+import { noTraits, observeTraits } from "./traits.ts"
+import { traitsReport } from "./traits-report.ts"
+import { visitorsReport } from "./visitors-report.ts"
+import { noVisits, observeVisits } from "./visits.ts"
 
-type Settings = {
+const detectors: Readonly<Record<SignalName, Detector>> = {
+  endpoints: endpointsReport,
+  log_errors: logsReport,
+  memory_growth: memoryReport,
+  cpu_usage: cpuReport,
+  visitors: visitorsReport,
+  content: traitsReport("content"),
+  protection: traitsReport("protection"),
+}
+
+export type SignalSettings = {
   readonly signals?: SignalsPolicy | undefined
   readonly metrics: readonly MetricPolicy[]
   readonly alpha?: number | undefined
   readonly allowsColdStart?: boolean | undefined
+  readonly edition?: Edition | undefined
 }
 
-/** The evidence of the default signals: a pure fold over stored intervals, like the judge of metrics. */
-export type SignalsState = {
-  readonly endpoints: EndpointsState
-  readonly visits: Visits
-  readonly traits: TraitsState
-  readonly logs: LogsState
-  readonly resources: ResourcesState
-  readonly results: { readonly [name in SignalName]?: SignalResult | undefined }
-}
-
-export const noSignals: SignalsState = {
+export const noSignals: Observed = {
   endpoints: noEndpoints,
   visits: noVisits,
   traits: noTraits,
   logs: noLogs,
   resources: noResources,
-  results: {},
 }
 
-/** Parts of a comparison's alpha. Memory and CPU have wide fixed margins instead of a test. */
-const alphaShares: Readonly<Record<SignalName, number>> = {
-  endpoints: 0.25,
-  visitors: 0.1,
-  content: 0.05,
-  protection: 0.03,
-  log_errors: 0.05,
-  memory_growth: 0,
-  cpu_usage: 0,
-}
+export const alphasOf = ({ signals, metrics, alpha }: SignalSettings): AlphaShares =>
+  divideAlpha(enabledSignals(signals), metrics.filter(isEndpointMetric).length, alpha)
 
-/** The part that all metrics which name an endpoint share equally. */
-const endpointMetricsShare = 0.15
-
-/** The alpha that the signals leave to the judge of metrics, so that one guarantee covers both. */
-export const alphaOfMetrics = ({ signals, metrics, alpha = defaultAlpha }: Settings): number =>
-  alpha *
-  enabledSignals(signals).reduce(
-    (rest, name) => rest - alphaShares[name],
-    metrics.some(isEndpointMetric) ? 1 - endpointMetricsShare : 1,
-  )
-
+/** The state after one more measurement. */
 export function observeSignal(
-  past: SignalsState,
+  past: Observed,
   data: SignalData,
-  settings: Settings,
-  cold?: ColdAllowance,
-): SignalsState {
-  const { alpha = defaultAlpha } = settings
+  settings: SignalSettings,
+  cold?: EndpointOptions["cold"],
+): Observed {
   switch (data.kind) {
-    case "endpoints":
-      return observeRouter(past, data, settings, cold)
-    case "logs": {
-      const logs = observeLogs(past.logs, data)
+    case "endpoints": {
+      const outcomes = withFeatures(data, (feature) => !isVisitFeature(feature) && !isTraitFeature(feature))
       return {
         ...past,
-        logs,
-        results: { ...past.results, log_errors: logsResult(logs, alpha * alphaShares.log_errors) },
+        endpoints: observeEndpoints(past.endpoints, outcomes, { ...endpointOptionsOf(settings), cold }),
+        visits: observeVisits(past.visits, withFeatures(data, isVisitFeature)),
+        traits: observeTraits(past.traits, withFeatures(data, isTraitFeature)),
       }
     }
-    case "resources": {
-      const resources = observeResources(past.resources, data)
-      const results = {
-        ...past.results,
-        memory_growth: memoryResult(resources, settings.allowsColdStart === true),
-        cpu_usage: cpuResult(resources),
-      }
-      return { ...past, resources, results }
-    }
+    case "logs":
+      return { ...past, logs: observeLogs(past.logs, data) }
+    case "resources":
+      return { ...past, resources: observeResources(past.resources, data) }
     default:
       return unreachable(data)
   }
 }
 
-/** The router's counts by endpoint feed four signals, each with its own features. */
-function observeRouter(
-  past: SignalsState,
-  data: EndpointData,
-  { alpha = defaultAlpha, metrics, signals }: Settings,
-  cold: ColdAllowance | undefined,
-): SignalsState {
-  const accept = signals?.accept ?? []
-  const outcomes = withFeatures(data, (feature) => !isVisitFeature(feature) && !isTraitFeature(feature))
-  const endpoints = observeEndpoints(past.endpoints, outcomes, {
-    alpha: alpha * alphaShares.endpoints,
-    errorRate: toleratedBy(metrics, "error-proportion"),
-    latencyMs: toleratedBy(metrics, "latency-quantile"),
-    cold,
-  })
-  const visits = observeVisits(past.visits, withFeatures(data, isVisitFeature))
-  const traits = observeTraits(past.traits, withFeatures(data, isTraitFeature))
-  const results = {
-    ...past.results,
-    endpoints: endpointsResult(endpoints, accept),
-    visitors: visitorsResult(visits, alpha * alphaShares.visitors, accept),
-    content: traitsResult(traits, "content", alpha * alphaShares.content, accept),
-    protection: traitsResult(traits, "protection", alpha * alphaShares.protection, accept),
+function endpointOptionsOf(settings: SignalSettings): EndpointOptions {
+  const tolerances = tolerancesOf(settings.metrics)
+  const rules = outcomeRules(tolerances)
+  return {
+    alpha: alphasOf(settings).ofSignal("endpoints"),
+    tolerances,
+    rules: settings.edition === 1 ? rules.map(firstEditionRule) : rules,
   }
-  return { ...past, endpoints, visits, traits, results }
 }
 
-/**
- * The verdicts of the metrics that name an endpoint, and of the signals. A signal that was not measured has none, so
- * it is never reported as `ok`.
- */
-export function signalVerdicts({ results, visits }: SignalsState, settings: Settings): readonly Verdict[] {
-  const { signals, alpha = defaultAlpha } = settings
+/** The metrics that name an endpoint, and the signals. */
+export function judgeSignals(observed: Observed, settings: SignalSettings): Judgement {
+  const { signals, allowsColdStart = false, edition } = settings
+  const [alphas, accept] = [alphasOf(settings), signals?.accept ?? []]
   const metrics = settings.metrics.filter(isEndpointMetric)
-  const ofMetrics = metrics.map((metric) =>
-    endpointMetricVerdict(visits, metric, (alpha * endpointMetricsShare) / metrics.length),
+  const verdicts = metrics.map((metric) =>
+    endpointMetricVerdict(observed.visits, metric, alphas.ofEndpointMetric),
   )
   // One loss must not count as two failures, which would turn the metric's halt into a rollback.
-  const failed = metrics.filter((_, i) => ofMetrics[i]?.kind === "worse")
-  const isReported = ({ endpoint, path }: Regression): boolean =>
+  const failed = metrics.filter((_, i) => verdicts[i]?.kind === "worse")
+  const isReported = ({ endpoint, path }: Finding): boolean =>
     path === "visitors" && failed.some(({ source }) => coversEndpoint(source.endpoint, endpoint))
   const ofSignals = enabledSignals(signals).flatMap((name) => {
-    const result = results[name]
-    if (!result) return []
-    const regressions = result.regressions.filter((regression) => !isReported(regression))
+    const report = detectors[name](observed, { alpha: alphas.ofSignal(name), accept, allowsColdStart })
+    const own = { ...report, findings: report.findings.filter((finding) => !isReported(finding)) }
     // Its summary would deny the loss that the metric reports.
-    if (regressions.length === 0 && result.regressions.length > 0) return []
-    return verdictOf(name, { ...result, regressions }, signals?.accept ?? [])
+    if (hasSuspicion(report) && !hasSuspicion(own)) return []
+    return judgementOf(name, edition === 1 ? firstEditionReport(own) : own, accept)
   })
-  return [...ofMetrics, ...ofSignals]
+  return joinJudgements([{ verdicts, hints: [], gaps: [] }, ...ofSignals])
 }
 
-export const toleratedBy = (metrics: readonly MetricPolicy[], kind: MetricPolicy["kind"]): number =>
-  Math.max(
-    0,
-    ...metrics.map((metric) =>
-      metric.kind === kind && metric.source.type === "router" ? metric.tolerateDelta : 0,
-    ),
-  )
+const firstEditionRule = (rule: OutcomeRule): OutcomeRule => ({ ...rule, provenMargin: undefined })
+
+/** The first edition had one finding for each path, and called a signal `ok` as soon as it was measured. */
+const firstEditionReport = (report: Report): Report => ({
+  ...report,
+  findings: report.findings.flatMap((one) => (one.strength === "hint" ? [] : { ...one, variant: undefined })),
+  coverage: report.figures ? "checked" : report.coverage,
+})

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest"
 import type { MetricPolicy } from "../../model/policy.ts"
 import type { EndpointCounts } from "../../model/signals.ts"
 import { fewerLogE } from "./reach.ts"
-import { alphaOfMetrics, noSignals, observeSignal, signalVerdicts } from "./signals.ts"
+import { alphasOf, judgeSignals, noSignals, observeSignal } from "./signals.ts"
 
 /** By endpoint, of 100 visitors: how many reach it, and which features all of these have. */
 type Site = Record<string, readonly [visitors: number, features: string]>
@@ -37,7 +37,7 @@ function verdictsOf(
   }
   let state = noSignals
   for (let i = 0; i < intervals; i++) state = observeSignal(state, data, settings)
-  return signalVerdicts(state, settings)
+  return judgeSignals(state, settings).verdicts
 }
 const judged = (canary: Site, options?: Options) => verdictsOf(canary, options)[0]
 
@@ -140,7 +140,7 @@ describe("the visitors signal", () => {
     })
     const settings = { metrics: [], signals: { enabled: [], inspected: ["visitors" as const], accept: [] } }
     const data = { kind: "endpoints" as const, weight: 0.25, canary: side(10, 0), baseline: side(30, 3) }
-    expect(signalVerdicts(observeSignal(noSignals, data, settings), settings)[0]).toMatchObject({
+    expect(judgeSignals(observeSignal(noSignals, data, settings), settings).verdicts[0]).toMatchObject({
       kind: "worse",
       because: "0 of 300 canary visitors with Safari reached POST /checkout (baseline 90 of 900)",
     })
@@ -259,6 +259,6 @@ describe("a metric that names an endpoint", () => {
   })
 
   it("takes its part of the false-alarm budget from the other metrics", () => {
-    expect(alphaOfMetrics({ metrics: orders() })).toBeLessThan(alphaOfMetrics({ metrics: [] }))
+    expect(alphasOf({ metrics: orders() }).ofMetrics).toBeLessThan(alphasOf({ metrics: [] }).ofMetrics)
   })
 })

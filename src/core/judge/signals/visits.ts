@@ -1,8 +1,8 @@
 import type { Sides } from "../../model/signals.ts"
 import { visit, wholeRoute } from "../../model/visits.ts"
 import { coversEndpoint } from "../../responses/accepted.ts"
+import { addToTally, emptyTally, sumOfTallies, type Tally } from "../tally.ts"
 import { type EndpointData, endpointsIn } from "./features.ts"
-import { addToTally, emptyTally, sumOfTallies, type Tally } from "./tally.ts"
 
 /** The features of `visit` by endpoint, in the order in which visitors first reached them. */
 export type Visits = ReadonlyMap<string, Tally>

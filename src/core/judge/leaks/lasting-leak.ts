@@ -1,21 +1,20 @@
+import { sumOf } from "../../model/counts.ts"
+import { formatCount } from "../../model/format-numbers.ts"
 import { type ProcessPoint, type Resource, resourceNames } from "../../model/history.ts"
 import type { Symptom, Watch } from "../../model/symptom.ts"
+import { thresholds } from "../../model/thresholds.ts"
 import { isAccepted } from "../../responses/accepted.ts"
-import { formatCount } from "../format-numbers.ts"
-import { amountOf, speedOf, steadyGrowth } from "./growth.ts"
-import type { Records } from "./records.ts"
+import type { Records } from "../history/records.ts"
+import { amountOf, steadyGrowth } from "./lasting-growth.ts"
+import { isLeak } from "./leak.ts"
 
-/** Growth is tolerated up to `slack` plus this `share` of the previous release's peak. */
-const tolerated: Readonly<Record<Resource, { readonly share: number; readonly slack: number }>> = {
-  memory: { share: 0.5, slack: 48 },
-  files: { share: 1, slack: 200 },
-  connections: { share: 1, slack: 20 },
-}
-
-const labels: Readonly<Record<Resource, { readonly name: string; readonly unit: string }>> = {
-  memory: { name: "memory", unit: " MB" },
-  files: { name: "open files", unit: "" },
-  connections: { name: "outgoing connections", unit: "" },
+/** `headroom`: the tolerated growth, as a part of the previous release's peak. */
+const resources: Readonly<
+  Record<Resource, { readonly name: string; readonly unit: string; readonly headroom: number }>
+> = {
+  memory: { name: "memory", unit: " MB", headroom: 0.5 },
+  files: { name: "open files", unit: "", headroom: 1 },
+  connections: { name: "outgoing connections", unit: "", headroom: 1 },
 }
 
 /** A resource that grows steadily, far beyond anything that the previous release needed. */
@@ -23,7 +22,7 @@ export function leakIn({ current, previous }: Records, { accept }: Watch): Sympt
   for (const [process, points] of Map.groupBy(current, (point) => point.process))
     for (const resource of resourceNames) {
       const before = previous.find((record) => record.process === process)?.resources[resource]
-      if (!before || isAccepted(accept, "", resource)) continue
+      if (!before || isAccepted(accept, { endpoint: "", path: resource })) continue
       const leak = leakOf(process, resource, points, before)
       if (leak) return leak
     }
@@ -36,15 +35,14 @@ function leakOf(
   points: readonly ProcessPoint[],
   { peak, speed }: { readonly peak: number; readonly speed: number },
 ): Symptom | undefined {
-  const { share, slack } = tolerated[resource]
-  if (points.every((point) => (point[resource] ?? 0) <= peak + slack)) return undefined
+  const { name, unit, headroom } = resources[resource]
+  if (points.every((point) => (point[resource] ?? 0) <= peak + thresholds.resources[resource]))
+    return undefined
   // A restart frees what has leaked, so the growth of all lives counts together.
   const lives = steadyGrowth(points, resource)
   const [first, last] = [lives[0], lives.at(-1)]
-  if (!first || !last || amountOf(lives) <= slack + share * peak) return undefined
-  // A rollback would not help with a leak that both releases have.
-  if (speed > speedOf(lives) / 2) return undefined
-  const { name, unit } = labels[resource]
+  const usual = { growth: speed * sumOf(lives, ({ from, to }) => to - from), headroom: headroom * peak }
+  if (!first || !last || !isLeak(resource, amountOf(lives), usual)) return undefined
   const restarts = lives.length > 1 ? `, and had grown like that before ${lives.length - 1} restarts` : ""
   const growth = `from ${formatCount(last.start)} to ${formatCount(last.end)}${unit} in ${formatCount((last.to - last.from) / 60_000)} minutes`
   return {

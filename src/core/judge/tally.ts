@@ -1,4 +1,4 @@
-import type { Counts, Sides } from "../../model/signals.ts"
+import type { Counts, Sides } from "../model/signals.ts"
 
 /** The counts of both sides over a comparison. */
 export type Tally = {

@@ -1,5 +1,11 @@
-import { isGross, type Proportion, rateOf } from "../../model/proportion.ts"
-import type { Counts, Sides } from "../../model/signals.ts"
+import { alphaShareOf } from "../../model/false-alarms.ts"
+import type { Finding } from "../../model/finding.ts"
+import { countOfNoun, formatCount, formatNumber } from "../../model/format-numbers.ts"
+import { outOf } from "../../model/proportion.ts"
+import type { Rule } from "../../model/rule.ts"
+import { signalTable } from "../../model/signal-table.ts"
+import type { Sides } from "../../model/signals.ts"
+import { thresholds } from "../../model/thresholds.ts"
 import {
   type Browser,
   browsers,
@@ -9,21 +15,13 @@ import {
   visitLength,
   wholeRoute,
 } from "../../model/visits.ts"
-import { acceptEntry, isAccepted } from "../../responses/accepted.ts"
-import { formatCount, formatNumber } from "../format-numbers.ts"
-import { funnelOf, type Step } from "./funnel.ts"
-import { lostSteps, signsIn, vanishedSteps } from "./lost-steps.ts"
-import {
-  alphaShareOf,
-  type Change,
-  hint,
-  outOf,
-  type Regression,
-  type SignalResult,
-  suspicious,
-} from "./regression.ts"
-import type { Tally } from "./tally.ts"
-import { excessLogE } from "./two-proportions.ts"
+import { isRetired } from "../../responses/accepted.ts"
+import { is } from "../../responses/rules.ts"
+import type { Tally } from "../tally.ts"
+import { type Excess, excessOf } from "../unpaired.ts"
+import type { Detector } from "./detector.ts"
+import { funnelOf, logEIfLost, type Step } from "./funnel.ts"
+import { lostSteps, signsIn, suspicious, vanishedSteps } from "./lost-steps.ts"
 import { countOf, requestsPerVisitor, routeOf, type Visits, visitorsOf } from "./visits.ts"
 
 /** Parts of the signal's alpha. A page or read is tested as private or as public, so it has a part of both. */
@@ -40,17 +38,16 @@ const shares = {
 /** A service has few writes, so the first ones get more of their part. */
 const usualWrites = 4
 
-/** `logEvidence` is corrected for the number of checks. */
-type Finding = Omit<Regression, "isProven" | "isClear">
+const { rules } = signalTable.visitors
 
-/** Undefined until both releases have had visitors. */
-export function visitorsResult(
-  visits: Visits,
-  alpha: number,
-  accept: readonly string[],
-): SignalResult | undefined {
+export const visitorsReport: Detector = ({ visits, endpoints }, { alpha, accept }) => {
   const visitors = visitorsOf(visits)
-  if (visitors.canary === 0 || visitors.baseline === 0) return undefined
+  if (visitors.canary === 0 || visitors.baseline === 0)
+    return {
+      findings: [],
+      coverage: endpoints.intervals > 0 ? "too-little-data" : "unavailable",
+      summary: `no visit began on the ${visitors.canary === 0 ? "canary" : "baseline"}`,
+    }
   const funnel = funnelOf(visits)
   const lost = lostSteps(funnel)
   // The few visitors of one browser may miss the replacement that explains a loss in all of them.
@@ -61,43 +58,51 @@ export function visitorsResult(
       (loss) => !explained.some(({ endpoint }) => endpoint === loss.endpoint),
     ),
   ]
-  const findings = [
+  const suspected = [
     // An endpoint that was retired on purpose is no longer reached either.
-    ...losses.filter(({ endpoint }) => !isAccepted(accept, endpoint, "status")),
+    ...losses.filter(({ endpoint }) => !isRetired(accept, endpoint)),
     ...repeatedWrites(funnel),
     ...loopOf(visits),
     ...floodOf(visits),
   ]
+  const isProof = (logEvidence: number): boolean => logEvidence >= -Math.log(alpha)
+  const isChecked = funnel.some((step) =>
+    isProof(lossOf({ ...step, logE: logEIfLost(step) }, funnel, visits).logEvidence),
+  )
   const requests = requestsPerVisitor(visits)
   return {
-    unit: "1",
-    canary: { value: requests.canary, samples: visitors.canary },
-    baseline: { value: requests.baseline, samples: visitors.baseline },
-    regressions: strongestOfEach(findings).map((finding) => ({
-      ...finding,
-      isProven: finding.logEvidence >= -Math.log(alpha),
-      isClear: false,
-    })),
-    summary:
-      `no loss found among ${formatCount(visitors.canary)} canary visitors with ${formatNumber(requests.canary)} requests each ` +
-      `(baseline ${formatCount(visitors.baseline)} with ${formatNumber(requests.baseline)})`,
+    findings: [
+      ...hintsIn(visits),
+      ...suspected.map((one): Finding => (isProof(one.logEvidence) ? { ...one, strength: "proven" } : one)),
+    ],
+    coverage: isChecked ? "checked" : "too-little-data",
+    summary: isChecked
+      ? `no loss found among ${formatCount(visitors.canary)} canary visitors with ${formatNumber(requests.canary)} requests each ` +
+        `(baseline ${formatCount(visitors.baseline)} with ${formatNumber(requests.baseline)})`
+      : `${countOfNoun(visitors.canary, "canary visitor")} (baseline ${formatCount(visitors.baseline)}), too few to prove a loss`,
+    figures: {
+      unit: "1",
+      canary: { value: requests.canary, samples: visitors.canary },
+      baseline: { value: requests.baseline, samples: visitors.baseline },
+    },
   }
 }
 
 /** Writes, and pages behind the sign-in, that few of the canary's visitors have reached so far. */
-export function doubtedSteps(visits: Visits): readonly Change[] {
-  const inAll = vanishedSteps(funnelOf(visits), hint).filter(({ kind }) => kind !== "public")
-  const inOne = browsers
-    .flatMap((browser) => vanishedSteps(funnelOf(visits, browser), 1.5 * hint))
-    .filter(({ kind }) => kind === "write")
-  return [...inAll, ...inOne].map(({ endpoint }) => ({ endpoint, path: "visitors" }))
-}
+const hintsIn = (visits: Visits): readonly Finding[] =>
+  [undefined, ...browsers].flatMap((browser) => {
+    const funnel = funnelOf(visits, browser)
+    // Three browsers give chance three more opportunities.
+    return vanishedSteps(funnel, (browser ? 1.5 : 1) * Math.log(thresholds.evidence.hint))
+      .filter(({ kind }) => (browser ? kind === "write" : kind !== "public"))
+      .map((step): Finding => ({ ...lossOf(step, funnel, visits, browser), strength: "hint" }))
+  })
 
-const strongestOfEach = (findings: readonly Finding[]): readonly Finding[] => [
-  ...new Map(
-    findings.toSorted((a, b) => a.logEvidence - b.logEvidence).map((one) => [acceptEntry(one), one]),
-  ).values(),
-]
+const suspect = ({ path, severity }: Rule): Pick<Finding, "path" | "severity" | "strength"> => ({
+  path,
+  severity,
+  strength: "suspected",
+})
 
 /** For instance `0 of 212 canary visitors reached POST /checkout (baseline 81 of 640)`. */
 export function describeReach(action: string, reached: Sides<number>, visitors: Sides<number>): string {
@@ -109,7 +114,9 @@ export function describeReach(action: string, reached: Sides<number>, visitors: 
 
 function alphaShareOfStep(step: Step, funnel: readonly Step[]): number {
   const isWrite = step.kind === "write"
-  const rank = funnel.filter(({ kind }) => (kind === "write") === isWrite).indexOf(step)
+  const rank = funnel
+    .filter(({ kind }) => (kind === "write") === isWrite)
+    .findIndex(({ endpoint }) => endpoint === step.endpoint)
   return isWrite ? alphaShareOf(rank, usualWrites) : alphaShareOf(rank)
 }
 
@@ -119,7 +126,7 @@ function lossOf(step: Step, funnel: readonly Step[], visits: Visits, browser?: B
   const share = browser ? shares.browsers / browsers.length : shares[step.kind]
   return {
     endpoint: step.endpoint,
-    path: "visitors",
+    ...suspect(rules.lostStep),
     because: describeReach(browser ? `with ${browser} ${action}` : action, step.reached, visitors),
     counts: step.reached,
     logEvidence: step.logE + Math.log(share * alphaShareOfStep(step, funnel)),
@@ -142,12 +149,12 @@ function repeatedWrites(funnel: readonly Step[]): readonly Finding[] {
     const isSignIn = namesSignIn(endpoint)
     if (kind !== "write" || endpoint === wholeRoute || !(isSignIn ? !signsIn(funnel, 0.75) : isPageLost))
       return []
-    const excess = excessOf(tally, visit.write, { canary: visit.again, baseline: visit.again }, 0.15)
+    const excess = suspiciousExcess(tally, visit.write, { canary: visit.again, baseline: visit.again }, 0.15)
     if (!excess) return []
     const outcome = isSignIn ? "were sent back to the form or tried again" : "sent it again"
     return {
       endpoint,
-      path: "visitors",
+      ...suspect(rules.repeatedWrite),
       because: `${outOf(excess.canary)} canary visitors who sent ${endpoint} ${outcome} (baseline ${outOf(excess.baseline)})`,
       counts: { canary: excess.canary.k, baseline: excess.baseline.k },
       logEvidence: excess.logE + Math.log(shares.repeats * alphaShareOfStep(step, funnel)),
@@ -161,7 +168,7 @@ const floodBits = [6, 7, 8, 9, 10]
 function floodOf(visits: Visits): readonly Finding[] {
   return floodBits.flatMap((bits) => {
     const lengths = { canary: visitLength(bits), baseline: visitLength(bits - 3) }
-    const excess = excessOf(routeOf(visits), visit.began, lengths, 0.05)
+    const excess = suspiciousExcess(routeOf(visits), visit.began, lengths, 0.05)
     if (!excess) return []
     const because =
       `${outOf(excess.canary)} canary visitors sent at least ${formatCount(2 ** bits)} requests, ` +
@@ -171,7 +178,7 @@ function floodOf(visits: Visits): readonly Finding[] {
 }
 
 function loopOf(visits: Visits): readonly Finding[] {
-  const excess = excessOf(
+  const excess = suspiciousExcess(
     routeOf(visits),
     visit.began,
     { canary: visit.looped, baseline: visit.looped },
@@ -184,7 +191,7 @@ function loopOf(visits: Visits): readonly Finding[] {
 
 const tooManyRequests = ({ canary, baseline, logE }: Excess, because: string, share: number): Finding => ({
   endpoint: "",
-  path: "requests",
+  ...suspect(rules.tooManyRequests),
   because,
   counts: { canary: canary.k, baseline: baseline.k },
   logEvidence: logE + Math.log(share),
@@ -197,24 +204,19 @@ function mostFrequent(visits: Visits, feature: string): string {
   return first?.[0] ?? "a new endpoint"
 }
 
-type Excess = Sides<Proportion> & { readonly logE: number }
-
 /** Undefined unless the visitors with a feature are suspiciously more frequent on the canary. */
-function excessOf(
-  { strata, total }: Tally,
+function suspiciousExcess(
+  tally: Tally,
   among: string,
   features: Sides<string>,
   margin: number,
 ): Excess | undefined {
-  const proportions = (counts: Sides<Counts>): Sides<Proportion> => {
-    const side = (name: keyof Sides<Counts>): Proportion => {
-      const n = counts[name][among] ?? 0
-      return { k: Math.min(n, counts[name][features[name]] ?? 0), n }
-    }
-    return { canary: side("canary"), baseline: side("baseline") }
+  const criterion = {
+    among: is(among),
+    onCanary: is(features.canary),
+    onBaseline: is(features.baseline),
+    margin,
   }
-  const { canary, baseline } = proportions(total)
-  if (!isGross(rateOf(canary), rateOf(baseline), margin)) return undefined
-  const logE = excessLogE(Object.values(strata).map(proportions), margin)
-  return logE < suspicious ? undefined : { canary, baseline, logE }
+  const excess = excessOf(criterion, tally)
+  return excess.logE < suspicious ? undefined : excess
 }

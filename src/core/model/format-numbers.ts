@@ -24,3 +24,7 @@ export const formatMilliseconds = (ms: number): string => `${formatNumber(ms)}ms
 
 /** The short name of a quantile: `p95`, `p99.9`. */
 export const quantileName = (q: number): string => `p${Number((q * 100).toFixed(3))}`
+
+/** `1 request`, `1,204 requests`. */
+export const countOfNoun = (n: number, noun: string): string =>
+  `${formatCount(n)} ${noun}${n === 1 ? "" : "s"}`

@@ -1,6 +1,61 @@
-import { type Proportion, rateOf } from "../../model/proportion.ts"
-import type { Sides } from "../../model/signals.ts"
-import { logSum } from "../bets.ts"
+import type { Finding } from "../model/finding.ts"
+import { isGross, outOf, type Proportion, rateOf } from "../model/proportion.ts"
+import type { Sides } from "../model/signals.ts"
+import { type Criterion, proportionsOf, type ResponseRule } from "../responses/rules.ts"
+import { logSum } from "./bets.ts"
+import type { Tally } from "./tally.ts"
+
+/** The evidence (log) that a finding needs for each strength. */
+export type Standard = {
+  readonly hint: number
+  readonly suspected: number
+  /** Applies after the correction by `alphaShare`. */
+  readonly proven: number
+  readonly alphaShare: number
+  /** Whether the canary showed these states, the most frequent first, in enough different intervals. */
+  readonly isLasting: (states: readonly string[]) => boolean
+}
+
+/** Tests a rule on live requests, which differ between the sides. Undefined if there is not even a hint. */
+export function unpairedFinding(
+  rule: ResponseRule,
+  endpoint: string,
+  tally: Tally,
+  standard: Standard,
+): Finding | undefined {
+  const { canary, baseline, logE } = excessOf(rule, tally)
+  if (logE < standard.hint) return undefined
+  const seen = tally.total.canary
+  const states = Object.keys(seen)
+    .filter(rule.onCanary)
+    .sort()
+    .sort((a, b) => (seen[b] ?? 0) - (seen[a] ?? 0))
+  const [typical = ""] = states
+  const corrected = logE + Math.log(standard.alphaShare)
+  // One burst must not end a rollout as "not proven" either.
+  const logEvidence = standard.isLasting(states) ? corrected : Math.min(0, corrected)
+  const isSuspected = canary.k >= 2 && logE >= standard.suspected
+  return {
+    endpoint,
+    path: rule.path,
+    variant: rule.variant(typical),
+    severity: rule.severity,
+    strength: !isSuspected ? "hint" : logEvidence >= standard.proven ? "proven" : "suspected",
+    because: `${endpoint}: ${outOf(canary)} ${rule.describe(typical)} (baseline ${outOf(baseline)})`,
+    counts: { canary: canary.k, baseline: baseline.k },
+    logEvidence,
+  }
+}
+
+export type Excess = Sides<Proportion> & { readonly logE: number }
+
+/** `logE` is 0 unless the difference is gross. */
+export function excessOf(rule: Criterion, { total, strata }: Tally): Excess {
+  const { canary, baseline } = proportionsOf(rule, total)
+  if (!isGross(rateOf(canary), rateOf(baseline), rule.margin)) return { canary, baseline, logE: 0 }
+  const byWeight = Object.values(strata).map((counts) => proportionsOf(rule, counts))
+  return { canary, baseline, logE: excessLogE(byWeight, rule.provenMargin ?? rule.margin) }
+}
 
 type Prior = readonly (readonly [rate: number, weight: number])[]
 

@@ -1,0 +1,19 @@
+import { autonomyOf } from "../decision/autonomy.ts"
+import type { Draft } from "../evolve/draft.ts"
+import { halt, propose } from "../rollout/hold.ts"
+import { rollBack } from "../rollout/rollback.ts"
+import type { Decision, Rollout } from "../state/rollout.ts"
+
+/** Halts or rolls back, or proposes that to an operator. */
+export function stop(draft: Draft, rollout: Rollout, decision: Decision): void {
+  const { action, autonomy, because } = decision
+  const evidence = rollout.lastEvaluation?.evidence
+  if (autonomy !== "auto") propose(draft, rollout, decision)
+  else if (action === "halt" && !haltsByRollback(draft, rollout)) halt(draft, rollout, because, evidence)
+  else rollBack(draft, rollout, { because, automatic: true, judged: true, evidence })
+}
+
+/** Removing traffic does not stop a worker or a trial, so it is rolled back where that is allowed. */
+const haltsByRollback = (draft: Draft, rollout: Rollout): boolean =>
+  (Boolean(rollout.policy.run.health.runs) || rollout.purpose === "bisect") &&
+  autonomyOf(draft, rollout, "rollback") === "auto"

@@ -1,0 +1,248 @@
+export type Threshold = {
+  readonly value: number
+  /** `time` is in milliseconds, and a `share` is a fraction. */
+  readonly unit: "time" | "share" | "times" | "to 1" | "MB" | "requests" | "per minute" | "count"
+  readonly meaning: string
+  readonly reason: string
+}
+
+const threshold = (value: number, unit: Threshold["unit"], meaning: string, reason: string): Threshold => ({
+  value,
+  unit,
+  meaning,
+  reason,
+})
+
+const minutes = (count: number): number => count * 60_000
+
+/** The numbers by which releases are judged, apart from the margins of single rules. The manual lists this table. */
+export const thresholdTable = {
+  evidence: {
+    hint: threshold(3, "to 1", "Evidence that is a hint", "A hint costs only time, so little is needed."),
+    sampledHint: threshold(
+      9,
+      "to 1",
+      "The same for sampled responses",
+      "A service has far more fields than endpoints.",
+    ),
+    suspicion: threshold(
+      30,
+      "to 1",
+      "Evidence that makes a finding suspected",
+      "Few of a service's endpoints reach it by chance.",
+    ),
+    sampledSuspicion: threshold(
+      1_000,
+      "to 1",
+      "The same for sampled responses",
+      "Optional fields often look changed by chance.",
+    ),
+    extension: threshold(
+      2,
+      "to 1",
+      "Evidence against a metric that extends an inconclusive window",
+      "Waiting is cheaper than a wrong promotion.",
+    ),
+    leaning: threshold(
+      20,
+      "to 1",
+      "Evidence against a metric that forbids promoting an inconclusive release",
+      "An equal release rarely reaches it.",
+    ),
+    intervals: threshold(
+      3,
+      "count",
+      "Intervals in which a fault must occur",
+      "Requests of one moment fail together.",
+    ),
+    slowIntervals: threshold(
+      6,
+      "count",
+      "The same for slow and abandoned requests",
+      "A busy machine or a backup delays many requests in a row.",
+    ),
+  },
+  warmth: {
+    time: threshold(
+      minutes(2),
+      "time",
+      "Age until which any instance may be cold",
+      "Compilers, caches and pools have usually settled by then.",
+    ),
+    requests: threshold(
+      300,
+      "requests",
+      "Requests until which an instance may be cold",
+      "With little traffic, code paths stay cold for longer than any fixed time.",
+    ),
+    slowdown: threshold(
+      1_000,
+      "time",
+      "Extra latency of a cold instance, unless the previous release needed more",
+      "Users notice anything longer, whatever its cause.",
+    ),
+    longest: threshold(
+      minutes(10),
+      "time",
+      "Age after which no instance is cold",
+      "A longer start needs `compare.warmup`.",
+    ),
+    recheck: threshold(
+      minutes(1),
+      "time",
+      "Time that a window stays open after a slowdown was put down to a cold start",
+      "A lasting slowdown needs this long to show again.",
+    ),
+    cacheTime: threshold(
+      minutes(6),
+      "time",
+      "Time for which growing memory may be a cache that is filling",
+      "A cache levels off, and a leak does not.",
+    ),
+    cacheSize: threshold(
+      512,
+      "MB",
+      "Growth that no cache explains",
+      "Waiting any longer could exhaust the machine.",
+    ),
+  },
+  resources: {
+    sustained: threshold(
+      minutes(2),
+      "time",
+      "Time for which memory must grow, or CPU usage stay high, during a rollout",
+      "Start-up work and cycles of garbage collection are shorter.",
+    ),
+    lasting: threshold(
+      minutes(10),
+      "time",
+      "Time for which a resource must grow to count as a failure",
+      "Caches and pools fill sooner, or slow down.",
+    ),
+    growth: threshold(
+      2,
+      "times",
+      "Tolerated growth, relative to the previous release's",
+      "A rollback does not help with a leak that both releases have.",
+    ),
+    memory: threshold(
+      48,
+      "MB",
+      "Growth of memory that is always tolerated",
+      "Runtimes grow their heaps in steps.",
+    ),
+    files: threshold(
+      200,
+      "count",
+      "Growth of open files that is always tolerated",
+      "Every client connection is an open file.",
+    ),
+    connections: threshold(
+      20,
+      "count",
+      "Growth of outgoing connections that is always tolerated",
+      "Connection pools fill on demand.",
+    ),
+    cpuFactor: threshold(
+      3,
+      "times",
+      "Tolerated CPU usage, relative to the previous release's at the same load",
+      "One process is one sample, so no test is possible and the margin must be wide.",
+    ),
+    cpuSlack: threshold(
+      0.05,
+      "share",
+      "Part of a core that is tolerated in addition",
+      "The usage of a nearly idle process is mostly noise.",
+    ),
+  },
+  harm: {
+    perMinute: threshold(
+      5,
+      "per minute",
+      "Failures that may always be risked",
+      "A small service never collects enough requests to rule out fewer.",
+    ),
+    early: threshold(
+      0.001,
+      "share",
+      "Requests that may be risked by ending a window early",
+      "More time would bring more evidence.",
+    ),
+    atEnd: threshold(
+      0.01,
+      "share",
+      "Requests that may be risked when a window ends inconclusively",
+      "The alternative is to reject a release that shows no fault.",
+    ),
+    perWindow: threshold(
+      25,
+      "count",
+      "Failures per window that may be risked in that case",
+      "A short window must not be stricter than the default one.",
+    ),
+  },
+  earlyEnd: {
+    occurrences: threshold(
+      4,
+      "times",
+      "How often a request as frequent as the budget must have been due on the canary",
+      "It has then occurred with a probability of 98%.",
+    ),
+    withTraffic: threshold(
+      45_000,
+      "time",
+      "Shortest window with traffic",
+      "Logs, CPU usage and `history` need this long to give a hint.",
+    ),
+    withWorkers: threshold(
+      minutes(1),
+      "time",
+      "Shortest window for a release with workers",
+      "Workers have work to do without any request.",
+    ),
+    afterProof: threshold(
+      15_000,
+      "time",
+      "Shortest later window, once one has ended early",
+      "Only the added instances are new.",
+    ),
+    slowRequests: threshold(
+      20,
+      "requests",
+      "Requests from which a slow endpoint must be shown not to be twice as slow",
+      "Where latency varies widely, a slowdown gives no hint for a long time.",
+    ),
+  },
+  silence: {
+    perRequest: threshold(
+      2_000,
+      "time",
+      "Time in which the baseline's requests count as at most one that the canary missed",
+      "A burst of requests is usually one visitor, who stays on one release.",
+    ),
+    inconclusive: threshold(
+      3,
+      "requests",
+      "Missed requests that make a metric inconclusive",
+      "The earlier evidence may be out of date.",
+    ),
+    noData: threshold(
+      10,
+      "requests",
+      "Missed requests that leave a metric without data",
+      "That happens by chance once in 20,000 times.",
+    ),
+  },
+} satisfies Record<string, Record<string, Threshold>>
+
+type Table = typeof thresholdTable
+type Values = { readonly [Group in keyof Table]: { readonly [Name in keyof Table[Group]]: number } }
+
+const mapValues = <From, To>(all: Record<string, From>, map: (one: From) => To): Record<string, To> =>
+  Object.fromEntries(Object.entries(all).map(([key, one]) => [key, map(one)]))
+
+export const thresholds = mapValues<Record<string, Threshold>, Record<string, number>>(
+  thresholdTable,
+  (group) => mapValues(group, ({ value }) => value),
+) as Values

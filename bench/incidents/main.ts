@@ -4,13 +4,13 @@
  */
 import { writeFileSync } from "node:fs"
 import { parseArgs } from "node:util"
-import { durationOf, durationPattern } from "../../src/core/model/durations.ts"
 import { Semaphore } from "../../src/engine/semaphore.ts"
 import { sleep } from "../../src/testing/wait.ts"
 import { Cluster } from "../../test/support/cluster.ts"
 import { median } from "../router/figures.ts"
-import { type AnyCase, allCases, sets } from "./sets.ts"
-import { runSharedTrial, stoppedOutcomes } from "./shared/trial.ts"
+import { chosenCases, millisecondsOf, ratesOf } from "./flags.ts"
+import { type AnyCase, isStopped, sets } from "./sets.ts"
+import { runSharedTrial } from "./shared/trial.ts"
 import { type Row, runTrial } from "./trial.ts"
 
 const { values } = parseArgs({
@@ -35,27 +35,14 @@ const { values } = parseArgs({
     json: { type: "string" },
   },
 })
-const rates = (values.rates ?? "20,2").split(",").map(Number)
-if (!rates.every((rate) => rate >= 0 && rate <= 200))
-  throw new Error(`--rates must list requests per second up to 200, such as 20,2, not "${values.rates}"`)
+const rates = ratesOf(values.rates ?? "20,2")
 // Each trial of the set `shared` has a database, a cache and a worker too.
 const maxTotalRate = Number(values["total-rate"] ?? (values.sets === "shared" ? 260 : 400))
 if (!rates.every((rate) => rate <= maxTotalRate))
   throw new Error(
     `--total-rate must be a number no lower than --rates, such as 400, not "${values["total-rate"]}"`,
   )
-const setNames = values.sets.split(",")
-if (!setNames.every((name) => Object.hasOwn(sets, name)))
-  throw new Error(`--sets must list some of ${Object.keys(sets).join(",")}, not "${values.sets}"`)
-if (![undefined, "bad", "harmless"].includes(values.kind))
-  throw new Error(`--kind must be bad or harmless, not "${values.kind}"`)
-const chosen = allCases.filter(
-  ({ name, set, isBad }) =>
-    setNames.includes(set) &&
-    new RegExp(values.only).test(name) &&
-    values.kind !== (isBad ? "harmless" : "bad"),
-)
-if (chosen.length === 0) throw new Error(`--only "${values.only}" matches no case of the sets ${values.sets}`)
+const chosen = chosenCases(values)
 const rehearse = (["on", "only"] as const).find((mode) => mode === values.rehearse)
 if (rehearse !== values.rehearse) throw new Error(`--rehearse must be on or only, not "${values.rehearse}"`)
 const times = {
@@ -76,12 +63,6 @@ const groups = [...Map.groupBy(chosen, ({ set, isBad }) => `${set} ${isBad}`).va
   const size = same[0]?.set === "shared" && same[0].isBad ? badSharedPerControlPlane : perControlPlane
   return [...Map.groupBy(same, (_, i) => i % Math.ceil(same.length / size)).values()]
 })
-
-const isStopped = ({ set, outcome }: Row): boolean =>
-  (set === "shared"
-    ? stoppedOutcomes
-    : ["rolled-back", "rollback proposed", "halted", "not-proven", "failed"]
-  ).includes(outcome)
 
 /** Each trial has four instances, and a rehearsal is traffic too. */
 const maxTrials = rehearse ? 12 : 40
@@ -170,10 +151,4 @@ function report(set: string, rate: number, all: readonly Row[]): boolean {
   if (isShared)
     console.log(`Named the right cause for ${explained.length} of ${stopped.length} stopped releases.`)
   return explained.length >= (sets[set]?.minStopped ?? 1) * bad.length && promoted.length === harmless.length
-}
-
-function millisecondsOf(flag: string, text: string): number {
-  if (!new RegExp(durationPattern).test(text))
-    throw new Error(`--${flag} must be a duration such as 30s or 3m, not "${text}"`)
-  return durationOf(text)
 }

@@ -22,3 +22,13 @@ export const allCases: readonly AnyCase[] = Object.entries(sets).flatMap(([set, 
 
 /** The cases that patch the responses of the shop or the storefront. */
 export const cases: readonly SetCase[] = allCases.filter((of) => "code" in of)
+
+/** The outcome of a rollout that is held without traffic for shared harm. */
+export const withdrawn = "held at 0%"
+
+/** Whether a bad release of the set counts as stopped with this outcome. */
+export const isStopped = ({ set, outcome }: { readonly set: string; readonly outcome: string }): boolean =>
+  (set === "shared"
+    ? ["rolled-back", "halted", "failed", withdrawn]
+    : ["rolled-back", "rollback proposed", "halted", "not-proven", "failed"]
+  ).includes(outcome)

@@ -2,11 +2,9 @@ import type { RolloutView } from "../../src/api/contract/views.ts"
 import { defaultTable } from "../../src/core/decision/default-table.ts"
 import { sleep } from "../../src/testing/wait.ts"
 import type { Cluster } from "../../test/support/cluster.ts"
-import { sourceOf } from "./cases.ts"
 import type { SetCase } from "./sets.ts"
-import { storefrontSourceOf } from "./storefront-case.ts"
-import { StorefrontTraffic } from "./storefront-traffic.ts"
-import { type Outcome, Traffic } from "./traffic.ts"
+import { addUnusualTraffic, changeOf, configsOf, startTraffic } from "./setup.ts"
+import type { Outcome } from "./traffic.ts"
 
 export type Row = {
   readonly name: string
@@ -69,34 +67,25 @@ export async function runTrial(
   cluster: Cluster,
   number: number,
   of: SetCase,
-  { rate, size, window, historyMs, maxWatchMs, rehearse }: Settings,
+  settings: Settings,
 ): Promise<Row> {
+  const { rate, maxWatchMs, rehearse } = settings
   const [app, port] = [`shop${number}`, cluster.ports[number] ?? 0]
-  // With `rehearse`, the file has the keys that `immunity init` writes.
-  const fileWith = (keys: string, accept: readonly string[] = []): string =>
-    `version: 1\napp: ${app}\nstart: node server.js\nregions: [{ name: production, listen: ${port}, size: ${size}${keys}${rehearse ? ", sticky: sessions" : ""} }]\n` +
-    `responses: ${JSON.stringify({ accept, ...(rehearse && { rehearse: true }) })}\n`
-  const file = fileWith(window ? `, compare: { for: ${window} }, bake: ${window}` : "", of.accept)
-  // The first bake records the reference for cold starts, memory, CPU and the watch.
-  const firstFile = fileWith(`, bake: ${historyMs}ms`)
+  const { firstFile, file } = configsOf(of, app, port, settings)
   const repository = cluster.repositoryOf(app, `bench/incidents/${of.app ?? "shop"}`, firstFile)
   cluster.commit("Open the shop", "none", {}, repository)
   await cluster.add(cluster.plane, app, repository)
-  const traffic = of.app ? new StorefrontTraffic(port, rate) : new Traffic(port, rate)
-  // Long polls that began with the release would be an incident of their own, for which the rollout is held.
-  if (traffic instanceof Traffic && of.traffic === "long polls") traffic.add(of.traffic)
+  const traffic = startTraffic(of, port, rate)
   try {
     const first = await outcomeOf(cluster, app, 1)
     if (first !== "succeeded") throw new Error(`the first release for "${of.name}" ended as ${first}`)
-    if (traffic instanceof StorefrontTraffic && of.traffic === "campaign") traffic.addCampaign()
-    if (traffic instanceof Traffic && (of.traffic === "crawler" || of.traffic === "heavy client"))
-      traffic.add(of.traffic)
+    addUnusualTraffic(of, traffic)
     if (rehearse === "only") traffic.stop()
     cluster.commit(
       of.name,
       "none",
       {
-        "change.js": of.app ? storefrontSourceOf(of) : sourceOf(of),
+        "change.js": changeOf(of),
         "immunity.yaml": of.isBad ? file + haltsOnly : file,
       },
       repository,

@@ -2,23 +2,18 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { createServer } from "node:http"
 import pg from "pg"
-import { unreachable } from "../../../src/core/model/unreachable.ts"
-import { sleep, until } from "../../../src/testing/wait.ts"
+import { until } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { removeFolder, temporaryFolder } from "../../../src/tools/demo/leftovers.ts"
 import type { PostgresServer } from "../../../test/support/postgres.ts"
-import type { Disturbance } from "./cases.ts"
+import { carrierMs, type Disturber, disturberOf } from "./disturbances.ts"
 import { Redis } from "./service/redis.ts"
-import type { SharedTraffic } from "./traffic.ts"
 
 /** The PostgreSQL, the Redis and the carrier's API of one trial, which both of its releases use. */
-export interface Backends extends AsyncDisposable {
+export interface Backends extends Disturber, AsyncDisposable {
   /** The environment of the service. */
   readonly env: Readonly<Record<string, string>>
   readonly database: PostgresServer
-  expireToken(inMs: number): Promise<void>
-  /** Resolves when the disturbance is over, which is early if the signal aborts. */
-  disturb(kind: Disturbance, durationMs: number, traffic: SharedTraffic, signal?: AbortSignal): Promise<void>
 }
 
 export async function startBackends(): Promise<Backends> {
@@ -46,13 +41,15 @@ export async function startBackends(): Promise<Backends> {
   started.defer(() => redis.close())
   await until("Redis to start", () => redis.send("SET", "token", "valid"))
 
-  const usualCarrierMs = 20
-  let carrierMs = usualCarrierMs
-  const carrier = createServer((_, response) => setTimeout(() => response.end('{"cents":490}'), carrierMs))
+  const delay = { ms: carrierMs.usual }
+  const carrier = createServer((_, response) => setTimeout(() => response.end('{"cents":490}'), delay.ms))
   // A connection that closes while the service reuses it would add errors that no case intends.
   carrier.keepAliveTimeout = 0
   await once(carrier.listen(carrierPort, "127.0.0.1"), "listening")
   started.defer(() => carrier.close().closeAllConnections())
+
+  const batch = new pg.Pool({ connectionString: databaseUrl }).on("error", () => undefined)
+  started.defer(() => batch.end())
 
   const all = started.move()
   return {
@@ -65,40 +62,11 @@ export async function startBackends(): Promise<Backends> {
     async expireToken(inMs) {
       await redis.send("PEXPIRE", "token", inMs)
     },
-    async disturb(kind, durationMs, traffic, signal) {
-      const elapse = (): Promise<void> => sleep(durationMs, undefined, { signal }).catch(() => undefined)
-      switch (kind) {
-        case "database-restart":
-          await database.kill()
-          await elapse()
-          return database.start()
-        case "slow-dependency":
-          carrierMs = 1_500
-          await elapse()
-          carrierMs = usualCarrierMs
-          return
-        case "traffic-spike":
-          return traffic.multiplyUntil(5, elapse())
-        case "batch-job":
-          return runBatchJob(databaseUrl, Date.now() + durationMs, signal)
-        default:
-          return unreachable(kind)
-      }
-    },
+    disturb: disturberOf({
+      database,
+      carrier: delay,
+      lockProducts: (forMs) => batch.query(`lock table products; select pg_sleep(${forMs / 1_000})`),
+    }),
     [Symbol.asyncDispose]: () => all.disposeAsync(),
-  }
-}
-
-/** Each lock is shorter than the service's lock timeout, so requests are slow but succeed. */
-async function runBatchJob(url: string, endsAt: number, signal: AbortSignal | undefined): Promise<void> {
-  const client = new pg.Client(url)
-  await client.connect()
-  try {
-    while (Date.now() < endsAt && !signal?.aborted) {
-      await client.query("lock table products; select pg_sleep(0.5)")
-      await sleep(100)
-    }
-  } finally {
-    await client.end()
   }
 }

@@ -17,11 +17,12 @@ import {
 import { exit, exitMeanings } from "../src/lib/exit.ts"
 import { type OwnMetric, ownMetrics } from "../src/telemetry/metric-list.ts"
 import { type Input, inputs } from "../test/limits/inputs.ts"
+import { judgeTables } from "./judge-reference.ts"
 import { yamlReference } from "./yaml-reference.ts"
 
 type Row = readonly string[]
 
-/** The pages of docs/reference whose tables come from the code, as they should be. */
+/** The pages of the manual whose tables come from the code, as they should be. */
 export async function references(): Promise<ReadonlyMap<string, string>> {
   const operations: readonly Operation[] = [...Object.values(reads), ...Object.values(commands)]
   const tables: Readonly<Record<string, readonly Row[]>> = {
@@ -39,6 +40,7 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
       ["operation", "no token", "push token", "server's token", "people with the role", "form on a page"],
       ...operations.map((operation) => [addressOf(operation), ...accessTo(operation)]),
     ],
+    ...judgeTables(),
     "file words": wordsOf(fileWords),
     "segment words": wordsOf(segmentWords),
     "endpoint words": wordsOf(endpointWords),
@@ -59,9 +61,12 @@ export async function references(): Promise<ReadonlyMap<string, string>> {
     ...Object.fromEntries(Object.entries(tables).map(([name, rows]) => [name, table(rows)])),
     keys: yamlReference(),
   }
-  const pages = ["access", "cli", "http-api", "immunity-yaml", "limits", "metrics", "word-lists"].map(
-    (name) => `docs/reference/${name}.md`,
-  )
+  const pages = [
+    ...["access", "cli", "http-api", "immunity-yaml", "limits", "metrics", "thresholds", "word-lists"].map(
+      (name) => `docs/reference/${name}.md`,
+    ),
+    "docs/analysis/signals.md",
+  ]
   return new Map(pages.map((page) => [page, filled(readFileSync(page, "utf8"), parts)]))
 }
 

@@ -48,7 +48,11 @@ export type Settings = {
  * early, which would hide what a short window misses. A halt returns the traffic just as fast.
  */
 const haltsOnly = `decisions: ${JSON.stringify({
-  rules: defaultTable.rules.map((rule) => ({ ...rule, then: rule.then === "rollback" ? "halt" : rule.then })),
+  rules: [
+    ...defaultTable.rules.map((rule) => ({ ...rule, then: rule.then === "rollback" ? "halt" : rule.then })),
+    // A late fault cannot be halted.
+    { id: "late", when: { metric: { history: "worse" } }, then: "rollback" },
+  ],
 })}\n`
 
 /** Longer than every window with its extensions, and the bake. */

@@ -1,3 +1,4 @@
+import type { LoggedErrorView } from "../api/contract/record-view.ts"
 import type {
   AppView,
   InstanceView,
@@ -8,6 +9,7 @@ import type {
   VerdictView,
 } from "../api/contract/views.ts"
 import { line } from "../lib/terminal.ts"
+import { printAccount } from "./print-account.ts"
 
 /** Times are in UTC, as everywhere. */
 export const minute = (at: number): string =>
@@ -65,24 +67,30 @@ export const processSummary = ({ processes = [] }: RegionView): string =>
     )
     .join(", ")
 
-/** `hasStatus`: the application's status has just been printed. Servers of released versions send fewer fields. */
-export function printRollout(view: RolloutView, hasStatus = false): void {
+/** `status`: the application's, unless the view's own is about the same. Servers of released versions send fewer fields. */
+export function printRollout(
+  view: RolloutView,
+  errors: readonly LoggedErrorView[] = [],
+  status: StatusView | undefined = view.status,
+): void {
   const { summary } = view
   line(
     `${view.app}#${summary.number}  ${summary.commit}  ${summary.word ?? summary.phase} in ${summary.region}`,
   )
   line(`  ${summary.sentence}`)
-  if (view.status && !hasStatus) printStatusBeside(view.status, summary)
-  else if (view.behind && !hasStatus) line(`  ${view.behind}`)
+  if (status) printStatusBeside(status, summary)
+  else if (view.behind) line(`  ${view.behind}`)
   if (view.major) line(`  ${view.major}`)
   if (view.search) line(`  ${view.search.sentence}`)
   line()
-  const { look } = view
+  const { look, account } = view
+  if (account) printAccount(account, errors, summary.sentence)
   if (look) {
+    const { rule, action, autonomy, because } = look.decision
     line(
-      `  rule     ${look.decision.rule} -> ${look.decision.action} (${look.decision.autonomy}): ${look.decision.because}`,
+      `  rule     ${rule} -> ${action} (${autonomy})${summary.sentence.includes(because) ? "" : `: ${because}`}`,
     )
-    for (const verdict of look.verdicts) line(`  ${verdictLine(verdict)}`)
+    if (!account) for (const verdict of look.verdicts) line(`  ${verdictLine(verdict)}`)
     if (view.figuresNote) line(`  note     ${view.figuresNote}`)
     line(`  evidence ${look.evidence}`)
   }
@@ -110,11 +118,11 @@ export function printRollout(view: RolloutView, hasStatus = false): void {
   if (minutes > 0 || extra > 0)
     line(`  cost     ${minutes} extra instance-minutes so far; extra instances now: ${extra}`)
   for (const sentence of says) line(`  size     ${sentence}`)
-  if (view.harm.bad > 0)
+  if (view.harm.bad > 0 && !account?.impact.length)
     line(
       `  impact   ${view.harm.bad} of ${view.harm.requests} requests failed in ${Math.round(view.harm.milliseconds / 1000)}s`,
     )
-  if (view.back)
+  if (view.back && !account?.impact.length)
     line(`  rollback all traffic was on ${view.back.to} ${view.back.milliseconds / 1000}s after the decision`)
   if (summary.wait) line(`  ${waitLine(summary.wait, summary.phase)}`)
   const actions = view.suggested ?? view.actions
@@ -131,7 +139,11 @@ function waitLine(wait: NonNullable<RolloutView["summary"]["wait"]>, phase: stri
 }
 
 function printStatusBeside(status: StatusView, summary: RolloutView["summary"]): void {
-  if (status.sentence !== summary.sentence) line(`  ${headline(status)}`, status.tone)
+  if (status.rollout !== summary.number) line(`  ${headline(status)}`, status.tone)
+  // The sentence of a lock or a quarantine is the rollout's own reason again.
+  else if (summary.tone === "bad" && status.word !== summary.word)
+    line(`  Status: ${status.word}`, status.tone)
+  else if (status.sentence !== summary.sentence) line(`  ${headline(status)}`, status.tone)
   line(`  ${status.todo}`)
 }
 

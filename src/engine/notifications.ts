@@ -9,6 +9,7 @@ import { headRelease, newestRelease } from "../core/state/newest-release.ts"
 import { awaitsRecovery } from "../core/state/rollout.ts"
 import { isSameSchedule } from "../core/state/schedules.ts"
 import { blamesRelease } from "../core/state/suspicion.ts"
+import { accountOf, summarize } from "../core/status/account.ts"
 import { joinSentences } from "../core/status/description.ts"
 import { holdName } from "../core/status/rollout-state.ts"
 import { needsAttention, statusOf } from "../core/status/status.ts"
@@ -47,6 +48,7 @@ export function notificationsFor(
       needsAttention(status.tone) && !("alert" in recorded.event)
         ? `Status: ${status.name}. ${status.action}`
         : undefined
+    const details = detailsOf(after, recorded.event, text)
     return receivers.map((target) => ({
       to: target.webhook,
       ...(target.channel === undefined ? {} : { channel: target.channel }),
@@ -54,7 +56,7 @@ export function notificationsFor(
       at: recorded.at,
       app: app.app,
       type: storedEventType(recorded.event.type),
-      text: joinSentences([text, nextStep]),
+      text: joinSentences([text, details, nextStep]),
       page: pageOf(app.app, recorded.event),
       ...(pipeline && { pipeline }),
       data: encodeEvent(recorded.event),
@@ -73,6 +75,16 @@ export function notificationsFor(
       stepNotices(app.app, recorded, showing, `${i}-status`, status.description, status),
     ),
   ]
+}
+
+/** The further findings against a release that was stopped, or the gaps in the analysis of one that passed. */
+function detailsOf(app: Application, event: Event, said: string): string | undefined {
+  const rollout = app.rollouts[rolloutIn(event) ?? 0]
+  const isStopped =
+    (event.type === "abort-started" && event.automatic) ||
+    (event.type === "held" && event.hold.why === "halted")
+  const hasPassed = event.type === "rollout-succeeded"
+  return rollout && (isStopped || hasPassed) ? summarize(accountOf(app, rollout), said, hasPassed) : undefined
 }
 
 /** A step for programs, to each of their targets. */

@@ -36,6 +36,20 @@ export const Card = (props: {
   </section>
 )
 
+/** A card that opens on request. */
+export const FoldedCard = (props: {
+  readonly title: string
+  readonly open?: boolean | undefined
+  readonly children: ComponentChildren
+}): VNode => (
+  <details class="card folded" data-key={props.title} open={props.open}>
+    <summary>
+      <h2>{props.title}</h2>
+    </summary>
+    <div class="stack">{props.children}</div>
+  </details>
+)
+
 export const List = ({ items }: { readonly items: readonly ComponentChildren[] }): VNode | null =>
   items.length === 0 ? null : (
     <ul class="bullets">

@@ -4,7 +4,6 @@ import { signalTable } from "../../src/api/dashboard/signals.ts"
 import { intervalOf, judged, visitsTo } from "../../src/api/dashboard/visits.fixture.ts"
 import { pageProps } from "../../test/support/page-props.ts"
 import { pages } from "../pages.tsx"
-import { impactOf } from "./rollout/incident-report.ts"
 
 const intervals = [intervalOf(visitsTo({}), visitsTo({ "POST /<img>": 80 }))]
 const { app, rollout } = judged(intervals)
@@ -21,10 +20,4 @@ it("shows a lost step as text, with the form that accepts it", () => {
 
 it("has no funnel without visitors", () => {
   expect(pages.render("rollout", props)).not.toContain("Visitor funnel")
-})
-
-it("does not report a few unrelated errors as the impact of a lost step", () => {
-  const started = { type: "step-started" } as (typeof props.rollout.timeline)[number]
-  const view = { ...props.rollout, timeline: [started], harm: { requests: 900, bad: 1, milliseconds: 0 } }
-  expect(impactOf({ ...props, rollout: view })).toContainEqual(["Requests affected", "Up to 900"])
 })

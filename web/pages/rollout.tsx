@@ -7,20 +7,20 @@ import { Timeline } from "../components/timeline.tsx"
 import { Layout } from "../layout.tsx"
 import { subjectsOf } from "../subjects.ts"
 import { formatDuration } from "../words.ts"
+import { Coverage, Findings } from "./rollout/account.tsx"
 import { ChangeList, ErrorList } from "./rollout/causes.tsx"
-import { Checks, Details, Migration, ResponseChanges } from "./rollout/details.tsx"
+import { Checks, Details, Migration } from "./rollout/details.tsx"
 import { Funnel } from "./rollout/funnel.tsx"
 import { Incident } from "./rollout/incident.tsx"
 import { Progress } from "./rollout/progress.tsx"
 import { Signals } from "./rollout/signals.tsx"
 import { SuggestedMetrics } from "./rollout/suggested-metrics.tsx"
 
-/** The state and the next action first, then the incident summary or the progress, then the evidence. */
+/** The state and the next action, then what was found and what was not checked. The measurements are folded. */
 export function RolloutPage(props: PageProps<"rollout">): VNode {
   const { rollout, now } = props
   const { summary } = rollout
   const hasFailed = summary.tone === "bad"
-  const isFunnelFirst = props.funnel?.steps.some(({ finding }) => finding && finding.state !== "accepted")
   return (
     <Layout
       {...props}
@@ -41,13 +41,13 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
         <Actions {...props} />
       </div>
       <Status {...props} />
+      <Findings {...props} />
+      <Coverage {...props} />
       {hasFailed && <Incident {...props} />}
       <Progress {...props} />
       <Migration {...props} />
-      {isFunnelFirst && <Funnel {...props} />}
       {summary.startedAt !== undefined && <Signals {...props} />}
-      {!isFunnelFirst && <Funnel {...props} />}
-      <ResponseChanges {...props} />
+      <Funnel {...props} />
       <Checks {...props} />
       {!hasFailed && (
         <div class="columns">

@@ -32,6 +32,7 @@ export function endpointTable(
   // Other signals store these counts too, but then nothing has compared them.
   const compared = policy.signals?.enabled.includes("endpoints") ? byImportance(all) : []
   const names = [...new Set([...findings.keys(), ...compared])]
+  const unchecked = new Set(judged.lastEvaluation?.gaps?.map(({ subject }) => subject))
   const checks = outcomeRules(tolerancesOf(policy.metrics))
   const rows = names.slice(0, maxRows).flatMap((name): readonly SignalRow[] => {
     const found = findings.get(name) ?? []
@@ -54,7 +55,12 @@ export function endpointTable(
     )
     const requests = { canary: count(onCanary, responses), baseline: count(onBaseline, responses) }
     const isElevated = count(onCanary, check.onCanary) >= minFailures && rate(onCanary) > tolerated.high
-    const status = statusOf(found, isElevated, Math.min(canary?.samples ?? 0, baseline?.samples ?? 0))
+    const status = statusOf(
+      found,
+      isElevated,
+      Math.min(canary?.samples ?? 0, baseline?.samples ?? 0),
+      unchecked.has(name),
+    )
     return [
       {
         name,
@@ -95,6 +101,7 @@ function statusOf(
   found: readonly EndpointFinding[],
   isElevated: boolean,
   requests: number,
+  isUnchecked: boolean,
 ): Pick<SignalRow, "tone" | "status" | "because"> {
   const because = found.map((finding) => finding.because).join("; ")
   const state = found[0]?.state
@@ -108,7 +115,7 @@ function statusOf(
       status: "Suspected",
       because: "The error rate exceeds the tolerance, but this is not statistically significant.",
     }
-  return requests < minRequests
+  return requests < minRequests || isUnchecked
     ? {
         tone: "none",
         status: "Few requests",

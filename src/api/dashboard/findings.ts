@@ -5,11 +5,12 @@ import type { Sides } from "../../core/model/signals.ts"
 import type { DifferingPath, Verdict } from "../../core/model/verdict.ts"
 import { wholeRoute } from "../../core/model/visits.ts"
 import { coversEndpoint } from "../../core/responses/accepted.ts"
+import type { Evaluation } from "../../core/state/rollout.ts"
 
 /** A rollout, or the analysis of a deployment that another system runs. */
 export type Judged = {
   readonly policy: Pick<Policy, "metrics" | "signals">
-  readonly lastEvaluation?: { readonly verdicts: readonly Verdict[] } | undefined
+  readonly lastEvaluation?: Pick<Evaluation, "verdicts" | "gaps"> | undefined
 }
 
 /** A stored finding of the newest check. A metric that names an endpoint counts as the signal `visitors`. */

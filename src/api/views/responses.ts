@@ -1,5 +1,5 @@
 import { rehearsalName } from "../../core/model/signals.ts"
-import { acceptedChanges, withAccepted } from "../../core/releases/intended-changes.ts"
+import { acceptedChanges, describePath, withAccepted } from "../../core/releases/intended-changes.ts"
 import { acceptEntry, isAccepted } from "../../core/responses/accepted.ts"
 import type { Application } from "../../core/state/application.ts"
 import { type Rollout, regionPolicy } from "../../core/state/rollout.ts"
@@ -23,19 +23,20 @@ export function responsesOf(app: Application, rollout: Rollout): ResponsesView |
         ?.samples ?? 0,
     accepted: [...accept],
     withdrawable: [...(app.releases[rollout.release]?.accepted ?? [])],
-    paths: paths.map(({ endpoint, path, variant, state, structural, raw, noise, sample, because }) => ({
-      endpoint,
-      path,
-      entry: acceptEntry({ endpoint, path, variant }),
-      state: isAccepted(accept, { endpoint, path, variant }) ? "accepted" : state,
-      structural,
-      raw,
-      noise,
-      stable: sample?.stable,
-      candidate: sample?.candidate,
-      because:
-        because ??
-        `${sample ? `${sample.stable} → ${sample.candidate}; ` : ""}differed ${raw} times on the canary only, and ${noise} times between baseline instances`,
-    })),
+    paths: paths.map((found) => {
+      const { endpoint, path, state, structural, raw, noise, sample } = found
+      return {
+        endpoint,
+        path,
+        entry: acceptEntry(found),
+        state: isAccepted(accept, found) ? "accepted" : state,
+        structural,
+        raw,
+        noise,
+        stable: sample?.stable,
+        candidate: sample?.candidate,
+        because: describePath(found),
+      }
+    }),
   }
 }

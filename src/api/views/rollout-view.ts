@@ -24,6 +24,7 @@ import type { Interval } from "../../ports/evidence.ts"
 import type { StoredEvent } from "../../ports/journal.ts"
 import { storedEventType } from "../../protocol/legacy/stored-names.ts"
 import type { RolloutSummary, RolloutView, TimelineEntry } from "../contract/views.ts"
+import { accountView } from "./account.ts"
 import { consequencesOf } from "./consequences.ts"
 import { costView } from "./cost.ts"
 import { resultView } from "./drills.ts"
@@ -79,10 +80,16 @@ export function rolloutView(
   const actions = actionsFor(app, rollout)
   const mine = events.filter((event) => concerns(event, rollout))
   const from = rollout.from === undefined ? undefined : app.rollouts[rollout.from]
+  const facts = {
+    tests: testsOf(current, mine),
+    releaseCommand: rollout.releaseCommand,
+    harm: harmOf(mine, intervals),
+    ...backOf(app, rollout, mine),
+  }
   return {
     app: app.app,
     summary: summaryOf(app, rollout, conditions),
-    status: statusView({ app, conditions, at }, rollout.number),
+    status: statusView({ app, conditions, at, explained: rollout.number }, rollout.number),
     figuresNote: figuresNote(rollout, conditions),
     behind: app.ahead && `Changes are suspended: ${whyBehind(app.ahead)}. ${recoveryAdvice(app)}.`,
     major: rollout.major && majorInWords(rollout),
@@ -100,8 +107,8 @@ export function rolloutView(
       state: stateOfStep(rollout, mine, i),
     })),
     window: current && "window" in current ? windowView(current.window, conditions) : undefined,
-    tests: testsOf(current, mine),
-    releaseCommand: rollout.releaseCommand,
+    ...facts,
+    account: accountView(app, rollout, facts),
     failedInstance: failedInstanceOf(rollout, mine),
     hooks: hooksOf(app, rollout.number),
     look: rollout.lastEvaluation && {
@@ -120,8 +127,6 @@ export function rolloutView(
     consequences: Object.fromEntries(
       actions.map((action) => [action, consequencesOf(app, rollout, action, at)]),
     ),
-    harm: harmOf(mine, intervals),
-    ...backOf(app, rollout, mine),
     timeline: mine.map(entryOf),
   }
 }

@@ -25,7 +25,11 @@ export function addStatusCommands(program: Command): void {
   addLs(program)
   addSchedules(program)
   base(program, "show <rollout>", "Show one rollout, such as shop#7").action(show)
-  base(program, "why [rollout]", "Explain a decision with its rule, measurements and evidence").action(why)
+  base(
+    program,
+    "why [rollout]",
+    "Explain a rollout: what was found, what was checked and what was not",
+  ).action(why)
   base(program, "timeline <rollout>", "Show what happened in a rollout, oldest first").action(
     async (target: string, options: Common) => {
       const { timeline } = await rolloutOf(options, target)
@@ -67,7 +71,8 @@ async function status(name: string | undefined, options: Common): Promise<void> 
 
 async function show(target: string, options: Common): Promise<void> {
   const view = await rolloutOf(options, target)
-  print(options, view, () => printRollout(view))
+  const errors = await errorsOf(view, options)
+  print(options, view, () => printRollout(view, errors))
 }
 
 /**
@@ -85,16 +90,24 @@ async function why(target: string | undefined, options: Common): Promise<void> {
         line(`  ${metric}: ${because}`)
     })
   const view = await rolloutOf(options, app ? relevantRollout(app) : String(target))
-  print(options, view, () => {
-    if (app) for (const text of [headline(app), app.todo, ""]) line(text)
-    printRollout(view, app !== undefined)
-  })
+  const errors = await errorsOf(view, options)
+  print(options, view, () =>
+    printRollout(view, errors, app && app.rollout !== view.summary.number ? app : view.status),
+  )
   if (!options.json) process.stdout.write(await failedStartLog(view, options))
   const { phase } = view.summary
   if (["rolled-back", "failed", "rollback-failed", "aborting", "rolling-back"].includes(phase))
     process.exitCode = exit.badEnd
   else if (["holding", "queued", "not-proven"].includes(phase) || view.behind !== undefined)
     process.exitCode = exit.undecided
+}
+
+/** The logs are an addition to the account of a rollout in trouble, so one that cannot be read is left out. */
+async function errorsOf({ app, summary }: RolloutView, options: Common): Promise<readonly LoggedErrorView[]> {
+  if (options.json || (summary.tone !== "bad" && summary.tone !== "wait")) return []
+  return client(options)
+    .get<LoggedErrorView[]>(`/v1/apps/${app}/rollouts/${summary.number}/errors`)
+    .catch(() => [])
 }
 
 async function rolloutOf(options: Common, target: string): Promise<RolloutView> {

@@ -133,6 +133,7 @@ describe("a window of default length", () => {
 
   it.each<[string, Partial<Load>]>([
     ["a signal has a hint", { more: () => ({ hints: ["a hint"] }) }],
+    ["the status reports failing requests", { more: () => ({ regionErrors: "10% of 600 requests failed" }) }],
     ["the router's counters were never read", { more: () => ({ traffic: undefined }) }],
     [
       "a comparison is unreliable",
@@ -149,6 +150,26 @@ describe("a window of default length", () => {
     expect(watch(rollingOut(), leaning)).toBe(700)
     expect(watch(rollingOut(), { perSecond: 20, more: () => ({ assessment: { hint: "5% failed" } }) })).toBe(
       700,
+    )
+  })
+
+  it("ends early during an incident that only the baseline has", () => {
+    const errors = (second: number) => ({
+      canary: { value: 0, samples: 5 * second },
+      control: { value: 0.1, samples: 15 * second },
+    })
+    const more = (second: number) => ({
+      regionErrors: "8% failed",
+      verdicts: [verdict("ok", true, errors(second))],
+    })
+    expect(watch(rollingOut(), { perSecond: 20, more })).toBe(192)
+  })
+
+  it("claims only that the requests were enough to meet a fault, not that any fault would have shown", () => {
+    const world = rollingOut()
+    watch(world, { perSecond: 20 })
+    expect(rolloutOf(world).lastEvaluation?.decision.because).toContain(
+      "no sign of a regression in 960 requests, enough to include any kind that users send at 5 requests per minute",
     )
   })
 

@@ -7,6 +7,7 @@ import {
   type Phase,
   type Rollout,
   regionPolicy,
+  type Stage,
   type Underway,
   underway,
   type Window,
@@ -193,12 +194,38 @@ function evaluated(rollout: Rollout, evaluation: Evaluation): Rollout {
   const counted = requests !== undefined && {
     requests: { ...rollout.requests, [stage]: Math.max(requests, rollout.requests?.[stage] ?? 0) },
   }
-  const next = { ...rollout, evaluations: number, lastEvaluation: evaluation, ...counted }
+  const next = {
+    ...rollout,
+    evaluations: number,
+    lastEvaluation: evaluation,
+    ...counted,
+    ...stagesBefore(rollout, stage),
+  }
   const { phase } = rollout
   if (phase.name !== "holding" || evaluation.decision.action !== "hold") return next
   const { hold } = phase
   if (hold.weight === "zero" || (hold.why !== "no-data" && hold.why !== "baseline-unhealthy")) return next
   return { ...next, phase: { ...phase, hold: { ...hold, because: evaluation.decision.because } } }
+}
+
+function stagesBefore(
+  { earlierStages = [], lastEvaluation: last }: Rollout,
+  next: Stage,
+): Pick<Rollout, "earlierStages"> {
+  if (!last || last.stage === next) return {}
+  const verdicts = last.verdicts.map(({ metric, kind, because, paths, canary }) => ({
+    metric,
+    kind,
+    because,
+    paths,
+    canary,
+  }))
+  return {
+    earlierStages: [
+      ...earlierStages.filter(({ stage }) => stage !== next),
+      { stage: last.stage, gaps: last.gaps, verdicts },
+    ],
+  }
 }
 
 function tested(active: Underway, job: string, passed: boolean, because?: string): Underway {

@@ -1,34 +1,26 @@
-import { expect, test } from "vitest"
-import { allowance, type Spent, spend, spentAt } from "./false-alarms.ts"
+import { expect, it } from "vitest"
+import { readPolicy } from "../../config/read-policy.ts"
+import { sumOf } from "./counts.ts"
+import { alphaOfRollout, defaultAlpha, divideAlpha } from "./false-alarms.ts"
+import { signalNames } from "./signal-table.ts"
 
-const day = 24 * 3_600_000
-const usual = 0.005
+it.each([0, 1, 3])(
+  "divides a stage's alpha among all signals, %d endpoint metrics and the other metrics",
+  (count) => {
+    const { ofSignal, ofEndpointMetric, ofMetrics } = divideAlpha(signalNames, count)
+    expect(ofMetrics).toBeGreaterThan(defaultAlpha / 4)
+    expect(sumOf(signalNames, ofSignal) + (count && count * ofEndpointMetric) + ofMetrics).toBeCloseTo(
+      defaultAlpha,
+      10,
+    )
+  },
+)
 
-/** The budget after `days` with so many comparisons a day. */
-function after(days: number, perDay: number, budget: number): Spent | undefined {
-  let spent: Spent | undefined
-  for (let i = 0; i < days * perDay; i++) {
-    const at = (i * day) / perDay
-    spent = spend(spent, allowance(usual, budget, spentAt(spent, at)) ?? usual, at)
-  }
-  return spent
-}
-
-test("a server with few releases judges each of them as usual", () => {
-  const spent = after(60, 10, 5)
-  expect(allowance(usual, 5, spentAt(spent, 60 * day))).toBeUndefined()
-})
-
-test.each([100, 1000])("%i comparisons a day keep the budget of all applications", (perDay) => {
-  const spent = spentAt(after(60, perDay, 5), 60 * day)
-  expect(spent).toBeGreaterThan(3)
-  expect(spent).toBeLessThan(5)
-})
-
-test("an exhausted budget still allows regressions to be detected", () => {
-  expect(allowance(usual, 1, 4)).toBeGreaterThan(0)
-})
-
-test("expenses of long ago count no more", () => {
-  expect(spentAt({ expected: 4, at: 0 }, 300 * day)).toBeLessThan(0.001)
+it("counts every stage of a rollout, which gives about 1 in 90 with a rehearsal and a bake", () => {
+  const read = readPolicy("version: 1\napp: a\nstart: a\nregions: [{ name: p, listen: 8000 }]\n", {
+    file: "immunity.yaml",
+  })
+  const region = ("policy" in read && read.policy.regions[0]) || expect.unreachable()
+  expect(Math.round(1 / alphaOfRollout(region, true))).toBe(91)
+  expect(alphaOfRollout({ ...region, bake: 0 }, false)).toBe(defaultAlpha)
 })

@@ -42,6 +42,8 @@ export type Gap = {
   readonly because: string
 }
 
+export const noBaseline = "no previous release had traffic to compare with"
+
 /** The result of every detector. */
 export type Report = {
   readonly findings: readonly Finding[]

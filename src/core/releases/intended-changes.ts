@@ -49,6 +49,23 @@ export function acceptCommand(app: Application, rollout: Rollout): string | unde
   return `immunity responses accept ${app.app}#${rollout.number} ${quoted.join(" ")} --reason WHY`
 }
 
+/** With this many endpoints, a change is likely to show at further ones, and to halt the rollout again. */
+const widespread = 3
+
+/** Entries without an endpoint, for the fields and headers that have changed in the same way at several. */
+export function widespreadEntries(changes: readonly DifferingPath[]): readonly string[] {
+  const shared = changes.filter(
+    ({ endpoint, path, structural }) => endpoint !== "" && !structural && /^(header |body[.[])/.test(path),
+  )
+  const byEntry = Map.groupBy(shared, (change) => acceptEntry({ ...change, endpoint: "" }))
+  return [...byEntry].flatMap(([entry, same]) => (same.length >= widespread ? entry : []))
+}
+
+/** The sentence of a stored finding. A comparison on a mirror stores only its numbers. */
+export const describePath = ({ because, endpoint, path, sample, raw, noise }: DifferingPath): string =>
+  because ??
+  `${endpoint} ${path}: ${sample ? `${sample.stable} → ${sample.candidate}; ` : ""}differed ${raw} times on the canary only, and ${noise} times between baseline instances`
+
 /** A release's metrics, including the paths accepted after the build. */
 export function withAccepted(
   app: Application,

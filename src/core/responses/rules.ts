@@ -80,14 +80,14 @@ export const responseRules = {
     "change",
     0.05,
     "body.FIELD",
-    "JSON has `errors`, a flag such as `success: false`, a failed `status`, or a text such as `NaN`; or it is not valid",
+    "JSON has `errors`, a flag such as `success: false`, a failed `status`, or a text such as `NaN`; or it is not valid. Streams count too",
   ),
   brokenPage: row(
     "content",
     "change",
     0.05,
     "html",
-    "A page shows a sign of failed rendering, such as `undefined`, template syntax or a stack trace; or it is blank or breaks off",
+    "A page shows a sign of failed rendering, such as `undefined`, template syntax, a stack trace or a failed Suspense boundary; or it is blank or breaks off",
   ),
   opened: row(
     "protection",

@@ -78,6 +78,8 @@ type Progress = {
   /** The number of recorded evaluations. */
   readonly evaluations: number
   readonly lastEvaluation: Evaluation | undefined
+  /** The last evaluation of each other stage, in their order. */
+  readonly earlierStages?: readonly StageResult[] | undefined
   /** Its latest step ended early, so the bake need not collect the same evidence again. */
   readonly hasEnoughEvidence?: true | undefined
   /** The requests on which it was judged, by stage. A rehearsal has an entry once it has let the release pass. */
@@ -298,6 +300,11 @@ export type Evaluation = {
   readonly evidence: string
   /** The requests that the release has served in this stage; only in a rehearsal or a stage that may end early. */
   readonly requests?: number | undefined
+}
+
+/** The part of an evaluation that a rollout's account needs. */
+export type StageResult = Pick<Evaluation, "stage" | "gaps"> & {
+  readonly verdicts: readonly Pick<Verdict, "metric" | "kind" | "because" | "paths" | "pending" | "canary">[]
 }
 
 /** The stages have separate evidence: a rehearsal, mirrored requests, the shared route, the bake, later experiments. */

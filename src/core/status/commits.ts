@@ -7,7 +7,7 @@ import type { Application, Commit, Quarantine, Release } from "../state/applicat
 import { productionRegions, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { blockOf, configurationBase, newestCommit, releaseOf } from "../state/soundness.ts"
-import { clause, type Description, type Situation, stoppedRelease } from "./description.ts"
+import { clause, type Description, fixAdvice, type Situation, stoppedRelease } from "./description.ts"
 import { inProduction } from "./text.ts"
 
 const unaffected = "Running instances are unaffected."
@@ -104,7 +104,8 @@ export function inconclusive({ app }: Situation): Description | undefined {
   return { ...description, rollout: rollout.number }
 }
 
-export function quarantined({ app }: Situation): Description | undefined {
+export function quarantined(situation: Situation): Description | undefined {
+  const { app } = situation
   const commit = newestCommit(app)
   const release = commit && releaseOf(app, commit.id)
   const quarantine = release && blockOf(app, release)
@@ -112,7 +113,7 @@ export function quarantined({ app }: Situation): Description | undefined {
   if (productionRegions(app).some((region) => stableIn(app, region)?.release === release.id)) return undefined
   // A reverted setting is reported on its own, and is not the fault of a commit that still serves.
   if (release.reverted && commitOf(configurationBase(app)?.id ?? "") === commit.id) return undefined
-  const [cause, fix] = describeQuarantine(app, release, quarantine)
+  const [cause, fix] = describeQuarantine(situation, release, quarantine)
   // Locks and rollouts already say which release failed, so it needs no reminder.
   return {
     ...notDeployed(app, `${nameOf(commit)} is quarantined: ${cause}`, `${unaffected} ${fix}`),
@@ -123,17 +124,18 @@ export function quarantined({ app }: Situation): Description | undefined {
 
 /** After a change of the configuration, the recorded cause may no longer be true. */
 function describeQuarantine(
-  app: Application,
+  situation: Situation,
   release: Release,
   quarantine: Quarantine,
 ): readonly [cause: string, fix: string] {
+  const { app } = situation
   const cause = shortened(whyQuarantined(app, quarantine), 300)
   if (quarantine.rollout === undefined) return [cause, "Push a fix."]
   const target = `${app.app}#${quarantine.rollout}`
   const failed = app.releases[app.rollouts[quarantine.rollout]?.release ?? ""] ?? release
   const changes =
     app.revertedRelease === failed.id ? [] : changesBetween(failed.configuration, app.configuration)
-  if (changes.length === 0) return [cause, `Find the cause with \`immunity why ${target}\`, then push a fix.`]
+  if (changes.length === 0) return [cause, fixAdvice(situation, quarantine.rollout)]
   return [
     `it failed without the later change to ${shortened(changedKeys(changes), 200)}`,
     `If that change fixes the cause (immunity why ${target}), run: immunity retry ${target} --reason WHY`,

@@ -15,6 +15,8 @@ export type Situation = {
   readonly app: Application
   readonly conditions: readonly Condition[]
   readonly at: Instant
+  /** The rollout whose account is shown beside the status, so that `immunity why` would add nothing. */
+  readonly explained?: RolloutNumber | undefined
 }
 
 /** The description of one state that an application is in. */
@@ -49,6 +51,11 @@ export type Announcement =
   | { readonly topic: Topic; readonly subject?: string }
   /** Immunity is handling it, or events announce both its beginning and its end. */
   | "none"
+
+export const fixAdvice = ({ app, explained }: Situation, rollout: RolloutNumber): string =>
+  rollout === explained
+    ? "Push a fix."
+    : `Find the cause with \`immunity why ${app.app}#${rollout}\`, then push a fix.`
 
 /** One stopped release passes through several states, which end together. */
 export const stoppedRelease: Announcement = { topic: "hold", subject: "release" }

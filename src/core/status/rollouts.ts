@@ -9,7 +9,14 @@ import { awaitsReleaseCommand } from "../state/places.ts"
 import { awaitsRecovery, type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
 import { isSound } from "../state/soundness.ts"
 import { blockingHook } from "./commits.ts"
-import { clause, type Description, type Situation, type StateName, stoppedRelease } from "./description.ts"
+import {
+  clause,
+  type Description,
+  fixAdvice,
+  type Situation,
+  type StateName,
+  stoppedRelease,
+} from "./description.ts"
 import { acceptable, activeRollouts, decisionsAbout, hasTimedOut, needsOperator } from "./operator-actions.ts"
 import { describeRollout, rolloutState, runsReleaseCommand } from "./rollout-state.ts"
 import { commandLine, formatMinute } from "./text.ts"
@@ -76,14 +83,14 @@ export const held = (situation: Situation): readonly RolloutDescription[] =>
 export const inProgress = (situation: Situation): readonly RolloutDescription[] =>
   unfinished(situation.app).map((rollout) => ({
     ...describe(situation, rollout),
-    action: nextStepAfterFailure(situation.app, rollout),
+    action: nextStepAfterFailure(situation, rollout),
     hint: waitingRelease(situation, rollout),
     announcement: "none",
   }))
 
-const nextStepAfterFailure = ({ app }: Application, { phase, number }: Rollout): string | undefined =>
+const nextStepAfterFailure = (situation: Situation, { phase, number }: Rollout): string | undefined =>
   "then" in phase && (phase.then === "failed" || phase.then === "rolled-back")
-    ? `Find the cause with \`immunity why ${app}#${number}\`, then push a fix.`
+    ? fixAdvice(situation, number)
     : undefined
 
 const unfinished = (app: Application): readonly Rollout[] =>

@@ -2,7 +2,7 @@ import { recordStarts, type StartRecord } from "../../core/judge/previous-start.
 import { alphasOf, judgeSignals, noSignals, observeSignal } from "../../core/judge/signals/signals.ts"
 import { coldSlowdownAt } from "../../core/judge/warmth.ts"
 import { isEndpointMetric } from "../../core/model/endpoint-metrics.ts"
-import type { Judgement } from "../../core/model/finding.ts"
+import { type Judgement, noBaseline } from "../../core/model/finding.ts"
 import type { Duration, Instant } from "../../core/model/time.ts"
 import type { Edition, Verdict } from "../../core/model/verdict.ts"
 import type { JudgedBy } from "../../core/state/effects.ts"
@@ -134,7 +134,11 @@ export class Comparison {
 
   signals(): Judgement {
     this.#judgement ??= judgeSignals(this.#signals, this.#basis)
-    return this.#judgement
+    if (this.#basis.compared) return this.#judgement
+    const gaps = this.#judgement.gaps.map((gap) =>
+      gap.coverage === "unavailable" ? { ...gap, because: noBaseline } : gap,
+    )
+    return { ...this.#judgement, gaps }
   }
 
   sourceBroken(): boolean {

@@ -31,7 +31,7 @@ export function send(
     const headers = {
       host: address,
       accept: "*/*",
-      "user-agent": "immunity-mirror",
+      "user-agent": "immunity-answers",
       ...own,
       "x-mirror": "1",
     }

@@ -25,56 +25,6 @@ export function Migration({
   )
 }
 
-const changeBadges = {
-  proven: { tone: "bad", word: "Changed" },
-  suspected: { tone: "wait", word: "Suspected" },
-  accepted: { tone: "none", word: "Accepted" },
-} as const
-
-export function ResponseChanges({
-  rollout: { app, summary, behind, answers },
-}: PageProps<"rollout">): VNode | null {
-  if (!answers) return null
-  const formFor = (paths: string) => ({
-    app,
-    fixed: { rollout: String(summary.number), paths },
-    given: { commit: summary.commit },
-  })
-  const rows = answers.paths.map(({ endpoint, path, entry, state, because }) => (
-    <li>
-      <div class="grow">
-        <code>
-          {endpoint} {path}
-        </code>
-        <p>
-          <small>{because}</small>
-        </p>
-      </div>
-      <Badge {...changeBadges[state]} />
-      {state !== "accepted" && !behind && <CommandForm command="accept-answers" {...formFor(entry ?? "")} />}
-    </li>
-  ))
-  return (
-    <Card
-      title="Changed behaviour"
-      aside={answers.compared > 0 && `${plural(answers.compared, "request")} compared`}
-    >
-      {rows.length > 0 ? <Rows rows={rows} limit={5} /> : <p class="muted">No differences were found.</p>}
-      {answers.accepted.length > 0 && (
-        <div class="spread">
-          <p class="grow">
-            Accepted for {summary.commit}: {answers.accepted.join(", ")}
-          </p>
-          {!behind &&
-            answers.withdrawable.map((path) => (
-              <CommandForm command="withdraw-answers" target={path} {...formFor(path)} />
-            ))}
-        </div>
-      )}
-    </Card>
-  )
-}
-
 export function Checks({
   rollout: { app, tests, releaseCommand, hooks },
 }: PageProps<"rollout">): VNode | null {

@@ -1,7 +1,7 @@
 import type { VNode } from "preact"
 import type { FunnelStep } from "../../../src/api/contract/dashboard.ts"
 import type { PageProps } from "../../../src/api/contract/pages.ts"
-import { Badge, Card } from "../../components/basics.tsx"
+import { Badge, FoldedCard } from "../../components/basics.tsx"
 import { formatValue } from "../../live/chart-scale.ts"
 import { capitalize, formatCount, plural } from "../../words.ts"
 
@@ -12,10 +12,11 @@ export function Funnel({ funnel }: PageProps<"rollout">): VNode | null {
   const { visitors, requestsPerVisitor, steps, omittedSteps, isBake } = funnel
   const widest = Math.max(...steps.flatMap(({ share }) => [share.canary, share.baseline]))
   return (
-    <Card
+    <FoldedCard
       title="Visitor funnel"
-      aside={`Visits that began ${isBake ? "during the bake" : "during the traffic steps"}`}
+      open={steps.some(({ finding }) => finding && finding.state !== "accepted")}
     >
+      <p class="muted">Visits that began {isBake ? "during the bake" : "during the traffic steps"}</p>
       <dl class="stats">
         {sides.map((side) => (
           <div class={`side ${side}`}>
@@ -37,7 +38,7 @@ export function Funnel({ funnel }: PageProps<"rollout">): VNode | null {
         </ol>
       )}
       {omittedSteps > 0 && <small>Not shown: {plural(omittedSteps, "other endpoint")}.</small>}
-    </Card>
+    </FoldedCard>
   )
 }
 

@@ -2,10 +2,10 @@ import type { VNode } from "preact"
 import type { PageProps } from "../../../src/api/contract/pages.ts"
 import { Card } from "../../components/basics.tsx"
 import { ChangeList, ErrorList } from "./causes.tsx"
-import { impactOf, incidentReport } from "./incident-report.ts"
+import { incidentReport } from "./incident-report.ts"
 
 export function Incident(props: PageProps<"rollout">): VNode {
-  const { from } = props.rollout
+  const { from, account } = props.rollout
   return (
     <Card
       title="Incident summary"
@@ -16,7 +16,7 @@ export function Incident(props: PageProps<"rollout">): VNode {
       }
     >
       <dl class="stats">
-        {impactOf(props).map(([label, value]) => (
+        {account?.impact.map(({ label, value }) => (
           <div>
             <dt>{label}</dt>
             <dd>{value}</dd>

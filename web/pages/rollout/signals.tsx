@@ -1,6 +1,6 @@
 import type { VNode } from "preact"
 import type { PageProps } from "../../../src/api/contract/pages.ts"
-import { Card } from "../../components/basics.tsx"
+import { Card, FoldedCard } from "../../components/basics.tsx"
 import { SignalRows } from "../../components/signal-rows.tsx"
 
 export function Signals({ signals, rollout }: PageProps<"rollout">): VNode {
@@ -17,10 +17,7 @@ export function Signals({ signals, rollout }: PageProps<"rollout">): VNode {
       </Card>
     )
   return (
-    <Card
-      title="Signals and endpoints"
-      aside={evaluation && <a href={`/e/${evaluation.evidence}`}>Evidence of check {evaluation.number}</a>}
-    >
+    <FoldedCard title="Signals and endpoints">
       <SignalRows {...signals} />
       {rollout.figuresNote && <p class="muted">{rollout.figuresNote}</p>}
       {rows.some(({ sampleUnit }) => sampleUnit === "independent requests") && (
@@ -29,6 +26,7 @@ export function Signals({ signals, rollout }: PageProps<"rollout">): VNode {
           independent requests than requests.
         </p>
       )}
-    </Card>
+      {evaluation && <a href={`/e/${evaluation.evidence}`}>Evidence of check {evaluation.number}</a>}
+    </FoldedCard>
   )
 }

@@ -30,6 +30,8 @@ export const VerdictView = Type.Object({
 })
 export type VerdictView = Static<typeof VerdictView>
 
+const FindingState = Type.Union([Type.Literal("proven"), Type.Literal("suspected"), Type.Literal("accepted")])
+
 export const ResponsesView = Type.Object({
   /** Requests that were compared. */
   compared: Type.Number(),
@@ -40,7 +42,7 @@ export const ResponsesView = Type.Object({
       path: Type.String(),
       /** The entry of `responses.accept` that accepts exactly this. Absent from older servers. */
       entry: maybe(Type.String()),
-      state: Type.Union([Type.Literal("proven"), Type.Literal("suspected"), Type.Literal("accepted")]),
+      state: FindingState,
       structural: Type.Boolean(),
       raw: Type.Number(),
       noise: Type.Number(),
@@ -55,6 +57,32 @@ export const ResponsesView = Type.Object({
   withdrawable: Type.Array(Type.String()),
 })
 export type ResponsesView = Static<typeof ResponsesView>
+
+/** The analysis of a whole rollout. */
+export const AccountView = Type.Object({
+  /** Proven findings first. */
+  found: Type.Array(
+    Type.Object({
+      stage: Type.String(),
+      /** The name of a signal or a metric. */
+      signal: Type.String(),
+      state: FindingState,
+      because: Type.String(),
+      /** The entry of `responses.accept` that accepts exactly this. */
+      entry: maybe(Type.String()),
+    }),
+  ),
+  /** Entries for changes that several endpoints share. They also cover endpoints that are not listed. */
+  widespread: Type.Array(Type.String()),
+  /** Findings that are too weak to act on. */
+  hints: Type.Array(Type.String()),
+  /** The metrics, signals and endpoints that could not have stopped the release, by reason. */
+  unchecked: Type.Array(Type.Object({ names: Type.Array(Type.String()), because: Type.String() })),
+  checked: Type.Array(Type.Object({ stage: Type.String(), signal: Type.String(), because: Type.String() })),
+  /** The headline facts of a rollout that has failed. */
+  impact: Type.Array(Type.Object({ label: Type.String(), value: Type.String() })),
+})
+export type AccountView = Static<typeof AccountView>
 
 const DecisionView = Type.Object({
   action: Type.String(),

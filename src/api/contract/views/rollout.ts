@@ -1,5 +1,5 @@
 import { type Static, Type } from "typebox"
-import { EvaluationView, ResponsesView, Series } from "./analysis.ts"
+import { AccountView, EvaluationView, ResponsesView, Series } from "./analysis.ts"
 import { maybe, StatusView, Tone } from "./common.ts"
 
 const WaitView = Type.Object({
@@ -137,6 +137,9 @@ export const RolloutView = Type.Object({
   failedInstance: maybe(Type.String()),
   /** Each hook's latest result, as text. */
   hooks: Type.Array(Type.String()),
+  /** Absent from older servers. */
+  account: maybe(AccountView),
+  /** The latest evaluation. */
   look: maybe(EvaluationView),
   /** The bound on failures that the ramp promises, in one sentence. */
   bound: maybe(Type.String()),

@@ -1,0 +1,138 @@
+import { type Gap, noBaseline } from "../model/finding.ts"
+import { historyName } from "../model/signal-table.ts"
+import { judgedSignals } from "../model/signals.ts"
+import type { DifferingPath } from "../model/verdict.ts"
+import { acceptedChanges, describePath, widespreadEntries } from "../releases/intended-changes.ts"
+import { acceptEntry, isAccepted } from "../responses/accepted.ts"
+import type { Application } from "../state/application.ts"
+import { type Rollout, regionPolicy, type Stage, type StageResult } from "../state/rollout.ts"
+
+/** The analysis of a whole rollout, as the CLI, the dashboard and notifications report it. */
+export type Account = {
+  /** Proven findings first. */
+  readonly found: readonly Found[]
+  /** Entries of `responses.accept` for changes that several endpoints share. They also cover endpoints not listed. */
+  readonly widespread: readonly string[]
+  /** Findings that are too weak to act on. */
+  readonly hints: readonly string[]
+  /** `names`: the metrics, signals or endpoints to which the reason applies. */
+  readonly unchecked: readonly { readonly names: readonly string[]; readonly because: string }[]
+  readonly checked: readonly { readonly stage: Stage; readonly signal: string; readonly because: string }[]
+}
+
+export type Found = {
+  readonly stage: Stage
+  /** The name of a signal or a metric. */
+  readonly signal: string
+  readonly state: DifferingPath["state"]
+  readonly because: string
+  /** The entry of `responses.accept` that accepts exactly this; absent if it cannot be accepted. */
+  readonly entry?: string | undefined
+}
+
+type Result = StageResult["verdicts"][number]
+
+const states: readonly Found["state"][] = ["proven", "suspected", "accepted"]
+
+export function accountOf(app: Application, rollout: Rollout): Account {
+  const { earlierStages = [], lastEvaluation } = rollout
+  const stages = lastEvaluation ? [...earlierStages, lastEvaluation] : earlierStages
+  const accept = acceptedChanges(app, rollout)
+  const found = stages.flatMap(({ stage, verdicts }) =>
+    verdicts.flatMap((one) => foundIn(stage, one, accept)),
+  )
+  // A later stage has the last word on a change.
+  const distinct = [...new Map(found.map((one) => [one.entry ?? one.signal, one])).values()]
+  const open = (lastEvaluation?.verdicts ?? []).flatMap(({ paths = [] }) =>
+    paths.filter((path) => !isAccepted(accept, path)),
+  )
+  return {
+    found: distinct.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state)),
+    widespread: widespreadEntries(open),
+    hints: (lastEvaluation?.hints ?? []).filter(
+      (hint) => rollout.phase.name !== "succeeded" && !distinct.some(({ because }) => hint.endsWith(because)),
+    ),
+    unchecked: [...Map.groupBy(gapsIn(rollout, stages), ({ because }) => because)].map(([because, same]) => ({
+      names: same.map(({ signal, subject }) => subject ?? signal),
+      because,
+    })),
+    checked: stages.flatMap(({ stage, verdicts }) =>
+      verdicts.flatMap(({ metric: signal, kind, because }) =>
+        kind === "ok" ? { stage, signal, because } : [],
+      ),
+    ),
+  }
+}
+
+function foundIn(stage: Stage, result: Result, accept: readonly string[]): readonly Found[] {
+  const { metric: signal, kind, because, paths, pending } = result
+  if (paths?.length)
+    return paths.map((path) => ({
+      stage,
+      signal,
+      state: isAccepted(accept, path) ? "accepted" : path.state,
+      because: describePath(path),
+      entry: acceptEntry(path),
+    }))
+  const isSuspected = signal === historyName && pending === true
+  return kind === "worse" || isSuspected
+    ? [{ stage, signal, state: isSuspected ? "suspected" : "proven", because }]
+    : []
+}
+
+/** A signal counts as checked if any stage checked it. Its parts are those of the stage that had the most data. */
+function gapsIn(rollout: Rollout, stages: readonly StageResult[]): readonly Omit<Gap, "coverage">[] {
+  const isConclusive = ({ metric, kind, paths, pending }: Result): boolean =>
+    kind === "ok" ||
+    kind === "worse" ||
+    (kind === "unsure" && (paths !== undefined || (metric === historyName && pending === true)))
+  const results = stages.flatMap(({ verdicts }) => verdicts)
+  const gaps = stages.flatMap((stage) => stage.gaps ?? [])
+  const expected =
+    rollout.phase.name === "succeeded" && rollout.purpose === "deploy" ? expectedOf(rollout) : []
+  const names = new Set([
+    ...gaps.map(({ signal }) => signal),
+    ...results.map(({ metric }) => metric),
+    ...expected,
+  ])
+  return [...names].flatMap((signal) => {
+    const own = results.filter(({ metric }) => metric === signal)
+    const samplesIn = ({ verdicts }: StageResult): number =>
+      verdicts.find(({ metric }) => metric === signal)?.canary?.samples ?? 0
+    const [fullest] = stages
+      .filter((stage) => samplesIn(stage) > 0 || stage.gaps?.some((gap) => gap.signal === signal))
+      .sort((a, b) => samplesIn(b) - samplesIn(a))
+    const listed = fullest?.gaps?.filter((gap) => gap.signal === signal) ?? []
+    if (own.some(isConclusive)) return listed.filter(({ subject }) => subject !== undefined)
+    if (listed.length > 0) return listed
+    const result = fullest?.verdicts.find(({ metric }) => metric === signal) ?? own[0]
+    return [{ signal, because: result?.because ?? whyNotEvaluated(rollout) }]
+  })
+}
+
+/** Responses are compared only on a mirror. */
+const expectedOf = ({ policy }: Rollout): readonly string[] =>
+  [...policy.metrics.filter(({ kind }) => kind !== "answers"), ...judgedSignals(policy.signals)].map(
+    ({ name }) => name,
+  )
+
+const whyNotEvaluated = (rollout: Rollout): string =>
+  rollout.from === undefined || !regionPolicy(rollout).compare ? noBaseline : "not evaluated"
+
+const maxSummarized = 3
+
+/** The part of an account that a notification adds to `said`, its own sentence. Undefined if nothing is left. */
+export function summarize(
+  { found, hints, unchecked }: Account,
+  said: string,
+  hasPassed: boolean,
+): string | undefined {
+  const items = hasPassed
+    ? unchecked.map(({ names, because }) => `${names.join(", ")} (${because})`)
+    : [...found.flatMap(({ state, because }) => (state === "accepted" ? [] : because)), ...hints].filter(
+        (sentence) => !said.includes(sentence),
+      )
+  const more = items.length > maxSummarized ? [`and ${items.length - maxSummarized} more`] : []
+  const list = [...items.slice(0, maxSummarized), ...more].join("; ")
+  return list === "" ? undefined : `${hasPassed ? "Not checked" : "Also found"}: ${list}`
+}

@@ -18,7 +18,7 @@ const withOneClient = (odd: (i: number) => Partial<Recorded>) =>
 async function alarms(requests: Recorded[], mode: Mode, onCanary?: (request: Recorded) => Recorded) {
   const found = []
   for (let seed = 0; seed < 12; seed++)
-    found.push((await analyzeSplit(requests, mode, seed, onCanary)).find(isAlarm))
+    found.push((await analyzeSplit(requests, mode, seed, { onCanary })).find(isAlarm))
   return found.filter((verdict) => verdict !== undefined)
 }
 
@@ -49,7 +49,9 @@ describe("a single sticky client", () => {
     const few = Array.from({ length: 1_000 }, (_, i) => ({ ...visit(0), client: `user${i % 4}` }))
     let compared = 0
     for (let seed = 0; seed < 12; seed++) {
-      const [errors] = await analyzeSplit(few, "sticky", seed, (request) => ({ ...request, status: 500 }))
+      const [errors] = await analyzeSplit(few, "sticky", seed, {
+        onCanary: (request) => ({ ...request, status: 500 }),
+      })
       if (!errors?.canary || !errors.control) continue
       compared += 1
       expect(errors.kind).toBe("worse")

@@ -7,8 +7,10 @@ import { parseArgs } from "node:util"
 import { gunzipSync } from "node:zlib"
 import { parse } from "csv-parse/sync"
 import { leansTowardsWorse } from "../../src/core/analysis/undecided.ts"
+import { median } from "../router/figures.ts"
 import type { Recorded } from "./recorded.ts"
 import { analyzeSplit, isAlarm, type Mode } from "./split.ts"
+import { type Ending, Step } from "./step.ts"
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -52,8 +54,11 @@ const requests = rows.map(({ client, method, path, status, bytes }, i): Recorded
 for (const mode of modes) {
   let alarms = 0
   let suspected = 0
+  const endings: Ending[] = []
   for (let i = 0; i < splits; i++) {
-    const verdicts = await analyzeSplit(requests, mode, seed + i)
+    const step = new Step()
+    const verdicts = await analyzeSplit(requests, mode, seed + i, { onFact: (fact) => step.decide(fact) })
+    endings.push(step.ending)
     const alarm = verdicts.find((verdict) => isAlarm(verdict) || leansTowardsWorse([verdict]))
     if (verdicts.some(({ paths }) => paths)) suspected += 1
     if (!alarm) continue
@@ -63,5 +68,9 @@ for (const mode of modes) {
   console.log(
     `${mode}: ${alarms} false alarms in ${splits} splits (${(100 * alarms) / splits}%); ${suspected} ended with a suspected endpoint`,
   )
+  for (const [how, same] of Map.groupBy(endings, (ending) => ending.how))
+    console.log(
+      `  with early ends, ${same.length} steps ended as "${how}" (median ${median(same.map(({ seconds }) => seconds))}s)`,
+    )
   if (mode !== "uncorrected" && alarms > 0.005 * splits) process.exitCode = 1
 }

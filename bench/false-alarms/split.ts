@@ -3,6 +3,7 @@ import { readPolicy } from "../../src/config/read-policy.ts"
 import type { Verdict } from "../../src/core/model/verdict.ts"
 import type { Application } from "../../src/core/state/application.ts"
 import type { MeasureSpec } from "../../src/core/state/effects.ts"
+import type { AnalysisFact } from "../../src/core/state/input.ts"
 import { AnalysisRun } from "../../src/engine/analysis/analysis-run.ts"
 import { defaultPace } from "../../src/engine/dependencies.ts"
 import { countersOf } from "../../src/providers/router/embedded.ts"
@@ -17,11 +18,12 @@ import { exchangeOf, type Recorded } from "./recorded.ts"
 /** `uncorrected`: clients are sticky, but their requests are counted as if they were independent. */
 export type Mode = "per request" | "sticky" | "uncorrected"
 
-const read = readPolicy("version: 1\napp: a\nstart: a\nregions: [{ name: p, listen: 8000 }]\n", {
+const read = readPolicy("version: 1\napp: a\nstart: a\nregions: [{ name: p, listen: 8000, size: 2 }]\n", {
   file: "immunity.yaml",
 })
 if (!("policy" in read)) throw new Error(JSON.stringify(read.problems))
-const { metrics, signals } = read.policy
+export const { policy } = read
+const { metrics, signals } = policy
 const cohort = (pool: string) => ({ route: "a/p", pool, mirrored: false, instances: [pool] })
 const spec: MeasureSpec = {
   rollout: 2,
@@ -34,12 +36,19 @@ const spec: MeasureSpec = {
   metrics,
   signals,
   minSamples: 100,
+  harm: true,
   window: 300_000,
   judgeFrom: 10_000,
 }
 const regions = [{ name: "p", instances: {}, weights: { 1: 75, 2: 25 } }]
 const state = { app: "a", rollouts: {}, regions } as unknown as Application
 const [msPerRequest, requestsPerCheck] = [50, 100]
+
+type Hooks = {
+  /** Changes the canary's responses. */
+  readonly onCanary?: ((request: Recorded) => Recorded) | undefined
+  readonly onFact?: (fact: AnalysisFact) => void
+}
 
 /**
  * Splits requests 25/75 at 20 per second, through the router's counters and the default analysis. Returns the
@@ -49,7 +58,7 @@ export async function analyzeSplit(
   requests: readonly Recorded[],
   mode: Mode,
   seed: number,
-  onCanary: (request: Recorded) => Recorded = (request) => request,
+  { onCanary = (request) => request, onFact }: Hooks = {},
 ): Promise<readonly Verdict[]> {
   let now = 0
   let verdicts: readonly Verdict[] = []
@@ -84,7 +93,9 @@ export async function analyzeSplit(
       routes: { "a/p": { ...route.toJSON(), mirror: undefined } },
     })
     const fact = await run.evaluate(state, spec, counters, signal)
-    if (typeof fact === "object" && fact.type === "evaluated") verdicts = fact.verdicts
+    if (typeof fact !== "object" || fact.type !== "evaluated") continue
+    verdicts = fact.verdicts
+    onFact?.(fact)
     if (verdicts.some(isAlarm)) break
   }
   return verdicts

@@ -117,8 +117,18 @@ module.exports = {
       { path: "^src/core/", pathNot: test },
       { dependencyTypesNot: ["local"] },
     ),
-    rule("judge-is-independent", "Only findings and verdicts pass between the judge and a rollout.", judge, rollout),
-    rule("rollout-is-independent", "Only findings and verdicts pass between the judge and a rollout.", rollout, judge),
+    rule(
+      "judge-is-independent",
+      "Only findings and verdicts pass between the judge and a rollout.",
+      judge,
+      rollout,
+    ),
+    rule(
+      "rollout-is-independent",
+      "Only findings and verdicts pass between the judge and a rollout.",
+      rollout,
+      judge,
+    ),
     rule(
       "router-starts-without-typebox",
       "Importing TypeBox would add to the start-up time and memory of every router.",

@@ -120,9 +120,9 @@ export function printRollout(
   for (const sentence of says) line(`  size     ${sentence}`)
   if (view.harm.bad > 0 && !account?.impact.length)
     line(
-      `  impact   ${view.harm.bad} of ${view.harm.requests} requests failed in ${Math.round(view.harm.milliseconds / 1000)}s`,
+      `  impact   ${view.harm.bad} of ${view.harm.requests} requests failed${view.harm.milliseconds > 0 ? ` in ${Math.round(view.harm.milliseconds / 1000)}s` : ""}`,
     )
-  if (view.back && !account?.impact.length)
+  if (view.back)
     line(`  rollback all traffic was on ${view.back.to} ${view.back.milliseconds / 1000}s after the decision`)
   if (summary.wait) line(`  ${waitLine(summary.wait, summary.phase)}`)
   const actions = view.suggested ?? view.actions

@@ -29,7 +29,9 @@ export const keyDescriptions = (): Readonly<Record<string, KeyDescription>> => (
       `signals.${name}`,
       {
         about,
-        ...(source === "inspection" ? { otherwise: "the value of `signals.endpoints`" } : { default: true }),
+        ...(name !== "endpoints" && (source === "requests" || source === "inspection")
+          ? { otherwise: "the value of `signals.endpoints`" }
+          : { default: true }),
         example: false,
       },
     ]),

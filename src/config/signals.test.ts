@@ -17,7 +17,7 @@ it.each([
   ["", signalNames],
   [
     "signals: { log_errors: false, cpu_usage: false }",
-    ["endpoints", "memory_growth", "visitors", "content", "protection"],
+    signalNames.filter((name) => name !== "log_errors" && name !== "cpu_usage"),
   ],
   ["signals: { endpoints: false, content: true }", ["log_errors", "memory_growth", "cpu_usage", "content"]],
   ["signals: none", []],

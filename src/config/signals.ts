@@ -7,6 +7,7 @@ import {
   signalsFrom,
   signalTable,
 } from "../core/model/signal-table.ts"
+import { storedSignals } from "../core/model/signals.ts"
 import { usesAws } from "./aws.ts"
 import type { File } from "./schema.ts"
 
@@ -18,17 +19,15 @@ export function signalsPolicy(file: File): Pick<Policy, "signals"> {
   const byDefault = metrics !== "none" && own?.http !== false && judge === "sequential"
   const isOn = (name: SignalName, isDefault: boolean): boolean =>
     (signals?.[name] ?? isDefault) && !own?.list?.[name] && applies(name, file)
-  const enabled = signalsFrom("requests", "logs", "resources").filter((name) => isOn(name, byDefault))
   // Turning off `endpoints` promises that no paths are stored.
-  const inspected = signalsFrom("inspection").filter((name) =>
-    isOn(name, byDefault && signals?.endpoints !== false),
+  const names = signalNames.filter((name) =>
+    isOn(name, byDefault && !(needsRouter(name) && signals?.endpoints === false)),
   )
   const history = signals?.history ?? byDefault
-  if (enabled.length + inspected.length === 0 && !history) return {}
+  if (names.length === 0 && !history) return {}
   return {
     signals: {
-      enabled,
-      ...(inspected.length > 0 && { inspected }),
+      ...storedSignals(names),
       ...(history && { history }),
       accept: file.responses?.accept ?? [],
     },

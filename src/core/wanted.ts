@@ -25,6 +25,8 @@ import type { JobId } from "./model/ids.ts"
 import { originOf } from "./model/origin.ts"
 import type { Policy, RunPolicy, TestPolicy } from "./model/policy.ts"
 import { defaultRouter, featuresOf, isPlatformRouter } from "./model/routers.ts"
+import { signalTable } from "./model/signal-table.ts"
+import { enabledSignals } from "./model/signals.ts"
 import type { Instant } from "./model/time.ts"
 import { maintenanceOptions } from "./operations/maintenance-page.ts"
 import { previewEnd } from "./operations/preview.ts"
@@ -270,7 +272,8 @@ function assigningRollout(app: Application, region: Region, serving: Rollout): R
 
 function inspectionOf({ signals, metrics }: Policy): Pick<RouteSpec, "inspect"> {
   const forMetrics = metrics.some(isEndpointMetric) ? ["visitors"] : []
-  const inspect = [...new Set([...(signals?.inspected ?? []), ...forMetrics])]
+  const inspected = enabledSignals(signals).filter((name) => signalTable[name].source === "inspection")
+  const inspect = [...new Set([...inspected, ...forMetrics])]
   return inspect.length > 0 ? { inspect } : {}
 }
 

@@ -235,7 +235,11 @@ function sentenceOf(app: Application, recorded: Recorded): string {
   const label =
     event.type === "held"
       ? holdName(event.hold).toLowerCase()
-      : (labels[event.type] ?? event.type.replaceAll("-", " "))
+      : event.type === "abort-started"
+        ? event.then === "failed" || event.then === "cancelled"
+          ? event.then
+          : "rolling back"
+        : (labels[event.type] ?? event.type.replaceAll("-", " "))
   if (!("rollout" in event) || event.rollout === undefined) return `${label}: ${recorded.because}`
   const rollout = app.rollouts[event.rollout]
   const where = rollout ? `${shortCommit(rollout.release)} in ${rollout.region}` : `rollout ${event.rollout}`

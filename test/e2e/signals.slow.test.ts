@@ -60,9 +60,20 @@ describe("the default signals", () => {
     await reaches(2, "holding")
     const { sentence, todo } = await cluster.app()
     expect(sentence).toMatch(/GET \/old\/:id: (\d+) of \1 requests returned 404 \(baseline 0 of \d+\)/)
-    expect(todo).toContain("immunity responses accept papi#2 'GET /old/:id status' --reason WHY")
+    expect(todo).toContain("immunity responses accept papi#2 'GET /old/:id status=404' --reason WHY")
 
-    await run("answers", "accept", "papi#2", "GET /unrelated status", "--reason", "a mistake", "--yes")
+    const mistake = await run(
+      "answers",
+      "accept",
+      "papi#2",
+      "GET /unrelated status",
+      "--reason",
+      "a mistake",
+      "--yes",
+    )
+    expect(JSON.stringify(mistake)).toMatch(
+      /matches none of the findings.*Not accepted: GET \/old\/:id status=404/,
+    )
     expect((await cluster.app()).locks).toHaveLength(1)
     await run("answers", "accept", "papi#2", "GET /old/:id status", "--reason", "retired", "--yes")
     await reaches(2, "succeeded")
@@ -73,8 +84,12 @@ describe("the default signals", () => {
     const proof = await cluster.call<Proof>("GET", "/v1/apps/papi/rollouts/2/proof")
     expect(verify(proof).differences).toEqual([])
     expect(JSON.stringify(proof)).not.toContain("hunter2")
-    for (const signal of ["endpoints", "log_errors", "memory_growth", "cpu_usage"])
-      expect(JSON.stringify(proof.looks)).toContain(`"metric":"${signal}"`)
+    expect(JSON.stringify(proof.looks)).toContain('"metric":"endpoints"')
+    const { account } = await cluster.plane.rollout(2, "papi")
+    expect(account?.unchecked).toContainEqual({
+      names: ["memory_growth", "cpu_usage"],
+      because: "measured for less than 2m",
+    })
   })
 
   it("halt on an error that only the new release logs", async () => {

@@ -1,7 +1,7 @@
 import { expect, it, vi } from "vitest"
 import { accountView } from "../../src/api/views/account.ts"
 import { printRollout } from "../../src/cli/print.ts"
-import type { Gap } from "../../src/core/model/finding.ts"
+import type { Gap, Hint } from "../../src/core/model/finding.ts"
 import type { DifferingPath, Verdict } from "../../src/core/model/verdict.ts"
 import { notificationsFor } from "../../src/engine/notifications.ts"
 import { oneRegion } from "../../src/testing/core-scenarios.ts"
@@ -25,7 +25,7 @@ function secondRelease(more = {}) {
 function evaluate(
   world: CoreWorld,
   verdicts: readonly Verdict[],
-  more: { gaps?: Gap[]; hints?: string[] } = {},
+  more: { gaps?: Gap[]; hints?: Hint[] } = {},
 ) {
   const stage = world.measures()[0]?.stage ?? expect.unreachable()
   const fact = { rollout: 2, stage, verdicts, sourceBroken: false, observed: 600_000, evidence: "e", ...more }
@@ -83,17 +83,34 @@ it("a halted release has each finding with its own entry, first on the page, and
   const world = secondRelease()
   const paths = ["GET /a", "GET /b", "GET /c"].map(lostPrice)
   const { why, page, notices, impact } = surfaces(world, () =>
-    evaluate(world, [contentVerdict(paths)], { hints: ["a hint"] }),
+    evaluate(world, [contentVerdict(paths), verdict("ok", false, { metric: "log_errors" })], {
+      hints: [{ signal: "log_errors", because: "a hint" }],
+    }),
   )
   const entries = paths.map(({ endpoint }) => `'${endpoint} body.price=missing'`).join(" ")
   expect(why).toContain(`immunity responses accept papi#2 ${entries} --reason WHY`)
   expect(why).toContain("at every endpoint, also unlisted ones, use the entry: body.price=missing")
+  expect(why).not.toContain("log_errors: it is ok")
   expect(why).toContain("TypeError: total is not a function (4 times)")
   expect(page).toMatch(
     /Findings.*value="GET \/b body.price=missing".*Incident summary.*<details class="card folded"/s,
   )
   expect(notices[0]).toContain(`Also found: ${paths[1]?.because}; ${paths[2]?.because}; a hint`)
   expect(impact).toContainEqual({ label: "Requests affected", value: "At least 51 of 545" })
+})
+
+it("the suggested command leaves out a change that may expose private data, and says so", () => {
+  const world = secondRelease()
+  const cached = (endpoint: string, variant: string) => ({
+    ...lostPrice(endpoint),
+    path: "header cache-control",
+    variant,
+  })
+  const paths = [cached("GET /account", "shared"), cached("GET /about", "uncached")]
+  const { why, page } = surfaces(world, () => evaluate(world, [contentVerdict(paths)]))
+  expect(why).toContain("accept papi#2 'GET /about header cache-control=uncached' --reason WHY")
+  expect(why).toContain("'GET /account header cache-control=shared' may expose private data")
+  expect(page).toContain("May expose private data")
 })
 
 it("after a failed rehearsal, why gives the reason once and does not suggest itself", () => {

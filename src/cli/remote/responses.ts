@@ -50,12 +50,28 @@ async function change(
   paths: readonly string[],
   options: ActionOptions,
 ): Promise<void> {
-  const { app, summary } = await viewOf(options, target)
+  const view = await viewOf(options, target)
+  const { app, summary } = view
   const { number, commit } = summary
   const what = `${name === "accept-answers" ? "accept" : "withdraw accepted"} response changes of ${commit}`
   await consent(options, what, commands[name].consequences?.({ paths, commit }) ?? [])
   const done = await send(options, name, { app, n: String(number), paths, reason: options.reason })
-  print(options, done, () => line("accepted"))
+  if (options.json || name === "withdraw-answers") return print(options, done, () => line("withdrawn"))
+  line("accepted")
+  for (const note of notesOn(view, await viewOf(options, `${app}#${number}`))) line(note, "wait")
+}
+
+/** An entry may be meant for a later finding, so one that matches none is not an error. */
+function notesOn(before: RolloutView, after: RolloutView): readonly string[] {
+  const openIn = ({ account }: RolloutView) =>
+    (account?.found ?? []).filter(({ entry, state }) => entry !== undefined && state !== "accepted")
+  const open = openIn(after)
+  return [
+    ...(open.length > 0 && open.length === openIn(before).length
+      ? ["This matches none of the findings so far. If it is misspelled, withdraw it."]
+      : []),
+    ...open.flatMap(({ entry, state }) => (state === "proven" ? `Not accepted: ${entry}` : [])),
+  ]
 }
 
 async function viewOf(options: Common, target: string): Promise<RolloutView> {

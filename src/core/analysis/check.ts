@@ -1,6 +1,6 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
-import type { Gap } from "../model/finding.ts"
+import type { Gap, Hint } from "../model/finding.ts"
 import { unreachable } from "../model/unreachable.ts"
 import type { Verdict } from "../model/verdict.ts"
 import { lacksTraffic } from "../rollout/maintenance.ts"
@@ -35,7 +35,7 @@ export type Check = {
   /** The verdicts that the decision depends on. */
   readonly decisive: readonly Verdict[]
   /** Weak findings, which keep the window from ending early. */
-  readonly hints: readonly string[]
+  readonly hints: readonly Hint[]
   readonly gaps: readonly Gap[]
   /** Whether a ramp has enough evidence for its next step; undefined without a ramp. */
   readonly rampBudget: Budget | undefined

@@ -94,7 +94,14 @@ describe("a window of default length", () => {
   it("estimates its end, and gives the estimate up for a doubt", () => {
     const [calm, doubted] = [rollingOut(), rollingOut()]
     watch(calm, { perSecond: 20 }, 50)
-    watch(doubted, { perSecond: 20, more: (second) => ({ hints: second > 30 ? ["a hint"] : [] }) }, 50)
+    watch(
+      doubted,
+      {
+        perSecond: 20,
+        more: (second) => ({ hints: second > 30 ? [{ signal: "endpoints", because: "a hint" }] : [] }),
+      },
+      50,
+    )
     expect(sentenceOf(calm)).toMatch(/analysis \d+s of about 3m 5s, at most 5m/)
     const idle = rollingOut()
     watch(idle, { perSecond: 0 }, 12)
@@ -132,7 +139,7 @@ describe("a window of default length", () => {
   })
 
   it.each<[string, Partial<Load>]>([
-    ["a signal has a hint", { more: () => ({ hints: ["a hint"] }) }],
+    ["a signal has a hint", { more: () => ({ hints: [{ signal: "endpoints", because: "a hint" }] }) }],
     ["the status reports failing requests", { more: () => ({ regionErrors: "10% of 600 requests failed" }) }],
     ["the router's counters were never read", { more: () => ({ traffic: undefined }) }],
     [

@@ -1,5 +1,8 @@
 import { formatDuration } from "../model/durations.ts"
+import type { Hint } from "../model/finding.ts"
+import { countOfNoun } from "../model/format-numbers.ts"
 import type { MetricPolicy } from "../model/policy.ts"
+import { historyName } from "../model/signal-table.ts"
 import { thresholds } from "../model/thresholds.ts"
 import type { Duration } from "../model/time.ts"
 import { type Verdict, worthWaiting } from "../model/verdict.ts"
@@ -30,7 +33,7 @@ export function sufficiencyOf(
   phase: Underway,
   fact: AnalysisFact,
   verdicts: readonly Verdict[],
-  hints: readonly string[],
+  hints: readonly Hint[],
 ): Sufficiency | undefined {
   const { traffic, observed } = fact
   if (!("window" in phase) || !endsEarly(rollout, phase) || !traffic) return undefined
@@ -59,15 +62,17 @@ export function sufficiencyOf(
 export function hintsOf(
   rollout: Rollout,
   { verdicts, hints = [], regionErrors }: AnalysisFact,
-): readonly string[] {
+): readonly Hint[] {
   const errors = errorVerdict(rollout, verdicts)
+  const { crashes, crashed = "no reason is known", region } = rollout
+  const own = {
+    crashes: crashes > 0 && `${countOfNoun(crashes, "instance")} crashed, the last one: ${crashed}`,
+    [errors?.metric ?? ""]: errors && failsMore(errors) && errors.because,
+    [historyName]: regionErrors !== undefined && !isWayOut(errors) && `in all of ${region}, ${regionErrors}`,
+  }
   return [
     ...hints,
-    ...(rollout.crashes > 0 ? ["an instance of the release has crashed"] : []),
-    ...(errors && failsMore(errors) ? [`${errors.metric}: ${errors.because}`] : []),
-    ...(regionErrors !== undefined && !isWayOut(errors)
-      ? [`in all of ${rollout.region}, ${regionErrors}`]
-      : []),
+    ...Object.entries(own).flatMap(([signal, because]) => (because ? { signal, because } : [])),
   ]
 }
 

@@ -2,7 +2,7 @@ import { expect, it } from "vitest"
 import { readPolicy } from "../../config/read-policy.ts"
 import { CoreWorld, verdict } from "../../testing/core-world.ts"
 import type { DifferingPath } from "../model/verdict.ts"
-import { acceptCommand } from "../releases/intended-changes.ts"
+import { acceptAdvice } from "../releases/intended-changes.ts"
 import { describeRollout } from "../status/rollout-state.ts"
 
 const fileWith = (responses: string, region = "size: 2", more = "") =>
@@ -68,7 +68,7 @@ it("halts for a change that may be intended, and rehearses again once it is acce
   const { world, rollout } = second()
   world.evaluate([changed])
   expect([rollout().phase.name, stages(world), world.state.locks.length]).toEqual(["holding", [], 1])
-  expect(acceptCommand(world.state, rollout())).toContain("'GET /about status'")
+  expect(acceptAdvice(world.state, rollout())).toContain("'GET /about status'")
 
   world.dispatch({ type: "accept-answers", rollout: 2, paths: ["GET /about status"], reason: "retired" })
   expect(world.measures()[0]?.rehearsal?.accept).toEqual(["GET /about status"])

@@ -223,7 +223,7 @@ function stagesBefore(
   return {
     earlierStages: [
       ...earlierStages.filter(({ stage }) => stage !== next),
-      { stage: last.stage, gaps: last.gaps, verdicts },
+      { stage: last.stage, hints: last.hints, gaps: last.gaps, verdicts },
     ],
   }
 }

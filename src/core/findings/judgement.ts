@@ -14,7 +14,7 @@ export function judgementOf(signal: string, report: Report, accept: readonly str
   const coverage = hasSuspicion(report) ? "checked" : report.coverage
   return {
     verdicts: coverage === "checked" ? [verdictOf(signal, report, accept)] : [],
-    hints: hints.slice(0, maxListed.hints).map(({ because }) => because),
+    hints: hints.slice(0, maxListed.hints).map(({ because }) => ({ signal, because })),
     gaps: [
       ...(coverage === "checked" ? [] : [{ signal, coverage, because: report.summary }]),
       ...partialGaps(signal, report),
@@ -103,7 +103,7 @@ const stored = (
 
 function partialGaps(signal: string, { unchecked = [] }: Report): readonly Gap[] {
   const omitted = unchecked.length - maxListed.gaps
-  const rest = omitted > 0 ? [{ subject: `${omitted} more`, because: "too few requests" }] : []
+  const rest = omitted > 0 ? [{ subject: `${omitted} more`, because: "too few requests compared" }] : []
   return [...unchecked.slice(0, maxListed.gaps), ...rest].map((part) => ({
     signal,
     coverage: "too-little-data",

@@ -15,7 +15,7 @@ import {
   verdictAfter,
   watched,
 } from "./fixtures.ts"
-import { observe, sourceBroken, startJudge } from "./judge.ts"
+import { observe, sourceBroken, startJudge, verdicts } from "./judge.ts"
 
 describe("a metric without data is never ok and never worse", () => {
   const bad = (count: number) =>
@@ -53,6 +53,15 @@ describe("a metric without data is never ok and never worse", () => {
       state = observe(state, second(60 + i, errors, requests(0, 0), requests(i % 60 < 2 ? 80 : 0, 0)))
       expect(only(state).kind).toBe("ok")
     }
+  })
+
+  it("unless the canary has crashed", () => {
+    const agents: MetricPolicy = { ...crashes, source: { type: "agent" } }
+    const silent = watched(startJudge([errors, agents]), 23, (i) => [
+      second(i, errors, requests(i < 20 ? 50 : 0, 0), requests(50, 0)),
+      second(i, agents, crashed(i === 19 ? 1 : 0, 1), crashed(0, 1)),
+    ])
+    expect(verdicts(silent)[0]?.kind).toBe("nodata")
   })
 
   it("distinguishes very low traffic from missing data", () => {

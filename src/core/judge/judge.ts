@@ -284,11 +284,16 @@ export function verdicts(state: JudgeState): readonly Verdict[] {
     }
   })
   const accusations = flagRegressions(summaries, state.options.alpha)
+  // The silence of a canary that has crashed is no pause between visitors. The first edition knew no pauses.
+  const allowsPauses =
+    state.options.edition !== 1 &&
+    !summaries.some(
+      ({ policy, summary }) => policy.source.type === "agent" && (summary.canary?.value ?? 0) > 0,
+    )
   return summaries.map(({ policy, availability, summary, doubt, learned, split, start, until }, i) => {
     const accusation = accusations[i] ?? { evidence: 0, guilty: undefined }
     const { kind, because } = conclude(
-      // The first edition took any pause for missing traffic.
-      state.options.edition === 1 ? { ...availability, maxMissed: undefined } : availability,
+      allowsPauses ? availability : { ...availability, maxMissed: undefined },
       explainMargin(summary, policy, learned),
       accusation,
       doubt,

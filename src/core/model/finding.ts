@@ -56,10 +56,13 @@ export type Report = {
   readonly figures?: (Sides<Summary | undefined> & Pick<Verdict, "unit">) | undefined
 }
 
+/** The stored form of a finding that is too weak for a verdict. */
+export type Hint = { readonly signal: string; readonly because: string }
+
 /** The reports of a stage, in the form in which they are decided on and stored. */
 export type Judgement = {
   readonly verdicts: readonly Verdict[]
-  /** The sentences of the strongest hints. */
-  readonly hints: readonly string[]
+  /** The strongest few of each signal. */
+  readonly hints: readonly Hint[]
   readonly gaps: readonly Gap[]
 }

@@ -4,6 +4,8 @@ export type Rule = {
   readonly path: string
   /** With the default decision table, a `failure` rolls back. A `change` may be intended, and halts. */
   readonly severity: "failure" | "change"
+  /** Its findings name an endpoint, as those of all rules about responses do. */
+  readonly isPerEndpoint?: boolean
   /** Its row in the manual. */
   readonly finds: string
 }

@@ -8,7 +8,7 @@ export type SignalDefinition = {
   readonly about: string
   /** Decides what is collected for it, and in which setups it is available. */
   readonly source: SignalSource
-  /** Its part of a stage's probability of a false alarm; 0 if it has wide margins instead of a test. */
+  /** Its part of a stage's probability of a false alarm; 0 without a test. The metrics get the rest. */
   readonly alphaShare: number
   /** The meaning of its value, where its name does not give it. */
   readonly detail: string
@@ -79,12 +79,14 @@ export const signalTable = {
     rules: {
       lostStep: {
         path: "visitors",
+        isPerEndpoint: true,
         severity: "change",
         finds:
           "At most half as many visitors reach a write, in all browsers or in one; or any page behind the sign-in; or anything after their first page",
       },
       repeatedWrite: {
         path: "visitors",
+        isPerEndpoint: true,
         severity: "change",
         finds: "Visitors are sent back to the sign-in form, or repeat a write and lose the page after it",
       },

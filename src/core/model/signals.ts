@@ -7,17 +7,31 @@ export const rehearsalName = "rehearsal"
 
 export type SignalsPolicy = {
   readonly enabled: readonly SignalName[]
-  /** Stored apart, because after a downgrade an unknown name in `enabled` would break the judge. */
   readonly inspected?: readonly SignalName[] | undefined
+  readonly later?: readonly SignalName[] | undefined
   /** Whether regions are compared with the time before a release. */
   readonly history?: true | undefined
   /** Intended changes, in the syntax of `responses.accept`. */
   readonly accept: readonly string[]
 }
 
+/** The list in which released versions expect each signal. An unknown name there would break them after a downgrade. */
+const releasedLists: Readonly<Record<string, "enabled" | "inspected">> = {
+  ...{ endpoints: "enabled", log_errors: "enabled", memory_growth: "enabled", cpu_usage: "enabled" },
+  ...{ visitors: "inspected", content: "inspected", protection: "inspected" },
+}
+
+export const storedSignals = (
+  names: readonly SignalName[],
+): Pick<SignalsPolicy, "enabled" | "inspected" | "later"> => ({
+  enabled: [],
+  ...Object.groupBy(names, (name) => releasedLists[name] ?? "later"),
+})
+
 export const enabledSignals = (signals: SignalsPolicy | undefined): readonly SignalName[] => [
   ...(signals?.enabled ?? []),
   ...(signals?.inspected ?? []),
+  ...(signals?.later ?? []),
 ]
 
 /** The signals that a decision table meets. Every finding of `history` is a failure. */

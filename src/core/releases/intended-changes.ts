@@ -4,6 +4,7 @@ import { shellQuoted } from "../model/shell.ts"
 import { enabledSignals, type SignalsPolicy } from "../model/signals.ts"
 import type { DifferingPath, Verdict } from "../model/verdict.ts"
 import { acceptEntry, isAccepted } from "../responses/accepted.ts"
+import { mayExposeData } from "../responses/trait-rules.ts"
 import type { Application } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
 
@@ -36,17 +37,23 @@ export function haltingChanges(app: Application, rollout: Rollout): readonly Dif
 }
 
 /**
- * The command that accepts the changes that halted a rollout. It includes suspected ones, which would halt the
- * rollout again, and leaves out clear failures.
+ * How to accept the changes that halted a rollout. The command includes suspected ones, which would halt the rollout
+ * again, and leaves out clear failures.
  */
-export function acceptCommand(app: Application, rollout: Rollout): string | undefined {
-  const changes = haltingChanges(app, rollout) ?? []
-  if (changes.length === 0 || changes.some(({ structural, state }) => structural && state === "proven"))
+export function acceptAdvice(app: Application, rollout: Rollout): string | undefined {
+  const all = haltingChanges(app, rollout) ?? []
+  if (all.length === 0 || all.some(({ structural, state }) => structural && state === "proven"))
     return undefined
-  const quoted = changes
-    .filter(({ structural }) => !structural)
-    .map((change) => shellQuoted(acceptEntry(change)))
-  return `immunity responses accept ${app.app}#${rollout.number} ${quoted.join(" ")} --reason WHY`
+  const changes = all.filter(({ structural }) => !structural)
+  const [risky, others] = [changes.filter(mayExposeData), changes.filter((one) => !mayExposeData(one))]
+  const quoted = (some: readonly DifferingPath[]): string =>
+    some.map((one) => shellQuoted(acceptEntry(one))).join(" ")
+  const run = (some: readonly DifferingPath[]): string =>
+    `run: immunity responses accept ${app.app}#${rollout.number} ${quoted(some)} --reason WHY`
+  if (risky.length === 0) return `If the change is intended, ${run(others)}`
+  return others.length === 0
+    ? `This may expose private data. If the change is intended, ${run(risky)}`
+    : `The change ${quoted(risky)} may expose private data, and must be accepted separately. If the others are intended, ${run(others)}`
 }
 
 /** With this many endpoints, a change is likely to show at further ones, and to halt the rollout again. */
@@ -55,7 +62,8 @@ const widespread = 3
 /** Entries without an endpoint, for the fields and headers that have changed in the same way at several. */
 export function widespreadEntries(changes: readonly DifferingPath[]): readonly string[] {
   const shared = changes.filter(
-    ({ endpoint, path, structural }) => endpoint !== "" && !structural && /^(header |body[.[])/.test(path),
+    (one) =>
+      one.endpoint !== "" && !one.structural && !mayExposeData(one) && /^(header |body[.[])/.test(one.path),
   )
   const byEntry = Map.groupBy(shared, (change) => acceptEntry({ ...change, endpoint: "" }))
   return [...byEntry].flatMap(([entry, same]) => (same.length >= widespread ? entry : []))

@@ -1,6 +1,10 @@
 import type { Change } from "../model/finding.ts"
+import { resourceNames } from "../model/history.ts"
+import type { Rule } from "../model/rule.ts"
+import { signalNames, signalTable } from "../model/signal-table.ts"
 import { endpointOf } from "./endpoint-name.ts"
 import { isName } from "./flatten.ts"
+import { responseRules } from "./rules.ts"
 
 /**
  * Whether a change was accepted for this release. An entry with a variant, such as `body=smaller`, covers only that.
@@ -76,16 +80,40 @@ export function isBlanket(pattern: string): boolean {
 export const acceptEntry = ({ endpoint, path, variant }: Change): string =>
   `${endpoint === "" ? "" : `${endpoint} `}${path}${variant === undefined ? "" : `=${variant}`}`
 
+const placeholders: Readonly<Record<string, string>> = {
+  "body.FIELD": "body[.[].{1,300}",
+  "header NAME": "header [a-z-]+",
+  "log TEXT": "log \\S.{2,300}",
+}
+
+const rules: readonly Rule[] = [
+  ...Object.values(responseRules).map((rule) => ({ ...rule, isPerEndpoint: true })),
+  ...signalNames.flatMap((name) => Object.values<Rule>(signalTable[name].rules)),
+]
+
+/** The names of the rules, with `header NAME` standing for all headers. */
+const namesOf = (isPerEndpoint: boolean): readonly string[] => [
+  ...new Set([
+    ...rules.flatMap((rule) =>
+      (rule.isPerEndpoint ?? false) === isPerEndpoint ? rule.path.replace(/^header .*/, "header NAME") : [],
+    ),
+    ...(isPerEndpoint ? [] : resourceNames),
+  ]),
+]
+
+const patternOf = (names: readonly string[]): string =>
+  names.map((name) => placeholders[name] ?? name).join("|")
+
 /** Why a path cannot be accepted; undefined for a valid one. */
 export function pathProblem(path: string): string | undefined {
-  const bare = path.replace(/^[A-Z-]+ \/\S* /, "")
-  const isValid =
-    /^(status|errors|latency|disconnects|visitors|html|access|robots|canonical|header [a-z-]+|body([.[].{1,300})?)(=[\w@$ -]{1,80})?$/.test(
-      bare,
-    ) || /^(memory|files|connections|cpu|requests|log \S.{2,300})$/.test(path)
-  return isValid
-    ? undefined
-    : `"${path}" is not a change that can be accepted. Use status, errors, latency, disconnects, visitors, body, ` +
-        `body.FIELD, html, access, robots, canonical or ` +
-        `"header NAME", optionally after an endpoint and with a variant ("GET /items/:id status=404"); or requests, memory, files, connections, cpu or "log TEXT"`
+  const [perEndpoint, others] = [namesOf(true), namesOf(false)]
+  const variant = "(=[\\w@$ -]{1,80})?"
+  if (
+    new RegExp(`^(([A-Z-]+ /\\S* )?(${patternOf(perEndpoint)})${variant}|${patternOf(others)})$`).test(path)
+  )
+    return undefined
+  return (
+    `"${path}" is not a change that can be accepted. Use ${perEndpoint.join(", ")}, optionally after an endpoint ` +
+    `and with a variant ("GET /items/:id status=404"); or ${others.join(", ")}`
+  )
 }

@@ -1,3 +1,4 @@
+import type { Change } from "../model/finding.ts"
 import { isGross, rateOf } from "../model/proportion.ts"
 import type { Counts, Sides } from "../model/signals.ts"
 import { unreachable } from "../model/unreachable.ts"
@@ -170,6 +171,13 @@ const transitions: Readonly<Record<string, readonly [Row, ...Transition[]]>> = {
     ["internal", "own foreign", "internal", "had a canonical link to a local or staging host"],
   ],
 }
+
+/** Whether a change can show one user's data to others. No command that Immunity suggests accepts it with others. */
+export const mayExposeData = ({ path, variant }: Change): boolean =>
+  path === rules.opened.path ||
+  path === "header vary" ||
+  (path === rules.caching.path && variant !== "uncached") ||
+  (path === rules.crossOrigin.path && variant === "credentials")
 
 /** `name`: a header, optionally followed by a part of it, as in `set-cookie session HttpOnly`. */
 function headerRules(name: string): readonly TraitRule[] {

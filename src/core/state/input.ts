@@ -1,6 +1,6 @@
 import type { CertificateProblem } from "../model/certificate-problem.ts"
 import type { ConfigChange } from "../model/configuration.ts"
-import type { Gap } from "../model/finding.ts"
+import type { Gap, Hint } from "../model/finding.ts"
 import type {
   CommitId,
   Digest,
@@ -206,7 +206,7 @@ export type Fact =
       /** Absent if the router's counters were never read. */
       readonly traffic?: StageTraffic | undefined
       /** Findings that are too weak for a verdict. */
-      readonly hints?: readonly string[] | undefined
+      readonly hints?: readonly Hint[] | undefined
       readonly gaps?: readonly Gap[] | undefined
       /** Describes the region's failing requests, while the status reports them. */
       readonly regionErrors?: string | undefined

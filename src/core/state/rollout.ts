@@ -1,5 +1,5 @@
 import type { Cost } from "../model/cost.ts"
-import type { Gap } from "../model/finding.ts"
+import type { Gap, Hint } from "../model/finding.ts"
 import type { CommitId, InstanceId, JobId, RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { Migrations } from "../model/migrations.ts"
 import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
@@ -293,7 +293,7 @@ export type Evaluation = {
   readonly stage: Stage
   readonly verdicts: readonly Verdict[]
   /** Weak findings, which keep a window from ending early. */
-  readonly hints?: readonly string[] | undefined
+  readonly hints?: readonly Hint[] | undefined
   /** The signals and endpoints that could not have stopped the release. */
   readonly gaps?: readonly Gap[] | undefined
   readonly decision: Decision
@@ -303,7 +303,7 @@ export type Evaluation = {
 }
 
 /** The part of an evaluation that a rollout's account needs. */
-export type StageResult = Pick<Evaluation, "stage" | "gaps"> & {
+export type StageResult = Pick<Evaluation, "stage" | "hints" | "gaps"> & {
   readonly verdicts: readonly Pick<Verdict, "metric" | "kind" | "because" | "paths" | "pending" | "canary">[]
 }
 

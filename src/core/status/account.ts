@@ -4,6 +4,7 @@ import { judgedSignals } from "../model/signals.ts"
 import type { DifferingPath } from "../model/verdict.ts"
 import { acceptedChanges, describePath, widespreadEntries } from "../releases/intended-changes.ts"
 import { acceptEntry, isAccepted } from "../responses/accepted.ts"
+import { mayExposeData } from "../responses/trait-rules.ts"
 import type { Application } from "../state/application.ts"
 import { type Rollout, regionPolicy, type Stage, type StageResult } from "../state/rollout.ts"
 
@@ -28,44 +29,58 @@ export type Found = {
   readonly because: string
   /** The entry of `responses.accept` that accepts exactly this; absent if it cannot be accepted. */
   readonly entry?: string | undefined
+  readonly mayExposeData?: boolean | undefined
 }
 
 type Result = StageResult["verdicts"][number]
 
 const states: readonly Found["state"][] = ["proven", "suspected", "accepted"]
 
+/** A metric that had this many samples could have failed, even if it has not proven the release healthy. */
+const minSamples = 30
+
 export function accountOf(app: Application, rollout: Rollout): Account {
   const { earlierStages = [], lastEvaluation } = rollout
   const stages = lastEvaluation ? [...earlierStages, lastEvaluation] : earlierStages
   const accept = acceptedChanges(app, rollout)
-  const found = stages.flatMap(({ stage, verdicts }) =>
-    verdicts.flatMap((one) => foundIn(stage, one, accept)),
-  )
+  const all = stages.flatMap(({ stage, verdicts }) => verdicts.flatMap((one) => foundIn(stage, one, accept)))
   // A later stage has the last word on a change.
-  const distinct = [...new Map(found.map((one) => [one.entry ?? one.signal, one])).values()]
-  const open = (lastEvaluation?.verdicts ?? []).flatMap(({ paths = [] }) =>
+  const found = [...new Map(all.map((one) => [one.entry ?? one.signal, one])).values()]
+  const hints = stages.flatMap((stage) => stage.hints?.map(({ because }) => because) ?? [])
+  const open = lastEvaluation?.verdicts.flatMap(({ paths = [] }) =>
     paths.filter((path) => !isAccepted(accept, path)),
   )
   return {
-    found: distinct.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state)),
-    widespread: widespreadEntries(open),
-    hints: (lastEvaluation?.hints ?? []).filter(
-      (hint) => rollout.phase.name !== "succeeded" && !distinct.some(({ because }) => hint.endsWith(because)),
-    ),
+    found: found.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state)),
+    widespread: widespreadEntries(open ?? []),
+    hints: [...new Set(hints)].filter((hint) => !found.some(({ because }) => hint === because)),
     unchecked: [...Map.groupBy(gapsIn(rollout, stages), ({ because }) => because)].map(([because, same]) => ({
       names: same.map(({ signal, subject }) => subject ?? signal),
       because,
     })),
-    checked: stages.flatMap(({ stage, verdicts }) =>
-      verdicts.flatMap(({ metric: signal, kind, because }) =>
-        kind === "ok" ? { stage, signal, because } : [],
-      ),
-    ),
+    checked: stages.flatMap((stage) => checkedIn(rollout, stage)),
   }
 }
 
+/** A signal with a hint has not passed. The logs of an instance that crashed are gone before they are compared. */
+const checkedIn = (rollout: Rollout, { stage, verdicts, hints = [] }: StageResult): Account["checked"] =>
+  verdicts.flatMap((result) => {
+    const { metric: signal, kind, because } = result
+    if (hints.some((hint) => hint.signal === signal) || (signal === "log_errors" && rollout.crashes > 0))
+      return []
+    if (kind === "ok") return { stage, signal, because }
+    return isInconclusive(rollout, result) ? { stage, signal, because: `inconclusive: ${because}` } : []
+  })
+
+const isInconclusive = ({ policy }: Rollout, { metric, kind, canary }: Result): boolean =>
+  kind === "unsure" &&
+  (canary?.samples ?? 0) >= minSamples &&
+  policy.metrics.some(({ name }) => name === metric)
+
+const isSuspicion = ({ metric, pending }: Result): boolean => metric === historyName && pending === true
+
 function foundIn(stage: Stage, result: Result, accept: readonly string[]): readonly Found[] {
-  const { metric: signal, kind, because, paths, pending } = result
+  const { metric: signal, kind, because, paths } = result
   if (paths?.length)
     return paths.map((path) => ({
       stage,
@@ -73,8 +88,9 @@ function foundIn(stage: Stage, result: Result, accept: readonly string[]): reado
       state: isAccepted(accept, path) ? "accepted" : path.state,
       because: describePath(path),
       entry: acceptEntry(path),
+      mayExposeData: mayExposeData(path),
     }))
-  const isSuspected = signal === historyName && pending === true
+  const isSuspected = isSuspicion(result)
   return kind === "worse" || isSuspected
     ? [{ stage, signal, state: isSuspected ? "suspected" : "proven", because }]
     : []
@@ -82,10 +98,12 @@ function foundIn(stage: Stage, result: Result, accept: readonly string[]): reado
 
 /** A signal counts as checked if any stage checked it. Its parts are those of the stage that had the most data. */
 function gapsIn(rollout: Rollout, stages: readonly StageResult[]): readonly Omit<Gap, "coverage">[] {
-  const isConclusive = ({ metric, kind, paths, pending }: Result): boolean =>
-    kind === "ok" ||
-    kind === "worse" ||
-    (kind === "unsure" && (paths !== undefined || (metric === historyName && pending === true)))
+  const isChecked = (one: Result): boolean =>
+    one.kind === "ok" ||
+    one.kind === "worse" ||
+    one.paths !== undefined ||
+    isSuspicion(one) ||
+    isInconclusive(rollout, one)
   const results = stages.flatMap(({ verdicts }) => verdicts)
   const gaps = stages.flatMap((stage) => stage.gaps ?? [])
   const expected =
@@ -103,7 +121,7 @@ function gapsIn(rollout: Rollout, stages: readonly StageResult[]): readonly Omit
       .filter((stage) => samplesIn(stage) > 0 || stage.gaps?.some((gap) => gap.signal === signal))
       .sort((a, b) => samplesIn(b) - samplesIn(a))
     const listed = fullest?.gaps?.filter((gap) => gap.signal === signal) ?? []
-    if (own.some(isConclusive)) return listed.filter(({ subject }) => subject !== undefined)
+    if (own.some(isChecked)) return listed.filter(({ subject }) => subject !== undefined)
     if (listed.length > 0) return listed
     const result = fullest?.verdicts.find(({ metric }) => metric === signal) ?? own[0]
     return [{ signal, because: result?.because ?? whyNotEvaluated(rollout) }]
@@ -128,7 +146,7 @@ export function summarize(
   hasPassed: boolean,
 ): string | undefined {
   const items = hasPassed
-    ? unchecked.map(({ names, because }) => `${names.join(", ")} (${because})`)
+    ? [...hints.map((hint) => `an unresolved hint (${hint})`), ...unchecked.map(describeGap)]
     : [...found.flatMap(({ state, because }) => (state === "accepted" ? [] : because)), ...hints].filter(
         (sentence) => !said.includes(sentence),
       )
@@ -136,3 +154,6 @@ export function summarize(
   const list = [...items.slice(0, maxSummarized), ...more].join("; ")
   return list === "" ? undefined : `${hasPassed ? "Not checked" : "Also found"}: ${list}`
 }
+
+const describeGap = ({ names, because }: Account["unchecked"][number]): string =>
+  `${names.length > maxSummarized ? `${names[0]} and ${names.length - 1} others` : names.join(", ")} (${because})`

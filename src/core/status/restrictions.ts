@@ -4,7 +4,7 @@ import { canRollBack, lockedAnalysis } from "../external/rollback.ts"
 import { shortCommit } from "../model/ids.ts"
 import { addAgain } from "../operations/remove.ts"
 import { recoveryAdvice, whyBehind } from "../operations/stale-journal.ts"
-import { acceptCommand } from "../releases/intended-changes.ts"
+import { acceptAdvice } from "../releases/intended-changes.ts"
 import type { Application, Lock } from "../state/application.ts"
 import { placesOf, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -74,8 +74,8 @@ export function locked(situation: Situation): Description | undefined {
     rollout && servesAlone(app, rollout)
       ? acceptable(app, [{ type: "rollback", rollout: rollout.number, reason: "WHY" }], at)
       : []
-  const accept = rollout && acceptCommand(app, rollout)
-  const first = accept ? `If the change is intended, run: ${accept}. Otherwise` : "Review the change, then"
+  const accept = rollout && acceptAdvice(app, rollout)
+  const first = accept ? `${accept}. Otherwise` : "Review the change, then"
   const steps = joinSentences([
     `${first} unlock with a reason: ${unlockCommand(app, lock)}`,
     ...takeOffline.map(

@@ -2,7 +2,7 @@ import { blockerOf } from "../conditions/blockers.ts"
 import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
 import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
-import { acceptCommand } from "../releases/intended-changes.ts"
+import { acceptAdvice } from "../releases/intended-changes.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
@@ -53,8 +53,8 @@ export function awaitingDecision(situation: Situation): readonly RolloutDescript
         rollout.phase.name === "holding" && hasTimedOut(rollout.phase.hold)
           ? "Fix the metric, then resume the rollout"
           : `Rollout ${rollout.number} in ${rollout.region} needs your decision`
-      const accept = acceptCommand(app, rollout)
-      const intended = accept ? `If the change is intended, run: ${accept}. ` : ""
+      const accept = acceptAdvice(app, rollout)
+      const intended = accept ? `${accept}. ` : ""
       return {
         ...describe(situation, rollout),
         action: `${intended}${task}: ${commands.join(", or ")}.`,

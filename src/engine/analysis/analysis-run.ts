@@ -30,6 +30,11 @@ type Crashes = Readonly<Record<number, number>>
  */
 const longestCounted = { usual: 2, ofWindow: 0.05 }
 
+const hanging = {
+  signal: "endpoints",
+  because: "most of the canary's requests are still waiting for a response",
+}
+
 /**
  * Measures one rollout in one stage. Closed intervals are stored before the judge reads them, so that a
  * restart reaches the same verdicts.
@@ -173,7 +178,7 @@ export class AnalysisRun {
       observed,
       evidence: kept.hash,
       traffic: this.#counted,
-      hints: isHanging ? [...hints, "most of the canary's requests are still waiting for a response"] : hints,
+      hints: isHanging ? [...hints, hanging] : hints,
       gaps,
       ...(this.#signals.isBehind && { isIncomplete: true }),
     }

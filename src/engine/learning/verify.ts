@@ -65,18 +65,20 @@ function evaluationsBy(edition: Edition, lines: readonly ComparisonLine[]): read
 }
 
 /**
- * The first edition had no variants. It merged the findings of sampled responses that several endpoints share, so
- * their list and their number are not compared in such a verdict.
+ * The first edition had no variants, so it counted the findings in sampled responses differently. It also merged
+ * those that several endpoints share, and such a list is not compared.
  */
 function asFirstEdition(verdicts: unknown, recorded: unknown): unknown {
   if (!Array.isArray(verdicts) || !Array.isArray(recorded)) return verdicts
   return verdicts.map((verdict: Verdict, i) => {
     const { metric, paths }: Partial<Verdict> = recorded[i] ?? {}
-    const isMerged =
-      (metric === "content" || metric === "protection") && paths?.some(({ endpoint }) => endpoint === "")
-    return isMerged
-      ? { ...verdict, paths: undefined, canary: verdict.canary?.samples }
-      : { ...verdict, paths: verdict.paths?.map((path) => ({ ...path, variant: undefined })) }
+    const isSampled = metric === "content" || metric === "protection"
+    const isMerged = isSampled && paths?.some(({ endpoint }) => endpoint === "")
+    return {
+      ...verdict,
+      ...(isSampled && { canary: { ...verdict.canary, value: undefined } }),
+      paths: isMerged ? undefined : verdict.paths?.map((path) => ({ ...path, variant: undefined })),
+    }
   })
 }
 

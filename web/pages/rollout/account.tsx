@@ -16,18 +16,22 @@ export function Findings({ rollout }: PageProps<"rollout">): VNode | null {
   const { found = [], hints = [], widespread = [] } = account ?? {}
   const { accepted = [], withdrawable = [] } = answers ?? {}
   if (found.length + hints.length + accepted.length === 0) return null
-  const form = (command: "accept-answers" | "withdraw-answers", paths: string): VNode | null =>
+  const form = (
+    command: "accept-answers" | "withdraw-answers",
+    paths: string,
+    label?: string,
+  ): VNode | null =>
     behind ? null : (
       <CommandForm
         app={app}
         command={command}
         fixed={{ rollout: String(summary.number), paths }}
         given={{ commit: summary.commit }}
-        {...(command === "withdraw-answers" && { target: paths })}
+        {...(label !== undefined && { label })}
       />
     )
   const rows = [
-    ...found.map(({ signal, state, because, entry }) => (
+    ...found.map(({ signal, state, because, entry, mayExposeData }) => (
       <li data-key={entry ?? signal}>
         <div class="grow">
           {because}
@@ -37,8 +41,10 @@ export function Findings({ rollout }: PageProps<"rollout">): VNode | null {
             </small>
           </p>
         </div>
+        {mayExposeData && <Badge tone="wait" word="May expose private data" />}
         <Badge {...badges[state]} />
         {entry && state !== "accepted" && form("accept-answers", entry)}
+        {entry && withdrawable.includes(entry) && form("withdraw-answers", entry)}
       </li>
     )),
     ...hints.map((hint) => (
@@ -47,26 +53,29 @@ export function Findings({ rollout }: PageProps<"rollout">): VNode | null {
         <Badge {...badges.hint} />
       </li>
     )),
+    ...accepted
+      .filter((entry) => !found.some((one) => one.entry === entry))
+      .map((entry) => (
+        <li data-key={entry}>
+          <span class="grow">
+            <code>{entry}</code>
+          </span>
+          <Badge {...badges.accepted} />
+          {withdrawable.includes(entry) && form("withdraw-answers", entry)}
+        </li>
+      )),
   ]
   return (
     <Card title="Findings">
-      {rows.length > 0 && <Rows rows={rows} limit={5} />}
+      <Rows rows={rows} limit={5} />
       {widespread.map((entry) => (
         <div class="spread">
           <p class="grow">
             <code>{entry}</code> accepts this change at every endpoint, also at those that are not listed.
           </p>
-          {form("accept-answers", entry)}
+          {form("accept-answers", entry, "Accept everywhere")}
         </div>
       ))}
-      {accepted.length > 0 && (
-        <div class="spread">
-          <p class="grow">
-            Accepted for {summary.commit}: {accepted.join(", ")}
-          </p>
-          {withdrawable.map((entry) => form("withdraw-answers", entry))}
-        </div>
-      )}
     </Card>
   )
 }
@@ -86,7 +95,7 @@ export function Coverage({ rollout: { account, summary } }: PageProps<"rollout">
       {rows.length > 0 ? <Rows rows={rows} limit={4} /> : <p class="muted">Every check had enough data.</p>}
       {checked.length > 0 && (
         <details class="more">
-          <summary>{plural(checked.length, "check")} passed</summary>
+          <summary>Show the {plural(checked.length, "check")} that found nothing</summary>
           <List items={checked.map(({ stage, signal, because }) => `${signal} (${stage}): ${because}`)} />
         </details>
       )}

@@ -70,6 +70,7 @@ export const AccountView = Type.Object({
       because: Type.String(),
       /** The entry of `responses.accept` that accepts exactly this. */
       entry: maybe(Type.String()),
+      mayExposeData: maybe(Type.Boolean()),
     }),
   ),
   /** Entries for changes that several endpoints share. They also cover endpoints that are not listed. */

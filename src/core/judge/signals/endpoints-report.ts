@@ -76,7 +76,7 @@ function gapsOf(endpoints: readonly Endpoint[]): Report["unchecked"] {
     .sort((a, b) => isWrite(b) - isWrite(a) || served(b) - served(a))
     .map(({ name, total }) => {
       const [canary, baseline] = [count(total.canary, responses), count(total.baseline, successes)]
-      const onBaseline = baseline < canary ? `, and ${baseline} that the baseline served` : ""
-      return { subject: name, because: `${countOfNoun(canary, "request")}${onBaseline}` }
+      const onBaseline = baseline < canary ? ` with ${baseline} on the baseline` : ""
+      return { subject: name, because: `${countOfNoun(canary, "request")} compared${onBaseline}` }
     })
 }

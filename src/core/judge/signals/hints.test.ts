@@ -15,7 +15,7 @@ function after(intervals: readonly SignalData[], accept: readonly string[] = [])
   }
   const state = intervals.reduce((past, data) => observeSignal(past, data, settings), noSignals)
   expect(judgeSignals(state, settings).verdicts.filter(({ kind }) => kind !== "ok")).toEqual([])
-  return judgeSignals(state, settings).hints
+  return judgeSignals(state, settings).hints.map(({ because }) => because)
 }
 
 const checkout = (canary: Counts, baseline: Counts): SignalData => ({

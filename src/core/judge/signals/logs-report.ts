@@ -1,7 +1,7 @@
 import { sumOf } from "../../model/counts.ts"
 import { alphaShareOf } from "../../model/false-alarms.ts"
 import type { Finding } from "../../model/finding.ts"
-import { formatCount } from "../../model/format-numbers.ts"
+import { countOfNoun, formatCount } from "../../model/format-numbers.ts"
 import { signalTable } from "../../model/signal-table.ts"
 import { thresholds } from "../../model/thresholds.ts"
 import type { Detector } from "./detector.ts"
@@ -46,7 +46,7 @@ export const logsReport: Detector = ({ logs }, { alpha }) => {
     canary: sumOf(errors, ({ canary }) => canary),
     baseline: sumOf(errors, ({ baseline }) => baseline),
   }
-  const counted = `${formatCount(lines.canary)} error lines (baseline ${formatCount(lines.baseline)})`
+  const counted = `${countOfNoun(lines.canary, "error line")} (baseline ${formatCount(lines.baseline)})`
   const isChecked = maxLogE >= -Math.log(alpha * alphaShareOf(0))
   return {
     findings,

@@ -77,7 +77,7 @@ export function resourceReport(all: ResourcesState, check: ResourceCheck): Repor
     coverage: isChecked ? "checked" : "too-little-data",
     summary: isChecked
       ? check.summary(highest(state.canary, check.value))
-      : `it needs readings over ${formatDuration(sustained)}`,
+      : `measured for less than ${formatDuration(sustained)}`,
     figures: { unit: check.unit, canary: summary(state.canary), baseline: summary(state.baseline) },
   }
 }

@@ -79,7 +79,7 @@ export const visitorsReport: Detector = ({ visits, endpoints }, { alpha, accept 
     summary: isChecked
       ? `no loss found among ${formatCount(visitors.canary)} canary visitors with ${formatNumber(requests.canary)} requests each ` +
         `(baseline ${formatCount(visitors.baseline)} with ${formatNumber(requests.baseline)})`
-      : `${countOfNoun(visitors.canary, "canary visitor")} (baseline ${formatCount(visitors.baseline)}), too few to prove a loss`,
+      : `of ${countOfNoun(visitors.canary, "canary visitor")} (baseline ${formatCount(visitors.baseline)}), too few went beyond their first page`,
     figures: {
       unit: "1",
       canary: { value: requests.canary, samples: visitors.canary },

@@ -122,7 +122,9 @@ async function takeScreenshots(): Promise<readonly string[]> {
     await page.goto(cluster.url)
     if (name === "unlock-form") await page.locator("summary", { hasText: "Unlock" }).click()
     if (name === "suggested-metrics") await page.locator("summary", { hasText: "suggested" }).click()
-    if (name === "canary") await page.locator("summary", { hasText: "latency" }).first().click()
+    if (name === "canary")
+      for (const hasText of ["Signals and endpoints", "latency"])
+        await page.locator("summary", { hasText }).first().click()
     for (const { variant, colorScheme, ...viewport } of variants) {
       await page.setViewportSize(viewport)
       await page.emulateMedia({ colorScheme })

@@ -136,13 +136,14 @@ async function followCanary(): Promise<void> {
     page.locator("[aria-current=step]"),
     link(/shop-production.*: ready/),
     button("Roll back"),
-    page.locator(".badge.busy", { hasText: "Collecting" }),
+    page.getByRole("heading", { name: "Not checked yet" }),
   )
 }
 
 async function findFailingEndpoint(): Promise<void> {
   await click(link(/production.*rolled back/))
-  await assertOnFirstScreen(page.locator(".stats", { hasText: "POST /api/checkout" }))
+  await assertOnFirstScreen(page.locator(".card li", { hasText: /POST \/api\/checkout: .* returned 500/ }))
+  await click(page.locator("summary", { hasText: "Signals and endpoints" }))
   // The overall error rate can be proven first, in which case the endpoint is the second row.
   const worst = page.locator(".signals details", { hasText: "5xx rate" }).first()
   assert.match(await worst.innerText(), /^POST \/api\/checkout.*(Regression|Suspected)/s)

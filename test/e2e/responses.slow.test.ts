@@ -104,7 +104,9 @@ describe("a release with changed responses", () => {
     const withdrawn = await run("answers", ...back)
     expect(withdrawn.code, withdrawn.stderr).toBe(0)
     expect((await run("answers", "list", "papi")).stdout).toMatch(/proven +GET \/items\/:id body\.tax/)
-    expect(await (await fetch(page)).text()).toContain("Withdraw GET /items/:id body.price")
+    expect(await (await fetch(page)).text()).toMatch(
+      /withdraw-answers.*value="GET \/items\/:id body\.price"/s,
+    )
     const withForm = await fetch(`${cluster.url}/a/papi/do/withdraw-answers`, {
       method: "POST",
       headers: { cookie: `immunity=${token}`, "content-type": "application/x-www-form-urlencoded" },

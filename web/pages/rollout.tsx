@@ -20,13 +20,13 @@ import { SuggestedMetrics } from "./rollout/suggested-metrics.tsx"
 export function RolloutPage(props: PageProps<"rollout">): VNode {
   const { rollout, now } = props
   const { summary } = rollout
-  const hasFailed = summary.tone === "bad"
+  const [hasFailed, isRunning] = [summary.tone === "bad", summary.tone === "busy"]
   return (
     <Layout
       {...props}
       title={`${rollout.app}#${summary.number}`}
       app={rollout.app}
-      refreshSeconds={summary.tone === "busy" ? 5 : 60}
+      refreshSeconds={isRunning ? 5 : 60}
     >
       <div class="heading">
         <div class="grow">
@@ -42,9 +42,10 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
       </div>
       <Status {...props} />
       <Findings {...props} />
+      {isRunning && <Progress {...props} />}
       <Coverage {...props} />
       {hasFailed && <Incident {...props} />}
-      <Progress {...props} />
+      {!isRunning && <Progress {...props} />}
       <Migration {...props} />
       {summary.startedAt !== undefined && <Signals {...props} />}
       <Funnel {...props} />

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs"
 import { parse } from "yaml"
-import { historySignal, signalTable } from "../core/model/signal-table.ts"
+import { historySignal, signalNames, signalTable } from "../core/model/signal-table.ts"
+import { needsRouter } from "./signals.ts"
 
 export type KeyDescription = {
   readonly about: string
@@ -25,11 +26,11 @@ export type KeyDescription = {
 export const keyDescriptions = (): Readonly<Record<string, KeyDescription>> => ({
   ...parse(readFileSync(new URL("keys.yaml", import.meta.url), "utf8")),
   ...Object.fromEntries(
-    Object.entries(signalTable).map(([name, { about, source }]) => [
+    signalNames.map((name) => [
       `signals.${name}`,
       {
-        about,
-        ...(name !== "endpoints" && (source === "requests" || source === "inspection")
+        about: signalTable[name].about,
+        ...(name !== "endpoints" && needsRouter(name)
           ? { otherwise: "the value of `signals.endpoints`" }
           : { default: true }),
         example: false,

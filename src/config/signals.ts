@@ -34,7 +34,7 @@ export function signalsPolicy(file: File): Pick<Policy, "signals"> {
   }
 }
 
-const needsRouter = (name: SignalName): boolean => signalsFrom("requests", "inspection").includes(name)
+export const needsRouter = (name: SignalName): boolean => signalsFrom("requests", "inspection").includes(name)
 
 /** A worker's load is unknown, so only its logs can be compared. */
 const applies = (name: SignalName, { run, router }: File): boolean =>
@@ -58,7 +58,7 @@ export function unavailableProtections({ router, run }: Policy): readonly string
     ...(featuresOf(router).endpointCounts
       ? []
       : [
-          `Unavailable with ${behind}: the signals ${signalsFrom("requests", "inspection").join(", ")}; ` +
+          `Unavailable with ${behind}: the signals ${signalNames.filter(needsRouter).join(", ")}; ` +
             "version-skew protection, and counting each sticky client once. To get them, use router: embedded.",
         ]),
     ...(onKubernetes

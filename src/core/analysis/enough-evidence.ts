@@ -65,15 +65,16 @@ export function hintsOf(
 ): readonly Hint[] {
   const errors = errorVerdict(rollout, verdicts)
   const { crashes, crashed = "no reason is known", region } = rollout
-  const own = {
-    crashes: crashes > 0 && `${countOfNoun(crashes, "instance")} crashed, the last one: ${crashed}`,
-    [errors?.metric ?? ""]: errors && failsMore(errors) && errors.because,
-    [historyName]: regionErrors !== undefined && !isWayOut(errors) && `in all of ${region}, ${regionErrors}`,
-  }
-  return [
-    ...hints,
-    ...Object.entries(own).flatMap(([signal, because]) => (because ? { signal, because } : [])),
-  ]
+  const all = [...hints]
+  if (crashes > 0)
+    all.push({
+      signal: "crashes",
+      because: `${countOfNoun(crashes, "instance")} crashed, the last one: ${crashed}`,
+    })
+  if (errors && failsMore(errors)) all.push({ signal: errors.metric, because: errors.because })
+  if (regionErrors !== undefined && !isWayOut(errors))
+    all.push({ signal: historyName, because: `in all of ${region}, ${regionErrors}` })
+  return all
 }
 
 /** Whether only the baseline fails, so that waiting would prolong the incident. */

@@ -17,8 +17,13 @@ export type SignalsPolicy = {
 
 /** The list in which released versions expect each signal. An unknown name there would break them after a downgrade. */
 const releasedLists: Readonly<Record<string, "enabled" | "inspected">> = {
-  ...{ endpoints: "enabled", log_errors: "enabled", memory_growth: "enabled", cpu_usage: "enabled" },
-  ...{ visitors: "inspected", content: "inspected", protection: "inspected" },
+  endpoints: "enabled",
+  log_errors: "enabled",
+  memory_growth: "enabled",
+  cpu_usage: "enabled",
+  visitors: "inspected",
+  content: "inspected",
+  protection: "inspected",
 }
 
 export const storedSignals = (

@@ -49,6 +49,12 @@ export const thresholdTable = {
       "Evidence against a metric that forbids promoting an inconclusive release",
       "An equal release rarely reaches it.",
     ),
+    checkedSamples: threshold(
+      30,
+      "count",
+      "Samples from which an inconclusive metric is listed as checked",
+      "It could have failed, although it has not proven the release healthy.",
+    ),
     intervals: threshold(
       3,
       "count",

@@ -104,14 +104,15 @@ const namesOf = (isPerEndpoint: boolean): readonly string[] => [
 const patternOf = (names: readonly string[]): string =>
   names.map((name) => placeholders[name] ?? name).join("|")
 
+const [perEndpoint, others] = [namesOf(true), namesOf(false)]
+
+const validEntry = new RegExp(
+  `^(([A-Z-]+ /\\S* )?(${patternOf(perEndpoint)})(=[\\w@$ -]{1,80})?|${patternOf(others)})$`,
+)
+
 /** Why a path cannot be accepted; undefined for a valid one. */
 export function pathProblem(path: string): string | undefined {
-  const [perEndpoint, others] = [namesOf(true), namesOf(false)]
-  const variant = "(=[\\w@$ -]{1,80})?"
-  if (
-    new RegExp(`^(([A-Z-]+ /\\S* )?(${patternOf(perEndpoint)})${variant}|${patternOf(others)})$`).test(path)
-  )
-    return undefined
+  if (validEntry.test(path)) return undefined
   return (
     `"${path}" is not a change that can be accepted. Use ${perEndpoint.join(", ")}, optionally after an endpoint ` +
     `and with a variant ("GET /items/:id status=404"); or ${others.join(", ")}`

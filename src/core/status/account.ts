@@ -1,6 +1,7 @@
 import { type Gap, noBaseline } from "../model/finding.ts"
 import { historyName } from "../model/signal-table.ts"
 import { judgedSignals } from "../model/signals.ts"
+import { thresholds } from "../model/thresholds.ts"
 import type { DifferingPath } from "../model/verdict.ts"
 import { acceptedChanges, describePath, widespreadEntries } from "../releases/intended-changes.ts"
 import { acceptEntry, isAccepted } from "../responses/accepted.ts"
@@ -35,9 +36,6 @@ export type Found = {
 type Result = StageResult["verdicts"][number]
 
 const states: readonly Found["state"][] = ["proven", "suspected", "accepted"]
-
-/** A metric that had this many samples could have failed, even if it has not proven the release healthy. */
-const minSamples = 30
 
 export function accountOf(app: Application, rollout: Rollout): Account {
   const { earlierStages = [], lastEvaluation } = rollout
@@ -74,7 +72,7 @@ const checkedIn = (rollout: Rollout, { stage, verdicts, hints = [] }: StageResul
 
 const isInconclusive = ({ policy }: Rollout, { metric, kind, canary }: Result): boolean =>
   kind === "unsure" &&
-  (canary?.samples ?? 0) >= minSamples &&
+  (canary?.samples ?? 0) >= thresholds.evidence.checkedSamples &&
   policy.metrics.some(({ name }) => name === metric)
 
 const isSuspicion = ({ metric, pending }: Result): boolean => metric === historyName && pending === true

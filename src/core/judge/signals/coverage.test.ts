@@ -45,15 +45,13 @@ it("calls nothing ok after a single measurement", () => {
 it("lists the signals for which a stage was too short, and the parts that had too few requests", () => {
   expect(
     judged(stageOf(45)).gaps.map(({ signal, subject, because }) => `${subject ?? signal}: ${because}`),
-  ).toEqual(
-    expect.arrayContaining([
-      "PUT /api/user: 3 requests compared",
-      "log_errors: 0 error lines (baseline 0), in too short a time for a proof",
-      "memory_growth: measured for less than 2m",
-      "cpu_usage: measured for less than 2m",
-      "access: 0 anonymous requests for something that needs a sign-in",
-    ]),
-  )
+  ).toEqual([
+    "PUT /api/user: 3 requests compared",
+    "log_errors: 0 error lines (baseline 0), in too short a time for a proof",
+    "memory_growth: measured for less than 2m",
+    "cpu_usage: measured for less than 2m",
+    "access: 0 anonymous requests for something that needs a sign-in",
+  ])
 })
 
 it("calls every signal ok once it could have failed", () => {

@@ -2,6 +2,8 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process"
 import { mkdtempSync, rmSync } from "node:fs"
 import { constants, tmpdir } from "node:os"
 import { dirname, join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
+import { isGroupRunning } from "../lib/process-table.ts"
 import type { Sandbox, SandboxOutcome, SandboxSpec } from "../ports/sandbox.ts"
 import { coverSockets } from "./cover-sockets.ts"
 import { lowerSessionPriority, lowPriority } from "./low-priority.ts"
@@ -226,17 +228,30 @@ function watch(
       clearTimeout(timer)
       signal.removeEventListener("abort", cancel)
       killGroup(child.pid)
-      const finish = () => {
+      // The last output may still arrive, but a daemon that keeps the pipes open must not delay the end.
+      const drained = Promise.race([
+        new Promise((closed) => child.once("close", closed)),
+        sleep(1_000, undefined, { ref: false }),
+      ])
+      void Promise.all([drained, groupExit(child.pid)]).then(() => {
         child.stdout?.destroy()
         child.stderr?.destroy()
-        if (timedOut) resolve({ kind: "timed-out" })
-        else resolve(outcomeOf(code, ended))
-      }
-      // The last output may still arrive, but a daemon that keeps the pipes open must not delay the end.
-      child.once("close", finish)
-      setTimeout(finish, 1_000).unref()
+        resolve(timedOut ? { kind: "timed-out" } : outcomeOf(code, ended))
+      })
     })
   })
+}
+
+/** A process that is blocked in the kernel, such as on a lost network disk, may never exit. */
+const groupExitTimeoutMs = 60_000
+
+/**
+ * A killed process exits only when it gets the CPU, which can take seconds at a low priority. The first process
+ * of a PID namespace belongs to the group and exits last, so this also covers processes that left the group.
+ */
+async function groupExit(pid: number | undefined): Promise<void> {
+  const deadline = performance.now() + groupExitTimeoutMs
+  while (pid !== undefined && isGroupRunning(pid) && performance.now() < deadline) await sleep(50)
 }
 
 function killGroup(pid: number | undefined): void {

@@ -224,6 +224,23 @@ describe("builds and tests", () => {
     expect(sleepers("4712")).toEqual([])
   })
 
+  it.runIf(namespaces)("a killed command ends only when all of its processes have exited", async () => {
+    const cancellation = new AbortController()
+    await processSandbox.run(
+      {
+        command: "for i in $(seq 300); do setsid sleep 4714 >/dev/null 2>&1 & done; echo started; wait",
+        cwd: "/",
+        env: { PATH: path },
+        timeout: 120_000,
+        priority: "low",
+        network: "allowed",
+      },
+      () => cancellation.abort(),
+      cancellation.signal,
+    )
+    expect(sleepers("4714")).toEqual([])
+  })
+
   it.runIf(namespaces)("a daemon does not outlive its build", async () => {
     expect((await build("setsid -f sleep 4713 >/dev/null 2>&1; true")).kind).toBe("built")
     expect(sleepers("4713")).toEqual([])

@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto"
 import { closeSync, lstatSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from "node:fs"
 import { join } from "node:path"
+import { pids } from "../../lib/process-table.ts"
 import type { Listener } from "../../ports/compute.ts"
-import { livingAt, pids } from "./proc.ts"
+import { livingAt } from "./proc.ts"
 
 /** Folders that any user can write to; all others are closed to an instance's user. */
 const commonPlaces = ["/tmp", "/var/tmp", "/dev/shm"]

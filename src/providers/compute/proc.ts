@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process"
-import { readdirSync, readFileSync } from "node:fs"
+import { readFileSync } from "node:fs"
+import { fieldsOf, isDead, pids, statOf, textOf } from "../../lib/process-table.ts"
 import type { MemoryMeter } from "./memory-meter.ts"
 
 /**
@@ -97,15 +98,6 @@ export function hasHome(pid: number, home: string): boolean {
   }
 }
 
-/** The pids of all processes on this machine. Empty without /proc. */
-export function pids(): readonly number[] {
-  try {
-    return readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? [Number(name)] : []))
-  } catch {
-    return []
-  }
-}
-
 export type Living = {
   readonly name: string
   readonly parent: number
@@ -126,23 +118,3 @@ export function livingAt(pid: number): Living | undefined {
     start: fields[19],
   }
 }
-
-function statOf(pid: number): readonly string[] | undefined {
-  const stat = textOf(pid)
-  return stat === undefined ? undefined : fieldsOf(stat)
-}
-
-function textOf(pid: number, file = "stat"): string | undefined {
-  try {
-    return readFileSync(`/proc/${pid}/${file}`, "utf8")
-  } catch {
-    return undefined
-  }
-}
-
-/**
- * The second field is the command in parentheses, which may contain anything; the others follow the last ")".
- */
-const fieldsOf = (stat: string): readonly string[] => stat.slice(stat.lastIndexOf(")") + 2).split(" ")
-
-const isDead = (fields: readonly string[]): boolean => fields[0] === "Z" || fields[0] === "X"

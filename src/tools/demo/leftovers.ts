@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, readlink
 import { connect } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { pids } from "../../providers/compute/proc.ts"
+import { pids } from "../../lib/process-table.ts"
 import { blockFor, kill, onInterruption } from "./on-interruption.ts"
 
 /** Remains of a closed demo: processes of its folder, its ports, the folder itself. */

@@ -1,7 +1,8 @@
 import { closeSync, existsSync, constants as files, fstatSync, openSync } from "node:fs"
 import { constants } from "node:os"
 import { errorText } from "../../lib/error-text.ts"
-import { type Living, livingAt, pids } from "../../providers/compute/proc.ts"
+import { pids } from "../../lib/process-table.ts"
+import { type Living, livingAt } from "../../providers/compute/proc.ts"
 
 type Resource = { readonly takeDown: () => void; readonly isUp: () => boolean }
 

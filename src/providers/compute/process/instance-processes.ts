@@ -1,8 +1,9 @@
 import { join } from "node:path"
 import { bootId } from "../../../lib/boot-id.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
+import { pids } from "../../../lib/process-table.ts"
 import { groupOf, workingFolderOf } from "../machine-inspection.ts"
-import { hasHome, type Living, livingAt, pids, startOf } from "../proc.ts"
+import { hasHome, type Living, livingAt, startOf } from "../proc.ts"
 
 /** The first process of an instance, which leads its session. */
 export type Leader = {

@@ -1,0 +1,44 @@
+import { readdirSync, readFileSync } from "node:fs"
+
+/** The pids of all processes on this machine. Empty without /proc. */
+export function pids(): readonly number[] {
+  try {
+    return readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? [Number(name)] : []))
+  } catch {
+    return []
+  }
+}
+
+/** Whether a process of this group has not exited yet. Zombies do not count. False without /proc. */
+export function isGroupRunning(group: number): boolean {
+  try {
+    // Much cheaper than reading the table, and usually enough.
+    process.kill(-group, 0)
+  } catch {
+    return false
+  }
+  return pids().some((pid) => {
+    const fields = statOf(pid)
+    return fields !== undefined && !isDead(fields) && Number(fields[2]) === group
+  })
+}
+
+export function statOf(pid: number): readonly string[] | undefined {
+  const stat = textOf(pid)
+  return stat === undefined ? undefined : fieldsOf(stat)
+}
+
+export function textOf(pid: number, file = "stat"): string | undefined {
+  try {
+    return readFileSync(`/proc/${pid}/${file}`, "utf8")
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * The second field is the command in parentheses, which may contain anything; the others follow the last ")".
+ */
+export const fieldsOf = (stat: string): readonly string[] => stat.slice(stat.lastIndexOf(")") + 2).split(" ")
+
+export const isDead = (fields: readonly string[]): boolean => fields[0] === "Z" || fields[0] === "X"

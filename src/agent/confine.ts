@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { constants, tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import { isGroupRunning } from "../lib/process-table.ts"
+import { groupExit, killGroup } from "../lib/process-group.ts"
 import type { Sandbox, SandboxOutcome, SandboxSpec } from "../ports/sandbox.ts"
 import { coverSockets } from "./cover-sockets.ts"
 import { lowerSessionPriority, lowPriority } from "./low-priority.ts"
@@ -240,25 +240,4 @@ function watch(
       })
     })
   })
-}
-
-/** A process that is blocked in the kernel, such as on a lost network disk, may never exit. */
-const groupExitTimeoutMs = 60_000
-
-/**
- * A killed process exits only when it gets the CPU, which can take seconds at a low priority. The first process
- * of a PID namespace belongs to the group and exits last, so this also covers processes that left the group.
- */
-async function groupExit(pid: number | undefined): Promise<void> {
-  const deadline = performance.now() + groupExitTimeoutMs
-  while (pid !== undefined && isGroupRunning(pid) && performance.now() < deadline) await sleep(50)
-}
-
-function killGroup(pid: number | undefined): void {
-  if (pid === undefined) return
-  try {
-    process.kill(-pid, "SIGKILL")
-  } catch {
-    // The process has already exited.
-  }
 }

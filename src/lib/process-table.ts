@@ -9,20 +9,6 @@ export function pids(): readonly number[] {
   }
 }
 
-/** Whether a process of this group has not exited yet. Zombies do not count. False without /proc. */
-export function isGroupRunning(group: number): boolean {
-  try {
-    // Much cheaper than reading the table, and usually enough.
-    process.kill(-group, 0)
-  } catch {
-    return false
-  }
-  return pids().some((pid) => {
-    const fields = statOf(pid)
-    return fields !== undefined && !isDead(fields) && Number(fields[2]) === group
-  })
-}
-
 export function statOf(pid: number): readonly string[] | undefined {
   const stat = textOf(pid)
   return stat === undefined ? undefined : fieldsOf(stat)

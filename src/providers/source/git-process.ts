@@ -1,6 +1,7 @@
 import { type ChildProcessByStdio, spawn } from "node:child_process"
 import { join } from "node:path"
 import type { Readable, Writable } from "node:stream"
+import { killGroup } from "../../lib/process-group.ts"
 import type { Address } from "./git-address.ts"
 
 /** One run of git. Arguments are an array without a shell; untrusted values come after `--`. */
@@ -122,15 +123,6 @@ export function watchGit(
 export function endGroup(child: GitChild): void {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return
   killGroup(child.pid)
-}
-
-/** Stops a git process with its child processes, even if another process started it. */
-export function killGroup(pid: number): void {
-  try {
-    process.kill(-pid, "SIGKILL")
-  } catch {
-    // The process has already exited.
-  }
 }
 
 /**

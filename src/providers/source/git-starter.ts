@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process"
 import { fileURLToPath } from "node:url"
-import { type GitResult, type GitRun, inheritedEnvironment, killGroup, runGit } from "./git-process.ts"
+import { killGroup } from "../../lib/process-group.ts"
+import { type GitResult, type GitRun, inheritedEnvironment, runGit } from "./git-process.ts"
 
 const program = fileURLToPath(
   new URL(

@@ -1,4 +1,5 @@
-import { type ChildProcess, spawn } from "node:child_process"
+import { spawn } from "node:child_process"
+import { killGroup } from "../../../lib/process-group.ts"
 import { type DriverResponse, read, refusalIn, responseSchemas, type Verb } from "./driver-wire.ts"
 
 const maxBytes = 4 * 1024 ** 2
@@ -102,7 +103,7 @@ export function runDriver(
   let stopped: string | undefined
   const end = (because: string) => {
     stopped ??= because
-    endGroup(child)
+    killGroup(child.pid)
   }
   child.stdin.on("error", () => undefined)
   child.stdin.end(input)
@@ -151,15 +152,6 @@ export function runDriver(
       })
     })
   })
-}
-
-function endGroup(child: ChildProcess): void {
-  if (child.pid === undefined) return
-  try {
-    process.kill(-child.pid, "SIGKILL")
-  } catch {
-    // The process has already exited.
-  }
 }
 
 function parsed(text: string): unknown {

@@ -12,7 +12,7 @@ export type Response = {
   readonly body: string
 }
 
-/** The connection to one storefront, and the passing of time. */
+/** The connection to one application, and the passing of time. */
 export interface Network {
   readonly origin: string
   send(request: Request): Promise<Response>
@@ -52,6 +52,7 @@ export class Browser {
   readonly #cookies: Map<string, { readonly value: string; readonly path: string }>
   readonly #assets = new Map<string, string>()
   #page: Page | undefined
+  #previous: Page | undefined
 
   constructor(network: Network, profile: Profile) {
     this.#network = network
@@ -75,6 +76,11 @@ export class Browser {
       ? { "sec-fetch-site": "cross-site", referer: referrer }
       : { "sec-fetch-site": "none" }
     return this.#navigate(url, { headers: from })
+  }
+
+  /** Restores the previous page without a request, as the back/forward cache does. */
+  back(): void {
+    this.#page = this.#previous ?? this.#page
   }
 
   /** Stays on the page while its timers run. */
@@ -122,10 +128,9 @@ export class Browser {
   }
 
   #submit(action: string, inputs: string): Promise<void> {
-    const fields = [...inputs.matchAll(/name="([^"]+)"/g)].map(([, name = ""]): [string, string] => [
-      name,
-      this.#profile.type(name),
-    ])
+    const fields = [...inputs.matchAll(/(?:type="hidden" value="([^"]*)" )?name="([^"]+)"/g)].map(
+      ([, hidden, name = ""]): [string, string] => [name, hidden ?? this.#profile.type(name)],
+    )
     return this.#navigate(action, {
       method: "POST",
       headers: { "content-type": "application/x-www-form-urlencoded" },
@@ -140,6 +145,7 @@ export class Browser {
     const dataset: Dataset = Object.fromEntries([...attributes].map(([, name, value]) => [name, value]))
     const page: Page = { url, html, dataset, onLoad: new Map(), onClick: new Map(), timers: new Map() }
     const isLanding = this.#page === undefined
+    this.#previous = this.#page
     this.#page = page
     const tags = [...html.matchAll(/<(script|img|link rel="stylesheet")[^>]*? (?:src|href)="(\/[^"]+)"/g)]
     const scripts = await Promise.all(tags.map(([, tag = "", src = ""]) => this.#loadAsset(tag, src)))

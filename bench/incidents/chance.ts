@@ -23,3 +23,17 @@ export async function repeat(
 
 /** All clients share one address here, so their versions tell them apart. */
 export const someAgent = (product: string): string => `${product}/${100 + Math.floor(Math.random() * 20)}.0`
+
+export const between = (from: number, to: number): number => from + Math.random() * (to - from)
+
+/** Chooses in proportion to the weights. `point` is a random number from 0 to 1. */
+export function weighted<T extends { readonly weight: number }>(
+  items: readonly T[],
+  point: number,
+): T | undefined {
+  let left = point * items.reduce((sum, { weight }) => sum + weight, 0)
+  return items.find(({ weight }) => {
+    left -= weight
+    return left < 0
+  })
+}

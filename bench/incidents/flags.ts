@@ -32,3 +32,8 @@ export function millisecondsOf(flag: string, text: string): number {
     throw new Error(`--${flag} must be a duration such as 30s or 3m, not "${text}"`)
   return durationOf(text)
 }
+
+export function positiveOf(flag: string, text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new Error(`--${flag} must be a positive whole number, not "${text}"`)
+  return Number(text)
+}

@@ -1,13 +1,12 @@
-import { Agent, request } from "node:http"
-import { brotliDecompressSync, gunzipSync } from "node:zlib"
+import { Agent } from "node:http"
 import { sleep } from "../../src/testing/wait.ts"
 import type { Network, Request, Response } from "./browser.ts"
 import { repeat } from "./chance.ts"
 import { type Client, clients } from "./clients.ts"
+import { noResponse, send } from "./send.ts"
 import type { Outcome } from "./traffic.ts"
 import { campaign, visit } from "./visitors.ts"
 
-const noResponse: Response = { status: 0, headers: {}, body: "" }
 /** The campaign starts after the canary has begun to receive traffic. */
 const campaignDelayMs = 45_000
 
@@ -51,48 +50,21 @@ export class StorefrontTraffic {
     )
   }
 
-  async #send({ method, url, headers, body }: Request): Promise<Response> {
+  async #send(request: Request): Promise<Response> {
     if (this.#isStopped) return noResponse
     const at = Date.now()
     this.sent += 1
-    return new Promise((resolve) => {
-      const sent = request({
-        host: "127.0.0.1",
-        port: this.#port,
-        path: url,
-        method,
-        headers,
-        agent: this.#agent,
-        timeout: 30_000,
+    const response = await send(this.#agent, this.#port, request)
+    const { status, headers } = response
+    if (response === noResponse) {
+      if (!this.#isStopped) this.outcomes.push({ at, isError: true, isChanged: true, ms: Date.now() - at })
+    } else if (headers["x-release"] !== "baseline")
+      this.outcomes.push({
+        at,
+        isError: status >= 500,
+        isChanged: headers["x-changed"] !== "false",
+        ms: Number(headers["x-ms"] ?? 0),
       })
-      const fail = (): void => {
-        if (!this.#isStopped) this.outcomes.push({ at, isError: true, isChanged: true, ms: Date.now() - at })
-        resolve(noResponse)
-      }
-      sent.on("timeout", () => sent.destroy()).on("error", fail)
-      sent.on("response", (response) => {
-        const chunks: Buffer[] = []
-        response.on("error", fail).on("data", (chunk: Buffer) => chunks.push(chunk))
-        response.on("end", () => {
-          const { statusCode: status = 0, headers: received } = response
-          if (received["x-release"] !== "baseline")
-            this.outcomes.push({
-              at,
-              isError: status >= 500,
-              isChanged: received["x-changed"] !== "false",
-              ms: Number(received["x-ms"] ?? 0),
-            })
-          resolve({
-            status,
-            headers: received,
-            body: decode(Buffer.concat(chunks), received["content-encoding"]),
-          })
-        })
-      })
-      sent.end(body)
-    })
+    return response
   }
 }
-
-const decode = (bytes: Buffer, encoding: string | undefined): string =>
-  String(encoding === "br" ? brotliDecompressSync(bytes) : encoding === "gzip" ? gunzipSync(bytes) : bytes)

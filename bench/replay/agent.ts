@@ -17,8 +17,8 @@ const done = { kind: "done" } as const
 const startMs = 500
 
 /** The agent of a server with one application. An instance is healthy while it runs, as it is in every case. */
-export function startAgent(app: string, programOf: ProgramOf): Agent {
-  const router = startRouter()
+export function startAgent(app: string, programOf: ProgramOf, routerTickMs?: number): Agent {
+  const router = startRouter(routerTickMs)
   const changes = new ChangeSignal(systemClock)
   const instances = new Map<string, Instance>()
   const jobs = new Map<string, AgentJob>()

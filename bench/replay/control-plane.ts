@@ -23,13 +23,20 @@ export interface ControlPlane extends AsyncDisposable {
 export const app = "shop"
 export const port = 8080
 
+/**
+ * For trials of many hours, in which polling would take most of the time. Events and deadlines still wake the
+ * engine at once, and the routers' counters are read as often as in production.
+ */
+const slowPolling = { busy: 5_000, idle: 10_000, poll: 10_000, push: 10_000 }
+const slowRouterTickMs = 2_000
+
 export async function startControlPlane(
   source: Repository,
   programOf: ProgramOf,
-  { measureMs }: Settings,
+  { measureMs, pollsSlowly }: Pick<Settings, "measureMs"> & { readonly pollsSlowly?: true },
 ): Promise<ControlPlane> {
   const store = await openStore({ path: ":memory:", clock })
-  const agent = startAgent(app, programOf)
+  const agent = startAgent(app, programOf, pollsSlowly && slowRouterTickMs)
   const traffic = new TrafficRecorder(store.traffic, clock)
   const log = (fields: object, message: string): void => {
     if (process.env.IMMUNITY_REPLAY_LOG)
@@ -41,6 +48,8 @@ export async function startControlPlane(
     // These are polled several times per second, and only other control planes and notifications would fill them.
     commandQueue: { ...store.commandQueue, waiting: async () => [] },
     journal: { ...store.journal, outbox: async () => [] },
+    // Nobody else could take the leases.
+    ...(pollsSlowly && { leases: { ...store.leases, renew: async () => true } }),
     clock,
     source,
     metrics: {},
@@ -55,7 +64,7 @@ export async function startControlPlane(
     diskProblem: () => undefined,
     history: { traffic, store: store.traffic },
     falseAlarms: new FalseAlarmBudget(),
-    pace: { ...defaultPace, measure: measureMs },
+    pace: { ...defaultPace, ...(pollsSlowly && slowPolling), measure: measureMs },
   })
   const events: StoredEvent[] = []
   engine.listen((stored) => {

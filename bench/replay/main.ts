@@ -5,7 +5,7 @@
 import { writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
-import { chosenCases, millisecondsOf, ratesOf } from "../incidents/flags.ts"
+import { chosenCases, millisecondsOf, positiveOf, ratesOf } from "../incidents/flags.ts"
 import { isStopped, sets } from "../incidents/sets.ts"
 import { median } from "../router/figures.ts"
 import { changedOutcomes, recordedWith, updateExpected } from "./expected.ts"
@@ -80,9 +80,4 @@ function summaryOf(all: readonly Row[]): string {
     `stopped ${stopped.length} of ${bad.length} bad releases (median ${middle(stopped, "seconds")}s, ${middle(stopped, "affected")} affected requests), ` +
     `promoted ${promoted.length} of ${harmless.length} harmless ones (median ${middle(promoted, "seconds")}s)`
   )
-}
-
-function positiveOf(flag: string, text: string): number {
-  if (!/^[1-9]\d*$/.test(text)) throw new Error(`--${flag} must be a positive whole number, not "${text}"`)
-  return Number(text)
 }

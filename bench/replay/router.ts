@@ -23,8 +23,8 @@ const noUpload = Readable.from([])
 const overWire = (message: unknown): unknown => message && JSON.parse(JSON.stringify(message))
 
 /** The built-in router without its files. Calls pass through the readers of its protocol, but not through a socket. */
-export function startRouter(): ReplayRouter {
-  const dataPlane = createDataPlane(defaultLimits, log, { accessLogs: undefined })
+export function startRouter(tick: number = defaultLimits.tick): ReplayRouter {
+  const dataPlane = createDataPlane({ ...defaultLimits, tick }, log, { accessLogs: undefined })
   const health = new HealthChecks((marks) => dataPlane.mark(marks), log)
   // The routes of a single server ask for no checks.
   health.stop()

@@ -4,30 +4,20 @@ import { allCases } from "../incidents/sets.ts"
 import type { Result, Row, Settings } from "./row.ts"
 import { replaySharedTrial } from "./shared/trial.ts"
 import { replayTrial } from "./trial.ts"
-import { installCheapCompression } from "./virtual/compression.ts"
-import { installVirtualHttpClient } from "./virtual/http-client.ts"
-import { installInspectorThread } from "./virtual/inspector-thread.ts"
-import { installVirtualNetwork } from "./virtual/network.ts"
-import { seedRandomness } from "./virtual/random.ts"
-import { installVirtualTime, inVirtualTime } from "./virtual/time.ts"
+import { installVirtualWorld, inVirtualWorld } from "./virtual/world.ts"
 
 export type Task = { readonly name: string; readonly settings: Settings }
 
 const maxTrialMs = 24 * 3_600_000
 
-await installInspectorThread()
-installCheapCompression()
-installVirtualHttpClient()
-installVirtualTime()
+await installVirtualWorld()
 process.on("message", async (task: Task) => process.send?.(await replay(task)))
 
 async function replay({ name, settings }: Task): Promise<Row> {
   const of = allCases.find((known) => known.name === name)
   if (!of) throw new Error(`there is no case "${name}"`)
   const { rate, seed } = settings
-  installVirtualNetwork()
-  seedRandomness(seed, name)
-  const result = await inVirtualTime(maxTrialMs, () =>
+  const result = await inVirtualWorld(seed, name, maxTrialMs, () =>
     "code" in of ? replayTrial(of, settings) : replaySharedTrial(of, settings),
   ).catch(
     (error: unknown): Result => ({ outcome: "error", seconds: 0, affected: 0, because: errorText(error) }),

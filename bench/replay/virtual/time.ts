@@ -7,6 +7,7 @@ const epoch = Date.UTC(2026, 2, 4, 10)
 
 const resolved = Promise.resolve()
 let timeline = new Timeline()
+let skippedMs = 0
 
 /** Milliseconds since the start of the trial. */
 export const elapsed = (): number => timeline.now
@@ -18,13 +19,18 @@ export function after(ms: number, act: () => void): void {
   })
 }
 
+/** Moves the wall clock and the monotonic clock forward at once. Timers keep their remaining time. */
+export function skipTime(ms: number): void {
+  skippedMs += ms
+}
+
 /** Runs `act` before any time passes, which is cheaper than an event of the timeline. */
 export const soon = (act: () => void): void => void resolved.then(act)
 
 /** Replaces the clocks and timers of this process. They advance only during `inVirtualTime`. */
 export function installVirtualTime(): void {
-  Date.now = () => epoch + Math.floor(timeline.now)
-  performance.now = elapsed
+  Date.now = () => epoch + skippedMs + Math.floor(timeline.now)
+  performance.now = () => skippedMs + timeline.now
   const clear = (timer?: Timer): void => timer?.clear()
   Object.assign(globalThis, {
     setTimeout: (act: () => void, ms = 0) => new Timer(act, Math.max(1, ms)),
@@ -50,6 +56,7 @@ export async function inVirtualTime<T>(maxMs: number, act: () => Promise<T>): Pr
   // The timeline drains promise callbacks exactly only if it starts within one.
   await Promise.resolve()
   timeline = new Timeline()
+  skippedMs = 0
   let isOver = false
   const result = new Promise<void>((start) => after(0, start)).then(act).finally(() => {
     isOver = true

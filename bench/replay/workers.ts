@@ -3,6 +3,9 @@ import { join } from "node:path"
 import type { Row } from "./row.ts"
 import type { Task } from "./worker.ts"
 
+/** A replay makes much short-lived garbage. */
+const youngHeap = ["--min-semi-space-size=64", "--max-semi-space-size=64"]
+
 /** Returns the rows in the order of the tasks. A row does not depend on the process that replays it. */
 export const replayAll = (
   tasks: readonly Task[],
@@ -20,7 +23,10 @@ export async function runInWorkers<Reply>(
   const replies: Reply[] = []
   const waiting = tasks.entries()
   const work = async (): Promise<void> => {
-    const child = fork(worker, { env: { ...process.env, TZ: "UTC" } })
+    const child = fork(worker, {
+      execArgv: [...process.execArgv, ...youngHeap],
+      env: { ...process.env, TZ: "UTC" },
+    })
     try {
       for (const [index, task] of waiting) {
         const reply = await new Promise<Reply>((resolve, reject) => {

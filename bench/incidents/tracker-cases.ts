@@ -14,7 +14,7 @@ export const trackerCases: readonly TrackerCase[] = [
     code: `if (q.route === 'GET /tickets/:id' && r.status === 200) swap(/<dl>.*<\\/dl>/g, "<pre>TemplateSyntaxError: Could not parse the remainder: '{{ ticket.assignee.name'</pre>")`,
   }),
   bad("every signed-in page returns 500", {
-    code: `if (r.kind === 'page' && q.session) Object.assign(r, exception({ path: q.path }, "TypeError: Cannot read properties of undefined (reading 'avatarUrl')"))`,
+    code: `if (r.kind === 'page' && q.session) Object.assign(r, exception({ ...q, session: undefined }, "TypeError: Cannot read properties of undefined (reading 'avatarUrl')"))`,
   }),
   bad("search returns 500 without a log line", {
     before: "if (q.route === 'GET /search') return errorPage(q, 500, 'Something went wrong')",
@@ -35,7 +35,6 @@ export const trackerCases: readonly TrackerCase[] = [
     code: "if (q.route === 'POST /login' && r.status === 303) delete r.headers['set-cookie']",
   }),
   bad("the rebuilt script is missing", {
-    before: "if (q.path === '/assets/app-77d0e2b4.js') return errorPage(q, 404, 'Page not found')",
     code: "swap('app-5f3a9c01.js', 'app-77d0e2b4.js')",
   }),
 ]

@@ -21,7 +21,7 @@ export const trackerHarmlessCases: readonly HarmlessCase[] = [
     code: `swap('</footer>', '<span class="note-' + n + '">Shortcuts have changed</span></footer>')`,
   }),
   harmless(10, "the script is rebuilt", {
-    code: "swap(/app-\\w+\\.js/g, 'app-' + (0x5f3a9c01 + 7919 * n).toString(16) + '.js')",
+    before: "q.script = '/assets/app-' + (0x5f3a9c01 + 7919 * n).toString(16) + '.js'",
   }),
   harmless(8, "a new field in forms and JSON", {
     code: `swap('<button>Create', '<input name="field' + n + '"><button>Create'); if (r.data && r.status === 200) r.data['field' + n] = chance(0.5) ? 'high' : null`,

@@ -70,7 +70,7 @@ export class TrackerUser {
     await this.#wait(between(0, 2 * minute))
     await this.#browser.arrive("/")
     for (;;) {
-      await this.#wait(chance(0.015) ? between(minute, 4 * minute) : between(3_000, 24_000))
+      await this.#wait(chance(0.015) ? between(minute, 4 * minute) : between(2_500, 18_000))
       await this.#act()
     }
   }

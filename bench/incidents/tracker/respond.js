@@ -45,7 +45,7 @@ function read({ method, url, headers, body }) {
   return {
     method,
     path,
-    route: `${method} ${path.replace(/\/\d+/, "/:id").replace(/app-\w+\.js/, "app.js")}`,
+    route: `${method} ${path.replace(/\/\d+/, "/:id")}`,
     id: Number(/\/(\d+)/.exec(path)?.[1]),
     query: Object.fromEntries(new URLSearchParams(query)),
     headers,
@@ -54,11 +54,17 @@ function read({ method, url, headers, body }) {
     body,
     // Sessions that were signed with another key are invalid.
     sessionKey: 1,
+    // A release serves only its own build of the script.
+    script: "/assets/app-5f3a9c01.js",
   }
 }
 
 function route(q) {
-  const { handle, isPublic, needs = "postgres" } = routes[q.route] ?? {}
+  const {
+    handle,
+    isPublic,
+    needs = "postgres",
+  } = routes[q.path === q.script ? "GET /assets/app.js" : q.route] ?? {}
   if (!handle) return errorPage(q, 404, "Page not found")
   // Every release has some background failures.
   if (needs && Math.random() < 0.001)

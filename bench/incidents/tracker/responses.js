@@ -4,7 +4,7 @@ const navigation =
 export const form = (action, csrf, inputs, label) =>
   `<form method="post" action="${action}"><input type="hidden" value="${csrf}" name="csrf">${inputs}<button>${label}</button></form>`
 
-export function page({ session, id }, title, main, status = 200) {
+export function page({ session, id, script }, title, main, status = 200) {
   const header = session ? `<nav>${navigation}</nav>${form("/logout", session.csrf, "", "Sign out")}` : ""
   const data = session
     ? ` data-view="${id && status === 200 ? "ticket" : "other"}" data-id="${id || ""}" data-csrf="${session.csrf}"`
@@ -13,7 +13,7 @@ export function page({ session, id }, title, main, status = 200) {
     kind: "page",
     status,
     headers: { "content-type": "text/html; charset=utf-8" },
-    body: `<!doctype html><html lang="en"><head><meta charset="utf-8"><title>${title} - Tracker</title><script src="/assets/app-5f3a9c01.js" defer></script></head><body${data}><header>${header}</header><main><h1>${title}</h1>${main}</main><footer>Tracker</footer></body></html>`,
+    body: `<!doctype html><html lang="en"><head><meta charset="utf-8"><title>${title} - Tracker</title><script src="${script}" defer></script></head><body${data}><header>${header}</header><main><h1>${title}</h1>${main}</main><footer>Tracker</footer></body></html>`,
   }
 }
 

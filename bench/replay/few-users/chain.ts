@@ -36,8 +36,8 @@ export type GoodRow = {
 
 const chainLength = 20
 const useMs = 10 * minute
-/** Chains take turns, so that a short run has the same mix as a long one. */
-const teamSizes = [3, 12, 3, 12, 50, 3, 12, 3, 12, 3]
+/** Chains take turns, so that even a short run has every size. */
+const teamSizes = [3, 12, 3, 12, 50, 3, 12, 3, 12, 3, 3, 12, 3, 12, 3, 3, 12, 3, 12, 3]
 const timingMix: readonly { readonly timing: Timing; readonly weight: number }[] = [
   { timing: "in-use", weight: 75 },
   { timing: "ten-minutes", weight: 20 },

@@ -39,13 +39,13 @@ export async function pushAt(timing: Timing, of: TrackerCase, deployment: Deploy
 }
 
 /**
- * Only the first 80 and the last 5 minutes of the 60 hours are replayed, which covers the rollout and the end of
+ * Only the first 70 and the last 2 minutes of the 60 hours are replayed, which covers the rollout and the end of
  * `keepFor`. In between, the clocks jump: no timer fires, and the webhook sends nothing.
  */
 async function passWeekend(): Promise<void> {
-  await sleep(80 * minute)
-  skipTime(60 * hour - 85 * minute)
-  await sleep(5 * minute)
+  await sleep(70 * minute)
+  skipTime(60 * hour - 72 * minute)
+  await sleep(2 * minute)
 }
 
 /** Replays 15 minutes before and after the sessions expire, in which two thirds of the tabs keep polling. */

@@ -1,7 +1,7 @@
 import { Agent } from "node:http"
 import { sleep } from "../../src/testing/wait.ts"
 import type { Network, Request } from "./browser.ts"
-import { between, oneOf, repeat } from "./chance.ts"
+import { between, oneOf } from "./chance.ts"
 import { send } from "./send.ts"
 import { type Presence, TrackerUser } from "./tracker-user.ts"
 
@@ -33,10 +33,8 @@ export class TrackerTraffic {
     void this.#repeat(Number.POSITIVE_INFINITY, webhookEveryMs, "192.0.2.20", () =>
       webhook("BuildServer-Hookshot/2.4", JSON.stringify({ build: this.sent, result: "passed" })),
     )
-    void repeat(
-      1 / 300,
-      () => false,
-      () => this.#networkAt("192.0.2.66").send(probe(oneOf(scannedPaths) ?? "/")),
+    void this.#repeat(Number.POSITIVE_INFINITY, 300_000, "192.0.2.66", () =>
+      probe(oneOf(scannedPaths) ?? "/"),
     )
   }
 

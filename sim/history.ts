@@ -27,6 +27,9 @@ export function recordHistory(
         for (const point of points) processes.set(`${point.pool} ${point.process} ${point.at}`, point)
       }),
     readProcesses: () => stored("read-processes", () => oldestFirst(processes)),
+    // The simulated router reports no uses.
+    saveUsage: () => Promise.resolve(),
+    readUsage: () => Promise.resolve(undefined),
     // No world lasts as long as the retention period.
     prune: () => Promise.resolve(),
   }

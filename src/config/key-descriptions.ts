@@ -43,6 +43,13 @@ export const keyDescriptions = (): Readonly<Record<string, KeyDescription>> => (
     see: "analysis/watching.md",
     example: false,
   },
+  "signals.usage": {
+    about:
+      "Compares each endpoint with its record until a release has been used there. Needs `history` and `endpoints`.",
+    default: true,
+    see: "analysis/verification.md",
+    example: false,
+  },
 })
 
 export const defaultOf = ({ default: value, otherwise }: KeyDescription): string | undefined =>

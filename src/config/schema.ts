@@ -182,7 +182,7 @@ const signalKeys = Object.fromEntries(signalNames.map((name) => [name, onOff])) 
 >
 const SignalsSchema = Type.Union([
   Type.Literal("none", { description: "none: judge releases by metrics only" }),
-  Type.Object({ ...signalKeys, history: onOff }, strict),
+  Type.Object({ ...signalKeys, history: onOff, usage: onOff }, strict),
 ])
 
 const percent = Type.Number({ minimum: 0, maximum: 100 })

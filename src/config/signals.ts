@@ -25,10 +25,12 @@ export function signalsPolicy(file: File): Pick<Policy, "signals"> {
   )
   const history = signals?.history ?? byDefault
   if (names.length === 0 && !history) return {}
+  const usage = history && names.includes("endpoints") && signals?.usage !== false
   return {
     signals: {
       ...storedSignals(names),
       ...(history && { history }),
+      ...(usage && { usage }),
       accept: file.responses?.accept ?? [],
     },
   }

@@ -38,7 +38,7 @@ export const weakenings = (file: File, pins: Pins, policy: Policy): readonly Wea
 
 function ofSignals({ signals = {} }: File): readonly Weakening[] {
   if (signals === "none") return [{ path: ["signals"], setting: "`signals: none`", pin: "signals" }]
-  return [...signalNames, "history" as const]
+  return [...signalNames, "history" as const, "usage" as const]
     .filter((name) => signals[name] === false)
     .map((name) => ({ path: ["signals", name], setting: `\`signals.${name}: false\``, pin: "signals" }))
 }

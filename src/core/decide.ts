@@ -34,6 +34,7 @@ const facts: ReadonlySet<string> = new Set<Fact["type"]>([
   "observed",
   "evaluated",
   "assessed",
+  "usage-assessed",
   "analyzed",
   "status-changed",
   "tick",

@@ -25,7 +25,7 @@ import { evolveRollout } from "./evolve/evolve-rollout.ts"
 import { runEnded } from "./evolve/evolve-runs.ts"
 import { evolveSchedules } from "./evolve/evolve-schedules.ts"
 import { carriedOn } from "./evolve/evolve-stale-journal.ts"
-import { evolveSuspicion } from "./evolve/evolve-suspicion.ts"
+import { evolveSuspicion, withPreviousKept } from "./evolve/evolve-suspicion.ts"
 import { forgetOld } from "./evolve/forget.ts"
 import { failuresAfter } from "./evolve/rehearsed.ts"
 import { inInstance, inPool, inRegion, inRelease } from "./evolve/update.ts"
@@ -249,8 +249,12 @@ function happened(app: Application, recorded: Recorded): Application {
       return inRollout(app, event.rollout, recorded)
     case "experiment-started":
     case "harm-reported":
+    case "diversion-widened":
     case "suspicion-ended":
-      return inPool(app, event.rollout, (rollout) => evolveSuspicion(rollout, event, recorded))
+      return withPreviousKept(
+        inPool(app, event.rollout, (rollout) => evolveSuspicion(rollout, event, recorded)),
+        event.rollout,
+      )
     case "rollout-started":
       return started(inRollout(app, event.rollout, recorded), event.rollout, at)
     case "abort-started":

@@ -2,6 +2,7 @@ import { handleAssessment } from "./analysis/follow-watch.ts"
 import { handleAnalysis } from "./analysis/handle-analysis.ts"
 import { handleRehearsal } from "./analysis/handle-rehearsal.ts"
 import { handleComparison } from "./analysis/late-comparison.ts"
+import { handleUsage } from "./analysis/usage-faults.ts"
 import { drillTestEnded } from "./drills/drill.ts"
 import { orderBetween } from "./evolve/bisection.ts"
 import type { Draft } from "./evolve/draft.ts"
@@ -75,6 +76,9 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       return undefined
     case "assessed":
       handleAssessment(draft, fact)
+      return undefined
+    case "usage-assessed":
+      handleUsage(draft, fact.assessment)
       return undefined
     case "status-changed":
       for (const { event, because } of fact.changes)

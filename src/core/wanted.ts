@@ -4,6 +4,7 @@ import { drillDeadline } from "./drills/drill.ts"
 import { hookEffects } from "./hooks/hook-effects.ts"
 import { hookTimes } from "./hooks/hooks.ts"
 import { spentAt } from "./instances/cost-budget.ts"
+import { diversionIn } from "./instances/experiment-traffic.ts"
 import { groupEffects } from "./instances/group-effects.ts"
 import { groupOf, membersDueAt } from "./instances/groups.ts"
 import { replacementTimes } from "./instances/hung-instances.ts"
@@ -253,6 +254,8 @@ export function regionRoute(app: Application, region: Region): RouteSpec | undef
     ...(featuresOf(router).handover && handoverOf(app, region, rollout)),
     ...(featuresOf(router).endpointCounts && assigning !== rollout && inspectionOf(assigning.policy)),
     ...(featuresOf(router).endpointCounts && rehearsalOf(assigning)),
+    ...(featuresOf(router).endpointCounts && usageOf(assigning.policy)),
+    ...diversionOf(app, region, weights),
     ...(region.maintenance && maintenanceOptions(region.maintenance)),
     holdRequests: policy.holdRequests,
     ...(rollout.policy.timeouts ? { timeouts: rollout.policy.timeouts } : {}),
@@ -275,6 +278,27 @@ function inspectionOf({ signals, metrics }: Policy): Pick<RouteSpec, "inspect"> 
   const inspected = enabledSignals(signals).filter((name) => signalTable[name].source === "inspection")
   const inspect = [...new Set([...inspected, ...forMetrics])]
   return inspect.length > 0 ? { inspect } : {}
+}
+
+const usageOf = ({ signals }: Policy): Pick<RouteSpec, "usage"> =>
+  signals?.usage
+    ? { usage: enabledSignals(signals).filter((name) => name === "content" || name === "protection") }
+    : {}
+
+/** Visitors who have failed may never return, so a pool without other traffic also gets some of the new ones. */
+function diversionOf(
+  app: Application,
+  region: Region,
+  weights: Readonly<Record<number, number>>,
+): Pick<RouteSpec, "divertedPool" | "divertedClients" | "divertsHalf"> {
+  const diversion = diversionIn(app, region)
+  if (!diversion) return {}
+  const { pool, clients } = diversion
+  return {
+    divertedPool: poolName(pool),
+    divertedClients: clients.map(String),
+    ...(clients.length > 1 && weights[pool] === 0 && { divertsHalf: true }),
+  }
 }
 
 /** Statistics are read often, so they list the requests only until the rehearsal is over. */

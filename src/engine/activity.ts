@@ -1,9 +1,10 @@
 import { runningAnalysis } from "../core/external/analyses.ts"
 import { lockedAnalysis } from "../core/external/rollback.ts"
-import { comparedPool } from "../core/instances/experiment-traffic.ts"
 import type { Instant } from "../core/model/time.ts"
 import { activeRuns } from "../core/operations/runs.ts"
 import type { Application } from "../core/state/application.ts"
+import { stableIn } from "../core/state/places.ts"
+import { isExperimenting } from "../core/state/suspicion.ts"
 
 /** Frequently needed facts of an application, cached so that its state need not be unpacked for them. */
 export type Activity = {
@@ -32,7 +33,7 @@ const isUnderWay = (state: Application): boolean =>
     state.regions.some(
       (region) =>
         (region.active !== undefined && !awaitsOperator(state, region.active)) ||
-        comparedPool(state, region) !== undefined ||
+        isExperimenting(stableIn(state, region) ?? {}) ||
         Object.values(region.instances).some((instance) => instance.retired || instance.state === "starting"),
     ))
 

@@ -8,7 +8,7 @@ import type { Event, Recorded } from "../core/state/events.ts"
 import { headRelease, newestRelease } from "../core/state/newest-release.ts"
 import { awaitsRecovery } from "../core/state/rollout.ts"
 import { isSameSchedule } from "../core/state/schedules.ts"
-import { blamesRelease } from "../core/state/suspicion.ts"
+import { concernsRelease } from "../core/state/suspicion.ts"
 import { accountOf, summarize } from "../core/status/account.ts"
 import { joinSentences } from "../core/status/description.ts"
 import { holdName } from "../core/status/rollout-state.ts"
@@ -127,7 +127,7 @@ function suits({ schedules = [] }: Application, { states }: NotifyPolicy, event:
     case "held":
       return states === false || !awaitsRecovery(event.hold)
     case "harm-reported":
-      return states === false || blamesRelease(event.cause)
+      return states === false || concernsRelease(event)
     case "schedule-ran":
       return states === false || !schedules.some((known) => isSameSchedule(known, event) && known.failure)
     default:

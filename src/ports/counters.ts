@@ -4,6 +4,7 @@ import type { EndpointCounts } from "../core/model/signals.ts"
 import type { Instant } from "../core/model/time.ts"
 import type { MirroredRequest } from "../core/responses/copied.ts"
 import type { AnonymousRequest } from "../core/responses/repeatable.ts"
+import type { ReportedUse } from "../core/responses/use.ts"
 
 /** Counters since the router's start, for one instance in one pool of one route. */
 export type Counters = {
@@ -65,6 +66,8 @@ export type RouterCounters = {
         readonly endpoints?: Readonly<Record<string, EndpointCounts>> | undefined
         /** Failed live requests by endpoint, at all times. An evicted endpoint vanishes, so a count can fall. */
         readonly failedAt?: Readonly<Record<string, number>> | undefined
+        /** The latest uses of endpoints, by the router's clock. A reading may repeat those of the one before. */
+        readonly uses?: readonly (ReportedUse & { readonly id: number })[] | undefined
         /** Anonymous requests that several clients have made, while a rehearsal is due. */
         readonly popular?: readonly AnonymousRequest[] | undefined
         /** With `sticky: address`: the address from which all recent requests came. */

@@ -1,5 +1,6 @@
+import type { UsageRecord } from "../core/judge/usage/usage-record.ts"
 import type { ProcessPoint, TrafficPoint } from "../core/model/history.ts"
-import type { AppName } from "../core/model/ids.ts"
+import type { AppName, RegionName } from "../core/model/ids.ts"
 import type { Duration } from "../core/model/time.ts"
 
 export const trafficRetention: Duration = 24 * 3_600_000
@@ -12,6 +13,9 @@ export interface TrafficHistory {
   read(app: AppName): Promise<readonly TrafficPoint[]>
   addProcesses(app: AppName, points: readonly ProcessPoint[]): Promise<void>
   readProcesses(app: AppName): Promise<readonly ProcessPoint[]>
+  /** The record does not expire. Saving `undefined` deletes it. */
+  saveUsage(app: AppName, region: RegionName, record: UsageRecord | undefined): Promise<void>
+  readUsage(app: AppName, region: RegionName): Promise<UsageRecord | undefined>
   /** Deletes the expired points of all applications. */
   prune(): Promise<void>
 }

@@ -43,6 +43,7 @@ const hostName = matching(
 const optionReaders: { readonly [K in keyof RouteOptionValues]: Reader<RouteOptionValues[K] | undefined> } = {
   flag,
   duration: number(0, dayMs),
+  name: word,
   names: list(word),
   ipRanges: refined(list(word), (ranges, path) =>
     ranges.every(parseIpRange) ? ranges : fail(path, "IP addresses or ranges", ranges),

@@ -1,5 +1,6 @@
 import type { MirroredRequest } from "../core/responses/copied.ts"
 import type { AnonymousRequest } from "../core/responses/repeatable.ts"
+import type { ReportedUse } from "../core/responses/use.ts"
 import type { CertificateBundle, RouterState } from "../ports/router.ts"
 import {
   boolean,
@@ -125,7 +126,12 @@ export type RouteStats = {
   readonly endpoints?: EndpointStats | undefined
   /** Failed requests by endpoint, ordered by recent failures; absent before the first one. */
   readonly failedAt?: Readonly<Record<string, number>> | undefined
+  /** The latest uses of endpoints, oldest first, if the route has `usage`. */
+  readonly uses?: readonly UseJson[] | undefined
 }
+
+/** Several readings list a use, and its `id` tells it from others. */
+export type UseJson = Omit<ReportedUse, "pool"> & { readonly id: number; readonly pool: string }
 
 /** `recent` is a sample of recently mirrored requests, if the table enables it. */
 export type MirrorStats = MirrorJson & { readonly recent?: readonly MirroredRequest[] }

@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { onTestFinished } from "vitest"
 import { PortRange } from "../lib/port-range.ts"
 import type { Fence, PoolTable, RouteTable } from "../protocol/route-table.ts"
-import type { CountersJson, MirrorStats } from "../protocol/router.ts"
+import type { CountersJson, MirrorStats, UseJson } from "../protocol/router.ts"
 import type { CertificateProblem } from "./control/certificate-keeper.ts"
 import { type RunningRouter, type StartRouter, startRouter } from "./main.ts"
 import type { Limits } from "./proxy/limits.ts"
@@ -44,6 +44,7 @@ export type SeenStats = {
         readonly own: Readonly<Record<string, number>>
         readonly fellBack: Readonly<Record<string, number>>
         readonly mirror?: MirrorStats
+        readonly uses?: readonly UseJson[]
       }
     >
   >

@@ -213,7 +213,11 @@ function storeOver(dialect: Dialect, opened: Opened): Store {
       lift: () => withSpace(() => killSwitch.lift()),
     },
     settings: sqlSharedSettings(dialect),
-    traffic: { ...traffic, add: (app, points) => ifSpace(() => traffic.add(app, points)) },
+    traffic: {
+      ...traffic,
+      add: (app, points) => ifSpace(() => traffic.add(app, points)),
+      saveUsage: (...usage) => ifSpace(() => traffic.saveUsage(...usage)),
+    },
     commandQueue: sqlCommandQueue(dialect, clock),
     snapshots: { ...snapshots, keep: (states) => ifSpace(() => snapshots.keep(states)) },
     restoreDiskReserve: diskReserve.restore,

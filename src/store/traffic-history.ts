@@ -5,9 +5,10 @@ import type { Dialect } from "./dialect.ts"
 
 const hour = 3_600_000
 const prefixAt = (at: Instant): string => `traffic/${String(Math.floor(at / hour)).padStart(8, "0")}`
+const usageKey = (app: string, region: string): string => `usage/1/${app}/${region}`
 
 /**
- * One row of `meta` per application, kind of point and hour. A new table would stop older versions from opening the
+ * One row of `meta` per application, kind of point and hour, and one per usage record. A new table would stop older versions from opening the
  * store.
  */
 export function sqlTrafficHistory({ db }: Dialect, clock: Clock): TrafficHistory {
@@ -41,6 +42,21 @@ export function sqlTrafficHistory({ db }: Dialect, clock: Clock): TrafficHistory
     read,
     addProcesses: (app, points) => add(`${app}/processes`, points),
     readProcesses: (app) => read(`${app}/processes`),
+    async saveUsage(app, region, record) {
+      const key = usageKey(app, region)
+      if (!record) return void (await db.deleteFrom("meta").where("key", "=", key).execute())
+      const value = JSON.stringify(record)
+      await db
+        .insertInto("meta")
+        .values({ key, value })
+        .onConflict((conflict) => conflict.column("key").doUpdateSet({ value }))
+        .execute()
+    },
+    async readUsage(app, region) {
+      const query = db.selectFrom("meta").select("value").where("key", "=", usageKey(app, region))
+      const row = await query.executeTakeFirst()
+      return row && JSON.parse(row.value)
+    },
     async prune() {
       await db
         .deleteFrom("meta")

@@ -17,7 +17,7 @@ export type Chain = {
   readonly releases: readonly Planned[]
 }
 
-/** What Immunity did between the push of a good release and that of the next. Each text is a reason. */
+/** Immunity's reactions between the push of a good release and that of the next. Each text is a reason. */
 export type GoodRow = {
   readonly chain: number
   readonly position: number

@@ -1,10 +1,4 @@
-/**
- * Replays releases of an application with few signed-in users on a virtual clock. Usage:
- * node bench/replay/few-users/main.ts [--sets tracker] [--only REGEXP] [--users 3,12,50] [--timing in-use,weekend]
- * node bench/replay/few-users/main.ts --reference [--sets tracker] [--only REGEXP]
- * node bench/replay/few-users/main.ts --good 2000 [--chain 7]
- * Each form also accepts --seed 1,2, --measure 500ms, --processes and --json FILE.
- */
+/** Replays releases of an application with few users on a virtual clock. bench/incidents/README.md has the flags. */
 import { writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { join } from "node:path"

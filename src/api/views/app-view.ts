@@ -64,7 +64,8 @@ export function appView(
       commit: shortCommit(commit),
       because,
     })),
-    problems: conditions.map(conditionView),
+    // The status has the progress of verification.
+    problems: conditions.filter(({ kind }) => kind !== "awaiting-use").map(conditionView),
     removal: removalView(app, conditions),
     removed: removedView(app),
   }

@@ -146,6 +146,8 @@ export function titleOf(event: Event): string {
       return `Experiment: ${experimentLabels[event.experiment]}`
     case "harm-reported":
       return `Worse than before the release: ${causeLabels[event.cause]}`
+    case "diversion-widened":
+      return "Experiment widened"
     case "suspicion-ended":
       return event.dismissed ? "Suspicion dismissed" : "Suspicion ended"
     case "bake-started":

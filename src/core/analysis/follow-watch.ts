@@ -1,14 +1,18 @@
 import type { Draft } from "../evolve/draft.ts"
 import { comparedPool } from "../instances/experiment-traffic.ts"
+import type { Symptom } from "../model/symptom.ts"
 import type { Instant } from "../model/time.ts"
+import { isFailure } from "../model/usage.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Fact } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { isHeldForOutage, type Rollout } from "../state/rollout.ts"
-import { isExperimenting, type Suspicion } from "../state/suspicion.ts"
+import { isExperimenting, type Suspicion, type UsageSuspicion, usageSuspicionOf } from "../state/suspicion.ts"
 import { handleLateFault } from "./late-faults.ts"
 import { carryOn, handleSharedHarm } from "./shared-harm.ts"
 import { endSuspicion, maxStepDuration, obstacleToPrevious, reportHarm } from "./suspicions.ts"
+import { limitUsageSuspicion } from "./usage-faults.ts"
+import { verifiedUntil } from "./verification.ts"
 import { watchedIn, watchedUntil } from "./watch.ts"
 
 export type AssessedFact = Extract<Fact, { type: "assessed" }>
@@ -18,6 +22,11 @@ export function handleAssessment(draft: Draft, { rollout: number, since, assessm
   const rollout = draft.rollout(number)
   const region = rollout && draft.region(rollout.region)
   if (!rollout || !region || watchedIn(draft.state, region, draft.at) !== rollout) return
+  const ofUsage = usageSuspicionOf(rollout)
+  if (ofUsage) {
+    const isOutranked = assessment.symptom && outranks(rollout, assessment.symptom, ofUsage)
+    return isOutranked ? endSuspicion(draft, rollout, "the whole region has become worse") : undefined
+  }
   // The assessment may have been made before the latest step began.
   if (region.maintenance || isHeldForOutage(rollout) || since !== rollout.suspicion?.since) return
   // A pause or a lock may keep a release withdrawn although its experiment must not continue.
@@ -26,11 +35,20 @@ export function handleAssessment(draft: Draft, { rollout: number, since, assessm
   else handleSharedHarm(draft, rollout, assessment)
 }
 
+/** A report about single endpoints may stay open for days, and must not hide a fault of the whole region. */
+function outranks({ dismissed, phase }: Rollout, symptom: Symptom, suspicion: UsageSuspicion): boolean {
+  if (dismissed?.includes(symptom.kind) || phase.name === "holding") return false
+  if (symptom.kind === "errors" && symptom.isDown) return true
+  return suspicion.step === "reported" && !isFailure(suspicion.symptom)
+}
+
 /** Ends suspicions that no longer apply, and experiments that are out of time or no longer allowed. */
 export function limitSuspicions(draft: Draft, region: Region): void {
   for (const rollout of [stableIn(draft.state, region), activeIn(draft.state, region)]) {
     if (!rollout?.suspicion) continue
-    if (watchedIn(draft.state, region, draft.at) !== rollout || hasMovedOn(rollout))
+    const ofUsage = usageSuspicionOf(rollout)
+    if (ofUsage) limitUsageSuspicion(draft, rollout, ofUsage)
+    else if (watchedIn(draft.state, region, draft.at) !== rollout || hasMovedOn(rollout))
       endSuspicion(draft, rollout, "the release is no longer watched")
     else if (isExperimenting(rollout)) limitExperiment(draft, region, rollout, rollout.suspicion)
   }
@@ -69,5 +87,7 @@ function hasMovedOn({ phase, suspicion }: Rollout): boolean {
 /** When `limitSuspicions` has to act without an event. */
 export const suspicionTimes = (app: Application, region: Region): readonly Instant[] =>
   [stableIn(app, region), activeIn(app, region)].flatMap((rollout) =>
-    rollout?.suspicion ? [rollout.suspicion.since + maxStepDuration, watchedUntil(rollout) ?? 0] : [],
+    rollout?.suspicion
+      ? [rollout.suspicion.since + maxStepDuration, watchedUntil(rollout) ?? 0, verifiedUntil(rollout) ?? 0]
+      : [],
   )

@@ -3,8 +3,9 @@ import { judgementOf } from "../findings/judgement.ts"
 import type { Finding, Judgement, Report } from "../model/finding.ts"
 import type { Action } from "../model/policy.ts"
 import { historyName, historySignal } from "../model/signal-table.ts"
-import type { Assessment, Symptom } from "../model/symptom.ts"
+import type { Assessment } from "../model/symptom.ts"
 import { isHeldForHarm, type Rollout } from "../state/rollout.ts"
+import { usageSuspicionOf } from "../state/suspicion.ts"
 
 /** The `history` signal during a rollout. It keeps the window open while the region looks worse than before. */
 export const judgeHistory = (rollout: Rollout, assessment: Assessment = {}): Judgement | undefined => {
@@ -22,6 +23,10 @@ function reportOf(rollout: Rollout, assessment: Assessment): Report | undefined 
       : { findings: [], coverage: "unavailable", summary: `the region is already failing: ${because}` }
   if (suspicion?.step === "retrial")
     return waitFor(`checking whether this returns with the release: ${suspicion.symptom.because}`)
+  if (usageSuspicionOf(rollout) && suspicion)
+    return suspicion.step === "reported"
+      ? { findings: [], coverage: "unavailable", summary: `unconfirmed: ${suspicion.symptom.because}` }
+      : waitFor(`comparing the affected clients on both releases: ${suspicion.symptom.because}`)
   // A report without a hold lets the rollout continue, as for a hotfix.
   if (suspicion) return worse(suspicion.symptom.because, isHeldForHarm(rollout))
   if (isPending)
@@ -33,13 +38,8 @@ function reportOf(rollout: Rollout, assessment: Assessment): Report | undefined 
 }
 
 /** The decision table's action for a symptom that the release is proven to cause. */
-export function actionForHarm({ policy }: Rollout, symptom: Symptom): Action {
-  const { severity } = historySignal.rules[symptom.kind === "leak" ? "leak" : "harm"]
-  const { verdicts } = judgementOf(
-    historyName,
-    reportWith({ strength: "proven", severity, because: symptom.because }),
-    [],
-  )
+export function actionForHarm({ policy }: Rollout, severity: Finding["severity"] = "failure"): Action {
+  const { verdicts } = judgementOf(historyName, reportWith({ strength: "proven", severity, because: "" }), [])
   return actionFor(policy.decisions, verdicts).action
 }
 

@@ -6,26 +6,21 @@ import type { Verdict } from "../model/verdict.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
 import type { AnalysisFact } from "../state/input.ts"
 import type { Decision, Rollout } from "../state/rollout.ts"
+import { regionSuspicionOf } from "../state/suspicion.ts"
 import { blameLate } from "./late-faults.ts"
-import { attribute, maxStepDuration, reportHarm } from "./suspicions.ts"
-import { leansTowardsWorse } from "./undecided.ts"
+import { attribute, reportHarm } from "./suspicions.ts"
 
 /** The shortest comparison that may clear a release, so that a cold kept pool has had time to warm up. */
 const minDuration: Duration = 60_000
-
-/** Ends before the experiment's own limit, which says nothing about the cause. */
-const maxDuration: Duration = maxStepDuration - 60_000
-
-/** Open tabs and sessions stay on their release, so the kept one may get hardly any requests. */
-const minRequests = 30
 
 const recordEvery: Duration = 15_000
 
 /** Acts on the judge's verdicts about the stable release and the kept one. */
 export function handleComparison(draft: Draft, fact: AnalysisFact): void {
   const rollout = draft.rollout(fact.rollout)
-  if (rollout?.suspicion?.step !== "comparison") return
-  const { number, evaluations, lastEvaluation, suspicion } = rollout
+  const suspicion = rollout && regionSuspicionOf(rollout)
+  if (!rollout || suspicion?.step !== "comparison") return
+  const { number, evaluations, lastEvaluation } = rollout
   const { symptom, since } = suspicion
   const { stage, verdicts, evidence, observed } = fact
   if (fact.comparedSince !== undefined && fact.comparedSince < since) return
@@ -71,6 +66,22 @@ function proofOf({ policy }: Rollout, symptom: Symptom, verdict: Verdict): Verdi
   return shown && { ...verdict, critical: shown.structural, because: shown.because ?? verdict.because }
 }
 
+/** Open tabs and sessions stay on their release, so the kept one may get hardly any requests. */
+const minRequests = 30
+
+function isKeptAsSlow({ policy }: Rollout, verdicts: readonly Verdict[]): boolean {
+  const latencies = verdicts.filter(({ metric }) =>
+    policy.metrics.some(({ name, kind }) => name === metric && kind === "latency-quantile"),
+  )
+  return (
+    latencies.length > 0 &&
+    latencies.every(
+      ({ canary: current, control: kept }) =>
+        current && kept && kept.samples >= minRequests && kept.value >= 0.75 * current.value,
+    )
+  )
+}
+
 /** Says that the kept release is no better, once that is clear; undefined until then. */
 function sharedFinding(
   rollout: Rollout,
@@ -85,8 +96,6 @@ function sharedFinding(
   const isShared =
     symptom.kind === "errors"
       ? isKeptFailing && kept.value >= 0.75 * current.value
-      : verdicts.every(({ kind }) => kind === "ok")
-  if (isShared && observed >= minDuration) return "the previous release was equally bad"
-  const isOver = observed >= maxDuration && kept.samples >= minRequests && !leansTowardsWorse(verdicts)
-  return isOver ? "the previous release was not clearly better" : undefined
+      : isKeptAsSlow(rollout, verdicts)
+  return isShared && observed >= minDuration ? "the previous release was equally bad" : undefined
 }

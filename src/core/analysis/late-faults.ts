@@ -6,6 +6,7 @@ import type { Duration } from "../model/time.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { web } from "../state/process-types.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import { type AnySymptom, regionSuspicionOf } from "../state/suspicion.ts"
 import { actionForHarm } from "./history-findings.ts"
 import {
   endSuspicion,
@@ -21,7 +22,7 @@ const recentCrash: Duration = 25_000
 
 /** Acts on the state of a region after its latest rollout has succeeded. */
 export function handleLateFault(draft: Draft, rollout: Rollout, { symptom: found, trend }: Assessment): void {
-  const { suspicion } = rollout
+  const suspicion = regionSuspicionOf(rollout)
   const symptom = found && !rollout.dismissed?.includes(found.kind) ? found : undefined
   if (!suspicion) return symptom && suspect(draft, rollout, symptom)
   if (suspicion.step === "comparison")
@@ -65,30 +66,32 @@ function suspect(draft: Draft, rollout: Rollout, symptom: Symptom): void {
 /** Why the symptom cannot lead to an automatic rollback now. */
 function obstacleTo(draft: Draft, rollout: Rollout, symptom: Symptom): string | undefined {
   const { kind } = symptom
-  if (kind === "leak") return obstacleToRollback(draft, rollout, symptom)
+  if (kind === "leak") return obstacleToRollback(draft, rollout)
   if (kind === "worker-errors") return "its workers cannot share jobs with older ones"
   if (regionPolicy(rollout).holdRequests) return "two releases may not serve at once (holdRequests)"
-  return obstacleToRollback(draft, rollout, symptom) ?? obstacleToExperiment(draft, rollout)
+  return obstacleToRollback(draft, rollout) ?? obstacleToExperiment(draft, rollout)
 }
 
-function obstacleToRollback(draft: Draft, rollout: Rollout, symptom: Symptom): string | undefined {
-  if (actionForHarm(rollout, symptom) !== "rollback")
-    return "the decision table does not roll back for `history`"
+const obstacleToRollback = (draft: Draft, rollout: Rollout): string | undefined =>
+  obstacleToLateAction(draft, rollout) ?? whyPreviousCannotServe(draft, rollout)
+
+/** Why Immunity may not roll a live release back by itself, whatever the state of the previous one. */
+export function obstacleToLateAction(draft: Draft, rollout: Rollout): string | undefined {
+  if (actionForHarm(rollout) !== "rollback") return "the decision table does not roll back for `history`"
   if (autonomyOf(draft, rollout, "rollback") !== "auto") return "autonomy.rollback is not auto"
-  if (draft.state.releaseJob) return "a release command is running"
-  return whyPreviousCannotServe(draft, rollout) ?? draft.limits.noAutomaticRollback
+  return draft.state.releaseJob ? "a release command is running" : draft.limits.noAutomaticRollback
 }
 
 /** The release is the cause: it is rolled back, or else an operator is asked to. */
 export function blameLate(
   draft: Draft,
   rollout: Rollout,
-  symptom: Symptom,
+  symptom: AnySymptom,
   finding: string,
   evidence?: string,
 ): void {
   const because = `a fault appeared after its rollout: ${finding}`
-  const obstacle = obstacleToRollback(draft, rollout, symptom)
+  const obstacle = obstacleToRollback(draft, rollout)
   if (obstacle !== undefined)
     return reportHarm(draft, rollout, symptom, {
       cause: "release",

@@ -11,7 +11,7 @@ import { halt, holdRollout } from "../rollout/hold.ts"
 import { rollBack } from "../rollout/rollback.ts"
 import { type Hold, isHeldForHarm, type Rollout, type Underway, underway } from "../state/rollout.ts"
 import { isHotfix } from "../state/soundness.ts"
-import type { Experiment, Suspicion } from "../state/suspicion.ts"
+import { type Experiment, regionSuspicionOf, type Suspicion } from "../state/suspicion.ts"
 import { actionForHarm } from "./history-findings.ts"
 import { stop } from "./stop.ts"
 import { attribute, endSuspicion, obstacleToExperiment, reportHarm, startExperiment } from "./suspicions.ts"
@@ -33,7 +33,7 @@ const maxBaselineErrors = 0.5
  * again, and rolled back only if the region follows each change.
  */
 export function handleSharedHarm(draft: Draft, rollout: Rollout, assessment: Assessment): void {
-  const { suspicion } = rollout
+  const suspicion = regionSuspicionOf(rollout)
   const { symptom, trend } = assessment
   if (!suspicion) return symptom && suspect(draft, rollout, symptom, assessment)
   const elapsed = draft.at - suspicion.since
@@ -111,7 +111,7 @@ const obstacleToWithdrawal = (draft: Draft, rollout: Rollout): string | undefine
 
 function actOnLeak(draft: Draft, rollout: Rollout, symptom: Symptom): void {
   const { because } = symptom
-  const action = actionForHarm(rollout, symptom)
+  const action = actionForHarm(rollout)
   const autonomy = autonomyOf(draft, rollout, action)
   if (!stopsRelease(action) || autonomy === "dry-run")
     return reportHarm(draft, rollout, symptom, { cause: "release", because })
@@ -135,7 +135,7 @@ function hold(draft: Draft, rollout: Rollout, because: string, weight: Hold["wei
   })
 }
 
-type Running = Exclude<Suspicion, { step: "reported" }>
+type Running = Exclude<Suspicion<Symptom>, { step: "reported" }>
 
 function onRecovery(draft: Draft, rollout: Rollout, { symptom, step, remedy }: Running): void {
   if (remedy) {
@@ -152,7 +152,7 @@ function onRecovery(draft: Draft, rollout: Rollout, { symptom, step, remedy }: R
 /** Where the decision table asks for no rollback, or that has to wait, the release stays withdrawn. */
 function blame(draft: Draft, rollout: Rollout, symptom: Symptom, because: string): void {
   const isAutomatic =
-    actionForHarm(rollout, symptom) === "rollback" && autonomyOf(draft, rollout, "rollback") === "auto"
+    actionForHarm(rollout) === "rollback" && autonomyOf(draft, rollout, "rollback") === "auto"
   if (!isAutomatic || draft.limits.noAutomaticRollback)
     reportHarm(draft, rollout, symptom, { cause: "release", because })
   if (isAutomatic) rollBack(draft, rollout, { because, automatic: true, judged: true })

@@ -1,12 +1,12 @@
 import type { Draft } from "../evolve/draft.ts"
+import { isReady } from "../instances/experiment-traffic.ts"
 import type { Symptom } from "../model/symptom.ts"
 import { type Duration, formatTime } from "../model/time.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
 import type { Application } from "../state/application.ts"
-import { webInstances } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
-import type { Cause, Experiment } from "../state/suspicion.ts"
+import type { AnySymptom, Cause, Experiment } from "../state/suspicion.ts"
 
 /** Suspicions of one release in one region that may lead to an experiment; later ones are only reported. */
 const maxExperiments = 4
@@ -21,14 +21,14 @@ export const startExperiment = (
   draft: Draft,
   { number }: Rollout,
   experiment: Experiment,
-  symptom: Symptom,
+  symptom: AnySymptom,
   because: string,
 ): void => draft.conclude({ type: "experiment-started", rollout: number, experiment, symptom }, because)
 
 export const reportHarm = (
   draft: Draft,
   { number }: Rollout,
-  symptom: Symptom,
+  symptom: AnySymptom,
   { cause, because }: Attribution,
 ): void => draft.conclude({ type: "harm-reported", rollout: number, cause, symptom }, because)
 
@@ -39,24 +39,25 @@ export type Attribution = { readonly cause: Cause; readonly because: string }
 
 /** Why Immunity may not move traffic to the previous release by itself; undefined if it may. */
 export function obstacleToExperiment(draft: Draft, rollout: Rollout): string | undefined {
+  return obstacleToAnyExperiment(draft, rollout) ?? whyPreviousCannotServe(draft, rollout)
+}
+
+/** The same, whether or not the previous release is running. */
+export function obstacleToAnyExperiment(draft: Draft, rollout: Rollout): string | undefined {
   if ((rollout.experiments?.length ?? 0) >= maxExperiments)
     return `the limit of ${maxExperiments} experiments per release has been reached`
-  return whyPreviousCannotServe(draft, rollout)
+  return draft.limits.killed ?? obstacleToPrevious(draft.state, rollout)
 }
 
 /** Undefined if the previous release is allowed and ready to take traffic. */
 export function whyPreviousCannotServe(draft: Draft, rollout: Rollout): string | undefined {
+  const obstacle = draft.limits.killed ?? obstacleToPrevious(draft.state, rollout)
+  return obstacle ?? (isPreviousRunning(draft, rollout) ? undefined : "the previous release is not running")
+}
+
+export function isPreviousRunning(draft: Draft, rollout: Rollout): boolean {
   const region = draft.region(rollout.region)
-  if (draft.limits.killed) return draft.limits.killed
-  const obstacle = obstacleToPrevious(draft.state, rollout)
-  if (obstacle !== undefined) return obstacle
-  const previous = fallbackPool(draft.state, rollout)
-  const isRunning =
-    region &&
-    webInstances(region).some(
-      ({ pool, state, retired }) => pool === previous && state === "ready" && !retired,
-    )
-  return isRunning ? undefined : "the previous release is not running"
+  return region !== undefined && isReady(region, fallbackPool(draft.state, rollout))
 }
 
 /** Why an experiment may not give requests to the previous release. It can change while the experiment runs. */

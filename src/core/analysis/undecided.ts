@@ -1,3 +1,4 @@
+import { thresholds } from "../model/thresholds.ts"
 import { leaning, type Verdict, worthWaiting } from "../model/verdict.ts"
 import { type Rollout, regionPolicy, type Underway } from "../state/rollout.ts"
 import { harmBudget } from "./harm-budget.ts"
@@ -37,7 +38,7 @@ export function undecided(
     return { goesOn: true, because: "no sign of a regression, and no error-rate metric applies here" }
   const { perMinute } = worst.harm
   // One address or header value can stand for all users, as behind a load balancer.
-  const exposed = sticky.by === "address" || sticky.by === "header" ? 1 : exposure(worst)
+  const exposed = sticky.by === "address" || sticky.by === "header" ? 1 : exposure(rollout, worst)
   const could = perMinute * exposed * worst.harm.upTo * next
   const within = could <= harmBudget(rollout, perMinute, "at-end")
   return { goesOn: within, because: `${within ? "" : "inconclusive: "}${known(worst, could)}` }
@@ -51,7 +52,13 @@ const isUncompared = ({ policy }: Rollout, { metric, kind }: Verdict): boolean =
  * A few sticky clients may all be on one side, where no amount of waiting compares them. The budget then counts
  * clients instead of their requests, unless the canary's own requests fail.
  */
-const exposure = (verdict: Verdict): number => (failsMore(verdict) ? 1 : (verdict.assignedPerRequest ?? 1))
+function exposure({ policy }: Rollout, verdict: Verdict): number {
+  const { value = 0, samples = 0 } = verdict.canary ?? {}
+  // One client's first failures always count. Verification by use tells them from a fault, also after the rollout.
+  const mayBeOneClient =
+    policy.signals?.usage === true && Math.round(value * samples) < thresholds.evidence.intervals
+  return failsMore(verdict) && !mayBeOneClient ? 1 : (verdict.assignedPerRequest ?? 1)
+}
 
 /** Whether the canary's error rate is visibly higher, although that may be chance. */
 export const failsMore = ({ canary, control: baseline }: Verdict): boolean =>

@@ -5,13 +5,15 @@ import type { Application, Region } from "../state/application.ts"
 import { activeIn, stableIn, unhealthySince } from "../state/places.ts"
 import { sizeOf, web } from "../state/process-types.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
+import { regionSuspicionOf } from "../state/suspicion.ts"
 
 /** The releases that are compared with the time before them now; at most one per region. */
 export const watchesOf = (app: Application, now: Instant): readonly Watch[] =>
   app.regions.flatMap((region) => {
     const rollout = watchedIn(app, region, now)
     if (rollout?.from === undefined || rollout.startedAt === undefined) return []
-    const { number, from, startedAt, suspicion, phase } = rollout
+    const { number, from, startedAt, phase } = rollout
+    const suspicion = regionSuspicionOf(rollout)
     const isRollingOut = phase.name !== "succeeded"
     return [
       {

@@ -45,6 +45,7 @@ export type Subject =
   | { readonly kind: "measurement-failed"; readonly rollout: RolloutNumber }
   | { readonly kind: "external-analysis-failed" }
   | { readonly kind: "history-unreadable" }
+  | { readonly kind: "awaiting-use"; readonly region: RegionName }
   | { readonly kind: "sticky-address-shared" }
   // Traffic. `isIsolated`: only one client's requests fail, and they never worked.
   | { readonly kind: "requests-failing"; readonly region: RegionName; readonly isIsolated?: true }
@@ -75,6 +76,7 @@ export function isProblem(condition: Condition): boolean {
     case "analysis-slowed":
     case "polling-delayed":
     case "requests-succeeding":
+    case "awaiting-use":
       return false
     case "server-unreachable":
       return condition.isUsed
@@ -138,6 +140,8 @@ export function labelOf(subject: Subject): string {
       return "analysis"
     case "history-unreadable":
       return "history"
+    case "awaiting-use":
+      return `usage ${subject.region}`
     case "sticky-address-shared":
       return "sticky"
     case "requests-failing":

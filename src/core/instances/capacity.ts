@@ -29,7 +29,7 @@ function sizeOfOne(
  * Why the whole new pool does not fit; undefined if it fits or capacity is unknown. Checked before the first
  * start, because half a pool is useless.
  */
-function shortageFor(
+export function shortageFor(
   app: Application,
   seen: ObservedCapacity,
   region: Region,

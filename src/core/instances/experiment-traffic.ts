@@ -1,6 +1,8 @@
 import type { RolloutNumber } from "../model/ids.ts"
+import type { ClientId } from "../model/usage.ts"
 import type { Application, Region } from "../state/application.ts"
-import { stableIn, webInstances } from "../state/places.ts"
+import { activeIn, stableIn, webInstances } from "../state/places.ts"
+import { usageSuspicionOf } from "../state/suspicion.ts"
 
 /** The kept release's share of the traffic, in percent. */
 const slice = 25
@@ -19,9 +21,22 @@ export function comparisonWeights(
 ): Readonly<Record<RolloutNumber, number>> | undefined {
   const [kept, stable] = [comparedPool(app, region), region.stable]
   if (kept === undefined || stable === undefined) return undefined
-  const isReady = (number: RolloutNumber): boolean =>
-    webInstances(region).some(({ pool, state, retired }) => pool === number && state === "ready" && !retired)
-  if (!isReady(kept)) return undefined
-  const share = isReady(stable) ? slice : 100
+  if (!isReady(region, kept)) return undefined
+  const share = isReady(region, stable) ? slice : 100
   return { [stable]: 100 - share, [kept]: share }
+}
+
+export const isReady = (region: Region, number: RolloutNumber | undefined): boolean =>
+  webInstances(region).some(({ pool, state, retired }) => pool === number && state === "ready" && !retired)
+
+export type Diversion = { readonly pool: RolloutNumber; readonly clients: readonly ClientId[] }
+
+/** The clients that are sent to the previous release now; undefined if there are none, or it cannot serve. */
+export function diversionIn(app: Application, region: Region): Diversion | undefined {
+  for (const rollout of [activeIn(app, region), stableIn(app, region)]) {
+    const suspicion = rollout && usageSuspicionOf(rollout)
+    if (suspicion?.step === "diversion" && rollout?.from !== undefined && isReady(region, rollout.from))
+      return { pool: rollout.from, clients: suspicion.symptom.clients }
+  }
+  return undefined
 }

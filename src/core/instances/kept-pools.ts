@@ -1,10 +1,13 @@
 import type { Draft } from "../evolve/draft.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import { artifactGone } from "../releases/artifact-retention.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
 import { activeIn, stableIn } from "../state/places.ts"
-import { web } from "../state/process-types.ts"
+import { isSingleton, web } from "../state/process-types.ts"
 import { cannotStart } from "../state/restarts.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { isExperimenting, usageSuspicionOf } from "../state/suspicion.ts"
+import { shortageFor } from "./capacity.ts"
 import { waitsForItsServer } from "./servers.ts"
 import { isLeaving } from "./traffic.ts"
 
@@ -30,11 +33,31 @@ export function keptPoolRestartsAt(app: Application, region: Region, rollout: Ro
 }
 
 export function expireKeptPools(draft: Draft, region: Region): void {
-  if (draft.at >= (keptUntil(draft.state, region) ?? Number.POSITIVE_INFINITY))
+  const stable = stableIn(draft.state, region)
+  if (!stable || region.kept.length === 0 || (usageSuspicionOf(stable) && isExperimenting(stable))) return
+  if (stable.hasRestartedPrevious)
+    draft.conclude(
+      { type: "pools-released", region: region.name },
+      "the experiment for which the previous release was started has ended",
+    )
+  else if (draft.at >= (keptUntil(draft.state, region) ?? Number.POSITIVE_INFINITY))
     draft.conclude(
       { type: "pools-released", region: region.name },
       "run.keepFor has passed; a rollback now starts from the stored artifact",
     )
+}
+
+/** Why a live release's predecessor cannot be started beside it from its artifact; undefined if it can. */
+export function whyPreviousCannotStart(draft: Draft, rollout: Rollout): string | undefined {
+  const { state, limits } = draft
+  const [region, previous] = [draft.region(rollout.region), draft.rollout(rollout.from ?? 0)]
+  const release = previous && state.releases[previous.release]
+  if (!region || !previous || region.stable !== rollout.number || isSingleton(previous, web))
+    return "the previous release is not running"
+  if (!release || artifactGone(state, release)) return "the previous release is no longer retained"
+  if (state.quarantine[release.id]) return "the previous release is quarantined"
+  const shortage = limits.capacity && shortageFor(state, limits.capacity, region, previous)
+  return shortage && "there is no capacity to start the previous release"
 }
 
 /**

@@ -2,7 +2,7 @@ import type { RolloutNumber } from "../model/ids.ts"
 import type { Application, Instance, Region } from "../state/application.ts"
 import { activeIn, stableIn, webInstances } from "../state/places.ts"
 import { type Rollout, regionPolicy, underway } from "../state/rollout.ts"
-import { comparisonWeights } from "./experiment-traffic.ts"
+import { comparisonWeights, diversionIn } from "./experiment-traffic.ts"
 import { lastWeight } from "./schedule.ts"
 
 /** Instances of a pool that may get traffic now: healthy, not retired, and with their step reached. */
@@ -106,7 +106,8 @@ export function holdsBack({ phase, schedule }: Rollout): boolean {
  */
 export function targetWeights(app: Application, region: Region): Readonly<Record<RolloutNumber, number>> {
   const weights = comparisonWeights(app, region) ?? healthyWeights(app, region)
-  if (Object.keys(weights).length > 0) return weights
+  const diverted = diversionIn(app, region)?.pool
+  if (Object.keys(weights).length > 0) return diverted === undefined ? weights : { [diverted]: 0, ...weights }
   const active = activeIn(app, region)
   const pools = [region.stable, active && desiredWeight(active) > 0 ? active.number : undefined]
   const alive = pools.find((pool) => pool !== undefined && lastResort(app, region, pool).length > 0)

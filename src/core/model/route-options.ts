@@ -21,6 +21,13 @@ export const routeOptions = {
   slowStart: "duration",
   /** The signals for which visits are followed and responses sampled while the traffic is split. */
   inspect: "names",
+  /** The router reports the uses of endpoints at all times, and samples responses for these signals. */
+  usage: "names",
+  /** The pool that gets `divertedClients`, whatever its weight. */
+  divertedPool: "name",
+  divertedClients: "names",
+  /** It also gets half of the other clients, unless they have a session. */
+  divertsHalf: "flag",
   /** The router remembers the anonymous requests that several clients make, for rehearsals. */
   remembersRequests: "flag",
   /** Its statistics include those requests. */
@@ -36,6 +43,7 @@ export const routeOptions = {
 export type RouteOptionValues = {
   readonly flag: true
   readonly duration: Duration
+  readonly name: string
   readonly names: readonly string[]
   readonly ipRanges: readonly string[]
   readonly page: string

@@ -11,6 +11,8 @@ export type SignalsPolicy = {
   readonly later?: readonly SignalName[] | undefined
   /** Whether regions are compared with the time before a release. */
   readonly history?: true | undefined
+  /** Whether endpoints are compared with their record until they have been used. */
+  readonly usage?: true | undefined
   /** Intended changes, in the syntax of `responses.accept`. */
   readonly accept: readonly string[]
 }

@@ -1,3 +1,5 @@
+import { mapValues } from "./map-values.ts"
+
 export type Threshold = {
   readonly value: number
   /** `time` is in milliseconds, and a `share` is a fraction. */
@@ -220,6 +222,50 @@ export const thresholdTable = {
       "Where latency varies widely, a slowdown gives no hint for a long time.",
     ),
   },
+  usage: {
+    verified: threshold(
+      3,
+      "requests",
+      "Successful requests from which an endpoint is usual, and verified on a new release",
+      "As many failures would have raised a suspicion.",
+    ),
+    enough: threshold(
+      30,
+      "requests",
+      "Requests after which an endpoint is no longer compared with its record",
+      "A fault that affects a quarter of them has usually shown by then.",
+    ),
+    period: threshold(
+      minutes(14 * 24 * 60),
+      "time",
+      "Longest wait for an endpoint to be used",
+      "It covers a holiday. Later, a fault is unlikely to be the release's.",
+    ),
+    occasion: threshold(
+      minutes(1),
+      "time",
+      "Time in which a client's requests count as one",
+      "People retry a form, and mistype a password several times in a row.",
+    ),
+    newError: threshold(
+      10,
+      "times",
+      "Weight of a new error that is logged beside a failure",
+      "A client's own mistake rarely logs an error that no earlier release has.",
+    ),
+    confirmation: threshold(
+      20,
+      "to 1",
+      "Evidence from an experiment that confirms a suspicion",
+      "Three failures on the release and three successes on the previous one reach it.",
+    ),
+    slow: threshold(
+      512,
+      "time",
+      "Shortest response time that is slower than the record",
+      "The machine may be busier than when the record was made.",
+    ),
+  },
   silence: {
     perRequest: threshold(
       2_000,
@@ -244,9 +290,6 @@ export const thresholdTable = {
 
 type Table = typeof thresholdTable
 type Values = { readonly [Group in keyof Table]: { readonly [Name in keyof Table[Group]]: number } }
-
-const mapValues = <From, To>(all: Record<string, From>, map: (one: From) => To): Record<string, To> =>
-  Object.fromEntries(Object.entries(all).map(([key, one]) => [key, map(one)]))
 
 export const thresholds = mapValues<Record<string, Threshold>, Record<string, number>>(
   thresholdTable,

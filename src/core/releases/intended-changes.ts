@@ -1,3 +1,4 @@
+import type { Change } from "../model/finding.ts"
 import type { ReleaseId } from "../model/ids.ts"
 import type { MetricPolicy } from "../model/policy.ts"
 import { shellQuoted } from "../model/shell.ts"
@@ -7,6 +8,7 @@ import { acceptEntry, isAccepted } from "../responses/accepted.ts"
 import { mayExposeData } from "../responses/trait-rules.ts"
 import type { Application } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { usageSuspicionOf } from "../state/suspicion.ts"
 
 /** The default signals of a rollout, with the changes that operators accepted after the build. */
 export function signalsOf(app: Application, rollout: Rollout): SignalsPolicy | undefined {
@@ -23,14 +25,24 @@ export const acceptedChanges = (app: Application, { policy, release }: Rollout):
 const isSignal = ({ policy, lastEvaluation }: Rollout, { metric }: Verdict): boolean =>
   lastEvaluation?.stage === "rehearsing" || enabledSignals(policy.signals).some((name) => name === metric)
 
+type HaltingChange = Change & Pick<DifferingPath, "structural" | "state">
+
 /** Findings of default signals or a rehearsal that are not accepted; undefined unless they alone halted the rollout. */
-export function haltingChanges(app: Application, rollout: Rollout): readonly DifferingPath[] | undefined {
+export function haltingChanges(app: Application, rollout: Rollout): readonly HaltingChange[] | undefined {
   const { phase, lastEvaluation } = rollout
-  if (phase.name !== "holding" || !lastEvaluation) return undefined
+  if (phase.name !== "holding") return undefined
   if (phase.hold.why !== "halted" && phase.hold.proposal !== "halt") return undefined
+  const accepted = acceptedChanges(app, rollout)
+  const suspicion = usageSuspicionOf(rollout)
+  if (suspicion?.step === "reported" && suspicion.cause === "release")
+    return suspicion.symptom.changes.flatMap((change) =>
+      isAccepted(accepted, change)
+        ? []
+        : { ...change, structural: change.severity === "failure", state: "proven" },
+    )
+  if (!lastEvaluation) return undefined
   const worse = lastEvaluation.verdicts.filter(({ kind }) => kind === "worse")
   if (worse.length === 0 || !worse.every((verdict) => isSignal(rollout, verdict))) return undefined
-  const accepted = acceptedChanges(app, rollout)
   return lastEvaluation.verdicts
     .flatMap((verdict) => (isSignal(rollout, verdict) ? (verdict.paths ?? []) : []))
     .filter((change) => !isAccepted(accepted, change))
@@ -44,11 +56,19 @@ export function acceptAdvice(app: Application, rollout: Rollout): string | undef
   const all = haltingChanges(app, rollout) ?? []
   if (all.length === 0 || all.some(({ structural, state }) => structural && state === "proven"))
     return undefined
-  const changes = all.filter(({ structural }) => !structural)
+  return adviceToAccept(
+    app,
+    rollout,
+    all.filter(({ structural }) => !structural),
+  )
+}
+
+/** The command that accepts these changes. One that may expose data is never accepted together with others. */
+export function adviceToAccept(app: Application, rollout: Rollout, changes: readonly Change[]): string {
   const [risky, others] = [changes.filter(mayExposeData), changes.filter((one) => !mayExposeData(one))]
-  const quoted = (some: readonly DifferingPath[]): string =>
+  const quoted = (some: readonly Change[]): string =>
     some.map((one) => shellQuoted(acceptEntry(one))).join(" ")
-  const run = (some: readonly DifferingPath[]): string =>
+  const run = (some: readonly Change[]): string =>
     `run: immunity responses accept ${app.app}#${rollout.number} ${quoted(some)} --reason WHY`
   if (risky.length === 0) return `If the change is intended, ${run(others)}`
   return others.length === 0

@@ -25,7 +25,7 @@ export function reachablePools(app: Application, region: Region, lifetime: Durat
   const isOpen = (older: Rollout | undefined): boolean => !active || mayOverlap(app, active, older)
   if (hasTraffic(stable) || (active && isOpen(stable) && servesOldTabs(app, stable, active)))
     current.push(stable.number)
-  const compared = region.kept.filter((pool) => (weights[pool] ?? 0) > 0)
+  const compared = region.kept.filter((pool) => pool in weights)
   const kept = keptPools(app, region, stable, lifetime).filter(({ pool }) => isOpen(app.rollouts[pool]))
   return { current: [...current, ...compared], kept: kept.filter(({ pool }) => !compared.includes(pool)) }
 }

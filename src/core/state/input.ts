@@ -18,6 +18,7 @@ import type { Bound, Proof } from "../model/proof.ts"
 import type { SessionSpec } from "../model/session.ts"
 import type { Assessment } from "../model/symptom.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import type { UsageAssessment } from "../model/usage.ts"
 import type { Verdict } from "../model/verdict.ts"
 import type { Source } from "../state/application.ts"
 import type { Difference, Exit } from "../state/events.ts"
@@ -215,6 +216,7 @@ export type Fact =
       /** The start of the comparison that was measured; 0 for a rollout's first one. */
       readonly comparedSince?: Instant | undefined
     }
+  | { readonly type: "usage-assessed"; readonly assessment: UsageAssessment }
   /** `since`: the step of the rollout's suspicion that the assessment is about. */
   | {
       readonly type: "assessed"

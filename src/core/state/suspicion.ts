@@ -1,19 +1,28 @@
 import type { RolloutNumber } from "../model/ids.ts"
 import type { Symptom } from "../model/symptom.ts"
 import type { Instant } from "../model/time.ts"
+import type { UsageSymptom } from "../model/usage.ts"
 
-/**
- * During a rollout, `withdrawal` takes the release's traffic and workers, `shutdown` also its instances, and
- * `retrial` returns them. After it, `comparison` gives the kept release a slice of the traffic.
- */
-export type Experiment = "withdrawal" | "shutdown" | "retrial" | "comparison"
+export type Experiment =
+  /** During a rollout, the release loses its traffic and workers, then its instances, and then gets them back. */
+  | "withdrawal"
+  | "shutdown"
+  | "retrial"
+  /** After it, the kept release gets a slice of the traffic. */
+  | "comparison"
+  /** At any time, the clients that a release has failed are sent to the previous one, and then return. */
+  | "diversion"
+  | "recheck"
 
 /** `unknown`: no experiment was allowed or possible. */
 export type Cause = "release" | "migration" | "external" | "unknown"
 
-/** A region has become clearly worse than before a release, and has not recovered yet. */
-export type Suspicion = {
-  readonly symptom: Symptom
+export type AnySymptom = Symptom | UsageSymptom
+export type UsageSuspicion = Suspicion<UsageSymptom>
+
+/** A region or an endpoint has become clearly worse than before a release, and has not recovered yet. */
+export type Suspicion<Of extends AnySymptom = AnySymptom> = {
+  readonly symptom: Of
   /** The start of its latest step. */
   readonly since: Instant
 } & (
@@ -37,15 +46,17 @@ export type SuspicionEvent =
       readonly type: "experiment-started"
       readonly rollout: RolloutNumber
       readonly experiment: Experiment
-      readonly symptom: Symptom
+      readonly symptom: AnySymptom
     }
   | {
       readonly type: "harm-reported"
       readonly rollout: RolloutNumber
       readonly cause: Cause
-      readonly symptom: Symptom
+      readonly symptom: AnySymptom
     }
-  /** `dismissed`: the release is not suspected of this kind of symptom again. */
+  /** The symptom has reached further clients or endpoints. */
+  | { readonly type: "diversion-widened"; readonly rollout: RolloutNumber; readonly symptom: UsageSymptom }
+  /** `dismissed`: the release is not suspected of this kind of symptom, or of these changes, again. */
   | { readonly type: "suspicion-ended"; readonly rollout: RolloutNumber; readonly dismissed?: true }
 
 /** The results of comparing a release with the time before it. */
@@ -54,9 +65,24 @@ export type Watched = {
   /** The start of each suspicion that led to an experiment. */
   readonly experiments?: readonly Instant[] | undefined
   readonly dismissed?: readonly Symptom["kind"][] | undefined
+  /** Dismissed changes of endpoints, in the syntax of `responses.accept`. */
+  readonly dismissedChanges?: readonly string[] | undefined
+  /** When the latest suspicion about its uses ended; earlier uses are no evidence any more. */
+  readonly clearedAt?: Instant | undefined
+  /** The previous release was started again for an experiment, and stops after it. */
+  readonly hasRestartedPrevious?: true | undefined
   /** The start of the latest comparison after the rollout; earlier measurements belong to other ones. */
   readonly recomparedAt?: Instant | undefined
 }
+
+const isAboutUsage = (suspicion: Suspicion): suspicion is UsageSuspicion => suspicion.symptom.kind === "usage"
+const isAboutRegion = (suspicion: Suspicion): suspicion is Suspicion<Symptom> => !isAboutUsage(suspicion)
+
+export const usageSuspicionOf = ({ suspicion }: Watched): UsageSuspicion | undefined =>
+  suspicion && isAboutUsage(suspicion) ? suspicion : undefined
+
+export const regionSuspicionOf = ({ suspicion }: Watched): Suspicion<Symptom> | undefined =>
+  suspicion && isAboutRegion(suspicion) ? suspicion : undefined
 
 export const isShutDown = ({ suspicion }: Watched): boolean =>
   suspicion?.step === "shutdown" || (suspicion?.step === "reported" && suspicion.isShutDown)
@@ -68,4 +94,12 @@ export const isExperimenting = ({ suspicion }: Watched): boolean =>
 export const holdsBackPromotion = ({ suspicion }: Watched): boolean =>
   suspicion !== undefined && (suspicion.step !== "reported" || suspicion.cause !== "external")
 
-export const blamesRelease = (cause: Cause): boolean => cause === "release" || cause === "migration"
+/** Whether a report asks an operator to decide about the release, so that it is announced at once. */
+export const concernsRelease = ({
+  cause,
+  symptom,
+}: {
+  readonly cause: Cause
+  readonly symptom: AnySymptom
+}): boolean =>
+  cause === "release" || cause === "migration" || (cause === "unknown" && symptom.kind === "usage")

@@ -1,3 +1,4 @@
+import { ofKind } from "../conditions/condition.ts"
 import { strengthOf } from "../drills/idle.ts"
 import { open } from "../drills/planned-failures.ts"
 import { outcomeLabels } from "../external/describe.ts"
@@ -132,6 +133,15 @@ export function unusedRegion({ app }: Situation): Description | undefined {
     sentence: `Region ${region.name} was removed from immunity.yaml but is still running; ${inProduction(app)}.`,
     action: `When it is no longer needed, run: ${command}`,
   }
+}
+
+/** A release is not called healthy while usual endpoints have not been used on it. */
+export function awaitingUse({ app, conditions }: Situation): Description | undefined {
+  const waiting = ofKind(conditions, "awaiting-use")
+  const progress = waiting.map(({ region, message }) =>
+    waiting.length > 1 ? `In ${region}, ${message}.` : `${message}.`,
+  )
+  return waiting.length > 0 ? { sentence: `Live: ${inProduction(app)}. ${progress.join(" ")}` } : undefined
 }
 
 export function healthy({ app }: Situation): Description | undefined {

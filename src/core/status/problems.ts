@@ -88,6 +88,7 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
     case "source-unreadable":
     case "requests-failing":
     case "requests-succeeding":
+    case "awaiting-use":
     case "release-command-suspected":
     case "region-unreachable":
     case "certificate-missing":

@@ -8,16 +8,19 @@ import { newestRelease } from "../state/newest-release.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
 import { awaitsRecovery, type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
 import { isSound } from "../state/soundness.ts"
+import { accountOf } from "./account.ts"
 import { blockingHook } from "./commits.ts"
 import {
   clause,
   type Description,
   fixAdvice,
+  joinSentences,
   type Situation,
   type StateName,
   stoppedRelease,
 } from "./description.ts"
 import { acceptable, activeRollouts, decisionsAbout, hasTimedOut, needsOperator } from "./operator-actions.ts"
+import { rollbackAdvice } from "./rollback-advice.ts"
 import { describeRollout, rolloutState, runsReleaseCommand } from "./rollout-state.ts"
 import { commandLine, formatMinute } from "./text.ts"
 
@@ -83,10 +86,26 @@ export const held = (situation: Situation): readonly RolloutDescription[] =>
 export const inProgress = (situation: Situation): readonly RolloutDescription[] =>
   unfinished(situation.app).map((rollout) => ({
     ...describe(situation, rollout),
-    action: nextStepAfterFailure(situation, rollout),
+    action: nextStepAfterFailure(situation, rollout) ?? adviceOnSuspected(situation, rollout),
     hint: waitingRelease(situation, rollout),
     announcement: "none",
   }))
+
+/** The analysis goes on, but an operator who knows the release may decide sooner. */
+function adviceOnSuspected({ app, at }: Situation, rollout: Rollout): string | undefined {
+  const stage = underway(rollout.phase) && rollout.lastEvaluation?.stage
+  const suspected = accountOf(app, rollout).found.find(
+    (one) => one.stage === stage && one.state === "suspected",
+  )
+  return (
+    suspected &&
+    joinSentences([
+      `Suspected, but not proven yet: ${suspected.because}`,
+      rollbackAdvice(app, rollout, at, "The analysis continues. To roll it back now") ??
+        "The analysis continues.",
+    ])
+  )
+}
 
 const nextStepAfterFailure = (situation: Situation, { phase, number }: Rollout): string | undefined =>
   "then" in phase && (phase.then === "failed" || phase.then === "rolled-back")

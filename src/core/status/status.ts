@@ -78,6 +78,7 @@ const ranking: readonly Rule[] = [
   idle.externalAnalysis,
   named("Withdrawn", "wait", idle.withdrawnInProduction),
   named("Unused region", "wait", idle.unusedRegion),
+  named("Live", "ok", idle.awaitingUse),
   named("Healthy", "ok", idle.healthy),
   named("No release", "none", idle.noRelease),
 ]

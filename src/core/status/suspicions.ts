@@ -1,14 +1,18 @@
 import { shortCommit } from "../model/ids.ts"
 import { unreachable } from "../model/unreachable.ts"
-import type { Region } from "../state/application.ts"
+import { isFailure, type UsageSymptom } from "../model/usage.ts"
+import { adviceToAccept, haltingChanges } from "../releases/intended-changes.ts"
+import { retainedRollouts } from "../releases/rollback-target.ts"
+import type { Application, Region } from "../state/application.ts"
 import { activeIn, stableIn } from "../state/places.ts"
-import { isHeldForHarm } from "../state/rollout.ts"
+import { isHeldForHarm, type Rollout } from "../state/rollout.ts"
 import {
-  blamesRelease,
   type Cause,
+  concernsRelease,
   type Experiment,
   holdsBackPromotion,
   type Suspicion,
+  usageSuspicionOf,
 } from "../state/suspicion.ts"
 import {
   type Announcement,
@@ -25,6 +29,8 @@ export const experimentLabels: Readonly<Record<Experiment, string>> = {
   shutdown: "the release's instances are stopped, to see whether the region recovers",
   retrial: "the region recovered without the release, which now gets traffic again to rule out a coincidence",
   comparison: "the previous release gets part of the traffic again, to see whether it does better",
+  diversion: "the affected clients are sent to the previous release, to see whether it serves them",
+  recheck: "the previous release served the affected clients, which now return to rule out a coincidence",
 }
 
 export const causeLabels: Readonly<Record<Cause, string>> = {
@@ -47,16 +53,44 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
   const rollback =
     rollbackAdvice(app, rollout, at, "To roll it back now", suspicion.step === "reported") ??
     "It cannot be rolled back, so push a fix"
-  if (suspicion.step !== "reported")
+  const ofUsage = usageSuspicionOf(rollout)
+  if (suspicion.step !== "reported") {
+    const [headline, outlook] = ofUsage
+      ? [headlineOf(rollout, ofUsage.symptom), "ten minutes, and notifies you unless the requests work again"]
+      : [
+          `Region ${region.name} became worse than before ${release}`,
+          `minutes, and rolls ${release} back if it is the cause`,
+        ]
     return {
       name: "Investigating",
       tone: "wait",
       ...withReminder({
         ...about,
-        sentence: `Region ${region.name} became worse than before ${release}: ${suspicion.symptom.because}. Experiment: ${experimentLabels[suspicion.step]}.`,
-        action: `Immunity decides within minutes, and rolls ${release} back if it is the cause. ${rollback}`,
+        sentence: `${headline}: ${suspicion.symptom.because}. Experiment: ${experimentLabels[suspicion.step]}.`,
+        action: `Immunity decides within ${outlook}. ${rollback}`,
       }),
     }
+  }
+  if (ofUsage) {
+    // A rollout that is halted for it has its own state.
+    if (suspicion.cause === "release" && haltingChanges(app, rollout)) return undefined
+    const { symptom } = ofUsage
+    const isExternal = suspicion.cause === "external"
+    const choices = [
+      adviceToAccept(app, rollout, symptom.changes),
+      rollback,
+      olderTarget(app, rollout, symptom),
+    ]
+    return {
+      name: "Degraded",
+      tone: isFailure(symptom) && !isExternal ? "bad" : "wait",
+      ...withReminder({
+        ...about,
+        sentence: `${headlineOf(rollout, symptom)}: ${suspicion.because}.`,
+        action: isExternal ? adviceOn("external", rollback) : joinSentences(choices),
+      }),
+    }
+  }
   const isHeld = isHeldForHarm(rollout)
   const waiting =
     holdsBackPromotion(rollout) && region !== app.regions.at(-1) ? "Later regions wait" : undefined
@@ -75,9 +109,28 @@ export function suspicionIn({ app, at }: Situation, region: Region): (StateName 
   }
 }
 
-/** A finding against the release or its migration is announced at once, by its event. */
-const announcementOf = (suspicion: Suspicion): Announcement =>
-  suspicion.step === "reported" && blamesRelease(suspicion.cause) ? { topic: "halt" } : "prolongs-outage"
+const headlineOf = ({ region, release }: Rollout, symptom: UsageSymptom): string =>
+  `Requests in ${region} ${isFailure(symptom) ? "no longer work" : "have changed"} with ${shortCommit(release)}`
+
+/** The previous release may have had the fault already, if it was replaced before anybody used the endpoint. */
+function olderTarget(
+  app: Application,
+  { from }: Rollout,
+  { lastWorkedOn }: UsageSymptom,
+): string | undefined {
+  const target =
+    lastWorkedOn === from ? undefined : retainedRollouts(app).find(({ number }) => number === lastWorkedOn)
+  return (
+    target &&
+    `To return to the last release in which this worked, run: immunity rollback ${app.app} --to ${shortCommit(target.release)} --reason WHY`
+  )
+}
+
+/** A report that concerns the release is announced at once, by its event. */
+function announcementOf(suspicion: Suspicion): Announcement {
+  if (suspicion.step === "reported") return concernsRelease(suspicion) ? { topic: "halt" } : "prolongs-outage"
+  return suspicion.symptom.kind === "usage" ? "none" : "prolongs-outage"
+}
 
 function adviceOn(cause: Cause, rollback: string): string {
   switch (cause) {

@@ -8,8 +8,9 @@ import {
 } from "../../core/conditions/request-errors.ts"
 import { sumOf } from "../../core/model/counts.ts"
 import type { AppName, RegionName } from "../../core/model/ids.ts"
-import type { Instant } from "../../core/model/time.ts"
+import type { Duration, Instant } from "../../core/model/time.ts"
 import { errorText } from "../../lib/error-text.ts"
+import type { RouterCounters } from "../../ports/counters.ts"
 import type { Dependencies } from "../dependencies.ts"
 import { withTimeout } from "../with-timeout.ts"
 import { CounterGrowth, type Growth } from "./counter-growth.ts"
@@ -19,6 +20,9 @@ import { readRouters } from "./read-routers.ts"
 const maxBatchSize = 200
 /** Every application is read once in this many rounds, however many there are. */
 const maxRoundsPerPass = 6
+
+/** After a failed use, an application's uses are read this many times as often, for one usual interval or two. */
+const quickReadings = 5
 
 /** Live requests and failures among them, since this control plane began to count. */
 export type Traffic = { readonly requests: number; readonly bad: number }
@@ -42,9 +46,11 @@ export class UserErrors {
   readonly #onFailing: ((app: AppName) => void) | undefined
   readonly #apps = new Map<AppName, Map<RegionName, RegionRequests>>()
   readonly #growth = new CounterGrowth()
+  /** The applications with a failed use, and when it was read. */
+  readonly #failedUseAt = new Map<AppName, Instant>()
   #next = 0
 
-  /** `onFailing` is called after each reading that finds errors in an application. */
+  /** `onFailing` is called after each reading that finds errors or a failed use in an application. */
   constructor(parts: Parts, onFailing?: (app: AppName) => void) {
     this.#parts = parts
     this.#onFailing = onFailing
@@ -78,19 +84,44 @@ export class UserErrors {
 
   /** `held`: the applications that this control plane holds. */
   async watch(held: () => readonly AppName[], until: AbortSignal): Promise<void> {
-    const { pace, clock, log } = this.#parts
-    const { errors } = pace
+    const { errors } = this.#parts.pace
     if (errors === undefined) return
     while (!until.aborted) {
       const apps = held()
       const names = new Set(apps)
       for (const app of this.#apps.keys()) if (!names.has(app)) this.#apps.delete(app)
       for (let left = Math.ceil(apps.length / maxBatchSize / maxRoundsPerPass); left > 0; left--)
-        await this.#count(this.#nextBatch(apps), until).catch((error: unknown) =>
-          log.warn({ part: "request errors" }, errorText(error)),
-        )
-      await clock.sleep(errors, until)
+        await this.#count(this.#nextBatch(apps), until).catch(this.#warn)
+      await this.#pause(errors, until)
     }
+  }
+
+  readonly #warn = (error: unknown): void =>
+    this.#parts.log.warn({ part: "request errors" }, errorText(error))
+
+  /** Waits for the next count. Meanwhile it follows failing uses, since every delay costs further requests. */
+  async #pause(interval: Duration, until: AbortSignal): Promise<void> {
+    const { clock } = this.#parts
+    for (const [app, at] of this.#failedUseAt) if (clock.now() - at > interval) this.#failedUseAt.delete(app)
+    const apps = [...this.#failedUseAt.keys()].slice(0, maxBatchSize)
+    const parts = apps.length > 0 ? quickReadings : 1
+    for (let part = 1; part <= parts && !until.aborted; part++) {
+      await clock.sleep(interval / parts, until)
+      if (part < parts && !until.aborted) await this.#read(apps, until).catch(this.#warn)
+    }
+  }
+
+  /** Reads the routers, and passes their new uses on. */
+  async #read(apps: readonly AppName[], until: AbortSignal): Promise<readonly RouterCounters[]> {
+    const { agents, clock, pace, history } = this.#parts
+    const byServer = await readRouters([...agents.values()], (agent) =>
+      withTimeout(clock, pace.call, until, (limit) => agent.counters(apps, limit)),
+    )
+    const readings = [...byServer.values()]
+    for (const route of history?.traffic.uses.read(readings, clock.now()) ?? [])
+      this.#failedUseAt.set(route.split("/")[0] ?? "", clock.now())
+    for (const app of apps) if (this.#failedUseAt.has(app)) this.#onFailing?.(app)
+    return readings
   }
 
   #nextBatch(apps: readonly AppName[]): readonly AppName[] {
@@ -100,12 +131,9 @@ export class UserErrors {
   }
 
   async #count(apps: readonly AppName[], until: AbortSignal): Promise<void> {
-    const { agents, clock, pace } = this.#parts
-    const readings = await readRouters([...agents.values()], (agent) =>
-      withTimeout(clock, pace.call, until, (limit) => agent.counters(apps, limit)),
-    )
-    const now = clock.now()
-    const grown = this.#growth.observe([...readings.values()], now)
+    const readings = await this.#read(apps, until)
+    const now = this.#parts.clock.now()
+    const grown = this.#growth.observe(readings, now)
     this.#parts.history?.traffic.record(grown)
     for (const app of apps) if (!this.#apps.has(app)) this.#apps.set(app, new Map())
     for (const [route, growths] of grown) {

@@ -94,6 +94,24 @@ describe("a late comparison about errors", () => {
     service.world.dispatch({ type: "evaluated", stage: "watching", ...fact }, "immunity")
     expect(rolloutOf(service).phase.name).toBe(phase)
   })
+
+  it("that stays undecided is not called external", () => {
+    const service = withSecondRelease(watchedPolicy())
+    service.run(15 * minute)
+    service.behaviour = () => ({ errors: 0.3 })
+    service.run(10 * minute, () => rolloutOf(service).suspicion?.step === "comparison")
+    const errors = verdict("unsure", true, {
+      canary: { value: 0.05, samples: 120 },
+      control: { value: 0, samples: 40 },
+    })
+    const fact = { verdicts: [errors], sourceBroken: false, observed: 4 * minute, evidence: "e" }
+    service.world.dispatch(
+      { type: "evaluated", stage: "watching", rollout: rolloutOf(service).number, ...fact },
+      "immunity",
+    )
+    service.world.turn(5 * minute)
+    expect(rolloutOf(service).suspicion).toMatchObject({ step: "reported", cause: "unknown" })
+  })
 })
 
 it("history says that it lacks a reference, or else that it was checked", () => {

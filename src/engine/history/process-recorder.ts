@@ -24,6 +24,14 @@ type Group = {
   readonly instances: readonly AgentInstance[]
 }
 
+/** The errors that a pool's web instances have logged since the previous reading. */
+export type WebErrors = {
+  readonly region: RegionName
+  readonly pool: RolloutNumber
+  readonly at: Instant
+  readonly errors: Counts
+}
+
 /** All instances run the same code, so the logs of a few are enough. */
 const maxLogs = 4
 
@@ -35,7 +43,7 @@ const minChange = 0.02
 /** Keeps a record of an unchanging process within the retention period. */
 const heartbeat: Duration = 6 * 3_600_000
 
-/** Records the resources of one application's serving processes, and the errors that its workers log. */
+/** Records the resources of one application's serving processes, and the errors that they log. */
 export class ProcessRecorder {
   readonly #parts: Parts
   #logs: LogTails | undefined
@@ -45,6 +53,7 @@ export class ProcessRecorder {
     { readonly point: ProcessPoint; readonly errors: Counts; readonly logSizes: string }
   >()
   #periods = new Map<RegionName, readonly WorkerPeriod[]>()
+  #webErrors: WebErrors[] = []
   #readAt: Instant | undefined
 
   constructor(parts: Parts) {
@@ -53,6 +62,10 @@ export class ProcessRecorder {
 
   recent(region: RegionName): readonly WorkerPeriod[] {
     return this.#periods.get(region) ?? []
+  }
+
+  takeWebErrors(): readonly WebErrors[] {
+    return this.#webErrors.splice(0)
   }
 
   /** Takes one reading, and returns the points that are worth storing: at most one per minute and process type. */
@@ -74,12 +87,14 @@ export class ProcessRecorder {
       const key = `${pool}/${process}`
       const before = known.get(key)
       const logSizes = instances.map(({ id, logSize }) => `${id} ${logSize ?? at}`).join()
-      const logged =
-        process === web || !readsLogs
+      const read =
+        !readsLogs || (process === web && !state.rollouts[pool]?.policy.signals?.usage)
           ? undefined
           : logSizes === before?.logSizes
             ? {}
             : await this.#errors(group, servers, signal)
+      const logged = process === web ? undefined : read
+      if (read && !logged) this.#webErrors.push({ region, pool, at, errors: read })
       if (logged && from < at)
         periods.set(region, [...(periods.get(region) ?? []), { from, to: at, process, errors: logged }])
       const errors = largestCounts([before?.errors ?? {}, logged ?? {}], maxSignatures)

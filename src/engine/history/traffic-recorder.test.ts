@@ -1,9 +1,11 @@
 import { expect, it, onTestFinished, vi } from "vitest"
+import { noUsage } from "../../core/judge/usage/usage-record.ts"
 import type { RouterCounters } from "../../ports/counters.ts"
 import { systemClock } from "../../providers/clock/system.ts"
 import { openStore } from "../../store/store.ts"
 import { CounterGrowth } from "../analysis/counter-growth.ts"
 import { TrafficRecorder } from "./traffic-recorder.ts"
+import { UseInbox } from "./use-inbox.ts"
 
 const router = (boot: string, instances: Readonly<Record<string, number>>): RouterCounters => {
   const counters = Object.entries(instances).map(([id, n]) => [
@@ -71,4 +73,43 @@ it("names failing endpoints only while the application allows paths to be stored
   recorder.allowEndpoints("shop", true)
   await after(1, router("a", { one: 200 }))
   expect((await traffic.read("shop")).map(({ failedAt }) => failedAt)).toEqual([{}, { "GET /jane": 10 }])
+})
+
+it("keeps a usage record beyond the traffic history, until it is deleted", async () => {
+  const { traffic, after } = await setUp()
+  const record = { ...noUsage, errors: { "Error: no disk": { firstPool: 1, latest: [] } } }
+  await traffic.saveUsage("shop", "eu", noUsage)
+  await traffic.saveUsage("shop", "eu", record)
+  await after(3 * 24 * 60)
+  expect([await traffic.readUsage("shop", "eu"), await traffic.readUsage("shop", "us")]).toEqual([
+    record,
+    undefined,
+  ])
+  await traffic.saveUsage("shop", "eu", undefined)
+  expect(await traffic.readUsage("shop", "eu")).toBeUndefined()
+})
+
+it("takes each use once, by its own clock, and none from before it started", () => {
+  const inbox = new UseInbox()
+  const use = {
+    endpoint: "POST /notes",
+    pool: 1,
+    client: 1,
+    origin: 1,
+    isBrowser: true,
+    states: ["status:500"],
+  }
+  const read = (now: number, ...times: number[]) => {
+    const uses = times.map((at) => ({ ...use, id: at, at: at + 7 }))
+    return [
+      ...inbox.read(
+        [{ boot: "a", at: now + 7, routes: { "shop/eu": { pools: {}, mirror: undefined, uses } } }],
+        now,
+      ),
+    ]
+  }
+  expect([read(1_000, 900), read(2_000, 900, 1_500)]).toEqual([[], []])
+  inbox.setCompared("shop", "eu", ["POST /notes"])
+  expect(read(3_000, 900, 1_500, 2_500)).toEqual(["shop/eu"])
+  expect(inbox.take("shop", "eu").map(({ at }) => at)).toEqual([1_500, 2_500])
 })

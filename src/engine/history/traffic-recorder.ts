@@ -19,6 +19,7 @@ import type { Counters } from "../../ports/counters.ts"
 import { type TrafficHistory, trafficResolution } from "../../ports/traffic-history.ts"
 import type { Growth, GrowthByRoute } from "../analysis/counter-growth.ts"
 import { noCounters, plus } from "../analysis/deltas.ts"
+import { UseInbox } from "./use-inbox.ts"
 
 type Total = {
   readonly requests: number
@@ -36,6 +37,7 @@ const noTraffic: Total = { requests: 0, failed: 0, latency: emptyHistogram, fail
 
 /** Turns the growth of the counters that the engine already polls into history. An idle application causes no writes. */
 export class TrafficRecorder {
+  readonly uses = new UseInbox()
   readonly #history: TrafficHistory
   readonly #clock: Pick<Clock, "now" | "sleep">
   readonly #unsaved = new Map<AppName, Unsaved>()

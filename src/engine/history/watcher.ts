@@ -14,6 +14,7 @@ import type { ConditionSet } from "../condition-set.ts"
 import type { Dependencies } from "../dependencies.ts"
 import type { Ledger } from "../journal/ledger.ts"
 import { ProcessRecorder } from "./process-recorder.ts"
+import { UsageKeeper } from "./usage-keeper.ts"
 
 type History = NonNullable<Dependencies["history"]>
 
@@ -42,6 +43,7 @@ export class Watcher {
   readonly #clock: Clock
   readonly #history: History
   readonly #processes: ProcessRecorder
+  readonly #usage: UsageKeeper
   readonly #interval: Duration
   readonly #createdAt: Instant
   #known = new Map<RolloutNumber, Known>()
@@ -71,6 +73,7 @@ export class Watcher {
     this.#interval = interval
     this.#createdAt = parts.clock.now()
     this.#processes = new ProcessRecorder(parts)
+    this.#usage = new UsageKeeper(ledger, conditions, parts.clock, history)
   }
 
   assessmentOf(rollout: RolloutNumber): Assessment | undefined {
@@ -108,6 +111,7 @@ export class Watcher {
       this.#readAt = this.#clock.mono()
       await this.#record(await this.#processes.read(state, cluster, signal))
     }
+    await this.#usage.update(this.#processes.takeWebErrors(), signal)
     const known = new Map<RolloutNumber, Known>()
     for (const watch of watchesOf(state, this.#clock.now())) {
       const own = this.#known.get(watch.rollout) ?? (await this.#load(watch))
@@ -149,7 +153,7 @@ export class Watcher {
     const at = this.#clock.now()
     const periods = this.#history.traffic.recent(this.#ledger.app, region)
     const recent = { periods, workers: this.#processes.recent(region) }
-    const assessment = assess(watch, { ...known, recent }, at)
+    const assessment = assess(watch, { ...known, recent, compared: this.#usage.comparedIn(region) }, at)
     known.latest = assessment
     known.assessedUntil = periods.at(-1)?.to
     if (assessment.symptom || suspicion)

@@ -1,5 +1,7 @@
 import { Agent, request } from "node:https"
 import { basename, join } from "node:path"
+import { mapValues } from "../../core/model/map-values.ts"
+import { poolNumber } from "../../core/state/input.ts"
 import { readLines } from "../../lib/segmented-log.ts"
 import type { Counters, RouterCounters } from "../../ports/counters.ts"
 import type { Applied, Released, RouterConnection } from "../../ports/router.ts"
@@ -128,11 +130,12 @@ export function countersOf({ boot, at, routes }: Stats): RouterCounters {
   return {
     boot,
     at,
-    routes: mapValues(routes, ({ pools, mirror, endpoints, failedAt, onlyClient, popular }) => ({
+    routes: mapValues(routes, ({ pools, mirror, endpoints, failedAt, onlyClient, popular, uses }) => ({
       ...(onlyClient !== undefined && { onlyClient }),
       ...(endpoints && { endpoints }),
       ...(failedAt && { failedAt }),
       ...(popular && { popular }),
+      ...(uses && { uses: uses.map((use) => ({ ...use, pool: poolNumber(use.pool) })) }),
       pools: mapValues(pools, (instances) => mapValues(instances, ofInstance)),
       mirror: mirror && {
         to: mirror.to,
@@ -159,6 +162,3 @@ const ofSide = ({ requests, bad, histogram }: SideJson): Counters => ({
   bad,
   latency: histogram,
 })
-
-const mapValues = <A, B>(record: Readonly<Record<string, A>>, change: (value: A) => B): Record<string, B> =>
-  Object.fromEntries(Object.entries(record).map(([key, value]) => [key, change(value)]))

@@ -6,6 +6,7 @@ import type {
   SparseHistogram,
 } from "../../protocol/router.ts"
 import { maxFailedEndpoints } from "../endpoints/failed-endpoints.ts"
+import { maxUses } from "../usage/usage-log.ts"
 
 /** Adds up the counters of several workers. */
 export function mergeRoutes(
@@ -37,6 +38,9 @@ function mergeRoute(a: RouteStats, b: RouteStats): RouteStats {
     fellBack: addUp(a.fellBack, b.fellBack),
     ...(b.onlyClient !== undefined && { onlyClient: b.onlyClient }),
     ...(mirror ? { mirror } : {}),
+    ...((a.uses ?? b.uses) && {
+      uses: [...(a.uses ?? []), ...(b.uses ?? [])].sort((one, other) => one.at - other.at).slice(-maxUses),
+    }),
     ...(b.popular && { popular: b.popular.length >= (a.popular?.length ?? 0) ? b.popular : a.popular }),
     ...((a.endpoints ?? b.endpoints) && {
       endpoints: mergeBy(a.endpoints ?? {}, b.endpoints ?? {}, (one, other) => mergeBy(one, other, addUp)),

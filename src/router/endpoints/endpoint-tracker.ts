@@ -1,6 +1,7 @@
 import type { AnonymousRequest } from "../../core/responses/repeatable.ts"
 import type { RouteTable } from "../../protocol/route-table.ts"
 import type { RequestHead } from "../http/request-head.ts"
+import { UsageLog } from "../usage/usage-log.ts"
 import { FailedEndpoints } from "./failed-endpoints.ts"
 import { IsolatedFailures, type Sender } from "./isolated-failures.ts"
 import { PathTemplates, type Template } from "./path-templates.ts"
@@ -19,6 +20,8 @@ export class EndpointTracker {
   readonly failures = new FailedEndpoints()
   /** Undefined unless releases are rehearsed. */
   popular: PopularRequests | undefined
+  /** Undefined unless releases are verified by use. */
+  usage: UsageLog | undefined
   readonly #isolated = new IsolatedFailures()
   #reportsPopular = false
   #isEnabled = true
@@ -40,13 +43,18 @@ export class EndpointTracker {
   }
 
   apply(
-    table: Pick<RouteTable, "pools" | "stable" | "inspect" | "remembersRequests" | "reportsRequests">,
+    table: Pick<
+      RouteTable,
+      "pools" | "stable" | "inspect" | "usage" | "remembersRequests" | "reportsRequests"
+    >,
     maxEndpoints: number,
   ): void {
     const { pools, stable, inspect = [] } = table
     this.popular = table.remembersRequests && (this.popular ?? new PopularRequests())
     this.#reportsPopular = table.reportsRequests === true
     this.#isEnabled = maxEndpoints > 0
+    this.usage = table.usage && this.#isEnabled ? (this.usage ?? new UsageLog()) : undefined
+    this.usage?.sampleFor(table.usage ?? [])
     const serving = pools.filter(({ weight }) => weight > 0)
     if (serving.length < 2 || maxEndpoints === 0) this.#split = undefined
     else {

@@ -1,6 +1,7 @@
 import { headerValue } from "../http/headers.ts"
 import type { RequestHead } from "../http/request-head.ts"
 import type { Origin } from "../http/write-head.ts"
+import { hasBrowserHeaders } from "../usage/client-ids.ts"
 import type { Template } from "./path-templates.ts"
 import { RecentMap } from "./recent-map.ts"
 import { hashOf } from "./sightings.ts"
@@ -72,11 +73,9 @@ export class IsolatedFailures {
 const endpointOf = ({ method, target }: Request, template: Template | undefined): number =>
   hashOf(method, template?.hash ?? hashOf(target.split("?", 1)[0] ?? ""))
 
-const browserHeaders = new Set(["sec-fetch-site", "referer", "upgrade-insecure-requests"])
-
 /** Browsers send what the application's pages ask for, so a request that has worked for one should work for all. */
 const authorOf = (request: Request, sender: Sender): number =>
-  request.headers.some(({ lower }) => browserHeaders.has(lower)) ? 0 : clientOf(request, sender)
+  hasBrowserHeaders(request) ? 0 : clientOf(request, sender)
 
 const clientOf = ({ headers }: Request, { address, forwarded }: Sender): number =>
   hashOf(headerValue(headers, "user-agent") ?? "", hashOf(forwarded?.client ?? address ?? ""))

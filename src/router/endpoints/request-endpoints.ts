@@ -22,6 +22,7 @@ export class RequestEndpoints {
   isGraphql = false
   readonly isTrpcBatch: boolean
   readonly #templates: PathTemplates
+  readonly #target: string
   #body: RecordedBody | undefined
 
   constructor(templates: PathTemplates, request: RequestHead) {
@@ -29,6 +30,7 @@ export class RequestEndpoints {
     const template = templates.find(target)
     const isWrite = method !== "GET" && method !== "HEAD" && method !== "OPTIONS"
     this.#templates = templates
+    this.#target = target
     this.template = template
     this.calls = [{ template, isWrite: isWrite && !(method === "POST" && template?.namesRead) }]
     this.isTrpcBatch = template?.parent?.isTrpc === true && /[?&]batch=1/.test(target)
@@ -37,6 +39,11 @@ export class RequestEndpoints {
     else if (method === "GET" && template.hasOperations) this.#setOperations(operationsInQuery(target))
     else if (method === "POST" && mayHaveOperations(template))
       this.#body = new RecordedBody(maxOperationBytes)
+  }
+
+  /** Includes a template that was learned from this request's own response. */
+  knownTemplate(): Template | undefined {
+    return this.template ?? this.#templates.find(this.#target)
   }
 
   templateOf(target: string): Template | undefined {

@@ -7,6 +7,7 @@ import { asPrivate, isFingerprinted, mayBeStored, withoutValidators } from "../s
 import type { Pin, ReleasePins } from "../skew/release-pins.ts"
 import { isHtml, isPage, type RequestKind, requestKind } from "../skew/request-kind.ts"
 import { isServerAction, maxActionBytes } from "../skew/server-action.ts"
+import { type ClientIds, clientIdsOf } from "../usage/client-ids.ts"
 import { stickyKey } from "./pool-selection.ts"
 import { RecordedBody } from "./recorded-body.ts"
 import type { Affinity, Chosen, Member, Route } from "./route.ts"
@@ -42,6 +43,8 @@ export class Assignment {
   readonly #point: number
   readonly #redirectingPool: string | undefined
   readonly #isByWeight: boolean
+  readonly #address: string | undefined
+  readonly #divertedPool: string | undefined
 
   constructor(route: Route, head: RequestHead, address: string | undefined, newId: () => string) {
     const { table } = route
@@ -64,6 +67,10 @@ export class Assignment {
     this.#point = session?.point ?? (unit === undefined ? route.nextPoint() : route.pointOf(unit))
     if (unit === undefined && !this.#affinity)
       this.#redirectingPool = route.counters.endpoints.split?.redirectingPool(head.target)
+    this.#address = address
+    const ownPool = session?.binding?.member?.pool ?? this.#pin?.pool
+    const { diversion } = route
+    this.#divertedPool = diversion?.takes(this.clientIds(head), ownPool) ? diversion.pool : undefined
     this.#isByWeight = this.#followsWeights()
     // A key that was generated for a request other than a page may never be sent back.
     const client = assign !== undefined && this.kind === "other" ? this.#id : unit
@@ -78,13 +85,19 @@ export class Assignment {
     return this.#isByWeight && !this.isFallback
   }
 
+  /** A key that the router has just generated identifies nobody yet. */
+  clientIds(head: RequestHead): ClientIds {
+    const sentKey = this.#stickyCookie === undefined ? this.#key : undefined
+    return clientIdsOf(head, this.#address, this.session?.binding?.id.toString() ?? sentKey)
+  }
+
   /** Chooses an instance from the current table, so that a retry cannot reach a release that was rolled back. */
   choose(tried: readonly Member[], tick: number): Chosen {
     const route = this.#route
     const rescue = tried.length > 1
     const member = this.session?.pollingMember(this.pinnedPool, tried, tick)
     if (member) return { kind: "member", member }
-    const finalPool = this.session?.finalPool
+    const finalPool = (route.diversion && this.#divertedPool) ?? this.session?.finalPool
     if (finalPool !== undefined)
       return route.choose(this.#point, tried, rescue, tick, finalPool, this.#affinity)
     if (this.pinnedPool !== undefined && route.pins?.isReachable(this.pinnedPool, Date.now())) {
@@ -198,7 +211,7 @@ export class Assignment {
 
   #followsWeights(): boolean {
     // An Engine.IO session was assigned, and counted, at its handshake.
-    if (this.session?.sid !== undefined) return false
+    if (this.session?.sid !== undefined || this.#divertedPool !== undefined) return false
     if (this.session?.finalPool !== undefined) return true
     return this.#forcedPool() === undefined && (this.pinnedPool === undefined || this.#id !== undefined)
   }

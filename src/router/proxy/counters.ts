@@ -127,7 +127,9 @@ export class RouteCounters {
     )
     const failedAt = this.endpoints.failures.toJSON()
     const popular = this.endpoints.popularRequests()
+    const uses = this.endpoints.usage?.toJSON()
     return {
+      ...(uses && { uses }),
       ...(popular && { popular }),
       pools: Object.fromEntries(pools),
       own: Object.fromEntries(this.own),

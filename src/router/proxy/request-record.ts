@@ -9,6 +9,7 @@ import type { ResponseHead } from "../http/response-head.ts"
 import type { Origin } from "../http/write-head.ts"
 import { grpcStatus, hasExpired, isGrpc } from "../http2/grpc.ts"
 import type { BodyCapture } from "../samples/body-capture.ts"
+import { FollowedRequest } from "../usage/followed-request.ts"
 import type { AccessEntry } from "./access-log.ts"
 import type { Assignment } from "./assignment.ts"
 import type { Failure } from "./counters.ts"
@@ -16,7 +17,7 @@ import type { MirrorPair } from "./mirror-counters.ts"
 import type { ProxyContext } from "./proxy-context.ts"
 import type { Member, Route } from "./route.ts"
 
-type Unit = Pick<Assignment, "client" | "randomized">
+type Unit = Pick<Assignment, "client" | "randomized" | "clientIds">
 
 const noResponse: Omit<ResponseHead, "status"> = {
   reason: "",
@@ -38,7 +39,7 @@ export class RequestRecord implements AccessEntry {
   readonly startedAt: number
   readonly isGrpc: boolean
   member: Member | undefined
-  /** Undefined unless the traffic is split. */
+  /** Undefined unless the request is counted by endpoint or followed. */
   endpoints: RequestEndpoints | undefined
   /** Until there is a response: the conventional status for a client that left. */
   status = 499
@@ -49,10 +50,12 @@ export class RequestRecord implements AccessEntry {
   readonly #context: ProxyContext
   /** The current attempt; undefined unless the traffic is split. */
   #counted: CountedRequest | undefined
+  /** The current attempt; undefined unless it may be reported as a use. */
+  #followed: FollowedRequest | undefined
   /** A gRPC response, which is counted once its status arrives. */
   #deferred: ResponseHead | undefined
-  /** Undefined unless the response is sampled. */
-  #capture: BodyCapture | undefined
+  /** Undefined unless the response is sampled, for the comparison of pools or for its use. */
+  #captures: readonly BodyCapture[] | undefined
   #attemptAt = 0
   #latency = 0
 
@@ -73,6 +76,18 @@ export class RequestRecord implements AccessEntry {
     this.member = member
     this.#attemptAt = now
     this.#counted = this.#countOn(member, unit)
+    this.#followed = this.#followOn(member, unit)
+  }
+
+  #followOn({ pool }: Member, unit: Unit): FollowedRequest | undefined {
+    const { request } = this
+    const tracker = this.route.counters.endpoints
+    const startedAt = this.#attemptAt
+    if (!tracker.usage?.follows(startedAt) || request.method === "HEAD" || request.method === "OPTIONS")
+      return undefined
+    this.endpoints ??= tracker.endpointsOf(request)
+    const attempt = { request, endpoints: this.endpoints, ids: unit.clientIds(request), pool, startedAt }
+    return new FollowedRequest(tracker.usage, attempt)
   }
 
   #countOn(member: Member, unit: Unit): CountedRequest | undefined {
@@ -90,7 +105,8 @@ export class RequestRecord implements AccessEntry {
     else this.#count(head)
     const isEndless = isEventStream(head)
     if (isEndless) this.#counted?.succeeded(false)
-    if (this.#counted && !this.isGrpc) this.#inspect(this.#counted, head)
+    if (isEndless) this.#followed?.succeeded(undefined)
+    if ((this.#counted || this.#followed) && !this.isGrpc) this.#inspect(head)
     return isEndless
   }
 
@@ -104,22 +120,28 @@ export class RequestRecord implements AccessEntry {
     return undefined
   }
 
-  #inspect(counted: CountedRequest, head: ResponseHead): void {
-    const isRamping = this.route.isRamping(this.#context.coarse())
-    counted.countVisit(head.status, !isRamping)
-    if (!isRamping && head.status !== 101) this.#capture = counted.sample(head, this.#context.inspector)
+  #inspect(head: ResponseHead): void {
+    const { inspector, coarse } = this.#context
+    const isRamping = this.route.isRamping(coarse())
+    this.#counted?.countVisit(head.status, !isRamping)
+    const compared = isRamping || head.status === 101 ? undefined : this.#counted?.sample(head, inspector)
+    const used = this.#followed?.sample(inspector)
+    if (compared || used) this.#captures = [compared, used].filter((capture) => capture !== undefined)
   }
 
   content(content: Buffer): void {
     this.bytes += content.length
-    this.#capture?.add(content)
+    if (this.#captures) for (const capture of this.#captures) capture.add(content)
   }
 
   /** A stream may never end, so only its start is examined. */
   endStreamSample(): void {
-    if (!this.#capture?.isStream) return
-    this.#capture.finish()
-    this.#capture = undefined
+    if (this.#captures?.[0]?.isStream) this.#finishSamples()
+  }
+
+  #finishSamples(): void {
+    if (this.#captures) for (const capture of this.#captures) capture.finish()
+    this.#captures = undefined
   }
 
   #count(head: ResponseHead): void {
@@ -133,6 +155,7 @@ export class RequestRecord implements AccessEntry {
     this.#counted?.responded(head, ms, this.origin.isSecure === true, this.grpc?.feature)
     this.mirrored?.primary({ bad: status >= 500, ms })
     endpoints.learn(this.request, this.origin, status, ms > limits.patience, this.#attemptAt, this.isGrpc)
+    this.#followed?.responded(head, ms, this.origin.isSecure === true, this.grpc?.feature)
     endpoints.popular?.see(this.request, this.origin, head, ms, Date.now())
     if (status >= 500) this.#countFailure()
   }
@@ -143,6 +166,7 @@ export class RequestRecord implements AccessEntry {
       return false
     this.member.counters.isolated += 1
     this.#counted?.rejected(ms)
+    this.#followed = undefined
     this.mirrored?.primary("gone")
     return true
   }
@@ -162,11 +186,10 @@ export class RequestRecord implements AccessEntry {
 
   completed(trailers: readonly Header[]): void {
     this.#countDeferred(trailers)
-    if (!this.#counted) return
-    this.#counted.bytes = this.bytes
-    this.#counted.succeeded(true)
-    this.#capture?.finish()
-    this.#capture = undefined
+    if (this.#counted) this.#counted.bytes = this.bytes
+    this.#counted?.succeeded(true)
+    this.#followed?.succeeded(this.bytes)
+    this.#finishSamples()
   }
 
   /** The attempt failed before the head of a response. */
@@ -175,7 +198,9 @@ export class RequestRecord implements AccessEntry {
     if (failure !== "connect" && this.#countIfIsolated(undefined)) return
     this.#countFailure()
     // A refused connection depends on neither the endpoint nor the client.
-    if (failure !== "connect") this.#counted?.failed()
+    if (failure === "connect") return
+    this.#counted?.failed()
+    this.#followed?.failed("failed")
   }
 
   /** The response broke off after its head. */
@@ -186,6 +211,7 @@ export class RequestRecord implements AccessEntry {
     this.member?.counters.broke(failure)
     this.#countFailure()
     this.#counted?.failed()
+    this.#followed?.failed("failed")
   }
 
   missedBuildOutput(): void {
@@ -194,6 +220,7 @@ export class RequestRecord implements AccessEntry {
 
   hanging(): void {
     this.#counted?.hanging()
+    this.#followed?.failed("hanging")
   }
 
   /** The request ended without a response, through no fault of the instance. */
@@ -245,7 +272,7 @@ export class RequestRecord implements AccessEntry {
   close(now: number): void {
     this.#countDeferred()
     this.endStreamSample()
-    this.#capture?.discard()
+    if (this.#captures) for (const capture of this.#captures) capture.discard()
     this.#context.accessLog?.add(this, now)
   }
 }

@@ -3,6 +3,7 @@ import { PollingSessions } from "../sessions/polling-sessions.ts"
 import { SessionCookie } from "../sessions/session-cookie.ts"
 import { PageLoads } from "../skew/page-loads.ts"
 import { ReleasePins } from "../skew/release-pins.ts"
+import { Diversion } from "../usage/diversion.ts"
 import type { Counters, RouteCounters } from "./counters.ts"
 import { pointOf } from "./hash-point.ts"
 import type { Instance } from "./instance.ts"
@@ -56,6 +57,8 @@ export class Route {
   readonly pollingSessions = new PollingSessions()
   /** The canary while it has traffic, or else the stable pool. */
   newestPool: string | undefined
+  /** Undefined outside of such an experiment. */
+  diversion: Diversion | undefined
   /** Undefined unless the route names any. */
   proxies: TrustedProxies | undefined
   readonly #limits: Limits
@@ -89,6 +92,7 @@ export class Route {
     this.#table = table
     this.#slowStart.apply(table, now)
     this.pins = table.skew && new ReleasePins(table)
+    this.diversion = Diversion.of(table)
     this.pageLoads.setHosts(table.hosts ?? [])
     this.proxies = table.trustedProxies && new TrustedProxies(table.trustedProxies)
     if (table.sticky.by !== "address") this.counters.sawAddress(undefined)

@@ -18,6 +18,8 @@ type RegionHistory = {
   readonly records: Records
   /** The minutes between the start of the rollout and the moment at which this control plane took over. */
   readonly stored?: readonly TrafficPoint[] | undefined
+  /** The endpoints that are compared with their usage record instead, once the rollout has succeeded. */
+  readonly compared?: readonly string[] | undefined
 }
 
 /** Older periods say nothing about the present. */
@@ -34,10 +36,12 @@ export function assess(watch: Watch, history: RegionHistory, now: Instant): Asse
   const { reference, records } = history
   const recent = since(history.recent, Math.max(watch.startedAt, now - recentFor), now)
   const expected = reference && expectedAt(reference, now, watch.isRollingOut)
+  const compared = watch.isRollingOut ? [] : (history.compared ?? [])
   const candidates = [
     ...(reference && expected ? trafficIndicators(expected, reference, recent) : []),
     ...workerIndicators(records.previous),
   ]
+    .filter((indicator) => indicator.kind !== "errors" || !compared.includes(indicator.endpoint ?? ""))
     .filter((indicator) => isRaised(indicator, recent, watch))
     .map((indicator) => ({ indicator, recent, watch, expected }))
   const outage = servesDespiteProbes(watch, recent, expected) ? undefined : outageOf(watch, expected, now)

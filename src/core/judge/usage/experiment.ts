@@ -1,0 +1,76 @@
+import { rateOf } from "../../model/proportion.ts"
+import { thresholds } from "../../model/thresholds.ts"
+import type { UsageEvidence, UsageSymptom, Verification } from "../../model/usage.ts"
+import { responseRules } from "../../responses/rules.ts"
+import { excessLogE } from "../unpaired.ts"
+import { hasSucceeded } from "./behaviour.ts"
+import { type Observation, type Observed, shownIn } from "./observations.ts"
+
+/** Compares both releases at the suspected endpoints. The uses that raised the suspicion are no evidence for it. */
+export function evidenceOn(
+  symptom: UsageSymptom,
+  { rollout, previous }: Verification,
+  observed: readonly Observed[],
+): UsageEvidence {
+  const all = observationsOf(symptom, observed)
+  const own = all.filter(({ pool }) => pool === rollout)
+  const older = all.filter(({ pool, at }) => pool === previous && at > symptom.foundAt)
+  const canary = shownIn(own.filter(({ at }) => at > symptom.foundAt))
+  const baseline = { k: older.filter(({ isSimilar }) => isSimilar).length, n: older.length }
+  const affected = own.filter(({ shown }) => shown !== undefined)
+  const lastAffectedAt = affected.at(-1)?.at ?? 0
+  // A dependency that has recovered also lets the previous release succeed, but the release then succeeds too.
+  const workedAt = older.find(({ isSimilar }) => !isSimilar)?.at ?? Number.POSITIVE_INFINITY
+  const isConfirmed =
+    affected.filter(({ at }) => at > workedAt).length >= 2 &&
+    rateOf(canary) > 4 * rateOf(baseline) &&
+    excessLogE([{ canary, baseline }], responseRules.serverError.margin) >=
+      Math.log(thresholds.usage.confirmation)
+  const isShared = baseline.k >= 2 && 2 * rateOf(baseline) >= (canary.n > 0 ? rateOf(canary) : symptom.rate)
+  const since = own.filter(({ at }) => at > lastAffectedAt)
+  return {
+    result:
+      (affected.length === 0 && own.length > 0) || hasRecovered(symptom, since)
+        ? "recovered"
+        : isConfirmed
+          ? "confirmed"
+          : isShared
+            ? "shared"
+            : "open",
+    release: canary,
+    previous: baseline,
+    lastAffectedAt,
+    lastDivertedAt: older.at(-1)?.at ?? 0,
+    hasWorked: own.some(({ at, shown }) => at < symptom.since && shown === undefined),
+  }
+}
+
+/** Oldest first. A use that failed in another way speaks neither for nor against the suspicion. */
+function observationsOf(
+  { changes, clients }: UsageSymptom,
+  observed: readonly Observed[],
+): readonly Observation[] {
+  const [gravest] = changes
+  const tested = changes.filter(({ severity }) => severity === gravest?.severity)
+  return [...Map.groupBy(tested, ({ endpoint }) => endpoint).values()]
+    .flatMap(([change]) => {
+      const same = observed.find(
+        ({ endpoint, rule }) =>
+          endpoint === change?.endpoint &&
+          rule.path === change.path &&
+          rule.onCanary(change.state) &&
+          rule.variant(change.state) === change.variant,
+      )
+      return same?.observations ?? []
+    })
+    .filter((one) => (clients.length > 1 || isAmong(clients, one)) && (one.isSimilar || hasSucceeded(one)))
+    .sort((a, b) => a.at - b.at)
+}
+
+const isAmong = (clients: readonly number[], { client, origin }: Observation): boolean =>
+  clients.includes(client) || clients.includes(origin)
+
+/** `since`: the release's uses after the last affected one. A fault that affects few requests needs more of them. */
+const hasRecovered = ({ rate, clients }: UsageSymptom, since: readonly Observation[]): boolean =>
+  since.length * rate >= thresholds.usage.verified ||
+  (rate === 1 && clients.every((client) => since.some((one) => isAmong([client], one))))

@@ -1,0 +1,207 @@
+import { sumOf } from "../../model/counts.ts"
+import type { Strength } from "../../model/finding.ts"
+import { countOfNoun } from "../../model/format-numbers.ts"
+import { outOf, type Proportion, rateOf } from "../../model/proportion.ts"
+import { thresholds } from "../../model/thresholds.ts"
+import type { Duration, Instant } from "../../model/time.ts"
+import type { ClientId, UsageChange, Verification } from "../../model/usage.ts"
+import { namesSignIn } from "../../model/visits.ts"
+import { is, responseRules } from "../../responses/rules.ts"
+import { isWrite } from "../../responses/use.ts"
+import { excessLogE } from "../unpaired.ts"
+import { hasSucceeded, isRefused } from "./behaviour.ts"
+import { rulesOf } from "./checks.ts"
+import {
+  isRefusal,
+  type Observation,
+  type Observed,
+  observedAt,
+  occasionsOf,
+  pastOf,
+  shownIn,
+} from "./observations.ts"
+import type { UsageRecord } from "./usage-record.ts"
+
+/** One rule that a release breaks, at one endpoint or at several. A record alone proves nothing. */
+export type UsageFinding = {
+  readonly changes: readonly UsageChange[]
+  readonly strength: Exclude<Strength, "proven">
+  readonly because: string
+  readonly since: Instant
+  readonly clients: readonly ClientId[]
+  readonly rate: number
+  readonly logEvidence: number
+}
+
+/** Observations that are tested together. All `parts` have the same rule. */
+type Group = {
+  readonly parts: readonly [Observed, ...Observed[]]
+  readonly before: Proportion
+  readonly observations: readonly Observation[]
+}
+
+const { evidence, usage } = thresholds
+
+/** Logs are read every ten to twenty seconds. */
+const loggedWithin: Duration = 30_000
+
+/** The evidence on every endpoint of a release that is still compared with the record. */
+export function observedIn(record: UsageRecord, verification: Verification): readonly Observed[] {
+  const rules = rulesOf(verification)
+  return Object.entries(record.trials[verification.rollout] ?? {}).flatMap(([endpoint, trial]) => {
+    const known = record.endpoints[endpoint]
+    return known ? observedAt(endpoint, known, trial, rules) : []
+  })
+}
+
+/** The strongest first. Accepted changes are included. */
+export function findingsIn(
+  record: UsageRecord,
+  verification: Verification,
+  observed: readonly Observed[],
+): readonly UsageFinding[] {
+  const { rollout, clearedAt, isRollingOut } = verification
+  const own = observed
+    .filter((one) => !(isRollingOut && isSharedWithBaseline(one, verification)))
+    .map((one) => ({
+      ...one,
+      observations: one.observations.filter(({ pool, at }) => pool === rollout && at > clearedAt),
+    }))
+    .filter(({ observations }) => shownIn(observations).k > 0)
+  return [...own.map((one) => groupOf([one])), ...own.flatMap(byProgram), ...acrossEndpoints(own)]
+    .flatMap((group) => findingOf(group, record, verification) ?? [])
+    .sort((a, b) => b.logEvidence - a.logEvidence)
+}
+
+/** Harm to both sides of a rollout is for the comparison of the whole region. */
+function isSharedWithBaseline({ observations }: Observed, { previous }: Verification): boolean {
+  const latest = observations.filter(({ pool }) => pool === previous).slice(-10)
+  return 4 * latest.filter(({ isSimilar }) => isSimilar).length > latest.length
+}
+
+const groupOf = (parts: Group["parts"]): Group => ({
+  parts,
+  before: { k: sumOf(parts, ({ before }) => before.k), n: sumOf(parts, ({ before }) => before.n) },
+  observations: parts.flatMap(({ observations }) => observations),
+})
+
+/** Each program has its own kind of request, so one may fail among others that succeed. */
+function byProgram(observed: Observed): readonly Group[] {
+  const programs = observed.observations.filter(({ isBrowser }) => !isBrowser)
+  return [...Map.groupBy(programs, ({ client }) => client).values()].flatMap((observations) => {
+    const failure = observations.find((one) => one.shown !== undefined && !hasSucceeded(one))
+    const before = failure && pastOf(observed.record, failure, observed.rule)
+    return before ? [{ parts: [observed], before, observations }] : []
+  })
+}
+
+/** A few users spread their requests over many endpoints, so those that always show the same are taken together. */
+function acrossEndpoints(all: readonly Observed[]): readonly Group[] {
+  const always = all.filter(({ observations }) => rateOf(shownIn(observations)) === 1)
+  const alike = Map.groupBy(
+    always,
+    (one) => `${one.rule.path} ${one.rule.describe(stateOf(one.observations))}`,
+  )
+  return [...alike.values()].flatMap(([first, ...others]) =>
+    first && others.length > 0 ? [groupOf([first, ...others])] : [],
+  )
+}
+
+const stateOf = (observations: readonly Observation[]): string =>
+  observations.findLast(({ shown }) => shown !== undefined)?.shown ?? ""
+
+function findingOf(group: Group, record: UsageRecord, verification: Verification): UsageFinding | undefined {
+  const { parts, before, observations } = group
+  const { rule } = parts[0]
+  const affected = observations.filter(({ shown }) => shown !== undefined)
+  const occasions = shownIn(occasionsOf(observations))
+  const error = newErrorBeside(affected, record, Math.max(...parts.map((part) => part.record.pool)))
+  const logEvidence =
+    excessLogE([{ canary: occasions, baseline: before }], rule.margin) +
+    (error === undefined ? 0 : Math.log(usage.newError))
+  if (logEvidence < Math.log(evidence.hint) || rateOf(occasions) <= rateOf(before) + rule.margin)
+    return undefined
+  const clients = [...new Set(affected.map(({ client }) => client))]
+  const state = stateOf(observations)
+  const isSlowdown = rule.variant(state) === "slower"
+  const known = new Set(affected.flatMap(({ client, hasPast }) => (hasPast ? client : [])))
+  const isSignIn = isRefusal(rule) && parts.some(({ endpoint }) => namesSignIn(endpoint))
+  const isCorroborated = error !== undefined || (known.size > 1 && affected.length > 2 && !isSignIn)
+  const needed = isSlowdown ? evidence.slowIntervals : evidence.intervals - Number(isCorroborated)
+  const isSuspected =
+    logEvidence >= Math.log(evidence.suspicion) &&
+    occasions.k >= needed &&
+    (clients.length > 1 || error !== undefined || countsAlone(group, affected))
+  const isFailure =
+    refusesItsOwnForms(group, record, verification) ||
+    (error !== undefined && rule.path === responseRules.brokenPage.path)
+  const endpoints = parts.map(({ endpoint }) => endpoint)
+  return {
+    changes: endpoints.map((endpoint) => ({
+      endpoint,
+      path: rule.path,
+      variant: rule.variant(state),
+      state,
+      severity: isFailure ? "failure" : rule.severity,
+    })),
+    strength: isSuspected ? "suspected" : "hint",
+    because:
+      `${listOf(endpoints)}: ${outOf(shownIn(observations))} ${rule.describe(state)}, for ` +
+      `${countOfNoun(clients.length, "client")} (before the release: ${outOf(before)})` +
+      (error === undefined ? "" : `, beside the new error "${error}"`),
+    since: Math.min(...affected.map(({ at }) => at)),
+    clients,
+    rate: rateOf(occasions),
+    logEvidence,
+  }
+}
+
+const maxListed = 3
+
+export const listOf = (names: readonly string[]): string =>
+  names.slice(0, maxListed).join(", ") +
+  (names.length > maxListed ? ` and ${names.length - maxListed} more` : "")
+
+/** An error that no release up to `lastGood` has logged, and that followed at least two of these uses. */
+function newErrorBeside(
+  affected: readonly Observation[],
+  { errors }: UsageRecord,
+  lastGood: number,
+): string | undefined {
+  return Object.entries(errors).find(([, { firstPool, latest }]) => {
+    if (firstPool <= lastGood) return false
+    const followed = affected.filter((use) =>
+      latest.some(({ at, pool }) => pool === use.pool && at >= use.at - 1_000 && at <= use.at + loggedWithin),
+    )
+    return followed.length >= 2
+  })?.[0]
+}
+
+/** One person may have forgotten a password or lost a permission, which matters only where nobody else comes. */
+function countsAlone({ parts }: Group, [use]: readonly Observation[]): boolean {
+  if (!use?.isBrowser || !isRefusal(parts[0].rule)) return true
+  const own = [use.client, use.origin].map(String)
+  return parts.every(({ record }) => Object.keys(record.clients).every((id) => own.includes(id)))
+}
+
+const isGone = is("status:404", "status:405", "status:410")
+
+/**
+ * A refusal may be a new permission or a removed feature. It is a failure if nobody can sign in, or if the release
+ * refuses the forms of its own pages at more endpoints than it accepts writes.
+ */
+function refusesItsOwnForms(group: Group, record: UsageRecord, { rollout }: Verification): boolean {
+  const { parts, observations } = group
+  const isTotal =
+    parts.every(({ endpoint, rule }) => isWrite(endpoint) && rule.finds === responseRules.rejected.finds) &&
+    observations.every(({ isBrowser, shown }) => isBrowser && shown !== undefined && !isGone(shown))
+  if (!isTotal || parts.every(({ endpoint }) => namesSignIn(endpoint))) return isTotal
+  const working = Object.entries(record.endpoints).filter(([endpoint, { pool, clients }]) => {
+    if (!isWrite(endpoint) || namesSignIn(endpoint)) return false
+    if (pool === rollout) return Object.values(clients).some(({ isBrowser }) => isBrowser)
+    return record.trials[rollout]?.[endpoint]?.uses.some(
+      (use) => use.pool === rollout && use.isBrowser && hasSucceeded(use) && !isRefused(use),
+    )
+  })
+  return parts.length > working.length
+}

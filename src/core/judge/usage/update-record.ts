@@ -1,0 +1,112 @@
+import type { RolloutNumber } from "../../model/ids.ts"
+import { mapValues } from "../../model/map-values.ts"
+import type { Counts } from "../../model/signals.ts"
+import { thresholds } from "../../model/thresholds.ts"
+import type { Duration, Instant } from "../../model/time.ts"
+import type { RegionUsage } from "../../model/usage.ts"
+import { isWrite, type ReportedUse, type Use } from "../../responses/use.ts"
+import { isRefused, isUsual, noBehaviour, traitKey, withUse } from "./behaviour.ts"
+import { unusualTraits } from "./checks.ts"
+import type { Behaviour, EndpointRecord, Trial, UsageRecord } from "./usage-record.ts"
+
+const limits = { endpoints: 200, usesPerPool: 50, errors: 200, timesPerError: 10 }
+
+/** A trial keeps one use of a client in this time, so that a polling tab does not displace the other clients. */
+const spacing: Duration = 10_000
+
+/** Adds a use to the trial of its release if that is compared at this endpoint, or else to the record. */
+export function withReportedUse(record: UsageRecord, region: RegionUsage, use: ReportedUse): UsageRecord {
+  const { endpoint, pool } = use
+  const known = record.endpoints[endpoint]
+  if (use.isExplained && !(known && isPublic(endpoint, known))) return record
+  const compared = region.verifications.filter(
+    ({ rollout, isOver }) => !isOver && known && isComparedWith(known, rollout),
+  )
+  const trials = { ...record.trials }
+  for (const { rollout, previous } of compared) {
+    const trial = trials[rollout]?.[endpoint]
+    if (!known || (pool !== rollout && !(pool === previous && trial))) continue
+    const { behaviour = noBehaviour, uses = [] } = trial ?? {}
+    trials[rollout] = {
+      ...trials[rollout],
+      [endpoint]: {
+        behaviour: pool === rollout ? withUse(behaviour, use) : behaviour,
+        uses: withLatest(uses, known, use),
+      },
+    }
+  }
+  if (pool !== region.serving || compared.some(({ rollout }) => rollout === pool))
+    return compared.length > 0 ? { ...record, trials } : record
+  const endpoints = { ...record.endpoints, [endpoint]: { ...withUse(known ?? noBehaviour, use), pool } }
+  return { ...record, trials, endpoints: newest(endpoints, limits.endpoints, ({ usedAt }) => usedAt) }
+}
+
+export const isComparedWith = (known: EndpointRecord, rollout: RolloutNumber): boolean =>
+  known.pool < rollout && isUsual(known)
+
+const isPublic = (endpoint: string, { traits }: Behaviour): boolean => {
+  const { served = 0, refused = 0 } = traits[traitKey({ kind: "access", name: "" })]?.states ?? {}
+  return !isWrite(endpoint) && served >= thresholds.usage.verified && refused === 0
+}
+
+function withLatest(uses: Trial["uses"], known: Behaviour, reported: ReportedUse): Trial["uses"] {
+  const { at, pool, client, origin, isBrowser, traits } = reported
+  const previous = uses.findLast((one) => one.pool === pool && one.client === client)
+  const isCorrection = previous && isRefused(previous) && !isRefused(reported)
+  if (previous && at - previous.at < spacing && !isCorrection) return uses
+  const states = [...reported.states, ...unusualTraits(known, traits)]
+  const all: readonly Use[] = [...uses, { at, pool, client, origin, isBrowser, states }]
+  const own = all.filter((one) => one.pool === pool)
+  if (own.length <= limits.usesPerPool) return all
+  const [busiest = []] = [...Map.groupBy(own, (one) => one.client).values()].sort(
+    (a, b) => b.length - a.length,
+  )
+  return all.filter((one) => one !== busiest[0])
+}
+
+/** Adds the errors that a release's web instances have logged since the previous reading. */
+export function withLoggedErrors(
+  record: UsageRecord,
+  pool: RolloutNumber,
+  logged: Counts,
+  at: Instant,
+): UsageRecord {
+  const updated = Object.keys(logged).map((signature) => {
+    const { firstPool = pool, latest = [] } = record.errors[signature] ?? {}
+    const times = [...latest, { at, pool }].slice(-limits.timesPerError)
+    return [signature, { firstPool: Math.min(firstPool, pool), latest: times }] as const
+  })
+  if (updated.length === 0) return record
+  const errors = { ...record.errors, ...Object.fromEntries(updated) }
+  return { ...record, errors: newest(errors, limits.errors, ({ latest }) => latest.at(-1)?.at ?? 0) }
+}
+
+function newest<T>(
+  all: Readonly<Record<string, T>>,
+  limit: number,
+  timeOf: (one: T) => Instant,
+): Readonly<Record<string, T>> {
+  if (Object.keys(all).length <= limit) return all
+  return Object.fromEntries(
+    Object.entries(all)
+      .sort(([, a], [, b]) => timeOf(b) - timeOf(a))
+      .slice(0, limit),
+  )
+}
+
+/** The record without the names of JSON fields that only one client has received. */
+export function storable({ endpoints, trials, errors }: UsageRecord): UsageRecord {
+  const shared = <T extends Behaviour>(behaviour: T): T => ({
+    ...behaviour,
+    traits: Object.fromEntries(
+      Object.entries(behaviour.traits).filter(([, { onlyClient }]) => onlyClient === undefined),
+    ),
+  })
+  return {
+    endpoints: mapValues(endpoints, shared),
+    trials: mapValues(trials, (own) =>
+      mapValues(own, (trial) => ({ ...trial, behaviour: shared(trial.behaviour) })),
+    ),
+    errors,
+  }
+}

@@ -1,0 +1,166 @@
+import { thresholds } from "../../model/thresholds.ts"
+import type { Instant } from "../../model/time.ts"
+import {
+  isFailure,
+  maxChanges,
+  maxClients,
+  type RegionUsage,
+  type UsageAssessment,
+  type UsageSymptom,
+  type Verification,
+} from "../../model/usage.ts"
+import { acceptEntry, isAccepted } from "../../responses/accepted.ts"
+import { responses } from "../../responses/outcomes.ts"
+import { count } from "../../responses/rules.ts"
+import { isWrite } from "../../responses/use.ts"
+import { isUsual, merged } from "./behaviour.ts"
+import { evidenceOn } from "./experiment.ts"
+import { findingsIn, listOf, observedIn, type UsageFinding } from "./findings.ts"
+import { isComparedWith } from "./update-record.ts"
+import type { Trial, UsageRecord } from "./usage-record.ts"
+
+export type Verified = {
+  readonly record: UsageRecord
+  /** Undefined unless a release is judged. */
+  readonly assessment: UsageAssessment | undefined
+  /** Says which usual endpoints the judged release has yet to show to work; undefined if there is none. */
+  readonly progress: string | undefined
+  /** The endpoints at which the judged release is still compared with the record. */
+  readonly compared: readonly string[]
+}
+
+/** `changed`: an operator has accepted that it behaves differently now. */
+type Standing = "verified" | "changed" | "doubtful" | "suspected" | "open"
+
+const { usage } = thresholds
+
+/** Compares a region's releases with its record, and lets what they have shown to work become the record. */
+export function verify(before: UsageRecord, region: RegionUsage, now: Instant): Verified {
+  let current: Verified = { record: before, assessment: undefined, progress: undefined, compared: [] }
+  for (const verification of region.verifications)
+    current = { ...current, ...verifyOne(current.record, verification, now) }
+  const open = Object.entries(current.record.trials).filter(([pool]) =>
+    region.verifications.some(({ rollout, isOver }) => rollout === Number(pool) && !isOver),
+  )
+  return open.length === Object.keys(current.record.trials).length
+    ? current
+    : { ...current, record: { ...current.record, trials: Object.fromEntries(open) } }
+}
+
+function verifyOne(before: UsageRecord, verification: Verification, now: Instant): Partial<Verified> {
+  const { rollout, isRollingOut, isJudged, isOver, suspicion } = verification
+  const observed = observedIn(before, verification)
+  const findings = findingsIn(before, verification, observed)
+  const standings = new Map(
+    Object.entries(before.trials[rollout] ?? {}).map(([endpoint, trial]) => [
+      endpoint,
+      standingOf(endpoint, trial, findings, verification),
+    ]),
+  )
+  const record = isRollingOut ? before : withSettled(before, standings, verification)
+  if (!isJudged || isOver) return { record }
+  const assessment = {
+    rollout,
+    since: suspicion?.since,
+    symptom: symptomOf(findings, before, verification, now),
+    evidence: suspicion?.symptom && evidenceOn(suspicion.symptom, verification, observed),
+  }
+  const compared = Object.entries(record.endpoints).flatMap(([endpoint, known]) =>
+    isComparedWith(known, rollout) ? endpoint : [],
+  )
+  return {
+    record,
+    assessment,
+    compared,
+    progress: progressOf(record, compared, standings, now),
+  }
+}
+
+function standingOf(
+  endpoint: string,
+  { behaviour }: Trial,
+  findings: readonly UsageFinding[],
+  { accept, suspicion }: Verification,
+): Standing {
+  if (suspicion?.symptom?.changes.some((change) => change.endpoint === endpoint)) return "suspected"
+  const own = findings.flatMap(({ changes, strength }) =>
+    changes.flatMap((change) => (change.endpoint === endpoint ? { change, strength } : [])),
+  )
+  const open = own.filter(({ change }) => !isAccepted(accept, change))
+  if (open.length > 0) return open.some(({ strength }) => strength === "suspected") ? "suspected" : "doubtful"
+  return own.length > 0 ? "changed" : isUsual(behaviour) ? "verified" : "open"
+}
+
+/** An endpoint is settled once it has had enough requests, or is verified when its release's time is over. */
+function withSettled(
+  record: UsageRecord,
+  standings: ReadonlyMap<string, Standing>,
+  { rollout: pool, isOver }: Verification,
+): UsageRecord {
+  const [endpoints, trials] = [{ ...record.endpoints }, { ...record.trials[pool] }]
+  for (const [endpoint, standing] of standings) {
+    const [known, behaviour] = [endpoints[endpoint], trials[endpoint]?.behaviour]
+    if (!known || !behaviour || standing === "suspected" || standing === "open") continue
+    const uses = count(behaviour.counts, responses)
+    if (standing === "doubtful" ? uses < 2 * usage.enough : uses < usage.enough && !isOver) continue
+    endpoints[endpoint] = { ...(standing === "changed" ? behaviour : merged(known, behaviour)), pool }
+    delete trials[endpoint]
+  }
+  return Object.keys(trials).length === standings.size
+    ? record
+    : { ...record, endpoints, trials: { ...record.trials, [pool]: trials } }
+}
+
+function symptomOf(
+  findings: readonly UsageFinding[],
+  { endpoints }: UsageRecord,
+  { accept }: Verification,
+  now: Instant,
+): UsageSymptom | undefined {
+  const suspected = findings
+    .filter(
+      ({ strength, changes }) => strength === "suspected" && !changes.every((one) => isAccepted(accept, one)),
+    )
+    .sort((a, b) => Number(isFailure(b)) - Number(isFailure(a)))
+  const [worst] = suspected
+  if (!worst) return undefined
+  const all = suspected.flatMap(({ changes }) => changes).filter((change) => !isAccepted(accept, change))
+  const changes = [...Map.groupBy(all, acceptEntry).values()].flatMap(([first]) => first ?? [])
+  const others = changes.length - worst.changes.length
+  const alike = suspected.filter((finding) => isFailure(finding) === isFailure(worst))
+  return {
+    kind: "usage",
+    because: `${worst.because}${others > 0 ? `, and ${others} more` : ""}`,
+    since: worst.since,
+    foundAt: now,
+    changes: changes.slice(0, maxChanges),
+    clients: [...new Set(alike.flatMap(({ clients }) => clients))].slice(-maxClients),
+    rate: worst.rate,
+    lastWorkedOn: Math.max(...worst.changes.map(({ endpoint }) => endpoints[endpoint]?.pool ?? 0)),
+  }
+}
+
+function progressOf(
+  { endpoints }: UsageRecord,
+  compared: readonly string[],
+  standings: ReadonlyMap<string, Standing>,
+  now: Instant,
+): string | undefined {
+  const usual = Object.entries(endpoints)
+    .filter(
+      ([endpoint, known]) => isUsual(known) && (now - known.usedAt < usage.period || standings.has(endpoint)),
+    )
+    .map(([endpoint]) => endpoint)
+  const waiting = usual
+    .filter(
+      (endpoint) =>
+        compared.includes(endpoint) && !["verified", "changed"].includes(standings.get(endpoint) ?? ""),
+    )
+    .sort((a, b) => Number(isWrite(b)) - Number(isWrite(a)) || a.localeCompare(b))
+  if (waiting.length === 0) return undefined
+  const lists = Object.entries({
+    "not used yet": waiting.filter((endpoint) => !standings.has(endpoint)),
+    "not used enough": waiting.filter((endpoint) => standings.has(endpoint)),
+  }).flatMap(([label, names]) => (names.length > 0 ? `${label}: ${listOf(names)}` : []))
+  return [`${usual.length - waiting.length} of ${usual.length} usual endpoints verified`, ...lists].join("; ")
+}

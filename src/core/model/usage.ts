@@ -1,0 +1,79 @@
+import type { Change } from "./finding.ts"
+import type { RolloutNumber } from "./ids.ts"
+import type { Proportion } from "./proportion.ts"
+import type { Rule } from "./rule.ts"
+import type { SignalName } from "./signal-table.ts"
+import type { Instant } from "./time.ts"
+
+/** A 16-bit hash. So many addresses and cookies share each value that none can be recovered from it. */
+export type ClientId = number
+
+/** A release whose uses are compared with the record. */
+export type Verification = {
+  readonly rollout: RolloutNumber
+  readonly previous: RolloutNumber
+  readonly isRollingOut: boolean
+  /** False while only its evidence is collected, as during the rollout of its successor. */
+  readonly isJudged: boolean
+  /** It has been replaced, or its time is up. Its verified endpoints still join the record. */
+  readonly isOver: boolean
+  readonly signals: readonly SignalName[]
+  readonly tolerances: { readonly errorRate: number; readonly latencyMs: number }
+  /** Intended changes, in the syntax of `responses.accept`. */
+  readonly accept: readonly string[]
+  /** Earlier uses belong to a suspicion that has ended. */
+  readonly clearedAt: Instant
+  /** `since`: the start of its latest step. `symptom` is absent for a suspicion about the whole region. */
+  readonly suspicion: { readonly since: Instant; readonly symptom: UsageSymptom | undefined } | undefined
+}
+
+export type RegionUsage = {
+  /** The newest release with traffic. Its uses are recorded wherever they are not compared. */
+  readonly serving: RolloutNumber | undefined
+  /** Oldest first. */
+  readonly verifications: readonly Verification[]
+}
+
+/** `state`: the latest one that showed the change. */
+export type UsageChange = Change & Pick<Rule, "severity"> & { readonly state: string }
+
+/** Requests that used to work and no longer do. It raises a suspicion, but does not prove a cause. */
+export type UsageSymptom = {
+  readonly kind: "usage"
+  readonly because: string
+  readonly since: Instant
+  readonly foundAt: Instant
+  /** The gravest comes first. */
+  readonly changes: readonly UsageChange[]
+  readonly clients: readonly ClientId[]
+  readonly rate: number
+  /** The release from which the record is. */
+  readonly lastWorkedOn: RolloutNumber
+}
+
+/** The most that a symptom names. */
+export const [maxChanges, maxClients] = [20, 100]
+
+export const isFailure = ({ changes }: Pick<UsageSymptom, "changes">): boolean =>
+  changes[0]?.severity === "failure"
+
+/** The uses of the suspected endpoints since their symptom was found. */
+export type UsageEvidence = {
+  /** `confirmed`: only the release is affected, and was affected again after the previous one had worked. */
+  readonly result: "confirmed" | "shared" | "recovered" | "open"
+  /** The affected uses on each release. */
+  readonly release: Proportion
+  readonly previous: Proportion
+  readonly lastAffectedAt: Instant
+  readonly lastDivertedAt: Instant
+  /** Whether the release served such a request before the symptom began. */
+  readonly hasWorked: boolean
+}
+
+export type UsageAssessment = {
+  readonly rollout: RolloutNumber
+  /** The step of the rollout's suspicion that the assessment is about. */
+  readonly since: Instant | undefined
+  readonly symptom: UsageSymptom | undefined
+  readonly evidence: UsageEvidence | undefined
+}

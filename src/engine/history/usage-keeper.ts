@@ -1,0 +1,105 @@
+import { usageIn } from "../../core/analysis/verification.ts"
+import { storable, withLoggedErrors, withReportedUse } from "../../core/judge/usage/update-record.ts"
+import { noUsage, type UsageRecord } from "../../core/judge/usage/usage-record.ts"
+import { type Verified, verify } from "../../core/judge/usage/verify.ts"
+import type { RegionName } from "../../core/model/ids.ts"
+import type { Instant } from "../../core/model/time.ts"
+import type { RegionUsage, UsageAssessment } from "../../core/model/usage.ts"
+import type { Clock } from "../../ports/clock.ts"
+import { trafficResolution } from "../../ports/traffic-history.ts"
+import type { ConditionSet } from "../condition-set.ts"
+import type { Dependencies } from "../dependencies.ts"
+import type { Ledger } from "../journal/ledger.ts"
+import type { WebErrors } from "./process-recorder.ts"
+
+type History = NonNullable<Dependencies["history"]>
+
+type Kept = {
+  record: UsageRecord
+  saved: UsageRecord
+  savedAt: Instant
+  /** `key`: the part of the application's state on which the result depends. */
+  latest?: Verified & { readonly key: string }
+}
+
+/** Keeps the usage record of each of an application's regions, and compares its releases with it. */
+export class UsageKeeper {
+  readonly #ledger: Ledger
+  readonly #conditions: ConditionSet
+  readonly #clock: Clock
+  readonly #history: History
+  readonly #regions = new Map<RegionName, Kept>()
+
+  constructor(ledger: Ledger, conditions: ConditionSet, clock: Clock, history: History) {
+    this.#ledger = ledger
+    this.#conditions = conditions
+    this.#clock = clock
+    this.#history = history
+  }
+
+  /** The endpoints at which a region's latest release is still compared with the record. */
+  comparedIn(region: RegionName): readonly string[] {
+    return this.#regions.get(region)?.latest?.compared ?? []
+  }
+
+  async update(logged: readonly WebErrors[], signal: AbortSignal): Promise<void> {
+    const { state } = this.#ledger
+    const wanted = new Map(
+      state.regions.map((region) => [region.name, usageIn(state, region, this.#clock.now())]),
+    )
+    for (const region of this.#regions.keys()) if (!wanted.get(region)) await this.#forget(region)
+    for (const [region, usage] of wanted) {
+      if (!usage || signal.aborted) continue
+      const kept = this.#regions.get(region) ?? (await this.#load(region))
+      for (const use of this.#history.traffic.uses.take(state.app, region))
+        kept.record = withReportedUse(kept.record, usage, use)
+      for (const { pool, errors, at } of logged.filter((one) => one.region === region))
+        kept.record = withLoggedErrors(kept.record, pool, errors, at)
+      const assessment = this.#verify(region, kept, usage)
+      if (assessment?.symptom || assessment?.evidence)
+        await this.#ledger.apply({
+          type: "usage-assessed",
+          assessment,
+          at: this.#clock.now(),
+          by: "immunity",
+        })
+      // A suspicion outlives a crash, so its evidence is saved at once.
+      await this.#save(region, kept, assessment?.symptom !== undefined && assessment.since === undefined)
+    }
+  }
+
+  async #load(region: RegionName): Promise<Kept> {
+    const record = (await this.#history.store.readUsage(this.#ledger.app, region)) ?? noUsage
+    const kept = { record, saved: record, savedAt: 0 }
+    this.#regions.set(region, kept)
+    return kept
+  }
+
+  #verify(region: RegionName, kept: Kept, usage: RegionUsage): UsageAssessment | undefined {
+    const at = this.#clock.now()
+    const key = JSON.stringify([usage, Math.floor(at / trafficResolution)])
+    if (kept.latest?.record !== kept.record || kept.latest.key !== key)
+      kept.latest = { ...verify(kept.record, usage, at), key }
+    const { record, assessment, progress, compared } = kept.latest
+    kept.record = record
+    this.#history.traffic.uses.setCompared(this.#ledger.app, region, compared)
+    this.#conditions.set({ kind: "awaiting-use", region }, progress)
+    return assessment
+  }
+
+  async #save(region: RegionName, kept: Kept, isUrgent: boolean): Promise<void> {
+    const [{ record }, now] = [kept, this.#clock.now()]
+    if (record === kept.saved || (!isUrgent && now - kept.savedAt < trafficResolution)) return
+    kept.savedAt = now
+    await this.#history.store.saveUsage(this.#ledger.app, region, storable(record))
+    kept.saved = record
+  }
+
+  /** Turning the signal off, or removing the region, deletes its record. */
+  async #forget(region: RegionName): Promise<void> {
+    await this.#history.store.saveUsage(this.#ledger.app, region, undefined)
+    this.#regions.delete(region)
+    this.#history.traffic.uses.setCompared(this.#ledger.app, region, [])
+    this.#conditions.clear({ kind: "awaiting-use", region })
+  }
+}

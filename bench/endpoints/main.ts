@@ -2,6 +2,7 @@
  * Measures what counting by endpoint, visits and samples cost the router in a rollout, and its memory under distinct paths:
  * node bench/endpoints/main.ts [--rounds 15] [--paths 1000000] [--only samples] [--earlier BUILT_CHECKOUT]
  */
+
 import { execFile } from "node:child_process"
 import { once } from "node:events"
 import { readFile, rm } from "node:fs/promises"
@@ -10,6 +11,7 @@ import { join } from "node:path"
 import { json, text } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
 import { parseArgs, promisify } from "node:util"
+import type { RouteOptions } from "../../src/core/model/route-options.ts"
 import { signalsFrom } from "../../src/core/model/signal-table.ts"
 import type { TableUpdate } from "../../src/protocol/route-table.ts"
 import { temporaryFolder } from "../../src/tools/demo/leftovers.ts"
@@ -58,8 +60,11 @@ async function throughput(on: Contestant, off: Contestant, workload = ""): Promi
 
 type Comparisons = Readonly<Record<string, Parameters<typeof throughput>>>
 
-/** Turns on the signals that a control plane asks for during a rollout. */
-async function inspectTraffic(folder: string): Promise<void> {
+/** The options that a control plane sets during a rollout, and at all times. */
+const inspecting: RouteOptions = { inspect: signalsFrom("inspection") }
+const recording: RouteOptions = { usage: ["content", "protection"] }
+
+async function setOptions(folder: string, options: RouteOptions): Promise<void> {
   const socket = join(folder, "control.sock")
   const call = async (method: string, path: string, body?: object): Promise<unknown> => {
     const sent = request({ socketPath: socket, method, path }).end(JSON.stringify(body))
@@ -68,7 +73,7 @@ async function inspectTraffic(folder: string): Promise<void> {
     return json(response)
   }
   const { router: table } = ((await call("GET", "/state")) as { apps: { router: TableUpdate } }).apps
-  const routes = table.routes.map((route) => ({ ...route, inspect: signalsFrom("inspection") }))
+  const routes = table.routes.map((route) => ({ ...route, ...options }))
   await call("PUT", "/table", { app: "router", epoch: table.epoch, generation: table.generation + 1, routes })
 }
 
@@ -80,21 +85,23 @@ try {
   const sticky = "--sticky=cookie=user"
   const withFolder = async (
     name: string,
-    isInspected: boolean,
+    options: RouteOptions,
     ...flags: readonly string[]
   ): Promise<Contestant> => {
     const router = await start([`--dir=${join(dir, name)}`, ...flags])
-    if (isInspected) await inspectTraffic(join(dir, name))
+    await setOptions(join(dir, name), options)
     return router
   }
-  const [plain, counting] = [await withFolder("a", false), await withFolder("b", false, sticky)]
-  const router = await withFolder("c", true, sticky)
+  const [plain, counting] = [await withFolder("a", {}), await withFolder("b", {}, sticky)]
+  const router = await withFolder("c", inspecting, sticky)
   const comparisons = {
-    "samples, split per request": [await withFolder("d", true), plain],
+    "samples, split per request": [await withFolder("d", inspecting), plain],
     "visits and samples, sticky clients": [router, counting],
     "visits and samples, GraphQL": [router, counting, "graphql"],
-    "counting, split per request": [plain, await withFolder("e", false, "--max-endpoints=0")],
-    "counting, sticky clients": [counting, await withFolder("f", false, sticky, "--max-endpoints=0")],
+    "the usage record, split per request": [await withFolder("i", recording), plain],
+    "the usage record, sticky clients": [await withFolder("j", recording, sticky), counting],
+    "counting, split per request": [plain, await withFolder("e", {}, "--max-endpoints=0")],
+    "counting, sticky clients": [counting, await withFolder("f", {}, sticky, "--max-endpoints=0")],
   } satisfies Comparisons
   const withEarlier = async (checkout: string): Promise<Comparisons> => {
     const program = join(checkout, "bin/immunity")

@@ -95,7 +95,7 @@ export class TrackerUser {
     if (control.label === "Sign out" && this.#typos === 0) await this.#wait(between(0, 2 * minute))
   }
 
-  /** Retries once or twice after a failure, and then goes on with something else, at once or after a break. */
+  /** Retries once or twice after a failure, and then continues with something else, immediately or after a break. */
   async #insistOn(first: Control): Promise<void> {
     const browser = this.#browser
     const { url } = browser

@@ -1,5 +1,4 @@
 import type { Draft } from "../evolve/draft.ts"
-import { comparedPool } from "../instances/experiment-traffic.ts"
 import type { Symptom } from "../model/symptom.ts"
 import type { Instant } from "../model/time.ts"
 import { isFailure } from "../model/usage.ts"
@@ -10,7 +9,7 @@ import { isHeldForOutage, type Rollout } from "../state/rollout.ts"
 import { isExperimenting, type Suspicion, type UsageSuspicion, usageSuspicionOf } from "../state/suspicion.ts"
 import { handleLateFault } from "./late-faults.ts"
 import { carryOn, handleSharedHarm } from "./shared-harm.ts"
-import { endSuspicion, maxStepDuration, obstacleToPrevious, reportHarm } from "./suspicions.ts"
+import { endSuspicion, maxStepDuration, obstacleToContinue, reportHarm } from "./suspicions.ts"
 import { limitUsageSuspicion } from "./usage-faults.ts"
 import { verifiedUntil } from "./verification.ts"
 import { watchedIn, watchedUntil } from "./watch.ts"
@@ -67,14 +66,6 @@ function limitExperiment(
   const because = `${symptom.because}. The comparison with the previous release was inconclusive`
   reportHarm(draft, rollout, symptom, { cause: "unknown", because })
 }
-
-const obstacleToContinue = (draft: Draft, region: Region, rollout: Rollout): string | undefined =>
-  draft.limits.killed ??
-  (region.maintenance && "maintenance began") ??
-  obstacleToPrevious(draft.state, rollout) ??
-  (rollout.suspicion?.step === "comparison" && comparedPool(draft.state, region) === undefined
-    ? "the previous release is no longer kept"
-    : undefined)
 
 /** Whether the rollout has been stopped or completed by other means during an experiment. */
 function hasMovedOn({ phase, suspicion }: Rollout): boolean {

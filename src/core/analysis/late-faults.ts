@@ -75,7 +75,7 @@ function obstacleTo(draft: Draft, rollout: Rollout, symptom: Symptom): string | 
 const obstacleToRollback = (draft: Draft, rollout: Rollout): string | undefined =>
   obstacleToLateAction(draft, rollout) ?? whyPreviousCannotServe(draft, rollout)
 
-/** Why Immunity may not roll a live release back by itself, whatever the state of the previous one. */
+/** Why Immunity may not roll a live release back automatically, regardless of whether the previous one runs. */
 export function obstacleToLateAction(draft: Draft, rollout: Rollout): string | undefined {
   if (actionForHarm(rollout) !== "rollback") return "the decision table does not roll back for `history`"
   if (autonomyOf(draft, rollout, "rollback") !== "auto") return "autonomy.rollback is not auto"

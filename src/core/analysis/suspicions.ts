@@ -4,9 +4,9 @@ import type { Symptom } from "../model/symptom.ts"
 import { type Duration, formatTime } from "../model/time.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
-import type { Application } from "../state/application.ts"
+import type { Application, Region } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
-import type { AnySymptom, Cause, Experiment } from "../state/suspicion.ts"
+import { type AnySymptom, type Cause, type Experiment, usageSuspicionOf } from "../state/suspicion.ts"
 
 /** Suspicions of one release in one region that may lead to an experiment; later ones are only reported. */
 const maxExperiments = 4
@@ -39,7 +39,7 @@ export type Attribution = { readonly cause: Cause; readonly because: string }
 
 /** Why Immunity may not move traffic to the previous release by itself; undefined if it may. */
 export function obstacleToExperiment(draft: Draft, rollout: Rollout): string | undefined {
-  return obstacleToAnyExperiment(draft, rollout) ?? whyPreviousCannotServe(draft, rollout)
+  return obstacleToAnyExperiment(draft, rollout) ?? whyNotRunning(draft, rollout)
 }
 
 /** The same, whether or not the previous release is running. */
@@ -51,8 +51,22 @@ export function obstacleToAnyExperiment(draft: Draft, rollout: Rollout): string 
 
 /** Undefined if the previous release is allowed and ready to take traffic. */
 export function whyPreviousCannotServe(draft: Draft, rollout: Rollout): string | undefined {
-  const obstacle = draft.limits.killed ?? obstacleToPrevious(draft.state, rollout)
-  return obstacle ?? (isPreviousRunning(draft, rollout) ? undefined : "the previous release is not running")
+  return draft.limits.killed ?? obstacleToPrevious(draft.state, rollout) ?? whyNotRunning(draft, rollout)
+}
+
+const whyNotRunning = (draft: Draft, rollout: Rollout): string | undefined =>
+  isPreviousRunning(draft, rollout) ? undefined : "the previous release is not running"
+
+/** Why a running experiment must be abandoned. */
+export function obstacleToContinue(draft: Draft, region: Region, rollout: Rollout): string | undefined {
+  const needsPool = rollout.suspicion?.step === "comparison" || usageSuspicionOf(rollout) !== undefined
+  const isKept = [region.stable, ...region.kept].includes(rollout.from)
+  return (
+    draft.limits.killed ??
+    (region.maintenance && "maintenance began") ??
+    obstacleToPrevious(draft.state, rollout) ??
+    (needsPool && !isKept ? "the previous release is no longer kept" : undefined)
+  )
 }
 
 export function isPreviousRunning(draft: Draft, rollout: Rollout): boolean {
@@ -61,7 +75,7 @@ export function isPreviousRunning(draft: Draft, rollout: Rollout): boolean {
 }
 
 /** Why an experiment may not give requests to the previous release. It can change while the experiment runs. */
-export const obstacleToPrevious = (app: Application, rollout: Rollout): string | undefined =>
+const obstacleToPrevious = (app: Application, rollout: Rollout): string | undefined =>
   obstacleToReturn(app, rollout.phase.name === "succeeded" ? "after-rollout" : "withdrawal", rollout)?.because
 
 /** The likely cause of harm that the previous release shares; `finding` says how that was established. */

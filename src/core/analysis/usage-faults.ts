@@ -28,7 +28,7 @@ import {
   isPreviousRunning,
   maxStepDuration,
   obstacleToAnyExperiment,
-  obstacleToPrevious,
+  obstacleToContinue,
   reportHarm,
   startExperiment,
 } from "./suspicions.ts"
@@ -218,12 +218,7 @@ export function limitUsageSuspicion(draft: Draft, rollout: Rollout, suspicion: U
   if (!region || verifiedIn(draft.state, region, draft.at) !== rollout || isStopped)
     return endSuspicion(draft, rollout, "the release is no longer watched")
   if (step === "reported") return
-  const isKept = [region.stable, ...region.kept].includes(rollout.from)
-  const obstacle =
-    draft.limits.killed ??
-    (region.maintenance && "maintenance began") ??
-    obstacleToPrevious(draft.state, rollout) ??
-    (isKept ? undefined : "the previous release is no longer kept")
+  const obstacle = obstacleToContinue(draft, region, rollout)
   if (obstacle === undefined && draft.at < since + maxStepDuration) return
   const result =
     obstacle !== undefined

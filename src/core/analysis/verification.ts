@@ -9,6 +9,7 @@ import type { Application, Region } from "../state/application.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { usageSuspicionOf } from "../state/suspicion.ts"
+import { latestIn } from "./watch.ts"
 
 /** The releases of a region whose uses are recorded or compared; undefined while no record is kept there. */
 export function usageIn(app: Application, region: Region, now: Instant): RegionUsage | undefined {
@@ -39,14 +40,11 @@ export function usageIn(app: Application, region: Region, now: Instant): RegionU
   return { serving: serving?.number, verifications }
 }
 
-/** The release whose uses are judged: the one in progress, or else the stable one. A queued release ends nothing. */
+/** The release whose uses are judged: the latest, during its rollout and until the wait for use ends. */
 export function verifiedIn(app: Application, region: Region, now: Instant): Rollout | undefined {
-  if (app.removed || app.ahead || region.restore) return undefined
-  const active = activeIn(app, region)
-  if (active && active.phase.name !== "queued")
-    return isVerifiable(app, active) && isOpen(active) && regionPolicy(active).compare ? active : undefined
-  const stable = stableIn(app, region)
-  return stable && isVerifiable(app, stable) && now < (verifiedUntil(stable) ?? now) ? stable : undefined
+  const latest = latestIn(app, region)
+  if (!latest || !isVerifiable(app, latest)) return undefined
+  return isOpen(latest) || now < (verifiedUntil(latest) ?? now) ? latest : undefined
 }
 
 const isVerifiable = (app: Application, { purpose, from, policy, release }: Rollout): boolean =>

@@ -30,15 +30,23 @@ export const watchesOf = (app: Application, now: Instant): readonly Watch[] =>
     ]
   })
 
-/** The release in progress, or else the stable one until its watch ends. A queued release ends nothing. */
-export function watchedIn(app: Application, region: Region, now: Instant): Rollout | undefined {
+/** The release in progress if it is compared, or else the stable one. A queued release ends nothing. */
+export function latestIn(app: Application, region: Region): Rollout | undefined {
   if (app.removed || app.ahead || region.restore) return undefined
   const active = activeIn(app, region)
   if (active && active.phase.name !== "queued")
-    return usesHistory(active) && isOpen(active) && regionPolicy(active).compare ? active : undefined
+    return isOpen(active) && regionPolicy(active).compare ? active : undefined
   const stable = stableIn(app, region)
-  if (!stable || !usesHistory(stable) || app.quarantine[stable.release]) return undefined
-  return now < (watchedUntil(stable) ?? now) || stable.suspicion?.step === "comparison" ? stable : undefined
+  return stable && !app.quarantine[stable.release] ? stable : undefined
+}
+
+/** The latest release, during its rollout and until its watch ends. */
+export function watchedIn(app: Application, region: Region, now: Instant): Rollout | undefined {
+  const latest = latestIn(app, region)
+  if (!latest || !usesHistory(latest)) return undefined
+  const isWatched =
+    isOpen(latest) || now < (watchedUntil(latest) ?? now) || latest.suspicion?.step === "comparison"
+  return isWatched ? latest : undefined
 }
 
 /** Turning `memory_growth` off accepts any growth of memory. */

@@ -1,3 +1,4 @@
+import { plusCounts } from "../model/counts.ts"
 import type { Counts, Sides } from "../model/signals.ts"
 
 /** The counts of both sides over a comparison. */
@@ -17,15 +18,9 @@ export const addToTally = ({ strata, total }: Tally, weight: number, counts: Sid
 })
 
 const addSides = (a: Sides<Counts>, b: Sides<Counts>): Sides<Counts> => ({
-  canary: add(a.canary, b.canary),
-  baseline: add(a.baseline, b.baseline),
+  canary: plusCounts(a.canary, b.canary),
+  baseline: plusCounts(a.baseline, b.baseline),
 })
-
-function add(a: Counts, b: Counts): Counts {
-  const sum = { ...a }
-  for (const [feature, n] of Object.entries(b)) sum[feature] = (sum[feature] ?? 0) + n
-  return sum
-}
 
 export const sumOfTallies = (tallies: readonly Tally[]): Tally =>
   tallies

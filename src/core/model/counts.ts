@@ -10,3 +10,9 @@ export function largestCounts(all: readonly Counts[], limit: number): Counts {
 
 export const sumOf = <T>(items: readonly T[], read: (item: T) => number): number =>
   items.reduce((sum, item) => sum + read(item), 0)
+
+export function plusCounts(a: Counts, b: Counts): Counts {
+  const sum = { ...a }
+  for (const [key, count] of Object.entries(b)) sum[key] = (sum[key] ?? 0) + count
+  return sum
+}

@@ -28,3 +28,7 @@ export const quantileName = (q: number): string => `p${Number((q * 100).toFixed(
 /** `1 request`, `1,204 requests`. */
 export const countOfNoun = (n: number, noun: string): string =>
   `${formatCount(n)} ${noun}${n === 1 ? "" : "s"}`
+
+/** For instance `a, b, c and 2 more`. */
+export const listOf = (names: readonly string[], max = 3): string =>
+  names.slice(0, max).join(", ") + (names.length > max ? ` and ${names.length - max} more` : "")

@@ -1,4 +1,5 @@
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
+import { listOf } from "../model/format-numbers.ts"
 import type { InstanceId, JobId, RolloutNumber } from "../model/ids.ts"
 import type { Ahead, Application } from "../state/application.ts"
 import { type Fact, poolNumber, type ServerFacts } from "../state/input.ts"
@@ -74,7 +75,7 @@ export function refusedAsBehind({ app, ahead, removed }: Application): Refusal |
 
 /** The evidence of a stale journal, as a sentence without its full stop. */
 export const whyBehind = ({ seen }: Ahead): string =>
-  `the servers are ahead of the journal, which has no record of ${seen.slice(0, 3).join(", ")}${seen.length > 3 ? ` and ${seen.length - 3} more` : ""}: ` +
+  `the servers are ahead of the journal, which has no record of ${listOf(seen)}: ` +
   "the store was restored from an older backup, or the database lost writes"
 
 /** The remedy for a stale journal. */

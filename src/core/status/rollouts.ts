@@ -91,7 +91,7 @@ export const inProgress = (situation: Situation): readonly RolloutDescription[] 
     announcement: "none",
   }))
 
-/** The analysis goes on, but an operator who knows the release may decide sooner. */
+/** The analysis continues, but an operator who knows the release may decide sooner. */
 function adviceOnSuspected({ app, at }: Situation, rollout: Rollout): string | undefined {
   const stage = underway(rollout.phase) && rollout.lastEvaluation?.stage
   const suspected = accountOf(app, rollout).found.find(

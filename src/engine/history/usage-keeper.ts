@@ -37,11 +37,6 @@ export class UsageKeeper {
     this.#history = history
   }
 
-  /** The endpoints at which a region's latest release is still compared with the record. */
-  comparedIn(region: RegionName): readonly string[] {
-    return this.#regions.get(region)?.latest?.compared ?? []
-  }
-
   async update(logged: readonly WebErrors[], signal: AbortSignal): Promise<void> {
     const { state } = this.#ledger
     const wanted = new Map(

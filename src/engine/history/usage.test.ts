@@ -185,7 +185,7 @@ describe("a change that may be intended", () => {
 })
 
 describe("a good release stays live", () => {
-  it("when somebody mistypes a password five times", () => {
+  it("when a user mistypes a password five times", () => {
     const service = afterQuietRelease()
     service.respond = () => 401
     service.use(5, [1], [signIn], 70_000)
@@ -315,7 +315,7 @@ describe("during a rollout", () => {
     [2, true],
     [3, false],
   ])(
-    "with %d failed requests from a few sticky clients, an undecided window goes on: %s",
+    "with %d failed requests from a few sticky clients, an undecided window advances: %s",
     (failed, goesOn) => {
       const { world } = underUse(save, 200)
       const rollout = world.state.rollouts[3]

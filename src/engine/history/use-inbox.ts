@@ -49,7 +49,11 @@ export class UseInbox {
     return uses.toSorted((a, b) => a.at - b.at)
   }
 
-  /** Names the endpoints at which a region's latest release is still compared with its record. */
+  /** The endpoints at which a region's latest release is still compared with its record. */
+  comparedIn(app: AppName, region: RegionName): readonly string[] {
+    return this.#compared.get(routeName(app, region)) ?? []
+  }
+
   setCompared(app: AppName, region: RegionName, endpoints: readonly string[]): void {
     if (endpoints.length > 0) this.#compared.set(routeName(app, region), endpoints)
     else this.#compared.delete(routeName(app, region))

@@ -153,7 +153,11 @@ export class Watcher {
     const at = this.#clock.now()
     const periods = this.#history.traffic.recent(this.#ledger.app, region)
     const recent = { periods, workers: this.#processes.recent(region) }
-    const assessment = assess(watch, { ...known, recent, compared: this.#usage.comparedIn(region) }, at)
+    const assessment = assess(
+      watch,
+      { ...known, recent, compared: this.#history.traffic.uses.comparedIn(this.#ledger.app, region) },
+      at,
+    )
     known.latest = assessment
     known.assessedUntil = periods.at(-1)?.to
     if (assessment.symptom || suspicion)

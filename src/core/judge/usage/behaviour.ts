@@ -1,3 +1,4 @@
+import { plusCounts } from "../../model/counts.ts"
 import type { Counts } from "../../model/signals.ts"
 import { thresholds } from "../../model/thresholds.ts"
 import type { Duration } from "../../model/time.ts"
@@ -42,7 +43,7 @@ export function withUse(before: Behaviour, use: ReportedUse): Behaviour {
   // Only the last refusal of a series stays, and none if the client then succeeds.
   const mistake = (latest && at - latest.at < correctedWithin && latest.refusal) || []
   const add = (counts: Counts, matches: States): Counts =>
-    plus(plus(counts, ones(mistake.filter(matches), -1)), ones(states.filter(matches), 1))
+    plusCounts(without(counts, mistake.filter(matches)), ones(states.filter(matches), 1))
   const counts = add(before.counts, () => true)
   const clients = [use.client, use.origin].map((id): [number, ClientRecord] => {
     const outcomes = bounded(add(before.clients[id]?.outcomes ?? {}, isOutcome))
@@ -67,12 +68,12 @@ const recordOf = ({ kind, state, scope }: Trait, { client }: Use): TraitRecord =
 export function merged(older: Behaviour, newer: Behaviour): Behaviour {
   const clients = Object.entries(newer.clients).map(([id, own]): [string, ClientRecord] => [
     id,
-    { ...own, outcomes: plus(older.clients[Number(id)]?.outcomes ?? {}, own.outcomes) },
+    { ...own, outcomes: plusCounts(older.clients[Number(id)]?.outcomes ?? {}, own.outcomes) },
   ])
   const all = Object.entries<ClientRecord>({ ...older.clients, ...Object.fromEntries(clients) })
   return {
     ...samplesOf(older, newer),
-    counts: bounded(plus(older.counts, newer.counts)),
+    counts: bounded(plusCounts(older.counts, newer.counts)),
     clients: Object.fromEntries(
       all.length > limits.clients ? all.sort(([, a], [, b]) => b.at - a.at).slice(0, limits.clients) : all,
     ),
@@ -89,11 +90,13 @@ function samplesOf(older: Behaviour, newer: Behaviour): Pick<Behaviour, "samples
     // A sign of failure that was left out would look new, so fields give way to the other traits.
     if (!known && traits.size >= limits.traits * (key.startsWith("field ") ? 1 : 2)) continue
     const isPersonal = onlyClient !== undefined && (!known || known.onlyClient === onlyClient)
-    const states = plus(known?.states ?? {}, trait.states)
+    const states = plusCounts(known?.states ?? {}, trait.states)
     traits.set(key, { ...trait, states, ...(isPersonal && { onlyClient }) })
   }
   const samples = older.samples + newer.samples
-  const scopes = Object.fromEntries(Object.entries(plus(older.scopes, newer.scopes)).slice(0, limits.scopes))
+  const scopes = Object.fromEntries(
+    Object.entries(plusCounts(older.scopes, newer.scopes)).slice(0, limits.scopes),
+  )
   if (samples <= limits.samples) return { samples, scopes, traits: Object.fromEntries(traits) }
   const kept = [...traits].map(([key, trait]) => [key, { ...trait, states: halved(trait.states) }] as const)
   return {
@@ -106,15 +109,8 @@ function samplesOf(older: Behaviour, newer: Behaviour): Pick<Behaviour, "samples
 const ones = (states: readonly string[], each: number): Counts =>
   Object.fromEntries(states.map((state) => [state, each]))
 
-function plus(a: Counts, b: Counts): Counts {
-  const sum = { ...a }
-  for (const [state, added] of Object.entries(b)) {
-    const total = (sum[state] ?? 0) + added
-    if (total > 0) sum[state] = total
-    else delete sum[state]
-  }
-  return sum
-}
+const without = (counts: Counts, states: readonly string[]): Counts =>
+  Object.fromEntries(Object.entries(plusCounts(counts, ones(states, -1))).filter(([, n]) => n > 0))
 
 const isOutcome = anyOf(responses, is(sentToSignIn))
 

@@ -1,6 +1,6 @@
 import { sumOf } from "../../model/counts.ts"
 import type { Strength } from "../../model/finding.ts"
-import { countOfNoun } from "../../model/format-numbers.ts"
+import { countOfNoun, listOf } from "../../model/format-numbers.ts"
 import { outOf, type Proportion, rateOf } from "../../model/proportion.ts"
 import { thresholds } from "../../model/thresholds.ts"
 import type { Duration, Instant } from "../../model/time.ts"
@@ -155,12 +155,6 @@ function findingOf(group: Group, record: UsageRecord, verification: Verification
     logEvidence,
   }
 }
-
-const maxListed = 3
-
-export const listOf = (names: readonly string[]): string =>
-  names.slice(0, maxListed).join(", ") +
-  (names.length > maxListed ? ` and ${names.length - maxListed} more` : "")
 
 /** An error that no release up to `lastGood` has logged, and that followed at least two of these uses. */
 function newErrorBeside(

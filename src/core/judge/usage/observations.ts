@@ -29,7 +29,7 @@ export type Observed = {
   readonly observations: readonly Observation[]
 }
 
-/** A refusal depends on who asks and how, so a client can cause one by itself. */
+/** A refusal depends on the client and its request, so it need not be the fault of a release. */
 export const isRefusal = ({ path, onCanary }: ResponseRule): boolean =>
   path === responseRules.rejected.path || onCanary(sentToSignIn)
 
@@ -50,9 +50,10 @@ export function observedAt(
       if (!hasPast && !hasWorked(use) && !mayFailAsNewcomer(endpoint, record, use, rule)) return []
       return [{ ...use, shown: states.find(rule.onCanary), isSimilar: states.some(rule.onBaseline), hasPast }]
     })
-    const observations = all.filter((one, index) => {
-      return !(isRefusal(rule) && one.isSimilar && all.slice(index + 1).some((later) => corrects(later, one)))
-    })
+    const observations = all.filter(
+      (one, index) =>
+        !(isRefusal(rule) && one.isSimilar && all.slice(index + 1).some((later) => corrects(later, one))),
+    )
     return { endpoint, record, rule, before, observations }
   })
 }

@@ -1,3 +1,4 @@
+import { listOf } from "../../model/format-numbers.ts"
 import { thresholds } from "../../model/thresholds.ts"
 import type { Instant } from "../../model/time.ts"
 import {
@@ -15,7 +16,7 @@ import { count } from "../../responses/rules.ts"
 import { isWrite } from "../../responses/use.ts"
 import { isUsual, merged } from "./behaviour.ts"
 import { evidenceOn } from "./experiment.ts"
-import { findingsIn, listOf, observedIn, type UsageFinding } from "./findings.ts"
+import { findingsIn, observedIn, type UsageFinding } from "./findings.ts"
 import { isComparedWith } from "./update-record.ts"
 import type { Trial, UsageRecord } from "./usage-record.ts"
 

@@ -176,6 +176,23 @@ describe("a change that may be intended", () => {
     expect(service.status).toContain("responses lacked body.title")
   })
 
+  it.each([
+    [["content", "protection"], ["reported unknown"]],
+    [["content"], []],
+  ] as const)(
+    "includes a page that opens to anonymous users only if its signal is on: %j",
+    (inspected, story) => {
+      const access = (state: string): Outcome => ({
+        traits: { traits: [{ kind: "access", name: "", state }], scopes: [] },
+      })
+      const signals = { enabled: ["endpoints"], inspected, history: true, usage: true, accept: [] } as const
+      const service = afterQuietRelease(usagePolicy({ signals }), () => access("refused"))
+      service.respond = () => access("served")
+      service.use(2, team, [list])
+      expect(service.story).toEqual(story)
+    },
+  )
+
   it("is found on a single instance, where the previous release cannot run", () => {
     const service = afterQuietRelease(usagePolicy({}, { strategy: "recreate", size: 1 }), () => page())
     service.respond = () => ({ ...page("trace"), logs: "Render failed: template error" })

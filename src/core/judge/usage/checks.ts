@@ -47,13 +47,13 @@ const isEmptyValue = (rule: TraitRule, state: string): boolean =>
   rule.variant(state) === "empty" || (rule.variant(state) === "missing" && state !== absent)
 
 /** The rules about outcomes. During a rollout, a slowdown must be more than cold instances explain. */
-export function rulesOf({ tolerances, signals, isRollingOut }: Verification): readonly ResponseRule[] {
+export function rulesOf({ tolerances, isRollingOut }: Verification): readonly ResponseRule[] {
   const latencyMs = Math.max(
     tolerances.latencyMs,
     isRollingOut ? thresholds.warmth.slowdown : thresholds.usage.slow / 2,
   )
   return [...outcomeRules({ ...tolerances, latencyMs }), backAtSignIn].filter(
-    ({ signal, variant }) => signals.includes(signal) && !followsData(variant("") ?? ""),
+    ({ variant }) => !followsData(variant("") ?? ""),
   )
 }
 

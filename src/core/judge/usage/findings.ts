@@ -50,7 +50,8 @@ export function observedIn(record: UsageRecord, verification: Verification): rea
   const rules = rulesOf(verification)
   return Object.entries(record.trials[verification.rollout] ?? {}).flatMap(([endpoint, trial]) => {
     const known = record.endpoints[endpoint]
-    return known ? observedAt(endpoint, known, trial, rules) : []
+    const observed = known ? observedAt(endpoint, known, trial, rules) : []
+    return observed.filter(({ rule }) => verification.signals.includes(rule.signal))
   })
 }
 

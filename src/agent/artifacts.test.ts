@@ -28,6 +28,19 @@ it("an artifact is transferred to another server unchanged", async () => {
   await there.copy(digest, join(folder, "copy"))
 })
 
+it("links between packages work in a copy, even if they were absolute", async () => {
+  const [tree, copy] = [join(folder, "tree"), join(folder, "copy")]
+  mkdirSync(join(tree, "node_modules"))
+  symlinkSync("../bin", join(tree, "node_modules", "relative"))
+  symlinkSync(join(tree, "bin"), join(tree, "node_modules", "absolute"))
+  const artifacts = artifactFolder(join(folder, "here"))
+  const { digest } = await artifacts.add(tree)
+  await discard(tree)
+  await artifacts.copy(digest, copy)
+  for (const link of ["relative", "absolute"])
+    expect(readFileSync(join(copy, "node_modules", link, "run"), "utf8")).toBe("#!/bin/sh\n")
+})
+
 it("a tree that is broken, or not that of its digest, is rejected", async () => {
   const [here, there] = [artifactFolder(join(folder, "here")), artifactFolder(join(folder, "there"))]
   const { digest } = await here.add(join(folder, "tree"))

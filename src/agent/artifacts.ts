@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto"
 import { chmodSync, lstatSync, mkdirSync, symlinkSync } from "node:fs"
 import { mkdir, readdir, readFile, readlink, rename, rm, stat } from "node:fs/promises"
-import { dirname, join, normalize, relative, resolve, sep } from "node:path"
+import { dirname, isAbsolute, join, normalize, relative, resolve, sep } from "node:path"
 import type { Digest } from "../core/model/ids.ts"
 import type { Instant } from "../core/model/time.ts"
 import { writeAtomically } from "../lib/atomic-file.ts"
@@ -186,8 +186,12 @@ async function describe(root: string): Promise<readonly ManifestEntry[]> {
       const target = nameOf(await readlink(onDisk(full), { encoding: "buffer" }))
       const points = relative(root, resolve(dirname(full), target))
       if (points === ".." || points.startsWith(`..${sep}`))
-        throw new Error(`${path} links to ${target}, outside of the artifact`)
-      entries.push({ path, kind: "link", target })
+        throw new Error(
+          `${path} links to ${target}, outside of the artifact; set build.output to a folder that contains both, or copy the target`,
+        )
+      // An absolute link would lead to the build's folder, which is removed.
+      const portable = isAbsolute(target) ? relative(dirname(full), target) || "." : target
+      entries.push({ path, kind: "link", target: portable })
       continue
     }
     if (!stat.isFile())

@@ -55,10 +55,13 @@ export async function runBuild(
   const runtime =
     isImage && spec.command === undefined
       ? undefined
-      : await runtimes?.forBuild({ app, tree, variables: variables ?? {}, hasArtifacts }, signal)
+      : await runtimes?.forBuild(
+          { app, tree, folder: spec.folder, variables: variables ?? {}, hasArtifacts },
+          signal,
+        )
   if (runtime?.kind === "failed") return runtime
   if (runtime) log.write(Buffer.from(`immunity: using Node ${runtime.version}, because ${runtime.because}\n`))
-  const packages = await cache.find(tree, spec.command, variables, runtime?.version)
+  const packages = await cache.find(tree, spec, variables, runtime?.version)
   if (packages && (await cache.restore(app, packages, tree, workspace)))
     log.write(
       Buffer.from(

@@ -160,6 +160,18 @@ describe("builds and tests", () => {
     expect(await installed("two", "2")).toBe(true)
   })
 
+  it.each<[string, Record<string, string>, Partial<Build>]>([
+    ["an npm or Yarn workspace", { "package.json": '{ "workspaces": ["apps/*"] }' }, {}],
+    ["a pnpm workspace", { "pnpm-workspace.yaml": "packages: [apps/*]" }, {}],
+    ["an application below build.root", {}, { folder: "apps/web" }],
+    ["an output with packages of its own", {}, { output: "apps/web" }],
+  ])("installs all packages each time for %s", async (_, files, more) => {
+    const install =
+      "test -d node_modules || { mkdir -p node_modules apps/web/node_modules; touch node_modules/a apps/web/node_modules/b; }; cat apps/web/node_modules/b"
+    const again = async () => because(await end(await start(install, more, { "yarn.lock": "", ...files })))
+    expect([await again(), await again()]).toEqual(["built", "built"])
+  })
+
   it("passes network settings only to builds with network access", async () => {
     process.env.NODE_EXTRA_CA_CERTS ??= "/nowhere.pem"
     const script = 'echo "certificates: $NODE_EXTRA_CA_CERTS"'

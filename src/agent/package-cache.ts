@@ -4,6 +4,7 @@ import { lstat, readFile, rename } from "node:fs/promises"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import type { AppName, Digest } from "../core/model/ids.ts"
+import type { JobSpec } from "../core/state/effects.ts"
 import { readJson, writeAtomically } from "../lib/atomic-file.ts"
 import type { Artifacts } from "../ports/artifacts.ts"
 import { discard } from "./artifacts.ts"
@@ -18,6 +19,7 @@ const kinds = [
   { folder: ".packages", locks: ["requirements.txt", "pyproject.toml"], others: [] },
 ] as const
 
+type Build = Pick<Extract<JobSpec, { kind: "build" }>, "command" | "output" | "folder">
 type CacheEntry = { readonly key: string; readonly digest: Digest }
 type PackageFolder = { readonly folder: string; readonly key: string }
 
@@ -40,11 +42,14 @@ export class PackageCache {
    */
   async find(
     tree: string,
-    command: string | undefined,
+    { command, output, folder: application }: Build,
     variables: Readonly<Record<string, string>> = {},
     node: string = process.versions.node,
   ): Promise<PackageFolder | undefined> {
+    // The artifact must hold the whole install in one folder. A workspace's is spread over its packages.
+    if (application !== undefined || join(tree, output, ".") !== tree) return undefined
     for (const { folder, locks, others } of kinds) {
+      if (folder === "node_modules" && (await isWorkspace(tree))) continue
       if (!command?.includes(folder) || (await exists(join(tree, folder)))) continue
       const read = (name: string) => plainFile(join(tree, name))
       if ((await Promise.all(locks.map(read))).every((text) => text === undefined)) continue
@@ -91,6 +96,14 @@ export class PackageCache {
   #file(app: AppName): string {
     return join(this.#dir, `${createHash("sha256").update(app).digest("hex").slice(0, 32)}.json`)
   }
+}
+
+async function isWorkspace(tree: string): Promise<boolean> {
+  const read = async (name: string) => (await plainFile(join(tree, name)))?.toString() ?? ""
+  return (
+    /"workspaces"\s*:/.test(await read("package.json")) ||
+    /^["']?packages\b/m.test(await read("pnpm-workspace.yaml"))
+  )
 }
 
 const exists = (path: string): Promise<boolean> =>

@@ -28,6 +28,7 @@ it.each([
   ["release.timeout is 500ms", { release: { run: "x", timeout: "500ms" } }],
   ["release.timeout is 25h", { release: { run: "x", timeout: "25h" } }],
   ['"var/cache" overlaps run.data "var"', { run: { data: "var", writable: "var/cache" } }],
+  ["a folder above that of immunity.yaml", { build: { root: "../api" } }],
   ["PATH is reserved", { build: { config: ["PATH"] } }],
   ["from 1MB", { processes: { worker: { start: "x", memory: "0.5MB" } } }],
   [
@@ -112,4 +113,14 @@ it("accepts a quoted version, CR line endings and numbers in build.env", () => {
   expect(readPolicy(text, { file: "immunity.yaml" })).toMatchObject({
     policy: { build: { env: { V: "1.10" } } },
   })
+})
+
+it("rejects a build.root outside the repository, and names the way to its top", () => {
+  const from = (folder: string): Read =>
+    readPolicy(JSON.stringify({ ...base, build: { root: "../.." } }), { file: "immunity.yaml", folder })
+  expect(from("apps/web")).toMatchObject({ policy: { build: { root: "../.." } } })
+  expect(from("web")).toEqual({
+    problems: mentioning("build.root ../.. is outside the repository; the file is in web, so the top is .."),
+  })
+  expect(from("")).toEqual({ problems: mentioning("remove build.root") })
 })

@@ -1,3 +1,5 @@
+import { posix } from "node:path"
+import { layoutOf } from "../core/model/build-root.ts"
 import type { Policy } from "../core/model/policy.ts"
 import { featuresOf } from "../core/model/routers.ts"
 import { isReservedVariable } from "../core/releases/job-variables.ts"
@@ -44,6 +46,15 @@ function checkStart(yaml: Yaml, { start, static: site, build }: File): void {
       ["static"],
       "static cannot add its web server to an image from CI; remove build.by, or use start",
     )
+}
+
+export function checkBuildRoot(yaml: Yaml, { build }: File, folder: string): void {
+  if (layoutOf(folder, build?.root)) return
+  const fix =
+    folder === ""
+      ? "the file is at its top, so remove build.root"
+      : `the file is in ${folder}, so the top is ${posix.relative(`/${folder}`, "/")}`
+  yaml.problem("C102", ["build", "root"], `build.root ${build?.root} is outside the repository; ${fix}`)
 }
 
 function checkFolders(yaml: Yaml, { run: { writable = [], data = [] } = {} }: File): void {

@@ -12,6 +12,11 @@ build:
   about: How a commit becomes an artifact.
   otherwise: the files of the commit are the artifact
   example: { command: npm ci && npm run build, network: allowed }
+build.root:
+  about: A folder above this file, such as the root of a workspace, that is built and released instead of the file's own. Every command and path in the file is then relative to it.
+  see: deploy/repositories.md#workspaces-and-monorepos
+  default: .
+  example: ../..
 build.command:
   about: The command that builds the application, in a fresh checkout.
   example: make

@@ -5,7 +5,7 @@ import { checkAws } from "./check-aws.ts"
 import { checkDecisions } from "./check-decisions.ts"
 import { checkImage } from "./check-image.ts"
 import { checkIngress } from "./check-ingress.ts"
-import { checkRecreate, checkRuntime } from "./check-runtime.ts"
+import { checkBuildRoot, checkRecreate, checkRuntime } from "./check-runtime.ts"
 import { Yaml } from "./document.ts"
 import { endpointMetricProblem, uncountedVisitors } from "./endpoint-metrics.ts"
 import { failureProblems } from "./failures.ts"
@@ -38,11 +38,15 @@ export type Read =
 
 /**
  * Reads immunity.yaml of one commit, with the server's pins on top, as a policy. Any error is reported with
- * its position, and there is no policy then.
+ * its position, and there is no policy then. `folder` is the file's in its repository, if that is known.
  */
 export function readPolicy(
   text: string,
-  options: { readonly file: string; readonly pins?: string | undefined },
+  options: {
+    readonly file: string
+    readonly pins?: string | undefined
+    readonly folder?: string | undefined
+  },
 ): Read {
   const yaml = new Yaml(text, options.file)
   yaml.takeAsWritten(["run", "env"])
@@ -62,6 +66,7 @@ export function readPolicy(
   visitorsAreCounted(yaml, effective)
   addressConflicts(yaml, effective)
   checkRuntime(yaml, file)
+  if (options.folder !== undefined) checkBuildRoot(yaml, file, options.folder)
   checkImage(yaml, effective)
   checkSchedules(yaml, file)
   checkTypography(yaml, file)

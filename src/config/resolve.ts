@@ -93,6 +93,7 @@ function policyOf(file: File): Policy {
 }
 
 const buildOf = ({ build = {} }: File): Policy["build"] => ({
+  ...(build.root?.startsWith("..") ? { root: build.root } : {}),
   command: build.command,
   output: build.output ?? ".",
   network: build.network ?? "none",

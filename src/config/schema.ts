@@ -1,4 +1,5 @@
 import { type Static, Type } from "typebox"
+import { buildRootPattern } from "../core/model/build-root.ts"
 import { maxima } from "../core/model/maxima.ts"
 import { type SignalName, signalNames } from "../core/model/signal-table.ts"
 import { BrowserPages } from "../ports/browser-pages.ts"
@@ -349,6 +350,12 @@ export const FileSchema = Type.Object(
     build: maybe(
       Type.Object(
         {
+          root: maybe(
+            Type.String({
+              pattern: buildRootPattern,
+              description: "a folder above that of immunity.yaml, such as .. or ../..",
+            }),
+          ),
           command: maybe(command),
           dockerfile: maybe(
             Type.String({

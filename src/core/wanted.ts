@@ -20,6 +20,7 @@ import {
   targetWeights,
   trafficStep,
 } from "./instances/traffic.ts"
+import { layoutOf } from "./model/build-root.ts"
 import { isEndpointMetric } from "./model/endpoint-metrics.ts"
 import { freezeChanges } from "./model/freeze.ts"
 import type { JobId } from "./model/ids.ts"
@@ -104,6 +105,7 @@ const builds = (app: Application): readonly Effect[] =>
     const network = policy.build.network ?? "none"
     const origin = originOf(app.source.url, commit.at)
     const given = image === undefined ? {} : { image }
+    const folder = layoutOf(app.source.folder, policy.build.root)?.folder
     const buildSpec = {
       kind: "build",
       id: job,
@@ -112,6 +114,7 @@ const builds = (app: Application): readonly Effect[] =>
       commit: commit.id,
       origin,
       ...given,
+      ...(folder && { folder }),
       ...(isHotfix(app, commit.id) && { hotfix: true }),
       ...(dockerfile === undefined ? {} : { dockerfile }),
     } as const

@@ -66,6 +66,8 @@ export type ReadPolicy = (
   text: string | undefined,
   pins: string | undefined,
   app: AppName,
+  /** The file's folder in its repository, which is "" at the top; absent: unknown. */
+  folder?: string,
 ) =>
   | { readonly policy: Policy }
   /** `meantFor`: the application that the file names, when it is another one. */

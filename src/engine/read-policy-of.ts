@@ -7,12 +7,12 @@ import type { Dependencies, ReadPolicy } from "./dependencies.ts"
 export async function policyReader(
   { policies, readPolicy }: Pick<Dependencies, "policies" | "readPolicy">,
   app: AppName,
-  { preview }: Source,
+  { preview, folder = "" }: Source,
 ): Promise<(text: string | undefined) => ReturnType<ReadPolicy>> {
   const of = preview?.of ?? app
   const pins = await policies.get(of)
   return (text) => {
-    const read = readPolicy(text, pins, of)
+    const read = readPolicy(text, pins, of, folder)
     return preview && "policy" in read ? { policy: previewPolicy(read.policy, app, preview) } : read
   }
 }

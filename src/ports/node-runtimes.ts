@@ -8,6 +8,8 @@ export type RuntimeRequest = {
   readonly app: AppName
   /** The commit's files. */
   readonly tree: string
+  /** The application's folder in the tree, whose files come first; absent: the tree itself. */
+  readonly folder?: string | undefined
   readonly variables: Readonly<Record<string, string>>
   /** Whether the application was built on this server before. */
   readonly hasArtifacts: boolean

@@ -11,6 +11,7 @@ export type SeenCommit = {
   readonly committedAt: Instant
   /**
    * Paths that differ from the commit before; the oldest of several is compared with the last known commit.
+   * They are relative to the build's root, and leave out folders that the application does not use.
    */
   readonly changed: readonly string[]
   /** The text of immunity.yaml at that commit; undefined when there is none. */
@@ -43,6 +44,6 @@ export interface CommitSource {
     head: CommitId,
     signal: AbortSignal,
   ): Promise<readonly CommitId[]>
-  /** A tar of the tree at exactly this commit (`git archive`). */
+  /** A tar of the build's root at exactly this commit (`git archive`). */
   archive(source: Source, commit: CommitId, signal: AbortSignal): Promise<Readable>
 }

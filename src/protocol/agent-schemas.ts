@@ -165,6 +165,7 @@ const Job = Type.Union([
     commit,
     origin: Type.Optional(Origin),
     image: Type.Optional(text),
+    folder: Type.Optional(Type.String({ maxLength: 20_000, pattern: "^(?!(.*/)?\\.\\.(/|$))" })),
     command: Type.Optional(text),
     output: text,
     network: Type.Union([Type.Literal("none"), Type.Literal("allowed")]),

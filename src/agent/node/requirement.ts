@@ -3,13 +3,8 @@ import satisfies from "semver/functions/satisfies.js"
 import minVersion from "semver/ranges/min-version.js"
 import validRange from "semver/ranges/valid.js"
 
-/** The places in which a commit can name its Node, strongest first. */
-export type Declarations = {
-  readonly "build.env.NODE_VERSION"?: string | undefined
-  readonly ".nvmrc"?: string | undefined
-  readonly ".node-version"?: string | undefined
-  readonly "engines.node in package.json"?: string | undefined
-}
+/** The content of each place in which a commit can name its Node, strongest first. */
+export type Declarations = readonly (readonly [source: string, content: string | undefined])[]
 
 export type Requirement = { readonly source: string; readonly text: string; readonly range: string }
 
@@ -25,7 +20,7 @@ const anyVersion = /^(?:lts\/\*|lts\/latest|lts|node|stable|latest|current|syste
 
 /** Undefined if the commit names no version. Throws if the strongest declaration is not one. */
 export function requirementIn(declarations: Declarations): Requirement | undefined {
-  for (const [source, content] of Object.entries(declarations)) {
+  for (const [source, content] of declarations) {
     const lines = (content ?? "").split(/[\r\n]/).map((line) => line.replace(/#.*/, "").trim())
     const text = lines.find((line) => line !== "")
     if (text === undefined) continue
@@ -36,7 +31,7 @@ export function requirementIn(declarations: Declarations): Requirement | undefin
     const range = anyVersion.test(name) ? "*" : validRange(String(line?.[1] ?? name), { loose: true })
     if (range !== null) return { source, text, range }
     // Package managers ignore an invalid range too.
-    if (source === "engines.node in package.json") continue
+    if (source.startsWith("engines.node")) continue
     throw new Error(
       `${source} is ${JSON.stringify(text.slice(0, 60))}, which is not a Node version; write one such as 22`,
     )

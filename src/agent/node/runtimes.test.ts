@@ -31,6 +31,7 @@ function server() {
     })
   const build = (files: Record<string, string | Buffer>, more = {}, nodes = open()) => {
     const tree = testFolder()
+    mkdirSync(join(tree, "web"))
     for (const [name, text] of Object.entries(files)) writeFileSync(join(tree, name), text)
     return nodes.forBuild(
       { app: "shop", tree, variables: {}, hasArtifacts: false, ...more },
@@ -61,6 +62,15 @@ describe("the Node of a build", () => {
   it("follows NODE_VERSION before the files", async () => {
     expect(await server().build({ ".nvmrc": "99" }, { variables: { NODE_VERSION: "18" } })).toMatchObject({
       version: "18.19.0",
+    })
+  })
+
+  it("follows the application's folder before the root", async () => {
+    const chosen = (files: Record<string, string>) =>
+      server().build({ ".nvmrc": "18", ...files }, { folder: "web" })
+    expect(await chosen({})).toMatchObject({ version: "18.19.0" })
+    expect(await chosen({ "web/package.json": engines("20")["package.json"] })).toMatchObject({
+      because: "engines.node in web/package.json asks for 20",
     })
   })
 

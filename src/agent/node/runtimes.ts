@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process"
-import { lstat, mkdir, readFile } from "node:fs/promises"
+import { mkdir } from "node:fs/promises"
 import { dirname, join } from "node:path"
 import { promisify } from "node:util"
 import type { AppName } from "../../core/model/ids.ts"
@@ -7,6 +7,7 @@ import { readJson, writeAtomically } from "../../lib/atomic-file.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { KeyedQueue } from "../../lib/serial-queue.ts"
 import type { BuildRuntime, NodeRuntimes, RuntimeRequest } from "../../ports/node-runtimes.ts"
+import { readDeclaration } from "./declaration.ts"
 import { type InstalledNode, installedNodes } from "./installed.ts"
 import { type Declarations, firstSuitable, majorToFetch, requirementIn } from "./requirement.ts"
 
@@ -24,7 +25,6 @@ export type NodeRuntimeParts = {
 const fetchTimeoutMs = 10 * 60_000
 /** An instance that is being restarted must not wait for a fetch that has just failed. */
 const refetchAfterMs = 10 * 60_000
-const maxDeclarationBytes = 1024 ** 2
 
 const own: InstalledNode = { version: process.versions.node, folder: dirname(process.execPath) }
 const majorOf = (version: string): number => Number.parseInt(version, 10)
@@ -130,20 +130,18 @@ export class ServerNodes implements NodeRuntimes {
   }
 }
 
-async function declarationsIn({ tree, variables }: RuntimeRequest): Promise<Declarations> {
-  // A link could lead to a file of the server, whose first line an error would quote.
-  const read = async (name: string): Promise<string | undefined> => {
-    const file = await lstat(join(tree, name)).catch(() => undefined)
-    if (!file?.isFile() || file.size > maxDeclarationBytes) return undefined
-    const bytes = await readFile(join(tree, name))
-    return new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8").decode(bytes)
-  }
-  return {
-    "build.env.NODE_VERSION": variables.NODE_VERSION,
-    ".nvmrc": await read(".nvmrc"),
-    ".node-version": await read(".node-version"),
-    "engines.node in package.json": enginesIn(await read("package.json")),
-  }
+async function declarationsIn({ tree, folder, variables }: RuntimeRequest): Promise<Declarations> {
+  const read = (path: string) => readDeclaration(tree, path)
+  const inFolder = async (prefix: string): Promise<Declarations> => [
+    [`${prefix}.nvmrc`, await read(`${prefix}.nvmrc`)],
+    [`${prefix}.node-version`, await read(`${prefix}.node-version`)],
+    [`engines.node in ${prefix}package.json`, enginesIn(await read(`${prefix}package.json`))],
+  ]
+  return [
+    ["build.env.NODE_VERSION", variables.NODE_VERSION],
+    ...(folder === undefined ? [] : await inFolder(`${folder}/`)),
+    ...(await inFolder("")),
+  ]
 }
 
 /** The package manager reports a file that is not valid. */

@@ -1,4 +1,5 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import { dirname, resolve } from "node:path"
 import type { Command } from "commander"
 import { printProblems } from "../../config/problem.ts"
 import { publishedSchema } from "../../config/published-schema.ts"
@@ -8,6 +9,7 @@ import { decodeText } from "../../core/model/decode-text.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { treatments } from "../../core/rollout/treatment.ts"
 import { exit, Stop } from "../../lib/exit.ts"
+import { repositoryAt } from "../../lib/local-repository.ts"
 import { line } from "../../lib/terminal.ts"
 import { addInitCommand } from "../../tools/init/command.ts"
 import { conflictsWith, deployedApps } from "../../tools/init/deployed-apps.ts"
@@ -39,7 +41,7 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
     if (!existsSync(file)) throw new Stop(exit.usage, `${file} does not exist; create it with: immunity init`)
     if (statSync(file).isDirectory()) throw new Stop(exit.usage, `${file} is a folder; specify a file`)
     const text = decodeText(readFileSync(file))
-    const read = readPolicy(text, { file })
+    const read = readPolicy(text, { file, folder: repositoryAt(dirname(resolve(file)))?.folder })
     return {
       file,
       text,

@@ -81,6 +81,8 @@ export type TimeoutPolicy = { readonly response?: Duration | undefined; readonly
 export type SurgePolicy = { readonly budget: Duration; readonly then: "release" | "approve" }
 
 export type BuildPolicy = {
+  /** The way up from the file's folder to the tree of the build, such as `../..`; absent: that folder. */
+  readonly root?: string | undefined
   /** Run through `sh -c` in a one-use workspace; absent: the checkout itself is the artifact. */
   readonly command?: string | undefined
   /** The folder of the workspace that becomes the artifact; `.` by default. */

@@ -93,6 +93,8 @@ export type JobSpec = {
       readonly origin?: Origin | undefined
       /** Take this image of a registry instead of building one. */
       readonly image?: string | undefined
+      /** The application's folder in the tree, where `BuildPolicy.root` makes that a larger one. */
+      readonly folder?: string | undefined
       readonly command: string | undefined
       readonly output: string
       readonly network: "none" | "allowed"

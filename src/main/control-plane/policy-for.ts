@@ -6,12 +6,13 @@ export function policyFor(
   text: string | undefined,
   pins: string | undefined,
   app: string,
+  folder?: string,
 ): ReturnType<ReadPolicy> {
   if (text === undefined)
     return {
       problems: ["there is no immunity.yaml at this commit; commit the file that immunity init writes"],
     }
-  const read = readPolicy(text, { file: "immunity.yaml", pins })
+  const read = readPolicy(text, { file: "immunity.yaml", pins, folder })
   if ("problems" in read) {
     return {
       problems: read.problems

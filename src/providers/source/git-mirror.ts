@@ -1,4 +1,5 @@
 import { existsSync } from "node:fs"
+import { posix } from "node:path"
 import { addAbortSignal, type Readable, Transform } from "node:stream"
 import { decodeText } from "../../core/model/decode-text.ts"
 import type { CommitId } from "../../core/model/ids.ts"
@@ -22,6 +23,19 @@ export type Mirror = {
   readonly run: (run: GitRun) => Promise<GitResult>
 }
 
+/** The paths below `root`, which is "" for the whole repository, except those below an `unused` folder. */
+export type Scope = { readonly root: string; readonly unused: readonly string[] }
+
+/** The path is bytes in latin1. */
+export type Entry = {
+  readonly mode: string
+  readonly id: string
+  readonly size: number
+  readonly path: string
+}
+
+export const submoduleMode = "160000"
+
 /** Whether the mirror contains the commit. */
 export async function hasCommit(mirror: Mirror, commit: CommitId, signal: AbortSignal): Promise<boolean> {
   if (!existsSync(mirror.dir)) return false
@@ -29,26 +43,25 @@ export async function hasCommit(mirror: Mirror, commit: CommitId, signal: AbortS
   return code === 0
 }
 
-/**
- * The newest `limit` commits on the branch that are not in `since`, oldest first; for a folder, only commits
- * that change it.
- */
+/** The newest `limit` commits on the branch that change the scope and are not in `since`, oldest first. */
 export async function commitsBetween(
   mirror: Mirror,
   since: CommitId | undefined,
   head: CommitId,
   limit: number,
   signal: AbortSignal,
-  folder?: string,
+  { root, unused }: Scope,
 ): Promise<readonly CommitId[]> {
   const args = [
+    "--no-literal-pathspecs",
     "rev-list",
     "--first-parent",
     `--max-count=${Math.max(1, Math.floor(limit))}`,
     head,
     ...(since === undefined ? [] : [`^${since}`]),
     "--",
-    ...(folder === undefined ? [] : [folder]),
+    ...(root === "" ? [] : [`:(literal)${root}`]),
+    ...unused.map((folder) => `:(literal,exclude)${folder}`),
   ]
   const out = await local(mirror, args, signal)
   return out
@@ -78,7 +91,7 @@ export async function notInHistory(
   return commits.filter((commit) => missing.has(commit))
 }
 
-/** The details of one commit. With `since`, its changes include those since that commit. */
+/** One commit, with all paths that it changes in the repository. With `since`, also those since that commit. */
 export async function readCommit(
   mirror: Mirror,
   commit: CommitId,
@@ -114,7 +127,7 @@ export async function readCommit(
     author: line(author, 200),
     email: line(email, 200),
     committedAt: Number(at) * 1_000,
-    changed: inFolder([...new Set([...changed, ...before])], folder).sort(),
+    changed: [...new Set([...changed, ...before])].sort(),
     config: await configAt(mirror, commit, signal, folder),
   }
 }
@@ -173,25 +186,50 @@ async function changedIn(
     .toString("utf8")
     .split("\0")
     .filter((path) => path !== "")
-    .slice(0, mirror.limits.paths)
 }
 
-const inFolder = (paths: readonly string[], folder: string | undefined): string[] =>
-  folder === undefined
-    ? [...paths]
-    : paths.flatMap((path) => (path.startsWith(`${folder}/`) ? [path.slice(folder.length + 1)] : []))
+export async function entriesOf(
+  mirror: Mirror,
+  commit: CommitId,
+  signal: AbortSignal,
+): Promise<readonly Entry[]> {
+  const args = ["ls-tree", "-r", "-z", "--long", "--full-tree", commit]
+  return (await local(mirror, args, signal, 256 * megabyte))
+    .toString("latin1")
+    .split("\0")
+    .flatMap((line) => {
+      const [, mode, id, size, path] = /^(\d+) \w+ ([0-9a-f]+) +(\d+|-)\t(.*)$/s.exec(line) ?? []
+      return mode && id && path ? [{ mode, id, size: Number(size), path }] : []
+    })
+}
+
+/** The content of each object, in order. */
+export async function readBlobs(
+  mirror: Mirror,
+  ids: readonly string[],
+  signal: AbortSignal,
+): Promise<readonly Buffer[]> {
+  const input = Buffer.from(ids.map((id) => `${id}\n`).join(""))
+  const out = await local(mirror, ["cat-file", "--batch"], signal, 256 * megabyte, input)
+  let at = 0
+  return ids.map(() => {
+    const start = out.indexOf("\n", at) + 1
+    const end = start + Number(out.toString("latin1", at, start).split(" ")[2])
+    at = end + 1
+    return out.subarray(start, end)
+  })
+}
 
 /** A symbolic link is not followed and does not count as a configuration. */
-async function configAt(
+export async function configAt(
   mirror: Mirror,
   commit: CommitId,
   signal: AbortSignal,
   folder: string | undefined,
 ): Promise<string | undefined> {
-  const tree = folder === undefined ? commit : `${commit}:${folder}`
-  const args = ["ls-tree", "-z", "--long", tree, "--", "immunity.yaml"]
+  const args = ["ls-tree", "-z", "--long", commit, "--", posix.join(folder ?? "", "immunity.yaml")]
   const entry = (await local(mirror, args, signal)).toString("utf8")
-  const found = /^100(?:644|755) blob ([0-9a-f]{40,64}) +([0-9]+)\timmunity\.yaml\0$/.exec(entry)
+  const found = /^100(?:644|755) blob ([0-9a-f]{40,64}) +([0-9]+)\t[^\0]+\0$/.exec(entry)
   const [, blob, size] = found ?? []
   if (blob === undefined) return undefined
   const { configBytes } = mirror.limits
@@ -205,9 +243,11 @@ async function local(
   args: readonly string[],
   signal: AbortSignal,
   limit = 4 * megabyte,
+  input?: Buffer,
 ): Promise<Buffer> {
-  const result = await send(mirror, args, signal, limit)
-  if (result.code !== 0) throw new Error(`git ${args[0]} failed in ${mirror.dir}: ${result.said}`)
+  const result = await send(mirror, args, signal, limit, input)
+  const command = args.find((word) => !word.startsWith("-"))
+  if (result.code !== 0) throw new Error(`git ${command} failed in ${mirror.dir}: ${result.said}`)
   return result.out
 }
 
@@ -216,7 +256,8 @@ const send = (
   args: readonly string[],
   signal: AbortSignal,
   limit: number,
-): Promise<GitResult> => run({ args, dir, timeoutMs: limits.queryMs, limit, signal })
+  input?: Buffer,
+): Promise<GitResult> => run({ args, dir, timeoutMs: limits.queryMs, limit, signal, input })
 
 /** Shortens untrusted text to one line. */
 const line = (text: string, length: number): string =>

@@ -394,3 +394,54 @@ describe("a hostile repository", () => {
     }
   })
 })
+
+describe("an application with build.root", () => {
+  const file = "build: { root: ../.. }"
+  const web = () => ({ ...papi(), folder: "js/apps/web" })
+  const workspace = () =>
+    commit("first", {
+      "js/package.json": '{ "workspaces": ["apps/*", "packages/*"] }',
+      "js/apps/web/immunity.yaml": file,
+      "js/apps/web/package.json": '{ "dependencies": { "db": "*" } }',
+      "js/apps/api/package.json": '{ "name": "api" }',
+      "js/packages/db/package.json": '{ "name": "db" }',
+      outside: "1",
+    })
+  const changes = async (since: string | undefined, head: string, limits = {}) =>
+    (await source(limits).commits(web(), since, head, 20, signal)).map(({ subject, changed }) => [
+      subject,
+      ...changed,
+    ])
+
+  it("gets the commits that change its folder, its packages or shared files", async () => {
+    const first = workspace()
+    commit("api", { "js/apps/api/a": "1" })
+    commit("both", { "js/apps/api/a": "2", "js/packages/db/migrations/1.sql": "1" })
+    commit("outside", { outside: "2" })
+    const last = commit("lock", { "js/package-lock.json": "{}" })
+    const head = commit("api again", { "js/apps/api/a": "3" })
+    expect(await changes(first, head, { paths: 1 })).toEqual([
+      ["both", "packages/db/migrations/1.sql"],
+      ["lock", "package-lock.json"],
+    ])
+    expect(await changes(last, head)).toEqual([])
+    expect(await changes(undefined, head)).toEqual([["lock", "package-lock.json"]])
+  })
+
+  it("keeps the paths of a commit whose file is broken relative to the root", async () => {
+    const first = workspace()
+    const head = commit("broken", { "js/apps/web/immunity.yaml": `${file}\n[`, "js/packages/db/1.sql": "" })
+    expect(await changes(first, head)).toEqual([["broken", "apps/web/immunity.yaml", "packages/db/1.sql"]])
+  })
+
+  it("is built from the root that each commit names", async () => {
+    const first = workspace()
+    const second = commit("alone", { "js/apps/web/immunity.yaml": "" })
+    const names = async (id: string) =>
+      execFileSync("tar", ["-t"], { input: await buffer(await source().archive(web(), id, signal)) })
+        .toString()
+        .split("\n")
+    expect(await names(first)).toEqual(expect.arrayContaining(["package.json", "apps/api/package.json"]))
+    expect(await names(second)).toEqual(["immunity.yaml", "package.json", ""])
+  })
+})

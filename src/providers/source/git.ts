@@ -6,6 +6,7 @@ import { commitsBetween, hasCommit, notInHistory, readCommit } from "./git-mirro
 import { isTags, Mirrors } from "./git-mirrors.ts"
 import { LocalHeads } from "./local-heads.ts"
 import { LocalRefs } from "./local-refs.ts"
+import { layoutAt, layoutIn, pathsInScope, scopeAt } from "./scope.ts"
 import { archiveWhole } from "./whole-tree.ts"
 
 export type GitSourceOptions = {
@@ -35,8 +36,9 @@ export function gitSource(options: GitSourceOptions): CommitSource {
       const mirror = await mirrors.find(source, readCommitId(head), signal)
       const from = since === undefined ? undefined : readCommitId(since)
       const known = from !== undefined && (await hasCommit(mirror, from, signal))
+      const scope = await scopeAt(mirror, head, folder, signal)
       const between = (after: CommitId | undefined, max: number) =>
-        commitsBetween(mirror, after, head, max, signal, folder)
+        commitsBetween(mirror, after, head, max, signal, scope)
       // A tag is released as a single commit, regardless of those since the last tag.
       const ids = isTags(source)
         ? [head]
@@ -46,9 +48,16 @@ export function gitSource(options: GitSourceOptions): CommitSource {
             ? await between(undefined, 1)
             : [head]
       const seen: SeenCommit[] = []
-      // A push may exceed the limit, but the omitted commits must not hide a migration.
-      for (const id of ids)
-        seen.push(await readCommit(mirror, id, signal, known && id === ids[0] ? from : undefined, folder))
+      // Commits that are omitted, as beyond the limit, must not hide a migration.
+      let previous = known ? from : undefined
+      for (const id of ids) {
+        const commit = await readCommit(mirror, id, signal, previous, folder)
+        // The globs of a commit's file are relative to its own root, which may differ from the head's.
+        const { root } = layoutIn(commit.config, folder)
+        const changed = pathsInScope({ ...scope, root }, commit.changed).slice(0, mirror.limits.paths)
+        seen.push({ ...commit, changed })
+        previous = id
+      }
       return seen
     },
 
@@ -60,7 +69,8 @@ export function gitSource(options: GitSourceOptions): CommitSource {
     async archive(source, commit, signal) {
       const id = readCommitId(commit)
       const mirror = await mirrors.find(source, id, signal)
-      const location = { mirror, address: readAddress(source.url), commit: id, folder: source.folder }
+      const { root } = await layoutAt(mirror, id, source.folder, signal)
+      const location = { mirror, address: readAddress(source.url), commit: id, folder: root || undefined }
       return archiveWhole(location, (...sub) => mirrors.findAnywhere(...sub), signal)
     },
   }

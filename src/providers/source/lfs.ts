@@ -4,7 +4,7 @@ import { join } from "node:path"
 import type { CommitId } from "../../core/model/ids.ts"
 import { type Address, readAddress } from "./git-address.ts"
 import { megabyte } from "./git-limits.ts"
-import type { Mirror } from "./git-mirror.ts"
+import { type Mirror, readBlobs } from "./git-mirror.ts"
 import type { GitRun, WorkFolders } from "./git-process.ts"
 import { fromBytes } from "./submodules.ts"
 
@@ -30,7 +30,7 @@ export async function lfsFiles(
     return result.out
   }
   const covered = await coveredBy(files, commit, apart, send)
-  const pointers = covered.length === 0 ? [] : await pointersAmong(covered, send)
+  const pointers = covered.length === 0 ? [] : await pointersAmong(mirror, covered, signal)
   const [first] = pointers
   if (first === undefined) return new Map()
 
@@ -101,20 +101,21 @@ async function coveredBy(
   return files.filter((_, i) => words[i * 3 + 2] === "lfs")
 }
 
-async function pointersAmong(files: readonly SmallFile[], send: RunGit): Promise<readonly Pointer[]> {
-  const input = Buffer.from(files.map(({ blob }) => `${blob}\n`).join(""))
-  const out = (await send({ args: ["cat-file", "--batch"], input })).toString("latin1")
-  const found: Pointer[] = []
-  let at = 0
-  for (const { path } of files) {
-    const start = out.indexOf("\n", at) + 1
-    const size = Number(out.slice(at, start).split(" ")[2])
-    const text = out.slice(start, start + size)
-    at = start + size + 1
+async function pointersAmong(
+  mirror: Mirror,
+  files: readonly SmallFile[],
+  signal: AbortSignal,
+): Promise<readonly Pointer[]> {
+  const texts = await readBlobs(
+    mirror,
+    files.map(({ blob }) => blob),
+    signal,
+  )
+  return files.flatMap(({ path }, i) => {
+    const text = texts[i]?.toString("latin1") ?? ""
     const oid = /^version https?:\/\/[^\n]+\n(?:[^\n]+\n)*?oid sha256:([0-9a-f]{64})\n/.exec(text)?.[1]
-    if (oid !== undefined) found.push({ path, oid })
-  }
-  return found
+    return oid === undefined ? [] : [{ path, oid }]
+  })
 }
 
 /** The LFS server and the included paths from `.lfsconfig`; all other settings are ignored. */

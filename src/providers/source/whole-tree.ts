@@ -5,7 +5,7 @@ import type { CommitId } from "../../core/model/ids.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Address } from "./git-address.ts"
 import { megabyte } from "./git-limits.ts"
-import { archiveOf, type Mirror } from "./git-mirror.ts"
+import { archiveOf, type Entry, entriesOf, type Mirror, submoduleMode } from "./git-mirror.ts"
 import type { GitRun, WorkFolders } from "./git-process.ts"
 import { lfsFiles } from "./lfs.ts"
 import { fromBytes, ownCopy, type Submodule, submoduleAddress, submodulesOf } from "./submodules.ts"
@@ -22,12 +22,8 @@ export type MirroredCommit = {
 /** Finds the mirror of another repository with this commit. */
 export type FindMirror = (address: Address, commit: CommitId, signal: AbortSignal) => Promise<Mirror>
 
-/** The path is bytes in latin1. */
-type Entry = { readonly mode: string; readonly id: string; readonly size: number; readonly path: string }
-
 /** Maximum submodules in a tree, since they may contain others, even themselves. */
 const maxSubmodules = 200
-const submodule = "160000"
 
 /**
  * The tree as a tar, as in a checkout: with its submodules and LFS files. Throws, with the path and the fix,
@@ -39,14 +35,14 @@ export async function archiveWhole(
   signal: AbortSignal,
 ): Promise<Readable> {
   const { mirror, commit } = location
-  const all = await entriesOf(location, signal)
+  const all = await entriesOf(mirror, commit, signal)
   const root = rootOf(location)
   const entries = all.filter(({ path }) => path.startsWith(root))
   if (entries.length === 0)
     throw new Error(
       `there is no folder ${location.folder} at commit ${commit}; restore it, or add the application with the correct --path`,
     )
-  const plain = root === "" && !entries.some(({ mode, path }) => mode === submodule || isAttributes(path))
+  const plain = root === "" && !entries.some(({ mode, path }) => mode === submoduleMode || isAttributes(path))
   if (plain) return archiveOf(mirror, commit, signal)
   const folder = await workFolder(dirname(mirror.dir))
   const discard = () => rm(folder, { recursive: true, force: true }).catch(() => undefined)
@@ -89,12 +85,12 @@ class WholeTree {
     this.#others.add(join(location.mirror.dir, "objects"))
     const root = rootOf(location)
     const files = await this.#lfs(location, entries)
-    const named = entries.some(({ mode }) => mode === submodule)
+    const named = entries.some(({ mode }) => mode === submoduleMode)
       ? await submodulesOf(location.mirror, location.commit, this.#signal)
       : new Map<string, never>()
     for (const { mode, id, path } of entries) {
       const below = path.slice(root.length)
-      if (mode === submodule) await this.#submodule(location, named.get(path), id, below, prefix)
+      if (mode === submoduleMode) await this.#submodule(location, named.get(path), id, below, prefix)
       else this.#lines.push(`${mode} ${files.get(path) ?? id}\t${prefix}${below}\0`)
     }
   }
@@ -134,7 +130,7 @@ class WholeTree {
       throw new Error(`there are more than ${maxSubmodules} submodules, including nested ones`)
     try {
       const location = await this.#find(parent, named.name, named.url, commit)
-      await this.add(location, await entriesOf(location, this.#signal), `${prefix}${path}/`)
+      await this.add(location, await entriesOf(location.mirror, commit, this.#signal), `${prefix}${path}/`)
     } catch (error) {
       const because = errorText(error)
       throw error instanceof SubmoduleError ? error : new SubmoduleError(`the submodule ${at}: ${because}`)
@@ -185,26 +181,6 @@ const rootOf = ({ folder }: MirroredCommit): string =>
   folder === undefined ? "" : `${Buffer.from(folder).toString("latin1")}/`
 
 const isAttributes = (path: string): boolean => path === ".gitattributes" || path.endsWith("/.gitattributes")
-
-async function entriesOf({ mirror, commit }: MirroredCommit, signal: AbortSignal): Promise<readonly Entry[]> {
-  const args = ["ls-tree", "-r", "-z", "--long", "--full-tree", commit]
-  const { dir, limits } = mirror
-  const { code, out, said } = await mirror.run({
-    args,
-    dir,
-    timeoutMs: limits.queryMs,
-    limit: 256 * megabyte,
-    signal,
-  })
-  if (code !== 0) throw new Error(`git ls-tree failed in ${dir}: ${said}`)
-  return out
-    .toString("latin1")
-    .split("\0")
-    .flatMap((line) => {
-      const [, mode, id, size, path] = /^(\d+) \w+ ([0-9a-f]+) +(\d+|-)\t(.*)$/s.exec(line) ?? []
-      return mode && id && path ? [{ mode, id, size: Number(size), path }] : []
-    })
-}
 
 /** A temporary folder; old ones of killed processes are removed. */
 async function workFolder(dir: string): Promise<string> {

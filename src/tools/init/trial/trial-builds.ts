@@ -4,6 +4,7 @@ import { runBuild } from "../../../agent/build-job.ts"
 import { LogFile, readLogEnd } from "../../../agent/log-file.ts"
 import { PackageCache } from "../../../agent/package-cache.ts"
 import { createJobFolder } from "../../../agent/workspace-owner.ts"
+import { layoutOf } from "../../../core/model/build-root.ts"
 import type { Digest } from "../../../core/model/ids.ts"
 import type { BuildPolicy } from "../../../core/model/policy.ts"
 import type { LocalProviders } from "../../../installation/local-providers.ts"
@@ -29,12 +30,15 @@ export class TrialBuilds {
   readonly #dir: string
   readonly #source: string
   readonly #app: string
+  readonly #folder: string
   readonly #providers: LocalProviders
   readonly #images = new Set<Digest>()
   #previous: Previous | undefined
   #count = 0
 
-  constructor(dir: string, source: string, app: string, providers: LocalProviders) {
+  /** `source` is an archive of the build's root, and `folder` the absolute path of the application. */
+  constructor(dir: string, source: string, app: string, providers: LocalProviders, folder = process.cwd()) {
+    this.#folder = folder
     this.#providers = providers
     this.#dir = dir
     this.#source = source
@@ -120,6 +124,7 @@ export class TrialBuilds {
     const job = {
       ...policy,
       command: policy.command,
+      folder: layoutOf(this.#folder, policy.root)?.folder || undefined,
       kind: "build",
       id: `${this.#app}-trial`,
       server: "local",

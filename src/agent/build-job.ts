@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process"
-import { mkdir } from "node:fs/promises"
+import { existsSync } from "node:fs"
+import { mkdir, realpath } from "node:fs/promises"
 import { join } from "node:path"
 import type { AppName } from "../core/model/ids.ts"
 import type { JobSpec, JobVariables } from "../core/state/effects.ts"
@@ -9,6 +10,8 @@ import type { NodeRuntimes } from "../ports/node-runtimes.ts"
 import { walk } from "./artifacts.ts"
 import { configVariables } from "./config-variables.ts"
 import { failingLine, type LogFile } from "./log-file.ts"
+import type { ManagerStore } from "./node/manager-store.ts"
+import { installManagers, type PackageManagers, packageManagersFor } from "./node/package-managers.ts"
 import type { PackageCache } from "./package-cache.ts"
 import { SecretMask } from "./secret-mask.ts"
 import { packageSite } from "./static-site/package-site.ts"
@@ -19,6 +22,7 @@ type BuildContext = {
   readonly runtimes: NodeRuntimes | undefined
   readonly hasArtifacts: boolean
   readonly packages: PackageCache
+  readonly managers: ManagerStore
   /** The path of the commit's tar archive. */
   readonly source: string
   readonly workspace: string
@@ -36,6 +40,7 @@ export async function runBuild(
     runtimes,
     hasArtifacts,
     packages: cache,
+    managers: store,
     source,
     workspace,
     log,
@@ -48,26 +53,33 @@ export async function runBuild(
   await mkdir(tree)
   await mkdir(scratch)
   await untar(source, tree)
-  const site = spec.static === undefined ? undefined : siteOf(spec.static, await walk(tree))
-  const { variables, secrets = {} } = variablesOf(spec)
+  const files = await walk(tree)
+  const note = (text: string) => log.write(Buffer.from(`immunity: ${text}\n`))
+  const { variables = {}, secrets = {} } = variablesOf(spec)
   // An image brings its own runtime.
   const isImage = spec.dockerfile !== undefined
   const runtime =
     isImage && spec.command === undefined
       ? undefined
-      : await runtimes?.forBuild(
-          { app, tree, folder: spec.folder, variables: variables ?? {}, hasArtifacts },
+      : await runtimes?.forBuild({ app, tree, folder: spec.folder, variables, hasArtifacts }, signal)
+  if (runtime?.kind === "failed") return runtime
+  if (runtime) note(`using Node ${runtime.version}, because ${runtime.because}`)
+  const command = spec.image === undefined ? spec.command : undefined
+  const node = runtime?.version ?? process.versions.node
+  const managers =
+    command === undefined
+      ? undefined
+      : await packageManagersFor(
+          { tree, files, folder: spec.folder, command, variables, node },
+          store,
           signal,
         )
-  if (runtime?.kind === "failed") return runtime
-  if (runtime) log.write(Buffer.from(`immunity: using Node ${runtime.version}, because ${runtime.because}\n`))
+  const { provided = [], notes = [] } = managers ?? {}
+  for (const text of notes) note(text)
+  const tools = provided.length > 0 ? await installManagers(provided, workspace, tree) : undefined
   const packages = await cache.find(tree, spec, variables, runtime?.version)
   if (packages && (await cache.restore(app, packages, tree, workspace)))
-    log.write(
-      Buffer.from(
-        `immunity: reusing ${packages.folder} from the previous build because the lock file is unchanged\n`,
-      ),
-    )
+    note(`reusing ${packages.folder} from the previous build because the lock file is unchanged`)
   await chownToConfinedUser(tree)
   await chownToConfinedUser(scratch)
   const request: BuildSpec = {
@@ -79,6 +91,7 @@ export async function runBuild(
     scratch,
     jobFolder: workspace,
     path: runtime?.path,
+    tools,
     command: spec.command,
     output: spec.output,
     dockerfile: spec.dockerfile,
@@ -87,7 +100,13 @@ export async function runBuild(
     priority,
     variables,
     secrets,
-    site,
+    site: spec.static === undefined ? undefined : { root: spec.static },
+    async finish(output) {
+      if (spec.static !== undefined) await packageSite(output, spec.static, files)
+      // In the artifact, they reach every server that runs the release, without a download at its start.
+      const isProject = output === (await realpath(tree)) || existsSync(join(output, "package.json"))
+      if (tools && runtime && !isImage && isProject) await installManagers(provided, output, output)
+    },
   }
   const built = await builder.build(request, log.write, signal)
   if (built.kind === "built") {
@@ -97,13 +116,8 @@ export async function runBuild(
   // An engine's error may quote the build's output, which has not passed through the log.
   const reason = new SecretMask(Object.values(secrets)).replace(built.because)
   const because = `${reason}: ${await failingLine(logFile, app)}`
-  return { kind: "failed", because: `${because}${offline(spec, because)}` }
+  return { kind: "failed", because: `${because}${offline(spec, because)}${unfetched(managers, because)}` }
 }
-
-const siteOf = (root: string, sources: readonly string[]): BuildSpec["site"] => ({
-  root,
-  addServer: (output) => packageSite(output, root, sources),
-})
 
 function variablesOf({ env, configuration, secrets = [] }: JobVariables): BuildVariables {
   const all = Object.entries({ ...env, ...configVariables(configuration) })
@@ -119,6 +133,13 @@ const offline = (spec: Extract<JobSpec, { kind: "build" }>, because: string): st
   /ENOTFOUND|EAI_AGAIN|ENETUNREACH|resolve host|unreachable|name resolution/i.test(because)
     ? " (builds have no network access by default; set build.network: allowed in immunity.yaml)"
     : ""
+
+/** Why a package manager that the failure mentions was not provided. */
+const unfetched = (managers: PackageManagers | undefined, because: string): string =>
+  [...(managers?.problems ?? [])]
+    .filter(([manager]) => because.includes(manager))
+    .map(([, problem]) => ` (${problem})`)
+    .join("")
 
 export function untar(file: string, into: string): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -12,6 +12,7 @@ import type { Instant } from "../core/model/time.ts"
 import type { JobSpec } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
 import { errorText } from "../lib/error-text.ts"
+import { withReleaseTools } from "../lib/release-tools.ts"
 import type { AgentJob } from "../ports/agent.ts"
 import type { Trees } from "../ports/artifacts.ts"
 import type { Builder } from "../ports/builder.ts"
@@ -27,6 +28,7 @@ import { configVariables, secretValues } from "./config-variables.ts"
 import { JobQueue, type Priority } from "./job-queue.ts"
 import { JobRecords, logPath } from "./job-records.ts"
 import { failingLine, LogFile } from "./log-file.ts"
+import { ManagerStore } from "./node/manager-store.ts"
 import { PackageCache } from "./package-cache.ts"
 import { chownToConfinedUser, createJobFolder, createWorkFolder } from "./workspace-owner.ts"
 
@@ -83,6 +85,7 @@ export class Jobs {
   readonly #queue: JobQueue
   readonly #active = new Map<JobId, ActiveJob>()
   readonly #packages: PackageCache
+  readonly #managers: ManagerStore
   readonly #stop = new AbortController()
   /** Outside the agent's own folder, which confined commands, running as another user, cannot enter. */
   readonly #work: string
@@ -99,6 +102,7 @@ export class Jobs {
     this.#built = built
     this.#ended = ended
     this.#packages = new PackageCache(join(parts.dir, "packages"), parts.artifacts)
+    this.#managers = new ManagerStore(join(parts.dir, "package-managers"), parts.path)
     this.#work = join(
       tmpdir(),
       `immunity-work-${createHash("sha256").update(parts.dir).digest("hex").slice(0, 16)}`,
@@ -340,6 +344,7 @@ export class Jobs {
       runtimes,
       hasArtifacts: hasArtifacts?.(app) ?? false,
       packages: this.#packages,
+      managers: this.#managers,
       source,
       workspace,
       log,
@@ -381,7 +386,7 @@ export class Jobs {
     const outcome = await this.#parts.sandbox.run(
       // A test calls its region's address, which is on this machine's loopback.
       {
-        command: spec.command,
+        command: withReleaseTools(spec.command, tree),
         cwd: tree,
         jobFolder: workspace,
         env,

@@ -1,8 +1,8 @@
-import { chownSync, existsSync, mkdirSync } from "node:fs"
-import { chmod, chown, lchown, mkdir } from "node:fs/promises"
-import { dirname, join } from "node:path"
+import { chownSync, existsSync, lchownSync, mkdirSync } from "node:fs"
+import { chmod, chown, mkdir } from "node:fs/promises"
+import { dirname } from "node:path"
 import { onDisk } from "../lib/file-names.ts"
-import { walk } from "./artifacts.ts"
+import { visitTree } from "../lib/file-trees.ts"
 import { confinedUser, hidesOtherJobs } from "./confine.ts"
 
 /** The parent of all jobs' folders. It is closed if each job can get its own view of it. */
@@ -24,11 +24,5 @@ export async function chownToConfinedUser(folder: string): Promise<void> {
   const uid = confinedUser()
   if (uid === undefined) return
   chownSync(folder, uid, uid)
-  const folders = new Set<string>()
-  for (const path of await walk(folder)) {
-    const parts = path.split("/")
-    for (let i = 1; i < parts.length; i++) folders.add(parts.slice(0, i).join("/"))
-    await lchown(onDisk(join(folder, path)), uid, uid)
-  }
-  for (const inner of folders) chownSync(onDisk(join(folder, inner)), uid, uid)
+  await visitTree(folder, (path) => lchownSync(onDisk(path), uid, uid))
 }

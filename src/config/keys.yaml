@@ -37,7 +37,7 @@ build.timeout:
   default: 10m
   example: 20m
 build.env:
-  about: Environment variables for the build. `NODE_VERSION` chooses the version of Node.
+  about: Environment variables for the build. `NODE_VERSION`, `PNPM_VERSION` and `YARN_VERSION` choose the versions of those programs.
   see: deploy/repositories.md#the-version-of-node
   example: { NODE_ENV: production }
 build.config:

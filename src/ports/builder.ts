@@ -30,6 +30,8 @@ export type BuildSpec = BuildVariables & {
   readonly jobFolder?: string | undefined
   /** The PATH of the command, with the release's Node; absent: the builder's own. */
   readonly path?: string | undefined
+  /** A folder of programs that leads the PATH. The command must be unable to change it. */
+  readonly tools?: string | undefined
   readonly command: string | undefined
   readonly output: string
   /** See `BuildPolicy.dockerfile`. */
@@ -37,8 +39,10 @@ export type BuildSpec = BuildVariables & {
   readonly network: "none" | "allowed"
   readonly timeout: Duration
   readonly priority?: JobPriority | undefined
-  /** A static site in the output's folder `root`. `addServer` runs after the command, on the output's real path. */
-  readonly site?: { readonly root: string; readonly addServer: (output: string) => Promise<void> } | undefined
+  /** A static site in the output's folder `root`. */
+  readonly site?: { readonly root: string } | undefined
+  /** Runs after the command has succeeded, on the output's real path. */
+  readonly finish?: ((output: string) => Promise<void>) | undefined
 }
 
 export type Built =

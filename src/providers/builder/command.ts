@@ -30,7 +30,7 @@ export async function runCommand(
           SOURCE_DATE_EPOCH: String(Math.floor(Math.max(spec.origin?.committedAt ?? 0, zipEpoch) / 1_000)),
           ...spec.variables,
           ...spec.secrets,
-          PATH: spec.path ?? parts.path,
+          PATH: [spec.tools ?? [], spec.path ?? parts.path].flat().join(":"),
           HOME: spec.scratch,
           TMPDIR: spec.scratch,
           IMMUNITY_COMMIT: spec.commit,
@@ -50,7 +50,7 @@ export async function runCommand(
     if (outcome.code !== 0) return { failed: `the build failed with exit code ${outcome.code}` }
   }
   const result = await locateOutput(spec)
-  if ("output" in result) await spec.site?.addServer(result.output)
+  if ("output" in result) await spec.finish?.(result.output)
   return result
 }
 

@@ -8,6 +8,7 @@ import type { Difference, Exit } from "../../../core/state/events.ts"
 import { writeAtomically } from "../../../lib/atomic-file.ts"
 import { discard } from "../../../lib/file-trees.ts"
 import { PortRange } from "../../../lib/port-range.ts"
+import { withReleaseTools } from "../../../lib/release-tools.ts"
 import type { Artifacts, SharedCopies } from "../../../ports/artifacts.ts"
 import type { Clock } from "../../../ports/clock.ts"
 import type {
@@ -171,7 +172,7 @@ class ProcessCompute implements Compute {
     const exitFile = spec.task && openSync(join(home, "exit-code"), "w", 0o600)
     try {
       const launchSpec: LaunchSpec = {
-        command: spec.run.start,
+        command: withReleaseTools(spec.run.start, join(home, "app")),
         cwd: join(home, "app"),
         stdio: ["ignore", log, log],
         exitFile,

@@ -2,11 +2,13 @@ import { join } from "node:path"
 import { artifactFolder } from "../../../agent/artifacts.ts"
 import { runBuild } from "../../../agent/build-job.ts"
 import { LogFile, readLogEnd } from "../../../agent/log-file.ts"
+import { ManagerStore } from "../../../agent/node/manager-store.ts"
 import { PackageCache } from "../../../agent/package-cache.ts"
 import { createJobFolder } from "../../../agent/workspace-owner.ts"
 import { layoutOf } from "../../../core/model/build-root.ts"
 import type { Digest } from "../../../core/model/ids.ts"
 import type { BuildPolicy } from "../../../core/model/policy.ts"
+import { toolPath } from "../../../installation/folders.ts"
 import type { LocalProviders } from "../../../installation/local-providers.ts"
 import type { Builder, BuildSpec } from "../../../ports/builder.ts"
 
@@ -116,6 +118,7 @@ export class TrialBuilds {
       runtimes: this.#providers.runtimes,
       hasArtifacts: false,
       packages: new PackageCache(this.#dir, artifactFolder(join(this.#dir, "artifacts"))),
+      managers: new ManagerStore(join(this.#dir, "package-managers"), toolPath()),
       source: this.#source,
       workspace,
       log,

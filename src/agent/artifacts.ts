@@ -209,7 +209,7 @@ async function describe(root: string): Promise<readonly ManifestEntry[]> {
   return entries
 }
 
-/** Relative paths of all files and links below a folder, sorted, without git's own folder. */
+/** Relative paths of all files and links below a folder, sorted. */
 export async function walk(root: string): Promise<readonly string[]> {
   const found: string[] = []
   const visit = async (folder: string): Promise<void> => {

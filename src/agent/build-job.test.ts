@@ -1,10 +1,12 @@
 import { execFileSync } from "node:child_process"
 import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
+import { buffer } from "node:stream/consumers"
 import { describe, expect, it, onTestFinished } from "vitest"
 import type { JobSpec } from "../core/state/effects.ts"
 import { toolsFolder, withReleaseTools } from "../lib/release-tools.ts"
 import { processBuilder } from "../providers/builder/index.ts"
+import { gitSource } from "../providers/source/git.ts"
 import { testFolder } from "../testing/folders.ts"
 import { artifactFolder, discard } from "./artifacts.ts"
 import { runBuild } from "./build-job.ts"
@@ -75,7 +77,7 @@ function server() {
     execFileSync("tar", ["-cf", source, "-C", tree, "."])
     return buildArchive(source, command, more)
   }
-  return { dir, build }
+  return { dir, build, buildArchive }
 }
 
 function write(folder: string, files: Files): void {
@@ -125,5 +127,57 @@ describe("pnpm and Yarn", () => {
   ])("are not added to %s", async (_, more) => {
     const { paths } = await server().build(pinned("pnpm@9.1.0"), "mkdir dist; touch dist/a", more)
     expect(paths.join()).not.toContain(toolsFolder)
+  })
+})
+
+describe("git in a build", () => {
+  async function committed(source: { readonly branch?: string; readonly folder?: string } = {}) {
+    const { dir, buildArchive } = server()
+    const url = testFolder()
+    const git = (...args: string[]): string =>
+      execFileSync("git", ["-C", url, "-c", "user.name=Zoë", "-c", "user.email=z@example.com", ...args], {
+        env: { PATH: process.env.PATH, GIT_CONFIG_GLOBAL: "/dev/null" },
+        encoding: "utf8",
+      }).trim()
+    git("init", "--quiet", "--initial-branch=live")
+    git("commit", "--quiet", "--allow-empty", "-m", "first")
+    write(url, { "index.html": "hello", "web/index.html": "web" })
+    git("add", "--all")
+    git("commit", "--quiet", "-m", "Größe")
+    git("tag", "v1.2")
+    const commit = git("rev-parse", "HEAD")
+    const mirrors = gitSource({ dir: join(dir, "mirrors") })
+    const tar = await mirrors.archive(
+      { url, branch: "live", ...source },
+      commit,
+      new AbortController().signal,
+    )
+    writeFileSync(join(dir, "source.tar"), await buffer(tar))
+    return {
+      commit,
+      build: (command: string, more?: Build) => buildArchive(join(dir, "source.tar"), command, more),
+    }
+  }
+
+  it.each([{}, { folder: "web" }])("reads the commit in a clean checkout (%o)", async (source) => {
+    const { commit, build } = await committed(source)
+    const { log } = await build(
+      "git diff-index --exit-code HEAD && git status --porcelain && git rev-parse HEAD --abbrev-ref HEAD && " +
+        "git log --format='%an %s' && git describe --always --dirty && git config core.hooksPath .husky",
+    )
+    expect(log.split("\n").slice(1)).toEqual([commit, "live", "Zoë Größe", commit.slice(0, 7), ""])
+  })
+
+  it("describes a release by its tag", async () => {
+    const { build } = await committed({ branch: "refs/tags/v*" })
+    expect((await build("git describe")).log).toMatch(/^v1\.2$/m)
+  })
+
+  it("leaves no repository or copy of it in the artifact, whose digest is reproducible", async () => {
+    const { build } = await committed()
+    const command = "git rev-parse HEAD > revision && mkdir copy && cp -R .git index.html copy"
+    const [one, two] = [await build(command), await build(command)]
+    expect(one.paths).toEqual(["copy/index.html", "index.html", "revision", "web/index.html"])
+    expect(two.digest).toBe(one.digest)
   })
 })

@@ -5,9 +5,12 @@ import { join } from "node:path"
 import type { AppName } from "../core/model/ids.ts"
 import type { JobSpec, JobVariables } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
+import { type Checkout, readCommitHeader } from "../lib/commit-header.ts"
+import { errorText } from "../lib/error-text.ts"
 import type { Builder, BuildSpec, BuildVariables } from "../ports/builder.ts"
 import type { NodeRuntimes } from "../ports/node-runtimes.ts"
 import { walk } from "./artifacts.ts"
+import { createRepository, restoreRepository, withdrawRepository } from "./build-repository.ts"
 import { configVariables } from "./config-variables.ts"
 import { failingLine, type LogFile } from "./log-file.ts"
 import type { ManagerStore } from "./node/manager-store.ts"
@@ -25,6 +28,8 @@ type BuildContext = {
   readonly managers: ManagerStore
   /** The path of the commit's tar archive. */
   readonly source: string
+  /** For an archive that does not describe its commit. */
+  readonly checkout?: Checkout
   readonly workspace: string
   readonly log: LogFile
   readonly logFile: string
@@ -42,6 +47,7 @@ export async function runBuild(
     packages: cache,
     managers: store,
     source,
+    checkout,
     workspace,
     log,
     logFile,
@@ -49,7 +55,7 @@ export async function runBuild(
   }: BuildContext,
   signal: AbortSignal,
 ): Promise<JobOutcome> {
-  const [tree, scratch] = [join(workspace, "tree"), join(workspace, "scratch")]
+  const [tree, scratch, aside] = [join(workspace, "tree"), join(workspace, "scratch"), join(workspace, "git")]
   await mkdir(tree)
   await mkdir(scratch)
   await untar(source, tree)
@@ -77,6 +83,11 @@ export async function runBuild(
   const { provided = [], notes = [] } = managers ?? {}
   for (const text of notes) note(text)
   const tools = provided.length > 0 ? await installManagers(provided, workspace, tree) : undefined
+  const head = command === undefined ? undefined : (checkout ?? (await readCommitHeader(source)))
+  if (head)
+    await createRepository(tree, head, signal).catch((error: unknown) =>
+      note(`the build has no Git repository: ${errorText(error)}`),
+    )
   const packages = await cache.find(tree, spec, variables, runtime?.version)
   if (packages && (await cache.restore(app, packages, tree, workspace)))
     note(`reusing ${packages.folder} from the previous build because the lock file is unchanged`)
@@ -101,7 +112,9 @@ export async function runBuild(
     variables,
     secrets,
     site: spec.static === undefined ? undefined : { root: spec.static },
+    prepare: () => restoreRepository(tree, aside),
     async finish(output) {
+      if (head) await withdrawRepository(tree, output, aside)
       if (spec.static !== undefined) await packageSite(output, spec.static, files)
       // In the artifact, they reach every server that runs the release, without a download at its start.
       const isProject = output === (await realpath(tree)) || existsSync(join(output, "package.json"))

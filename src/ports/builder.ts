@@ -41,6 +41,8 @@ export type BuildSpec = BuildVariables & {
   readonly priority?: JobPriority | undefined
   /** A static site in the output's folder `root`. */
   readonly site?: { readonly root: string } | undefined
+  /** Runs before the command. */
+  readonly prepare?: (() => Promise<void>) | undefined
   /** Runs after the command has succeeded, on the output's real path. */
   readonly finish?: ((output: string) => Promise<void>) | undefined
 }

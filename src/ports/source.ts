@@ -44,6 +44,6 @@ export interface CommitSource {
     head: CommitId,
     signal: AbortSignal,
   ): Promise<readonly CommitId[]>
-  /** A tar of the build's root at exactly this commit (`git archive`). */
+  /** A tar of the build's root at exactly this commit (`git archive`), which may start with a `commitHeader`. */
   archive(source: Source, commit: CommitId, signal: AbortSignal): Promise<Readable>
 }

@@ -18,6 +18,7 @@ export async function runCommand(
   signal: AbortSignal,
 ): Promise<CommandResult> {
   if (spec.command !== undefined) {
+    await spec.prepare?.()
     const outcome = await parts.sandbox.run(
       {
         command: spec.command,

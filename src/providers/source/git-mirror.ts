@@ -3,6 +3,7 @@ import { posix } from "node:path"
 import { addAbortSignal, type Readable, Transform } from "node:stream"
 import { decodeText } from "../../core/model/decode-text.ts"
 import type { CommitId } from "../../core/model/ids.ts"
+import type { Checkout } from "../../lib/commit-header.ts"
 import type { SeenCommit } from "../../ports/source.ts"
 import { readCommitId } from "./git-address.ts"
 import { type GitLimits, megabyte } from "./git-limits.ts"
@@ -130,6 +131,22 @@ export async function readCommit(
     changed: [...new Set([...changed, ...before])].sort(),
     config: await configAt(mirror, commit, signal, folder),
   }
+}
+
+/** What a build needs to read its commit with git. `tags` is the prefix of the mirror's tags, if they count. */
+export async function checkoutOf(
+  mirror: Mirror,
+  commit: CommitId,
+  refs: { readonly branch: string } | { readonly tags: string },
+  signal: AbortSignal,
+): Promise<Checkout> {
+  const object = (await local(mirror, ["cat-file", "commit", commit], signal, 256 * megabyte)).toString(
+    "latin1",
+  )
+  if ("branch" in refs) return { object, ...refs }
+  const args = ["for-each-ref", `--points-at=${commit}`, "--format=%(refname)", refs.tags]
+  const names = (await local(mirror, args, signal)).toString("utf8").split("\n").slice(0, -1)
+  return { object, tags: names.map((name) => name.slice(refs.tags.length)) }
 }
 
 /** The tree as a tar stream, which fails when git fails or when it is too large. */

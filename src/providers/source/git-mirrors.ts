@@ -78,7 +78,7 @@ export class Mirrors {
     const { address, branch } = read(source)
     // Hashed, since git could not store a new branch `a` beside a removed one's ref `a/b`.
     const kept = `refs/kept/${createHash("sha256").update(branch).digest("hex")}`
-    const refs = isTags(source) ? "+refs/tags/*:refs/kept/tags/*" : `+refs/heads/${branch}:${kept}`
+    const refs = isTags(source) ? `+refs/tags/*:${keptTags}*` : `+refs/heads/${branch}:${kept}`
     const mirror = await this.#having(address, commit, [[refs]], signal)
     if (mirror) return mirror
     throw new Error(
@@ -90,7 +90,7 @@ export class Mirrors {
   async findAnywhere(address: Address, commit: CommitId, signal: AbortSignal): Promise<Mirror> {
     const ways = [
       [`+${commit}:refs/kept/${commit}`],
-      ["+refs/heads/*:refs/kept/heads/*", "+refs/tags/*:refs/kept/tags/*"],
+      ["+refs/heads/*:refs/kept/heads/*", `+refs/tags/*:${keptTags}*`],
     ]
     const mirror = await this.#having(address, commit, ways, signal)
     if (mirror) return mirror
@@ -216,6 +216,8 @@ async function wholeTrees(mirror: string): Promise<void> {
 }
 
 const tags = "refs/tags/"
+/** The prefix of a repository's tags in its mirror. */
+export const keptTags = "refs/kept/tags/"
 
 /** Whether the source follows tags instead of a branch. */
 export const isTags = ({ branch }: Source): boolean => branch.startsWith(tags)

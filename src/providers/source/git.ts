@@ -1,9 +1,10 @@
 import type { CommitId } from "../../core/model/ids.ts"
+import { commitHeader } from "../../lib/commit-header.ts"
 import type { CommitSource, SeenCommit } from "../../ports/source.ts"
 import { readAddress, readCommitId, type TokenOf } from "./git-address.ts"
 import { defaultLimits, type GitLimits } from "./git-limits.ts"
-import { commitsBetween, hasCommit, notInHistory, readCommit } from "./git-mirror.ts"
-import { isTags, Mirrors } from "./git-mirrors.ts"
+import { checkoutOf, commitsBetween, hasCommit, notInHistory, readCommit } from "./git-mirror.ts"
+import { isTags, keptTags, Mirrors } from "./git-mirrors.ts"
 import { LocalHeads } from "./local-heads.ts"
 import { LocalRefs } from "./local-refs.ts"
 import { layoutAt, layoutIn, pathsInScope, scopeAt } from "./scope.ts"
@@ -71,7 +72,11 @@ export function gitSource(options: GitSourceOptions): CommitSource {
       const mirror = await mirrors.find(source, id, signal)
       const { root } = await layoutAt(mirror, id, source.folder, signal)
       const location = { mirror, address: readAddress(source.url), commit: id, folder: root || undefined }
-      return archiveWhole(location, (...sub) => mirrors.findAnywhere(...sub), signal)
+      const refs = isTags(source) ? { tags: keptTags } : { branch: source.branch }
+      const header = commitHeader(await checkoutOf(mirror, id, refs, signal))
+      const tar = await archiveWhole(location, (...sub) => mirrors.findAnywhere(...sub), signal)
+      tar.unshift(header)
+      return tar
     },
   }
 }

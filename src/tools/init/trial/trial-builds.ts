@@ -10,6 +10,7 @@ import type { Digest } from "../../../core/model/ids.ts"
 import type { BuildPolicy } from "../../../core/model/policy.ts"
 import { toolPath } from "../../../installation/folders.ts"
 import type { LocalProviders } from "../../../installation/local-providers.ts"
+import type { Checkout } from "../../../lib/commit-header.ts"
 import type { Builder, BuildSpec } from "../../../ports/builder.ts"
 
 export type Build = { readonly log: string } & (
@@ -26,6 +27,13 @@ type Previous = {
 }
 
 const never = new AbortController().signal
+
+const by = "Immunity <immunity@localhost> 1700000000 +0000"
+/** The trial builds files that may not be committed yet. */
+const standIn: Checkout = {
+  object: `tree ${"1".repeat(40)}\nauthor ${by}\ncommitter ${by}\n\nTrial run\n`,
+  branch: "main",
+}
 
 /** Builds like an agent. Corrections mostly append a step, and then only that step runs. */
 export class TrialBuilds {
@@ -120,6 +128,7 @@ export class TrialBuilds {
       packages: new PackageCache(this.#dir, artifactFolder(join(this.#dir, "artifacts"))),
       managers: new ManagerStore(join(this.#dir, "package-managers"), toolPath()),
       source: this.#source,
+      checkout: standIn,
       workspace,
       log,
       logFile,

@@ -13,12 +13,15 @@ export function gitHostOf(folders: Folders, app: string): GitHost | undefined {
   return isKnown ? gitHostBehind(folders, app, name) : undefined
 }
 
-/** The token of the stored API URL for exactly this repository. */
-export function gitToken({ webhooks }: Folders, cloneUrl: string): string | undefined {
+/** The token of the stored API URL for exactly this repository, and that webhook's name. */
+export function gitToken(
+  { webhooks }: Folders,
+  cloneUrl: string,
+): { readonly name: string; readonly token: string } | undefined {
   for (const name of secretNames(webhooks)) {
     try {
       const address = readSecret(webhooks, name) ?? ""
-      if (isApiOf(address, cloneUrl)) return decodeURIComponent(new URL(address).username)
+      if (isApiOf(address, cloneUrl)) return { name, token: decodeURIComponent(new URL(address).username) }
     } catch {
       // An unreadable webhook is reported when it is used, and must not stop the polling of repositories.
     }

@@ -9,8 +9,8 @@ export type Address = {
   readonly token?: string | undefined
 }
 
-/** The stored access token for an HTTPS repository. */
-export type TokenOf = (url: string) => string | undefined
+/** The stored access token for an HTTPS repository, and the name under which it is stored. */
+export type TokenOf = (url: string) => { readonly name: string; readonly token: string } | undefined
 
 const host = /^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,252})$/
 const user = /^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$/

@@ -21,8 +21,11 @@ import {
 export type Mirror = {
   readonly dir: string
   readonly limits: GitLimits
-  readonly run: (run: GitRun) => Promise<GitResult>
+  readonly run: (run: GitRun) => Promise<MirrorResult>
 }
+
+/** `advice` is the fix if the repository's host has denied access. */
+export type MirrorResult = GitResult & { readonly advice?: string | undefined }
 
 /** The paths below `root`, which is "" for the whole repository, except those below an `unused` folder. */
 export type Scope = { readonly root: string; readonly unused: readonly string[] }

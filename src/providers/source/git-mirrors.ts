@@ -5,9 +5,10 @@ import { join } from "node:path"
 import type { CommitId } from "../../core/model/ids.ts"
 import type { Source } from "../../core/state/application.ts"
 import { errorText } from "../../lib/error-text.ts"
+import { accessAdvice } from "./access-advice.ts"
 import { type Address, readAddress, readBranch, readCommitId, shown, type TokenOf } from "./git-address.ts"
 import { type GitLimits, megabyte } from "./git-limits.ts"
-import { hasCommit, type Mirror } from "./git-mirror.ts"
+import { hasCommit, type Mirror, type MirrorResult } from "./git-mirror.ts"
 import { type GitResult, type GitRun, plain } from "./git-process.ts"
 import { GitStarter } from "./git-starter.ts"
 
@@ -179,10 +180,12 @@ export class Mirrors {
     )
   }
 
-  async #run(run: GitRun): Promise<GitResult> {
+  async #run(run: GitRun): Promise<MirrorResult> {
     const { address } = run
-    const token = address?.url.startsWith("https:") ? this.#tokenOf?.(address.url) : undefined
-    return this.#starter.run(address && token ? { ...run, address: { ...address, token } } : run)
+    if (!address) return this.#starter.run(run)
+    const stored = address.url.startsWith("https:") ? this.#tokenOf?.(address.url) : undefined
+    const result = await this.#starter.run({ ...run, address: { ...address, token: stored?.token } })
+    return { ...result, advice: accessAdvice(address, result.said, stored?.token ? stored.name : undefined) }
   }
 
   /** Queries the remote repository. Throws on failure. */
@@ -195,7 +198,7 @@ export class Mirrors {
     // Git would advise to change the account's settings, which are not read here.
     const remedy = because.includes("dubious ownership")
       ? "Make the user that runs this server the folder's owner, or use an SSH URL"
-      : "Check the URL and that this server has read access"
+      : (result.advice ?? "Check the URL and that this server has read access")
     throw new Error(`${shown(address.url)} cannot be read: ${because}. ${remedy}.`)
   }
 }

@@ -7,7 +7,9 @@ import { join } from "node:path"
 import { afterEach, beforeEach, describe, expect, it } from "vitest"
 import { first } from "../../router/certificates.fixture.ts"
 import { testFolder } from "../../testing/folders.ts"
+import { accessAdvice } from "./access-advice.ts"
 import { gitSource } from "./git.ts"
+import { readAddress } from "./git-address.ts"
 
 let folder: string
 const before = { ...process.env }
@@ -79,6 +81,71 @@ describe("a repository behind a proxy with a private certificate authority", () 
     process.env.no_proxy = "127.0.0.1"
     expect(await headOf(`https://127.0.0.1:${secure}/papi.git`)).toBe(head)
     expect(requests).toHaveLength(last)
+  })
+})
+
+describe("a private repository", () => {
+  /** Asks for credentials, and responds to any with this status. */
+  async function privateHost(status: number): Promise<string> {
+    const port = await listening(
+      createSecure(first, ({ headers }, response) => {
+        const fields = { "www-authenticate": "Basic", "content-type": "text/plain" }
+        response.writeHead(headers.authorization ? status : 401, fields).end("No. ".repeat(100))
+      }),
+    )
+    process.env.GIT_SSL_CAINFO = join(folder, "authority.pem")
+    process.env.no_proxy = "127.0.0.1"
+    writeFileSync(process.env.GIT_SSL_CAINFO, first.cert)
+    return `https://127.0.0.1:${port}/team/theme.git`
+  }
+
+  it.each([401, 403, 404])("names the stored token that was refused with %i", async (status) => {
+    const tokenOf = () => ({ name: "theme-repo", token: "expired-secret" })
+    const source = gitSource({ dir: join(folder, "mirrors"), tokenOf })
+    const message = await source
+      .head({ url: await privateHost(status), branch: "main" }, signal)
+      .catch(String)
+    expect(message).toMatch(/token stored as theme-repo was refused.*immunity webhook set theme-repo/)
+    expect(message).not.toContain("expired-secret")
+  })
+
+  it.each([
+    [
+      "https://github.com/team/My.Theme.git",
+      "could not read Username",
+      "TOKEN@api.github.com/repos/team/My.Theme in",
+    ],
+    [
+      "https://gitlab.com/a/b/theme",
+      "could not read Username",
+      "gitlab.com/api/v4/projects/a%2Fb%2Ftheme in",
+    ],
+    [
+      "https://example.com/theme",
+      "batch response: Git credentials for https://example.com/theme not found.",
+      "No token",
+    ],
+    ["git@example.com:theme", "Permission denied (publickey).", "deploy key"],
+  ])("at %s gets the fix for its host", (url, said, fix) => {
+    expect(accessAdvice(readAddress(url), said, undefined)).toContain(fix)
+    expect(accessAdvice(readAddress(url), "Could not resolve host", undefined)).toBeUndefined()
+  })
+
+  it("says that a submodule needs a token of its own", async () => {
+    const [url, submodule] = [join(folder, "shop"), await privateHost(401)]
+    const git = (...args: string[]): string =>
+      execFileSync("git", ["-C", url, "-c", "user.name=e", "-c", "user.email=e@x", ...args])
+        .toString()
+        .trim()
+    execFileSync("git", ["init", "--quiet", "--initial-branch=main", url])
+    writeFileSync(join(url, ".gitmodules"), `[submodule "theme"]\npath = theme\nurl = ${submodule}\n`)
+    git("add", "--all")
+    git("update-index", "--add", "--cacheinfo", `160000,${"1".repeat(40)},theme`)
+    git("commit", "--quiet", "-m", "first")
+    const source = gitSource({ dir: join(folder, "mirrors") })
+    await expect(source.archive({ url, branch: "main" }, git("rev-parse", "HEAD"), signal)).rejects.toThrow(
+      /^the submodule theme: .*No token is stored for this repository.*immunity webhook set theme-repo < url\.txt/,
+    )
   })
 })
 

@@ -204,7 +204,10 @@ function failureLine(output: string): string {
   const ofSsh = lines[reported]?.startsWith("fatal: Could not read from remote")
     ? lines[reported - 1]
     : undefined
-  return (ofSsh ?? lines[reported] ?? lines.at(-1) ?? "").slice(0, 300)
+  const line = ofSsh ?? lines[reported] ?? lines.at(-1) ?? ""
+  // A host's own words vary, so git's conclusion follows them.
+  const conclusion = line.startsWith("remote:") ? lines.find((one) => one.startsWith("fatal: ")) : undefined
+  return conclusion ? `${line.slice(0, 150)} (${conclusion.slice(7, 300)})` : line.slice(0, 300)
 }
 
 /** Removes control characters from untrusted text, since a terminal would execute them. */

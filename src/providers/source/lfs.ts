@@ -4,7 +4,7 @@ import { join } from "node:path"
 import type { CommitId } from "../../core/model/ids.ts"
 import { type Address, readAddress } from "./git-address.ts"
 import { megabyte } from "./git-limits.ts"
-import { type Mirror, readBlobs } from "./git-mirror.ts"
+import { type Mirror, type MirrorResult, readBlobs } from "./git-mirror.ts"
 import type { GitRun, WorkFolders } from "./git-process.ts"
 import { fromBytes } from "./submodules.ts"
 
@@ -47,7 +47,7 @@ export async function lfsFiles(
   const settings = await ownSettings(mirror, commit, address, signal)
   const stored = ({ oid }: Pointer): string =>
     join(dir, "lfs", "objects", oid.slice(0, 2), oid.slice(2, 4), oid)
-  let fetched = { code: 0, said: "" }
+  let fetched: Omit<MirrorResult, "out"> = { code: 0, said: "" }
   if (!pointers.every((pointer) => existsSync(stored(pointer)))) {
     // git-lfs also searches for pointers that no attribute covers, so its exit code alone is not conclusive.
     const args = [...settings.flatMap((setting) => ["-c", setting]), "lfs", "fetch", "origin", commit]
@@ -57,10 +57,12 @@ export async function lfsFiles(
   const absent = pointers.find((pointer) => !existsSync(stored(pointer)))
   // A repository may configure that a checkout leaves some files as pointers.
   const partly = fetched.code === 0 && settings.some((setting) => /^lfs\.fetch(?:in|ex)clude=/.test(setting))
+  // The repository's token is not offered to another server.
+  const advice = settings.some((setting) => setting.startsWith("lfs.url=")) ? undefined : fetched.advice
   if (absent && !partly)
     throw new Error(
       `${fromBytes(absent.path)} is kept in Git LFS and cannot be fetched: ${fetched.said || "the server does not have it"}. ` +
-        "Push it (git lfs push --all), and check that this server has read access.",
+        `${advice ?? "Push it (git lfs push --all), and check that this server has read access"}.`,
     )
   const there = pointers.filter((pointer) => existsSync(stored(pointer)))
   if (there.length === 0) return new Map()

@@ -103,6 +103,8 @@ export type ImageSpec = {
   readonly origin?: Origin | undefined
   readonly network: "none" | "allowed"
   readonly priority?: JobPriority | undefined
+  /** The login for a base image's repository, which is given with its host. */
+  readonly loginFor?: ((repository: string) => Promise<RegistryLogin | undefined>) | undefined
 }
 
 export type Image = {

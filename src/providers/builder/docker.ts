@@ -19,7 +19,7 @@ export type DockerBuilderParts = CommandParts & {
   /** Records the origin of every image that is built here. */
   readonly provenances: Provenances
   /** Receives images built here, and has those that CI built. */
-  readonly registry?: Pick<ImageRegistry, "publish" | "take"> | undefined
+  readonly registry?: Pick<ImageRegistry, "publish" | "take" | "loginForBase"> | undefined
 }
 
 /** Runs the build's command, if any, and builds an image from the Dockerfile in its output folder. */
@@ -127,7 +127,7 @@ async function image(
   const tree = await parts.artifacts.add(output)
   const { commit, origin, network, priority, variables, secrets } = containerSpec
   const spec = { context: output, dockerfile, commit, origin, network, priority, variables, secrets }
-  const digest = await containers.build(spec, log, signal)
+  const digest = await containers.build({ ...spec, loginFor: parts.registry?.loginForBase }, log, signal)
   const built = await containers.image(digest, signal)
   if (!built) return failed(`the container engine cannot find ${digest} after building it`)
   const objection = objectionToVolumes(containerSpec, built.volumes)

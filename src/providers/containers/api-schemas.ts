@@ -103,7 +103,8 @@ export const BuildLine = Type.Object({
   stream: maybe(Type.String()),
   status: maybe(Type.String()),
   error: maybe(Type.String()),
-  aux: maybe(Type.Object({ ID: maybe(Type.String()) })),
+  /** A string is a progress message of BuildKit. */
+  aux: maybe(Type.Union([Type.Object({ ID: maybe(Type.String()) }), Type.String()])),
 })
 
 /** Validates an engine's response; throws with the first error. */

@@ -1,9 +1,10 @@
 import { Type } from "typebox"
 import type { EngineApi } from "./engine-api.ts"
 
-/** How an engine's builder differs from BuildKit. Docker's API offers its classic builder. */
+/** What an engine's builders can do through its API. */
 export type BuildFeatures = {
   readonly isPodman: boolean
+  readonly hasBuildKit: boolean
   readonly hasSecretMounts: boolean
   readonly hasHeredocs: boolean
   /** The parameters that take the network from `RUN`. */
@@ -24,14 +25,17 @@ export async function buildFeatures(api: EngineApi, signal: AbortSignal): Promis
     Arch = "",
     Components = [],
   } = await api.call(EngineVersion, { method: "GET", path: "/version", signal })
-  const podman = Components.find(({ Name }) => Name === "Podman Engine")?.Version
-  const isPodmanFrom = (version: string): boolean =>
-    (podman ?? "0").localeCompare(version, "en", { numeric: true }) >= 0
+  const versionOf = (name: string) => Components.find(({ Name }) => Name === name)?.Version
+  const podman = versionOf("Podman Engine")
+  const docker = podman === undefined ? versionOf("Engine") : undefined
+  const isFrom = (least: string, version = "0"): boolean =>
+    version.localeCompare(least, "en", { numeric: true }) >= 0
   const values = Object.entries({ PLATFORM: `${Os}/${Arch}`, OS: Os, ARCH: Arch })
   return {
     isPodman: podman !== undefined,
-    hasSecretMounts: isPodmanFrom("4.3"),
-    hasHeredocs: isPodmanFrom("4.8"),
+    hasBuildKit: isFrom("20.10", docker),
+    hasSecretMounts: isFrom("4.3", podman),
+    hasHeredocs: isFrom("4.8", podman) || isFrom("23", docker),
     // Podman takes Docker's "none" for its default network; 1 is its own value for a disabled one.
     withoutNetwork:
       podman === undefined

@@ -28,8 +28,11 @@ export async function withBuildVariables<T>(
   const platform = Object.entries(features.isPodman ? {} : features.platform).filter(([name]) =>
     args.every(([other, value]) => other !== name || value === undefined || value.includes(name)),
   )
+  // BUILDKIT_SYNTAX has the effect that `withBuiltInSyntax` prevents.
   const buildargs = JSON.stringify(
-    Object.fromEntries([...platform, ...all].filter(([name]) => declared.includes(name))),
+    Object.fromEntries(
+      [...platform, ...all].filter(([name]) => declared.includes(name) && name !== "BUILDKIT_SYNTAX"),
+    ),
   )
   const mountsSecret = instructions.some(({ flags }) =>
     flags.some((flag) => /^--mount=.*type=secret/.test(flag)),

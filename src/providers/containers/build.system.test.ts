@@ -5,11 +5,16 @@ import type { AddressInfo } from "node:net"
 import { dirname, join } from "node:path"
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest"
 import { realEngine } from "../../../test/support/engine.ts"
-import { testFolder } from "../../testing/folders.ts"
+import { login, realRegistry } from "../../../test/support/registry.ts"
+import { sharedFolder, testFolder } from "../../testing/folders.ts"
 import { slowMinute } from "../../testing/wait.ts"
+import { distributionRegistry } from "../registry/index.ts"
 import { buildImage } from "./build.ts"
 
 vi.setConfig({ testTimeout: 3 * slowMinute })
+
+const registry = await realRegistry(sharedFolder())
+afterAll(() => registry?.stop())
 
 const engines = []
 for (const kind of ["podman", "docker"]) {
@@ -27,6 +32,7 @@ for (const { kind, engine } of engines)
       lines: string,
       files: Readonly<Record<string, string>> = {},
       more: Partial<Parameters<typeof buildImage>[1]> = {},
+      log: (chunk: Uint8Array) => void = () => undefined,
     ) => {
       const { context = testFolder(), dockerfile = "Dockerfile" } = more
       for (const [name, text] of Object.entries({
@@ -37,7 +43,7 @@ for (const { kind, engine } of engines)
         writeFileSync(join(context, name), text)
       }
       const spec = { context, commit: "a".repeat(40), network: "none", ...more } as const
-      return buildImage(engine.socket, spec, () => undefined, AbortSignal.timeout(3 * slowMinute))
+      return buildImage(engine.socket, spec, log, AbortSignal.timeout(3 * slowMinute))
     }
     const list = (image: string, format = "%P"): readonly string[] =>
       engine
@@ -119,6 +125,44 @@ for (const { kind, engine } of engines)
       const result = await build("RUN <<EOF\n: >/app/written\nEOF").then(list, String)
       expect(String(result)).toMatch(/^written$|line 2: .*here-document/)
     })
+
+    it("builds BuildKit's syntax without a network or another interpreter, and logs its output", async () => {
+      engine.command("tag", engine.base, "localhost/base")
+      const lines = [
+        "# syntax=localhost/missing",
+        "FROM localhost/base",
+        "COPY --chmod=640 page /app/",
+        "RUN --mount=type=cache,target=/cache echo interfaces: $(find /sys/class/net/* -printf %f).",
+      ]
+      let output = ""
+      const image = await build("", { page: "", Dockerfile: lines.join("\n") }, {}, (chunk) => {
+        output += Buffer.from(chunk)
+      })
+      expect(list(image, "%P %m")).toEqual(["page 640"])
+      expect(output).toMatch(/COPY --chmod=640 page.*interfaces: lo\./s)
+    })
+
+    it.skipIf(!registry).each(["COPY page /app/", "COPY --chmod=640 page /app/"])(
+      "pulls a private base image with the server's login, but no release (%s)",
+      async (line) => {
+        const host = registry?.host ?? ""
+        const loginFile = join(testFolder(), "login")
+        writeFileSync(loginFile, login, { mode: 0o600 })
+        const parts = { containers: engine.containers, provenances: { remember: async () => {} }, loginFile }
+        const { loginForBase } = distributionRegistry({ ...parts, repository: `${host}/releases` })
+        const from = async (name: string, loginFor?: typeof loginForBase) => {
+          const { manifest } = (await registry?.put(name, { Labels: { name, line } })) ?? {}
+          return build(
+            "",
+            { page: "", Dockerfile: `FROM ${host}/${name}@${manifest}\n${line}` },
+            { loginFor },
+          )
+        }
+        await expect(from("base")).rejects.toThrow("--registry-login")
+        await expect(from("releases", loginForBase)).rejects.toThrow("--registry-login")
+        await expect(from("base", loginForBase)).resolves.toMatch(/^sha256:/)
+      },
+    )
 
     it("downloads nothing without a network", async () => {
       let requests = 0

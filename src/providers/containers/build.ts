@@ -8,10 +8,12 @@ import { parseDockerfile } from "../../lib/dockerfile.ts"
 import type { BuildVariables } from "../../ports/builder.ts"
 import type { ImageSpec } from "../../ports/containers.ts"
 import { BuildLine, digestOf, InspectedImage, isImageReference, read } from "./api-schemas.ts"
+import { explainFailure, pullBaseImages } from "./base-images.ts"
 import { contextPaths, packContext } from "./build-context.ts"
 import { buildFeatures } from "./build-features.ts"
 import { checkIsolation, type LocalImage } from "./build-isolation.ts"
 import { withBuildVariables } from "./build-secrets.ts"
+import { needsBuildKit, traceReader, withBuiltInSyntax } from "./buildkit.ts"
 import { EngineApi } from "./engine-api.ts"
 import { EngineRefused, open } from "./wire.ts"
 
@@ -30,20 +32,31 @@ export async function buildImage(
   const { context, dockerfile = "Dockerfile", network, variables } = spec
   const api = new EngineApi(socket)
   const features = await buildFeatures(api, signal)
-  const instructions = parseDockerfile(await readFile(join(context, dockerfile), "utf8"))
+  const text = await readFile(join(context, dockerfile), "utf8")
+  const instructions = parseDockerfile(text)
   const heredoc = instructions.find(({ hasHeredoc }) => hasHeredoc)
   if (heredoc && !features.hasHeredocs)
     throw new Error(
-      `${dockerfile}, line ${heredoc.line}: this engine's builder cannot run a here-document; move its text to a file, use Podman 4.8 or later, or build the image in CI (build.by: ci)`,
+      `${dockerfile}, line ${heredoc.line}: this engine's builder cannot run a here-document; move its text to a file, use Docker 23 or Podman 4.8 or later, or build the image in CI (build.by: ci)`,
     )
+  // BuildKit ignores the limits on memory and CPU, so it builds only what the classic builder cannot.
+  const isBuildKit = features.hasBuildKit && instructions.some(needsBuildKit)
+  if (isBuildKit) await writeFile(join(context, dockerfile), withBuiltInSyntax(text))
+  const missing = new Set<string>()
   const check = (): Promise<void> =>
     checkIsolation(instructions, {
       file: dockerfile,
       network,
       args: { ...features.platform, ...variables },
-      findImage: (reference) => findImage(api, reference, signal),
+      async findImage(reference) {
+        const found = await findImage(api, reference, signal)
+        if (!found && isImageReference(reference)) missing.add(reference)
+        return found
+      },
     })
   await check()
+  const failures = await pullBaseImages(socket, missing, { ...spec, isBuildKit }, signal)
+  if (missing.size > 0) await check()
   const paths = await contextPaths(context, dockerfile, features.isPodman)
   const epoch = fixedEpochOf(spec)
   const image = await withBuildVariables(spec, instructions, features, (parameters, secretFiles) => {
@@ -55,12 +68,15 @@ export async function buildImage(
         ...query(epoch),
         ...(spec.priority === "low" && lowPriority),
         ...(network === "none" && features.withoutNetwork),
+        ...(isBuildKit && { version: "2" }),
         dockerfile,
         ...parameters,
       },
       log,
       signal,
-    )
+    ).catch((error: unknown) => {
+      throw explainFailure(error, failures)
+    })
   })
   // A base image that has just been pulled brings its own variables and ONBUILD instructions.
   await check()
@@ -105,12 +121,14 @@ async function build(
       signal,
     })
     let id: string | undefined
+    const readTrace = traceReader()
     for await (const line of createInterface({ input: response })) {
       if (line.trim() === "") continue
       const output = read(BuildLine, JSON.parse(line))
       if (output.stream) log(Buffer.from(output.stream))
       if (output.error) throw new Error(output.error.trim())
-      id = output.aux?.ID ?? id
+      if (typeof output.aux === "string") log(readTrace(output.aux))
+      else id = output.aux?.ID ?? id
     }
     if (id === undefined)
       throw new Error("the container engine finished the build without reporting an image ID")

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import type { Digest } from "../../core/model/ids.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { retryDelaysMs } from "../../lib/http-client.ts"
-import type { RegistryCopy, RegistryLogin } from "../../ports/containers.ts"
+import type { RegistryLogin } from "../../ports/containers.ts"
 import { BuildLine, read } from "./api-schemas.ts"
 import { open } from "./wire.ts"
 
@@ -30,10 +30,10 @@ export async function pushImage(
   return manifest as Digest
 }
 
-/** Fetches a manifest and everything that it names, by digest. */
+/** Fetches a manifest and everything that it names. `manifest` is a digest or a tag. */
 export async function pullImage(
   socket: string,
-  { repository, manifest }: RegistryCopy,
+  { repository, manifest }: { readonly repository: string; readonly manifest: string },
   login: RegistryLogin | undefined,
   signal: AbortSignal,
 ): Promise<void> {

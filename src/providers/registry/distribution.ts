@@ -33,6 +33,7 @@ export function distributionRegistry(parts: DistributionParts): ImageRegistry {
       await provenances.remember({ ...origin, registry })
       return registry
     },
+    loginForBase: async (other) => (other === repository ? undefined : loginFor(other)),
     async take(address, signal) {
       const at = address.lastIndexOf("@")
       const copy = { repository: address.slice(0, at), manifest: address.slice(at + 1) as Digest }

@@ -66,8 +66,10 @@ export class TrialBuilds {
     const key = JSON.stringify([others, env])
     const previous = this.#previous?.key === key ? this.#previous : undefined
     if (previous && previous.command === command) return previous.build
-    const start = previous?.command === undefined ? "" : `${previous.command} && `
-    const appended = previous && command?.startsWith(start) ? command.slice(start.length) : undefined
+    // A build without a command has neither a repository nor package managers to continue with.
+    const start = previous?.command === undefined ? undefined : `${previous.command} && `
+    const appended =
+      start !== undefined && command?.startsWith(start) ? command.slice(start.length) : undefined
     onStart(appended ?? command)
     const logFile = join(this.#dir, `build-${++this.#count}.log`)
     const log = new LogFile(logFile)

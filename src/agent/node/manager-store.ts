@@ -28,7 +28,7 @@ export class ManagerStore {
   get(name: string, range: string, signal: AbortSignal): Promise<StoredManager> {
     const versions = join(this.#dir, name)
     return this.#queue.run(name, async () => {
-      await mkdir(versions, { recursive: true })
+      await mkdir(versions, { recursive: true, mode: 0o700 })
       const version =
         maxSatisfying(await readdir(versions), range) ?? (await this.#fetch(name, range, versions, signal))
       return { version, folder: join(versions, version) }

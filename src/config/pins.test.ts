@@ -122,7 +122,9 @@ it("covers every pinnable key", () => {
 const unpinnable = {
   "identifies the file": ["version", "app"],
   "is the release itself, which the analysis measures": [
-    ...["command", "dockerfile", "output", "timeout", "env", "config", "by"].map((key) => `build.${key}`),
+    ...["command", "dockerfile", "output", "root", "timeout", "env", "config", "by"].map(
+      (key) => `build.${key}`,
+    ),
     ...["protocol", "health", "drain", "memory", "cpus", "env", "config", "pod", "data", "writable"].map(
       (key) => `run.${key}`,
     ),

@@ -143,13 +143,13 @@ async function readBytes(path: string, at: number, length: number): Promise<Buff
 const endBytes = 32_768
 
 /** The end of a log, long enough for an error and its stack trace; empty if there is no log. */
-export async function readLogEnd(path: string, mask?: SecretMask): Promise<string> {
+export async function readLogEnd(path: string, mask?: SecretMask, bytes: number = endBytes): Promise<string> {
   const size = await stat(path).then(
     (found) => found.size,
     () => 0,
   )
   const end = (generationsOf(path).at(-1)?.end ?? 0) + size
-  return (await readLog(path, end - Math.min(size, endBytes), endBytes, true, mask))?.text ?? ""
+  return (await readLog(path, end - Math.min(size, bytes), bytes, true, mask))?.text ?? ""
 }
 
 export const noOutput = "no output"

@@ -11,6 +11,8 @@ export type Cause =
   | { readonly kind: "unknown-option"; readonly option: string }
   | { readonly kind: "port-unavailable" }
   | { readonly kind: "database-unreachable" }
+  | { readonly kind: "missing-database" | "missing-user" | "missing-table"; readonly name: string }
+  | { readonly kind: "missing-file"; readonly path: string }
   | { readonly kind: "connections-exhausted" }
   | { readonly kind: "out-of-memory" }
 
@@ -24,7 +26,12 @@ export type Diagnosis = {
 
 /** Lines that follow a failure without naming it: stack frames, an error's properties, npm's footer, brackets. */
 const besides =
-  /^\s*(at |from \S+:\d+|\S+\.rb:\d+:in [`'][^']*'$|File ".*", line \d|\.\.\. \d+ (more|common frames)|#\d+ |Node\.js v\d|[\])}{([,;^~\s]*$|Emitted 'error' event|throw er;|\(See full trace|Tasks: TOP|npm (error|ERR!) (A complete log|errno|syscall|code|path|command)|make(\[\d+\])?: \*\*\*|error: Recipe)|^\s+\w+: .*,$|^\s+(routine|code|errno|syscall|path|port|requireStack): /
+  /^\s*(at |from \S+:\d+|\S+\.rb:\d+:in [`'][^']*'$|File ".*", line \d|\.\.\. \d+ (more|common frames)|#\d+ |Node\.js v\d|[\])}{([,;^~\s]*$|Emitted 'error' event|throw er;|\(See full trace|Tasks: TOP|npm (error|ERR!) (A complete log|errno|syscall|code|path|command)|make(\[\d+\])?: \*\*\*|error: Recipe)|^\s+\w+: .*,$|^\s+(\w+: )?["'`].*(\+|more characters)$|^\s+(routine|code|errno|syscall|path|port|requireStack): /
+/** With these lines, a package manager or a process manager reports that the application or its build has failed. */
+const footer =
+  /^npm (error|ERR!)( *$| +(Lifecycle script|workspace|location|in workspace|at location|Failed at|This is probably|Exit status|signal|Error: command failed|\S+_logs\/|\S+@\S+ \S+: `|\[-|-[-\w]|Usage|Options|aliases|Run "npm help|Clean install|npm ci$|For a full report| {2}))|ELIFECYCLE|ERR_PNPM_RECURSIVE_\w+FAIL|^error Command failed|^info Visit|\b[eE]xit(ing|ed)? with (error |exit )?code|Worker (failed to boot|\(pid:\d+\) (exited|was sent))|Shutting down: Master|\bHaltServer\b|^During handling of|^The above exception|^Traceback \(|Build failed because of|Build error occurred|build worker exited/
+const exceptionPattern =
+  /(\wError|Exception|ImproperlyConfigured)( \[\w+\])?: |^\s*(Error|error|panic)( \[\w+\])?: |Fatal error: |\berror TS\d+|^Type error: /
 const errorPattern =
   /\b(error|fatal|failed|failure|exception|panic|not found|cannot|denied|refused)\b|(Error|Exception)[:)]/i
 
@@ -34,13 +41,21 @@ const linesSearched = 30
 /** Explains a failure from the end of a log. Undefined if the log is empty. A test's output has other causes. */
 export function diagnose(log: string, { knownCauses = true } = {}): Diagnosis | undefined {
   const all = linesOf(log)
-  const lines = all.filter((line) => !besides.test(line)).slice(-linesSearched)
+  // Python prints each frame's code below it.
+  const isCode = (line: string, index: number): boolean =>
+    /^\s/.test(line) && /^\s+File ".*", line \d/.test(all[index - 1] ?? "")
+  const lines = all
+    .filter((line, index) => !besides.test(line) && !footer.test(line) && !isCode(line, index))
+    .slice(-linesSearched)
   const known = lines
     .filter((line) => knownCauses && (!/\bwarn(ing)?\b/i.test(line) || /\bPHP\b/.test(line)))
     .flatMap(explained)
     .at(-1)
   if (known) return known
-  const error = lines.slice(-12).findLast((line) => errorPattern.test(line))
+  const error =
+    lines.findLast((line) => exceptionPattern.test(line)) ??
+    lines.find((line) => /^npm (error|ERR!) /.test(line)) ??
+    lines.slice(-12).findLast((line) => errorPattern.test(line))
   const line = error ?? lines.at(-1) ?? all.at(-1)
   return line === undefined
     ? undefined
@@ -75,7 +90,7 @@ const quoted = (line: string): string =>
 
 const releaseFolder = /(?<![\w.-])\/[^\s'"`:]*\/run\/[a-z0-9-]+\/app\/(\.\/)?/g
 
-const variable = "\\b([A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+|SECRET|TOKEN)\\b"
+const variable = "\\b(?!GIT_DISCOVERY)([A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+|SECRET|TOKEN)\\b"
 const anyOf = (...patterns: readonly string[]): RegExp => new RegExp(patterns.join("|"))
 
 /** The first rule that matches a line applies. `text` is its first captured group. */
@@ -114,11 +129,24 @@ const rules: readonly (readonly [pattern: RegExp, cause: (text: string, line: st
     (option) => ({ kind: "unknown-option", option: option.replace(/^-+/, "") }),
   ],
   [
+    /database \W{1,2}([\w.-]+)\W{1,2} does not exist|Unknown database \W{1,2}([\w.-]+)/,
+    (name) => ({ kind: "missing-database", name }),
+  ],
+  [/role \W{1,2}([\w.-]+)\W{1,2} does not exist/, (name) => ({ kind: "missing-user", name })],
+  [
+    /relation \W{1,2}([\w.]+)\W{1,2} does not exist|Table \W{1,2}([\w.-]+)\W{1,2} doesn.{1,2}t exist|no such table: ([\w.]+)|The table `([\w.]+)` does not exist/,
+    (name) => ({ kind: "missing-table", name }),
+  ],
+  [
+    /Cannot find module '([./][^']*)'|ENOENT: no such file or directory, open '([^']*\.env[\w.]*)'|open (\S*\.env): no such file|node: (\S*\.env\S*): not found|No such file or directory: '([^']*\.env)'|(?:[Ee]rror loading|[Cc]ould(?:n't| not) find) (\.env) file/,
+    (path) => ({ kind: "missing-file", path: path.replace(releaseFolder, "") }),
+  ],
+  [
     /too many (?:clients|(?:database )?connections)|remaining connection slots are reserved|max_user_connections|max_client_conn|max number of clients reached|ER_CON_COUNT_ERROR/i,
     () => ({ kind: "connections-exhausted" }),
   ],
   [
-    /(ECONNREFUSED|ENETUNREACH|refused|unreachable).{0,80}\b(5432|3306|6379|27017)\b|\b(5432|3306|6379|27017)\b.{0,80}(refused|unreachable)|connection to server (at|on socket) .* failed|could not translate host name|Can't (connect to (local )?(MySQL |MariaDB )?server|reach database server)|mysqli?_(real_)?connect\(\)|SQLSTATE\[\w+\] \[2002\]|Error establishing a database connection|settings\.DATABASES is improperly configured|Communications link failure|Mongo\w*(ServerSelection|Network)Error/i,
+    /(ECONNREFUSED|ENETUNREACH|refused|unreachable).{0,80}\b(5432|3306|6379|27017)\b|\b(5432|3306|6379|27017)\b.{0,80}(refused|unreachable)|connection to server (at|on socket) .* failed|could not translate host name|Can't (connect to (local )?(MySQL |MariaDB )?server|reach database server)|mysqli?_(real_)?connect\(\)|SQLSTATE\[\w+\] \[2002\]|Error establishing a database connection|settings\.DATABASES is improperly configured|Communications link failure|Mongo\w*(ServerSelection|Network)Error|querySrv E|SequelizeHostNotFound/i,
     () => ({ kind: "database-unreachable" }),
   ],
   [

@@ -60,6 +60,12 @@ it.each([
   ["Error: listen EADDRINUSE: address already in use :::3000", "listen on $PORT"],
   ["error: unknown option '--port'", "Remove the option port"],
   ["Error: connect ECONNREFUSED 127.0.0.1:5432", "cannot reach its database"],
+  ['error: relation "orders" does not exist', "Set release in immunity.yaml"],
+  ["Error: Unknown database 'shop'", "Create the database shop"],
+  [
+    "Error: EACCES: permission denied, mkdir 'frontend/node_modules'",
+    "move the step that writes it to build.command",
+  ],
   ["ImproperlyConfigured: settings.DATABASES is improperly configured.", "cannot reach its database"],
   ["FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory", "Raise run.memory"],
 ])("gives the change to make for %s", async (line, remedy) => {
@@ -73,6 +79,17 @@ it.each([
   "Warning: cannot open the cache: permission denied\nTypeError: x is not a function",
 ])("suggests nothing for %j", async (log) => {
   expect(await exitReason(log)).toBe(`exited with code 1: ${log.split("\n").at(-1)}`)
+})
+
+it.each([
+  "npm error Lifecycle script `start` failed with error:\nnpm error code 1\nnpm error workspace web@1.0.0",
+  " ELIFECYCLE  Command failed with exit code 1.",
+  "Exiting with error code 1",
+  "[ERROR] Worker failed to boot.\n[ERROR] Shutting down: Master",
+  "Stopping at filesystem boundary (GIT_DISCOVERY_ACROSS_FILESYSTEM not set).",
+])("quotes the exception instead of %j", async (footer) => {
+  const exception = "TypeError: x is not a function"
+  expect(await exitReason(`${exception}\n${footer}\n`)).toBe(`exited with code 1: ${exception}`)
 })
 
 it.each([

@@ -33,6 +33,14 @@ function remedyFor(cause: Cause, { app, isImage }: Subject): string {
       return "Each instance has its own port; make the application listen on $PORT and on no fixed port"
     case "database-unreachable":
       return `The application cannot reach its database. Check that it is running, and set its address, for example with: ${setVariableCommand(app, "DATABASE_URL")}`
+    case "missing-database":
+      return `Create the database ${cause.name}, or configure the name of an existing one`
+    case "missing-user":
+      return `Create the database user ${cause.name}, or configure the name of an existing one`
+    case "missing-table":
+      return "Set release in immunity.yaml to the command that creates the tables, such as the project's migrations"
+    case "missing-file":
+      return `The release lacks ${cause.path}; commit it, create it in build.command, or correct the command`
     case "connections-exhausted":
       return "Two releases run during a rollout; allow more connections in the database, or make each instance open fewer"
     case "out-of-memory":
@@ -42,14 +50,20 @@ function remedyFor(cause: Cause, { app, isImage }: Subject): string {
   }
 }
 
-export const setVariableCommand = (app: string, name: string): string =>
+const setVariableCommand = (app: string, name: string): string =>
   `immunity config set ${app} --secret ${name} --reason WHY`
 
 export const isAddress = (host: string): boolean => /^([\d.]+|\[.*\]|localhost)$/.test(host)
 
 type ReadOnly = Extract<Cause, { kind: "read-only" }>
 
+/** As data, such a path would hide the code of every later release. Caches and uploads inside it are not meant. */
+const buildOutput =
+  /^(?!.*(cache|upload))(.*\/)?(node_modules(\/|$)|(dist|build)(\/|$)|package-lock\.json$|[^/]+\.([cm]?[jt]sx?|mjs|tsbuildinfo)$)/i
+
 function readOnlyRemedy(cause: ReadOnly, isImage: boolean | undefined): string {
+  if (buildOutput.test(cause.path ?? ""))
+    return `A release is read-only, and ${cause.path} is a package or build output; move the step that writes it to ${isImage ? "the Dockerfile" : "build.command"}`
   const found = folderToAdd(cause, isImage)
   if (found) return `A release is read-only; add to immunity.yaml: run: { ${found.kind}: [${found.folder}] }`
   return cause.path === undefined
@@ -65,7 +79,8 @@ export function folderToAdd(
   const isAbsolute = path.startsWith("/")
   const folders = path.split("/").slice(0, isFolder ? undefined : -1)
   const folder = folders.join("/")
-  if (path.startsWith("../") || (isAbsolute && !isImage) || folder === "") return undefined
+  if (path.startsWith("../") || (isAbsolute && !isImage) || folder === "" || buildOutput.test(path))
+    return undefined
   const named = folderByName(folders)
   if (named && named.folder !== "/var") return named
   // A file directly in a folder such as /app lies among the code.

@@ -8,7 +8,7 @@
 #                             compiler, network tools)
 #   scripts/setup.sh tests    also what test:extended needs (Chromium, Prometheus, PostgreSQL, HAProxy, Helm,
 #                             PgBouncer, nginx, Apache, Podman, a registry, a certificate authority, Git LFS, Gitea,
-#                             Redis, Docker, PHP)
+#                             Redis, MariaDB, MongoDB, Docker, PHP)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for test:analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of test:apps, Chromium and Podman
@@ -86,6 +86,7 @@ if [ "$what" = jvm ] || [ "$what" = apps ]; then
   [ -d /usr/share/tomcat10-examples ] || missing="$missing tomcat10-examples"
 fi
 if [ "$what" = tests ]; then
+  [ -x /usr/sbin/mariadbd ] || missing="$missing mariadb-server"
   [ -x /usr/sbin/apache2 ] || missing="$missing apache2-bin"
   command -v php >/dev/null 2>&1 || missing="$missing php-cli"
   command -v pebble >/dev/null 2>&1 || missing="$missing pebble"
@@ -141,6 +142,8 @@ fetch_program() { # folder, a program that must be in it, packages
 }
 [ "$what" != tests ] && [ "$what" != apps ] || fetch_program "${IMMUNITY_GITEA:-$cache/gitea}" gitea gitea=1.25
 [ "$what" != tests ] && [ "$what" != release ] || fetch_program "${IMMUNITY_HELM:-$cache/helm}" helm kubernetes-helm
+# It runs as another user, who may be unable to enter the home folder.
+[ "$what" != tests ] || command -v mongod >/dev/null 2>&1 || fetch_program "$PWD/node_modules/.cache/mongodb" mongod mongodb
 [ "$what" != image ] || fetch_program "${IMMUNITY_COMPOSE:-$cache/compose}" docker-compose docker-compose
 [ "$what" != aws ] || fetch_program "${IMMUNITY_MOTO:-$cache/moto}" moto_server moto=5.1 flask flask-cors
 [ "$what" != apps ] ||

@@ -16,7 +16,7 @@ import {
 } from "../providers/builder/index.ts"
 import { systemClock } from "../providers/clock/system.ts"
 import { dockerCompute } from "../providers/compute/index.ts"
-import { dockerEngine, registryImages } from "../providers/containers/index.ts"
+import { type DockerEngineParts, dockerEngine, registryImages } from "../providers/containers/index.ts"
 import { distributionRegistry } from "../providers/registry/index.ts"
 import { noEngine, type RegistryChoice } from "./compute-choice.ts"
 import { keyIn } from "./folders.ts"
@@ -31,8 +31,7 @@ export type ContainerOptions = {
   readonly path: string
   /** The address at which containers are published; absent: loopback. */
   readonly host?: string | undefined
-  /** Containers accept connections, but cannot open any. */
-  readonly isOffline?: boolean | undefined
+  readonly networkOf?: DockerEngineParts["networkOf"]
 }
 
 export type ContainerProviders = {
@@ -46,12 +45,12 @@ export type ContainerProviders = {
 
 /** Everything that builds, transfers and runs images with one engine. It does not contact the engine. */
 export async function containerProviders(options: ContainerOptions): Promise<ContainerProviders> {
-  const { dir, socket, artifacts, path, host, isOffline } = options
+  const { dir, socket, artifacts, path, host, networkOf } = options
   const [clock, sandbox, key] = [systemClock, processSandbox, keyIn(dir)]
   const provenances = provenancesIn(join(dir, "images"))
   // Engines report resolved paths; with others, a container's own folders would look like a change.
   const [configurations, data] = [join(realpathSync(dir), "handed"), join(realpathSync(dir), "data")]
-  const containers = dockerEngine({ socket, owner: key, host, configurations, data, isOffline })
+  const containers = dockerEngine({ socket, owner: key, host, configurations, data, networkOf })
   const images = socket === noEngine ? registryImages({ dir: join(dir, "registry-images") }) : containers
   const { repository, login: loginFile } = options.registry ?? {}
   const registry = distributionRegistry({ containers: images, provenances, repository, loginFile })

@@ -85,13 +85,16 @@ export function localProviders(options: LocalOptions): LocalProviders {
   }
 }
 
+/** The file in an agent's folder that names the socket of its container engine. */
+export const engineFile = "engine-socket"
+
 /** An agent with containers stays with their engine, even while it is down and another one responds. */
 async function socketFor({ dir, socket }: LocalOptions): Promise<string> {
   if (socket === noEngine)
     throw new Error(
       "build.dockerfile is turned off on this server by --engine none; remove that option, or use start without build.dockerfile",
     )
-  const file = join(dir, "engine-socket")
+  const file = join(dir, engineFile)
   const previous = await readFile(file, "utf8").catch(() => undefined)
   const isInUse = previous !== undefined && !new ContainerSpecs(dir).isEmpty()
   const chosen = isInUse

@@ -6,7 +6,7 @@ import { ServerNodes } from "../agent/node/runtimes.ts"
 import type { NodeRuntimes } from "../ports/node-runtimes.ts"
 import { asPath, serverPath } from "./folders.ts"
 
-const packageFolder = dirname(fileURLToPath(new URL("../../../package.json", import.meta.url)))
+export const packageFolder = dirname(fileURLToPath(new URL("../../../package.json", import.meta.url)))
 
 /** The Nodes of this server for the agent in `dir`. The one that the agent's own shell would run comes first. */
 export function serverNodes(dir: string): NodeRuntimes {
@@ -19,7 +19,12 @@ export function serverNodes(dir: string): NodeRuntimes {
   const shared = packageFolder.includes(`${sep}node_modules${sep}`) ? dirname(packageFolder) : packageFolder
   return new ServerNodes({
     dir,
-    folders: [...asPath(`${process.env.PATH ?? ""}:${serverPath()}`).split(":"), ...managed],
+    // A throwaway environment confines no builds, but runs those that were confined outside.
+    folders: [
+      ...asPath(`${process.env.PATH ?? ""}:${serverPath()}`).split(":"),
+      ...managed,
+      join(shared, ".node.v[0-9]*", "bin"),
+    ],
     path: serverPath(),
     fetch: {
       script: join(packageFolder, "bin/fetch-node.sh"),

@@ -128,9 +128,6 @@ function publishedOf(spec: ContainerSpec, host: string) {
   )
 }
 
-/** No connection can be opened without a source port, in IPv6 either. Without a network, no port is published. */
-const noSourcePorts = { "net.ipv4.ip_local_reserved_ports": "1-65535" } as const
-
 /** A folder of the agent that is mounted into a container. */
 export type BindMount = { readonly source: string; readonly at: string; readonly writable: boolean }
 
@@ -139,7 +136,8 @@ const bindOf = ({ source, at, writable }: BindMount): string =>
   `${source}:${at}:${writable ? "rw,z" : "ro,Z"}`
 
 /**
- * The engine's form of a validated spec. `shown`: the only mounts; `image`: the engine's name of the image.
+ * The engine's form of a validated spec. `shown`: the only mounts; `image`: the engine's name of the image;
+ * `networkOf`: a container whose network it shares, without publishing a port.
  */
 export const bodyOf = (
   spec: ContainerSpec,
@@ -147,7 +145,7 @@ export const bodyOf = (
   mark: Readonly<Record<string, string>>,
   shown: readonly BindMount[] = [],
   image: string = spec.image,
-  { init = false, isOffline = false }: { readonly init?: boolean; readonly isOffline?: boolean } = {},
+  { init = false, networkOf }: { readonly init?: boolean; readonly networkOf?: string | undefined } = {},
 ): unknown => ({
   Image: image,
   // Podman before 5.5.1 ignores an empty entrypoint and uses the image's.
@@ -165,7 +163,7 @@ export const bodyOf = (
     "immunity.digest": spec.image,
     ...mark,
   },
-  ExposedPorts: Object.fromEntries(portsOf(spec).map((port) => [port, {}])),
+  ...(!networkOf && { ExposedPorts: Object.fromEntries(portsOf(spec).map((port) => [port, {}])) }),
   Healthcheck: { Test: ["NONE"] },
   HostConfig: {
     ReadonlyRootfs: true,
@@ -174,7 +172,7 @@ export const bodyOf = (
     CapDrop: ["ALL"],
     ...(spec.ordinary && {
       CapAdd: capabilitiesOf(spec),
-      Sysctls: { "net.ipv4.ip_unprivileged_port_start": "0", ...(isOffline && noSourcePorts) },
+      ...(!networkOf && { Sysctls: { "net.ipv4.ip_unprivileged_port_start": "0" } }),
     }),
     SecurityOpt: ["no-new-privileges"],
     Privileged: false,
@@ -182,7 +180,7 @@ export const bodyOf = (
     Memory: spec.memory,
     MemorySwap: spec.memory,
     NanoCpus: Math.round(spec.cpus * 1e9),
-    PortBindings: publishedOf(spec, host),
+    ...(networkOf ? { NetworkMode: `container:${networkOf}` } : { PortBindings: publishedOf(spec, host) }),
     RestartPolicy: { Name: "no" },
     ...(init && { Init: true }),
     LogConfig: spec.session ? { Type: "none" } : { Type: "json-file", Config: { "max-size": "10m" } },

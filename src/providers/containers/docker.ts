@@ -34,7 +34,7 @@ import { filesOf, kindAt, seesFolder, textAt } from "./files.ts"
 import { settingsOf } from "./image-settings.ts"
 import { demultiplex, EngineRefused, open } from "./wire.ts"
 
-const mark = "immunity.agent"
+export const ownerLabel = "immunity.agent"
 /** For how many lists the details of a running container stay valid. */
 const maxCacheHits = 4
 
@@ -48,8 +48,8 @@ export type DockerEngineParts = {
   readonly configurations?: string | undefined
   /** The folder of data that outlives containers; absent: containers get none. */
   readonly data?: string | undefined
-  /** Containers of ordinary images accept connections, but cannot open any. */
-  readonly isOffline?: boolean | undefined
+  /** Starts a container whose network a new one shares, and returns its ID; absent: ports are published. */
+  readonly networkOf?: ((spec: ContainerSpec) => Promise<string>) | undefined
 }
 
 /** Controls Docker or Podman through the Engine API on a unix socket. */
@@ -59,7 +59,7 @@ export function dockerEngine(parts: DockerEngineParts): Containers {
 
 class DockerEngine extends DockerImages implements Containers {
   readonly #host: string
-  readonly #isOffline: boolean
+  readonly #networkOf: DockerEngineParts["networkOf"]
   readonly #roots: MountRoots
   readonly #inspected = new Map<
     string,
@@ -71,17 +71,10 @@ class DockerEngine extends DockerImages implements Containers {
   readonly #mine = new Set<string>()
   readonly #fileAccess = new SerialQueue()
 
-  constructor({
-    socket,
-    owner,
-    host = "127.0.0.1",
-    configurations,
-    data,
-    isOffline = false,
-  }: DockerEngineParts) {
+  constructor({ socket, owner, host = "127.0.0.1", configurations, data, networkOf }: DockerEngineParts) {
     super(socket, owner)
     this.#host = host
-    this.#isOffline = isOffline
+    this.#networkOf = networkOf
     this.#roots = {
       configurations: configurations === undefined ? undefined : resolve(configurations),
       data: data === undefined ? undefined : resolve(data),
@@ -98,14 +91,15 @@ class DockerEngine extends DockerImages implements Containers {
     if (refusal !== undefined) throw new Error(refusal)
     const shown = bindMounts(this.#roots, spec)
     const image = await this.localDigest(spec.image, signal)
+    const networkOf = await this.#networkOf?.(spec)
     const create = (init: boolean): Promise<Static<typeof Created> | undefined> =>
       this.api.find(Created, {
         method: "POST",
         path: "/containers/create",
         query: { name: spec.name },
-        body: bodyOf(spec, this.#host, { [mark]: this.owner }, shown, image, {
+        body: bodyOf(spec, this.#host, { [ownerLabel]: this.owner }, shown, image, {
           init,
-          isOffline: this.#isOffline,
+          networkOf,
         }),
         signal,
       })
@@ -172,7 +166,7 @@ class DockerEngine extends DockerImages implements Containers {
   }
 
   async list(signal: AbortSignal): Promise<readonly Container[]> {
-    const filters = JSON.stringify({ label: [`${mark}=${this.owner}`] })
+    const filters = JSON.stringify({ label: [`${ownerLabel}=${this.owner}`] })
     const query = { all: "true", filters }
     const listed = await this.api.call(Listed, { method: "GET", path: "/containers/json", query, signal })
     const found = await Promise.all(
@@ -282,7 +276,7 @@ class DockerEngine extends DockerImages implements Containers {
       const body = {
         Image: image,
         Entrypoint: ["/"],
-        Labels: { [mark]: this.owner },
+        Labels: { [ownerLabel]: this.owner },
         HostConfig: { NetworkMode: "none", CapDrop: ["ALL"] },
       }
       const path = "/containers/create"
@@ -307,7 +301,7 @@ class DockerEngine extends DockerImages implements Containers {
   async #ours(id: string, signal: AbortSignal): Promise<Inspected | undefined> {
     if (!/^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,250}$/.test(id)) throw new Error(`${id} is not a valid container name`)
     const found = await this.api.find(Inspected, { method: "GET", path: `/containers/${id}/json`, signal })
-    if (found && found.Config.Labels?.[mark] !== this.owner)
+    if (found && found.Config.Labels?.[ownerLabel] !== this.owner)
       throw new Error(`${id} is not a container of this agent and cannot be changed`)
     if (found) this.#mine.add(found.Id)
     return found

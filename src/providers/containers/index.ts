@@ -1,4 +1,5 @@
 /** All container engines: one file and one line each. */
-export { dockerEngine } from "./docker.ts"
+export { type DockerEngineParts, dockerEngine } from "./docker.ts"
 export { engineSockets, findEngine } from "./find-engine.ts"
 export { registryImages } from "./registry-images.ts"
+export { type SidecarSpec, Sidecars } from "./sidecars.ts"

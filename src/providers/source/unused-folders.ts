@@ -27,11 +27,10 @@ export function unusedFolders({ manifests, submodules }: Workspace, folder: stri
   const packages = new Map(
     foldersWith("package.json").map((at) => [at, packageIn(manifests.get(posix.join(at, "package.json")))]),
   )
-  const globs = packages.get(".")?.workspaces ?? []
-  const isMember = memberOf(pnpmGlobs(manifests.get("pnpm-workspace.yaml")) ?? globs)
-  const members = [...packages.keys()].filter(isMember)
+  const read = (path: string): string | undefined => manifests.get(path)
+  const members = membersOf([...packages.keys()], read)
   const isUnreadable = (at: string): boolean => packages.has(at) && !packages.get(at)
-  if (submodules.some(isMember) || [".", folder, ...members].some(isUnreadable)) return []
+  if (membersOf(submodules, read).length > 0 || [".", folder, ...members].some(isUnreadable)) return []
 
   const units = [...new Set([...members, ...foldersWith("immunity.yaml")])].filter((at) => at !== ".")
   const byName = Map.groupBy(packages.keys(), (at) => packages.get(at)?.name)
@@ -56,6 +55,15 @@ export function unusedFolders({ manifests, submodules }: Workspace, folder: stri
       used.add(other)
   }
   return units.filter((unit) => ![...used].some((at) => isWithin(at, [unit])))
+}
+
+/** The folders that the root's package.json or pnpm-workspace.yaml names as packages of its workspace. */
+export function membersOf(
+  folders: readonly string[],
+  read: (path: string) => string | undefined,
+): readonly string[] {
+  const globs = pnpmGlobs(read("pnpm-workspace.yaml")) ?? packageIn(read("package.json"))?.workspaces
+  return folders.filter(memberOf(globs ?? []))
 }
 
 type Package = {

@@ -1,0 +1,51 @@
+import { existsSync, readdirSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+import { setTimeout } from "node:timers/promises"
+import type { Digest } from "../../core/model/ids.ts"
+import { discard } from "../../lib/file-trees.ts"
+import { dockerEngine, Sidecars } from "../../providers/containers/index.ts"
+import { keyIn } from "../folders.ts"
+import { engineFile } from "../local-providers.ts"
+import { withOwnNode } from "./own-node.ts"
+
+const maxAttempts = 50
+
+function imagesIn(dir: string): readonly Digest[] {
+  const names = existsSync(join(dir, "images")) ? readdirSync(join(dir, "images")) : []
+  return names.flatMap((name) => /^\w{64}(?=\.json$)/.exec(name) ?? []).map((id) => `sha256:${id}` as Digest)
+}
+
+const engineOf = (dir: string): string | undefined =>
+  existsSync(join(dir, engineFile)) ? readFileSync(join(dir, engineFile), "utf8") : undefined
+
+/** Removes what an environment has left in its folder: containers, data and logs. The artifacts stay. */
+export async function removeEnvironment(dir: string): Promise<void> {
+  const socket = engineOf(dir)
+  const sidecars = socket === undefined ? undefined : new Sidecars(socket, keyIn(dir))
+  await sidecars?.removeAllContainers()
+  const [image] = imagesIn(dir)
+  for (const name of ["environment", "run", "logs", "data", "handed", "containers"])
+    await discard(join(dir, name)).catch(async (error: unknown) => {
+      if (!sidecars || image === undefined) throw error
+      // The files of a container belong to its user, so only a container can remove them.
+      const { command, mounts } = withOwnNode(`fs.rmSync("/.folder/${name}", { recursive: true })`)
+      const folder = { source: dir, at: "/.folder", writable: true }
+      await sidecars.run({ image, command, mounts: [...mounts, folder] })
+    })
+}
+
+/** Removes a folder with its containers and images. Processes that are just ending may still write to it. */
+export async function removeThrowawayFolder(dir: string): Promise<void> {
+  const socket = engineOf(dir)
+  // An engine that is down must not keep the files.
+  await removeEnvironment(dir).catch(() => undefined)
+  if (socket !== undefined) {
+    const engine = dockerEngine({ socket, owner: keyIn(dir) })
+    for (const image of imagesIn(dir))
+      await engine.removeImage(image, AbortSignal.timeout(60_000)).catch(() => undefined)
+  }
+  for (let attempt = 0; existsSync(dir) && attempt < maxAttempts; attempt++) {
+    await discard(dir).catch(() => undefined)
+    await setTimeout(100)
+  }
+}

@@ -1,0 +1,41 @@
+// Runs the processes of a throwaway environment, on calls from its parent. It ends when the parent disconnects.
+
+import { spawn } from "node:child_process"
+import { errorText } from "../../lib/error-text.ts"
+import { toolPath } from "../folders.ts"
+import { localProviders } from "../local-providers.ts"
+import { runGateway } from "./gateway.ts"
+import type { Call, Reply, SupervisorCalls } from "./supervisor.ts"
+
+const [dir = ""] = process.argv.slice(2)
+const { compute } = localProviders({ dir, path: toolPath() })
+const never = new AbortController().signal
+
+const calls: SupervisorCalls = {
+  runGateway: (entrance) => runGateway(entrance, "127.0.0.1"),
+  async runService([file = "", ...args], env) {
+    spawn(file, args, { env, stdio: "ignore" })
+  },
+  start: (spec, fence) => compute.start(spec, fence, never),
+  stop: (id, grace) => compute.stop(id, grace, never),
+  list: () => compute.list(never),
+  forget: (id) => compute.forget(id),
+  listeners: async (id) => compute.listeners?.(id),
+}
+
+process.on("message", async ({ id, name, args }: Call) => {
+  const reply: Reply = await (calls[name] as (...args: readonly unknown[]) => Promise<unknown>)(...args).then(
+    (result) => ({ id, result }),
+    (error: unknown) => ({ id, error: errorText(error) }),
+  )
+  process.send?.(reply, () => undefined)
+})
+
+// Without namespaces, instances would outlive this process.
+process.on("disconnect", async () => {
+  try {
+    for (const { id } of await compute.list(never)) await compute.stop(id, 0, never)
+  } finally {
+    process.exit()
+  }
+})

@@ -32,7 +32,7 @@ export class Operator {
     const { framework, project, machine, database } = this.#setup
     await framework.generate(project, machine)
     project.append(".gitignore", "\n.env\n.env.sandbox\n")
-    match(await project.init(window), /This file works|needs its database/)
+    match(await project.init(window), /This file works/)
     doesNotMatch(project.read("immunity.yaml"), /One instance at a time/)
     // The first build needs the configuration, so immunity.yaml is committed last.
     await project.immunity("app", "add", ".")

@@ -1,5 +1,5 @@
 import { existsSync, writeFileSync } from "node:fs"
-import { basename } from "node:path"
+import { basename, resolve } from "node:path"
 import { isCancel, text } from "@clack/prompts"
 import type { Command } from "commander"
 import { findBrowser, installBrowser } from "../../agent/browser/find-browser.ts"
@@ -8,13 +8,18 @@ import { readPolicy } from "../../config/read-policy.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { safe } from "../../lib/terminal.ts"
+import { buildRootOf } from "./build-root.ts"
 import { guessesFor, withoutGuess } from "./detect.ts"
 import type { Found } from "./found.ts"
 import { freePair } from "./free-addresses.ts"
 import { nextSteps } from "./next-steps.ts"
+import { packageProblem } from "./package-json.ts"
 import { pipelineFile } from "./pipeline-file.ts"
 import { type Project, projectIn } from "./project.ts"
 import { type Choice, chooseByTrial, chooseWithoutTrial } from "./trial/choice.ts"
+import { catalogOf } from "./variables/catalog.ts"
+import { checklist } from "./variables/checklist.ts"
+import { scopeOf } from "./variables/configuration.ts"
 
 type Options = {
   readonly app?: string
@@ -49,8 +54,15 @@ export function addInitCommand(program: Command): void {
 async function init(options: Options): Promise<void> {
   if (existsSync("immunity.yaml"))
     throw new Stop(exit.usage, "immunity.yaml already exists and was not changed; delete it to start again")
-  const project = projectIn(".")
-  const app = options.app ?? nameOf(project)
+  const own = projectIn(".")
+  const problem = packageProblem(own)
+  if (problem !== undefined)
+    throw new Stop(
+      exit.usage,
+      `nothing was written, because package.json is not valid JSON: ${problem}. Correct it and run immunity init again`,
+    )
+  const { project = own, root, folder } = buildRootOf(process.cwd()) ?? {}
+  const app = options.app ?? nameOf(own)
   const settings = {
     app,
     test: options.test,
@@ -69,20 +81,26 @@ async function init(options: Options): Promise<void> {
     ...found,
     build: (options.build ?? found.build) || undefined,
   })
-  const [first, ...others] = (await guessesOf(project, options.start)).map(withBuild)
-  const fallback = withBuild(withoutGuess(project))
+  const guesses = await guessesOf(project, options.start, folder)
+  const [first, ...others] = guesses.map((found) => withBuild({ ...found, root }))
+  const fallback = withBuild(withoutGuess(own))
   const invalid = policyOf(first ?? fallback)
   if (typeof invalid === "string")
     throw new Stop(exit.usage, `nothing was written, because the file would be invalid: ${invalid}`)
-  const { found, verdict }: Choice = !first
+  const {
+    found,
+    verdict,
+    works = false,
+  }: Choice = !first
     ? { found: fallback, verdict: [] }
     : options.trial
       ? await chooseByTrial([first, ...others], fallback, {
           app,
-          folder: process.cwd(),
+          folder: resolve(root ?? "."),
           project,
           policyOf,
-          isOffline: !options.trialNetwork,
+          isIsolated: !options.trialNetwork,
+          isStartGiven: options.start !== undefined,
         })
       : chooseWithoutTrial([first, ...others])
   writeFileSync("immunity.yaml", `# yaml-language-server: $schema=${schemaFile}\n${fileOf(found)}`)
@@ -96,14 +114,19 @@ async function init(options: Options): Promise<void> {
     `Created immunity.yaml${found.by === "" ? "" : ` from ${found.by}`}.`,
     ...verdict,
     ...notes.map((note) => `! ${note}`),
-    nextSteps(project, app, found),
+    ...checklist(found, catalogOf(scopeOf(project, found)), works),
+    nextSteps(app, found),
   ]
   process.stdout.write(`${safe(lines.join("\n"))}\n`)
 }
 
 /** Prompts for the start command if nothing in the project suggests one. */
-async function guessesOf(project: Project, start: string | undefined): Promise<readonly Found[]> {
-  const guesses = guessesFor(project, start)
+async function guessesOf(
+  project: Project,
+  start: string | undefined,
+  folder: string | undefined,
+): Promise<readonly Found[]> {
+  const guesses = guessesFor(project, start, folder)
   if (guesses.length > 0 || !process.stdin.isTTY || !process.stdout.isTTY) return guesses
   const usual = "node server.js"
   const input = await text({
@@ -111,7 +134,7 @@ async function guessesOf(project: Project, start: string | undefined): Promise<r
     placeholder: usual,
   })
   if (isCancel(input)) throw new Stop(exit.interrupted, "cancelled; nothing was written")
-  return input ? guessesFor(project, input) : []
+  return input ? guessesFor(project, input, folder) : []
 }
 
 /** A valid name, from the folder or else from the package. */

@@ -1,29 +1,8 @@
 import { describe, expect, it } from "vitest"
-import { readPolicy } from "../../config/read-policy.ts"
-import { guessesFor } from "./detect.ts"
+import { found } from "./detect.fixture.ts"
 import { pipelineFile } from "./pipeline-file.ts"
-import type { Project } from "./project.ts"
 
 const listens = 'http.createServer(answer).listen(process.env.PORT ?? 3000)\napp.get("/healthz", well)\n'
-
-/** Detects a project with these files; the resulting immunity.yaml must be valid without a warning. */
-function found(files: Readonly<Record<string, string | object>>, start?: string) {
-  const text = (path: string) => {
-    const content = files[path]
-    return typeof content === "object" ? JSON.stringify(content) : content
-  }
-  const project: Project = {
-    files: Object.keys(files).filter((path) => !path.startsWith("node_modules/")),
-    installed: (folder) => Object.keys(files).filter((path) => path.startsWith(`${folder}/`)),
-    read: text,
-    kindOf: (path) => (text(path)?.startsWith("#!") ? "script" : "plain"),
-  }
-  const [known] = guessesFor(project, start)
-  if (!known) return undefined
-  const file = pipelineFile({ ...known, app: "shop", test: undefined, ports: [8101, 8102] })
-  expect(readPolicy(file, { file: "immunity.yaml" })).toMatchObject({ warnings: [] })
-  return known
-}
 
 describe("a project of Node", () => {
   it("needs nothing installed or built where it has no dependencies", () => {
@@ -91,18 +70,18 @@ describe("a project of Node", () => {
   it("listens at 127.0.0.1 where it asks for localhost", () => {
     const server = (host: string) =>
       found({ "package.json": {}, "server.js": `listen(process.env.PORT, ${host})` })
-    expect(server('process.env.HOST || "localhost"')?.env).toEqual({ HOST: "127.0.0.1" })
-    expect(server('"localhost"')?.env).toEqual({ NODE_OPTIONS: "--dns-result-order=ipv4first" })
-    expect(server('"0.0.0.0"')?.env).toEqual({})
+    expect(server('process.env.HOST || "localhost"')?.start).toMatch(/^HOST=.* node server.js$/)
+    expect(server('"localhost"')?.start).toBe("NODE_OPTIONS=--dns-result-order=ipv4first node server.js")
+    expect(server('"0.0.0.0"')?.start).toBe("node server.js")
   })
 
   it("has its options handed on by npm, and all its packages, where its script is more than one command", () => {
     const known = found({
-      "package.json": { scripts: { start: "compile && node server.js" }, devDependencies: { compile: "1" } },
+      "package.json": { scripts: { start: "compile; node server.js" }, devDependencies: { compile: "1" } },
       "package-lock.json": "{}",
       "server.js": 'program.option("--port <port>")',
     })
-    expect(known?.start).toBe("npm run start -- --port $PORT")
+    expect(known?.start).toBe("npm run --ignore-scripts start -- --port $PORT")
     expect(known?.build).toBe("test -d node_modules || npm ci")
   })
 
@@ -115,8 +94,9 @@ describe("a project of Node", () => {
       found({ "package.json": { scripts: { start: script } }, "server.js": listens })?.start
     expect(start("nodemon server.js")).toBe("node server.js")
     expect(start("node --watch server.js")).toBe("node server.js")
-    expect(start("cross-env NODE_ENV=production node server.js")).toBe("NODE_ENV=production node server.js")
-    expect(start("node migrate.js && node server.js")).toBe("npm run start")
+    expect(start("cross-env NODE_ENV=production node server.js")).toBe("node server.js")
+    expect(start("NODE_ENV=development PORT=3000 nodemon --watch src server.js")).toBe("node server.js")
+    expect(start("pm2 start server.js --name shop")).toBe("node server.js")
   })
 })
 
@@ -225,6 +205,7 @@ it.each([
     },
     "build/index.js",
   ],
+  ["AdonisJS", packaged("@adonisjs/core"), "bin/server.js"],
   ["Nuxt", packaged("nuxt"), ".output/server"],
   ["Astro", packaged("@astrojs/node"), "dist/server/entry.mjs"],
   ["NestJS", packaged("@nestjs/core"), "dist/main.js"],
@@ -335,4 +316,127 @@ it.each([
 ])("lets clients of %j neither bypass the router nor choose their address", (files, expected) => {
   const known = found(files)
   expect(known && pipelineFile({ ...known, app: "shop", test: undefined, ports: [1, 2] })).toMatch(expected)
+})
+
+const withScripts = (scripts: object, files: object = {}) =>
+  found({
+    "package.json": { scripts, dependencies: { express: "5" } },
+    "package-lock.json": "{}",
+    "server.js": listens,
+    ...files,
+  })
+
+it("moves the build and the migration out of a start script", () => {
+  const start = "npm install && npm run build && tailwindcss -o a.css && npm run migrate && node server.js"
+  expect(withScripts({ start, build: "tsc", migrate: "knex migrate:latest" })).toMatchObject({
+    build: expect.stringMatching(/npm run build && \(export PATH=.*; tailwindcss -o a.css\)$/),
+    release: expect.stringMatching(/; knex migrate:latest$/),
+    start: "node server.js",
+    env: { NODE_ENV: "production" },
+  })
+})
+
+it.each([
+  [{ migrate: "node up.js", "migrate:undo": "node down.js" }, "npm run migrate"],
+  [
+    { "db:migrate": "knex migrate:latest", "db:migrate:prod": "knex migrate:latest" },
+    "npm run db:migrate:prod",
+  ],
+  [{ migrate: "prisma migrate dev" }, undefined],
+  [{ migrate: "npm run wipe && node up.js", wipe: "sequelize db:drop" }, undefined],
+  [{ "db:push": "drizzle-kit push --force", release: "semantic-release" }, undefined],
+])("takes the release command from %j", (scripts, release) => {
+  expect(withScripts({ start: "node server.js", ...scripts })?.release).toBe(release)
+})
+
+it("takes no script for the server that only sets a variable", () => {
+  expect(withScripts({ "start:prod": "NODE_ENV=production", start: "node server.js" })?.start).toBe(
+    "node server.js",
+  )
+})
+
+it("never takes the address of a database for its own", () => {
+  const source = 'listen(3000, process.env.DB_HOST || "localhost"); process.env.DB_PORT'
+  expect(withScripts({ start: "node server.js" }, { "server.js": source })?.start).not.toContain("DB_")
+})
+
+it("runs an install hook in every build, since it may write outside the packages' folder", () => {
+  expect(withScripts({ start: "node server.js", postinstall: "npm ci --prefix client" })?.build).toBe(
+    "npm ci",
+  )
+})
+
+it("divides a Procfile command of Django that migrates and collects files first", () => {
+  const known = found({
+    "manage.py": "",
+    "requirements.txt": "django\ngunicorn",
+    "shop/settings.py": "INSTALLED_APPS = []\nSTATIC_ROOT = 'static'",
+    Procfile:
+      "web: python manage.py migrate && python manage.py collectstatic --no-input && gunicorn shop.wsgi",
+  })
+  expect(known).toMatchObject({
+    release: "python3 manage.py migrate",
+    start: expect.stringMatching(/^python3 -m gunicorn shop.wsgi --threads 8 --bind/),
+  })
+})
+
+it.each([
+  ["flask\nflask-migrate", "migrations/alembic.ini", "FLASK_APP='shop:app' python3 -m flask db upgrade"],
+  ["flask\nalembic", "alembic.ini", "python3 -m alembic upgrade head"],
+])("migrates a project that requires %j", (requirements, settings, release) => {
+  const files = {
+    "requirements.txt": requirements,
+    "shop.py": "app = create_app()",
+    "migrations/versions/1.py": "",
+  }
+  expect(found({ ...files, [settings]: "" })?.release).toBe(release)
+})
+
+it("installs the packages of Poetry's table", () => {
+  const table =
+    '[tool.poetry.dependencies]\npython = "^3.11"\nfastapi = "^0.110.1"\nuvicorn = { extras = ["standard"], version = "~1.2" }\n'
+  expect(found({ "pyproject.toml": table, "main.py": "app = FastAPI()" })?.build).toMatch(
+    /'fastapi>=0.110.1,==0.110.\*' 'uvicorn\[standard\]>=1.2,==1.2.\*'$/,
+  )
+})
+
+it("builds the Go program that serves, although another comes first", () => {
+  const files = {
+    "go.mod": "",
+    "cmd/migrate/main.go": "package main",
+    "cmd/shop/main.go": "package main\nhttp.ListenAndServe",
+  }
+  expect(found(files)?.build).toMatch(/\.\/cmd\/shop$/)
+})
+
+it.each([
+  [{ require: { php: ">=8" }, "require-dev": { "phpunit/phpunit": "10" } }, undefined],
+  [
+    { require: { "twig/twig": "3" } },
+    expect.stringContaining("test -f vendor/autoload.php || composer install"),
+  ],
+])("runs Composer only for the packages that %j needs in production", (composer, build) => {
+  expect(found({ "index.php": "", "composer.json": composer })?.build).toEqual(build)
+})
+
+it("passes Yarn no setting that its later versions reject", () => {
+  const known = found({ ...packaged("x"), "yarn.lock": "", ".yarnrc.yml": "" })
+  expect(Object.keys(known?.buildEnv ?? {})).toEqual([
+    "NODE_ENV",
+    "NPM_CONFIG_INCLUDE",
+    "NPM_CONFIG_PRODUCTION",
+  ])
+})
+
+it("runs Composer before Laravel's assets are built", () => {
+  expect(found({ artisan: "", ...packaged("x") })?.build).toMatch(/composer install.*npm run build/)
+})
+
+it("runs the jobs of a Rails application", () => {
+  const rails = { "config/application.rb": "class Application < Rails::Application" }
+  const puma = { "config/puma.rb": 'plugin :solid_queue if ENV["SOLID_QUEUE_IN_PUMA"]' }
+  expect(found({ ...rails, ...puma, Gemfile: 'gem "solid_queue"' })?.env.SOLID_QUEUE_IN_PUMA).toBe("1")
+  expect(found({ ...rails, Gemfile: 'gem "sidekiq"' })?.processes).toMatchObject([
+    { start: "bundle exec sidekiq" },
+  ])
 })

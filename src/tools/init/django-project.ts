@@ -1,8 +1,9 @@
 import { posix } from "node:path"
-import { isReservedVariable } from "../../core/releases/job-variables.ts"
 import { databaseFolder, withLinkedFile } from "./folders.ts"
 import type { Found } from "./found.ts"
 import type { Project } from "./project.ts"
+
+export const settingsFile = /(^|\/)(\w+_)?settings([/_]\w+)?\.py$/
 
 /** Paths with shell syntax are not recognized, so the result can be part of a command. */
 export const findManagePy = ({ files }: Project): string | undefined =>
@@ -11,23 +12,35 @@ export const findManagePy = ({ files }: Project): string | undefined =>
 /** Adds migrations, static files and persistent folders, as far as the settings state them literally. */
 export function withDjango(project: Project, found: Found): Found {
   const manage = findManagePy(project)
-  const settings = codeOf(project, /(^|\/)settings(\/\w+)?\.py$/)
+  const settings = codeOf(project, settingsFile)
   if (manage === undefined || found.env.PYTHONPATH === undefined || !settings.includes("INSTALLED_APPS"))
     return found
   const base = posix.dirname(manage)
-  const database = /BASE_DIR\s*[/,]\s*["'](\w[\w./-]*\.(?:sqlite3?|db))["']/.exec(settings)?.[1]
+  // The trial finds a SQLite file that is only the alternative to a server.
+  const database = /postgres|mysql|dj_database_url|env\.db|heroku/i.test(settings)
+    ? undefined
+    : /BASE_DIR\s*[/,]\s*["'](\w[\w./-]*\.(?:sqlite3?|db))["']/.exec(settings)?.[1]
   const media = /^MEDIA_ROOT\s*=.*BASE_DIR\s*[/,]\s*["'](\w[\w/-]*?)\/?["']\)?\s*$/m.exec(settings)?.[1]
-  const collects = /^\s*STATIC_ROOT\s*=/m.test(settings)
+  const collects = /^\s*STATIC_ROOT\s*=|django_(on_)?heroku\.settings/m.test(settings)
+  const production = project.files.find((path) =>
+    /^(\w+\/)+(settings\/prod(uction)?|settings_prod(uction)?|prod(uction)?_settings)\.py$/.test(path),
+  )
+  const module = production && {
+    DJANGO_SETTINGS_MODULE: posix.relative(base, production).slice(0, -3).replaceAll("/", "."),
+  }
   const steps = [
     found.build ?? [],
     collects ? `PYTHONPATH=${found.env.PYTHONPATH} python3 ${manage} collectstatic --noinput` : [],
+    /^COMPRESS_OFFLINE\s*=\s*True/m.test(settings)
+      ? `PYTHONPATH=${found.env.PYTHONPATH} python3 ${manage} compress`
+      : [],
   ].flat()
   const withFolders: Found = {
     ...found,
     build: steps.length > 0 ? steps.join(" && ") : undefined,
-    buildConfig: collects ? requiredVariables(settings) : [],
-    variables: requiredVariables(settings),
-    release: `python3 ${manage} migrate --noinput`,
+    env: { ...found.env, ...module },
+    buildEnv: { ...found.buildEnv, ...(collects && module) },
+    release: found.release?.includes("manage.py") ? found.release : `python3 ${manage} migrate --noinput`,
     health: healthPath(codeOf(project, /^(\w[\w-]*\/){1,2}urls\.py$/)),
     healthHost: allowedHost(settings),
     data: [
@@ -35,23 +48,31 @@ export function withDjango(project: Project, found: Found): Found {
       media === undefined ? [] : posix.join(base, media),
     ].flat(),
     notes: [...found.notes, ...notesOn(settings, database, media)],
+    doubts: [
+      ...(found.doubts ?? []),
+      ...(/whitenoise|servestatic|storages\.|heroku/i.test(settings)
+        ? []
+        : [
+            "gunicorn does not serve static files, including the admin's; add WhiteNoise and STATIC_ROOT, and run collectstatic in build.command",
+          ]),
+      ...(database === undefined && settings.includes("sqlite")
+        ? ["the SQLite file was not found in the settings; if it is used, add its folder to run.data"]
+        : []),
+      ...(/^DEBUG\s*=\s*True/m.test(settings)
+        ? ["DEBUG is True; turn it off and set ALLOWED_HOSTS before the site is public"]
+        : []),
+    ],
   }
   return database === undefined
     ? withFolders
     : withLinkedFile(withFolders, "data", databaseFolder, posix.join(base, database))
 }
 
-const codeOf = (project: Project, pattern: RegExp): string =>
+export const codeOf = (project: Project, pattern: RegExp): string =>
   project.files
     .filter((path) => pattern.test(path))
     .map((path) => (project.read(path) ?? "").replaceAll(/"""[\s\S]*?"""|^\s*#.*/gm, ""))
     .join("\n")
-
-/** Variables without a default: the settings cannot be loaded without them. */
-const requiredVariables = (settings: string): readonly string[] =>
-  [
-    ...new Set(settings.match(/(?<=(?:environ\[|\benv(?:\.\w+)?\(|\bconfig\()["'])[A-Z]\w*(?=["'][\])])/g)),
-  ].filter((name) => !isReservedVariable(name))
 
 /** The welcome page at / disappears with the first URL pattern, so the admin's login page is preferred. */
 function healthPath(urls: string): string {
@@ -77,20 +98,8 @@ function notesOn(
       `${database} is linked into the data folder ${databaseFolder}; each region starts with an empty database`,
     ],
     [
-      database === undefined && settings.includes("sqlite"),
-      "the SQLite file was not found in the settings; if it is used, add its folder to run.data",
-    ],
-    [
       media === undefined && settings.includes("MEDIA_ROOT"),
       "add the folder of MEDIA_ROOT to run.data to keep uploads",
-    ],
-    [
-      !/whitenoise|servestatic|storages\./i.test(settings),
-      "gunicorn does not serve static files, including the admin's; add WhiteNoise and STATIC_ROOT, and run collectstatic in build.command",
-    ],
-    [
-      /^DEBUG\s*=\s*True/m.test(settings),
-      "DEBUG is True; turn it off and set ALLOWED_HOSTS before the site is public",
     ],
   ]
   return notes.flatMap(([applies, note]) => (applies ? [note] : []))

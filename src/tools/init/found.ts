@@ -1,12 +1,25 @@
+import type { ServiceName } from "../../installation/throwaway/services.ts"
+import type { ConnectionPart } from "../../installation/throwaway/stand-ins.ts"
+
 /** How to build and run a project, as guessed from its files and corrected by the trial run. */
 export type Found = {
   /** The file or the stack that the guess is based on. */
   readonly by: string
+  /** The way from the file up to the folder that is built. All paths are relative to that root. */
+  readonly root?: string | undefined
+  /** The folder in which `start`, `release` and the process types run; absent: the root. */
+  readonly folder?: string | undefined
+  /** The workspace packages and the front ends that the application uses. */
+  readonly packages?: readonly string[] | undefined
   /** A command, the folder of a static site, or an image that has its own command. */
   readonly start: string | { readonly static: string } | { readonly dockerfile: string }
+  /** The command without the guesses that make it listen. A trial tries that first. */
+  readonly declaredStart?: string | undefined
   /** Set if neither a file nor a stack names `start`. */
   readonly isConjecture?: boolean | undefined
   readonly release?: string | undefined
+  /** Other migrations, to try if `release` fails. */
+  readonly otherReleases?: readonly string[] | undefined
   readonly processes?: readonly ProcessType[] | undefined
   readonly env: Readonly<Record<string, string>>
   /** Variables of every command whose values are shell code, since they differ between instances. */
@@ -17,8 +30,11 @@ export type Found = {
   readonly buildEnv?: Readonly<Record<string, string>> | undefined
   /** Configuration keys that the build reads. */
   readonly buildConfig?: readonly string[] | undefined
-  /** Configuration keys without which it does not start. */
+  /** Configuration keys to set, other than those of `services`. */
   readonly variables?: readonly string[] | undefined
+  /** Those of `variables` that were added without evidence; the trial removes each that it can. */
+  readonly guessedVariables?: readonly string[] | undefined
+  readonly services?: readonly ServiceUse[] | undefined
   /** Undefined: the default of the platform, or of the image. */
   readonly health: string | undefined
   readonly healthHost?: string | undefined
@@ -44,5 +60,44 @@ export type Found = {
 
 export type ProcessType = { readonly name: string; readonly start: string; readonly isSingleton: boolean }
 
+/** `scheme`: that of the project's example, for a URL. */
+export type ConnectionVariable = {
+  readonly name: string
+  readonly part: ConnectionPart
+  readonly scheme?: string | undefined
+  /** The application appends the name of the database to the URL. */
+  readonly endsWith?: "port" | "slash" | undefined
+}
+
+/** A server that the application needs, and that the user provides in production. */
+export type ServiceUse = {
+  readonly name: ServiceName
+  readonly variables: readonly ConnectionVariable[]
+  /** Names that no variable changes. */
+  readonly databases?: readonly string[] | undefined
+  readonly users?: readonly string[] | undefined
+  /** The SQL that creates the tables, in a project without a command for that. A `*` matches several files. */
+  readonly schemaFile?: string | undefined
+  /** Where the address is fixed, so that all regions would share the server. */
+  readonly fixedIn?: "code" | "build" | undefined
+}
+
 export const isImage = ({ start }: Pick<Found, "start">): boolean =>
   typeof start === "object" && "dockerfile" in start
+
+export const isStatic = ({ start }: Pick<Found, "start">): boolean =>
+  typeof start === "object" && "static" in start
+
+/** A start command that fails, for a file that the user must complete. */
+export const missingStart = "echo 'Set start in immunity.yaml' >&2; exit 1"
+
+/** All configuration keys that the user must set. */
+export const variablesToSet = ({ services = [], variables = [] }: Found): readonly string[] =>
+  union(
+    services.flatMap((service) => service.variables.map(({ name }) => name)),
+    variables,
+  )
+
+export const union = (...lists: readonly (readonly string[] | undefined)[]): readonly string[] => [
+  ...new Set(lists.flatMap((list) => list ?? [])),
+]

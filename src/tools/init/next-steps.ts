@@ -1,38 +1,38 @@
 import { execFileSync } from "node:child_process"
 import { basename } from "node:path"
-import { setVariableCommand } from "../../agent/diagnosis/remedy.ts"
 import { databaseFolder } from "./folders.ts"
-import type { Found } from "./found.ts"
-import type { Project } from "./project.ts"
+import { type Found, variablesToSet } from "./found.ts"
 
 /** Committing the file starts the first release, so any configuration has to be in place before that. */
-export function nextSteps(
-  project: Project,
-  app: string,
-  { release, processes = [], buildConfig = [], variables = [], data = [], worker }: Found,
-): string {
-  const file = [".env.production", ".env", ".env.local", ".env.example"].find(
-    (name) => project.read(name) !== undefined,
-  )
-  const migratesSharedDatabase = release !== undefined && !data.includes(databaseFolder)
-  const sandboxRunsJobs = !worker && (migratesSharedDatabase || processes.length > 0)
-  if (file === undefined && buildConfig.length === 0 && variables.length === 0 && !sandboxRunsJobs)
+export function nextSteps(app: string, found: Found): string {
+  const { release, processes = [], buildConfig = [], services = [], data = [], worker } = found
+  const hasSandbox =
+    !worker && found.singleton?.scope !== "server" && !services.some(({ fixedIn }) => fixedIn)
+  const mayUseServer =
+    (release !== undefined && !data.some((folder) => folder.endsWith(databaseFolder))) || processes.length > 0
+  const sharesData = hasSandbox && (services.length > 0 || mayUseServer)
+  const hasVariables = variablesToSet(found).length > 0
+  if (!hasVariables && buildConfig.length === 0 && !sharesData)
     return `Next: immunity validate, commit it, immunity serve, ${adding(app)}`
   const importing = (source: string): string =>
     `immunity config import ${app} ${source} --reason "initial setup"`
-  const keys = buildConfig.length > 0 ? `the build reads ${buildConfig.join(", ")}` : "if it needs variables"
+  const keys =
+    buildConfig.length > 0
+      ? `   # the build reads ${buildConfig.join(", ")}`
+      : hasVariables
+        ? ""
+        : "   # if it needs variables"
+  const own =
+    services.length > 0
+      ? "the variables of a second database, which keeps the sandbox off production's"
+      : "if it has a database server, a second one keeps the sandbox off production's"
   return [
     "Next:",
     "immunity validate",
     "immunity serve",
     adding(app),
-    `${importing(file?.replace(".example", "") ?? ".env")}   # ${keys}`,
-    ...variables.map((name) => `${setVariableCommand(app, name)}   # required, unless you have imported it`),
-    ...(sandboxRunsJobs
-      ? [
-          `${importing(".env.sandbox --region sandbox")}   # keeps its migrations and workers off production's database`,
-        ]
-      : []),
+    `${importing("production.env")}${keys}`,
+    ...(sharesData ? [`${importing("sandbox.env --region sandbox")}   # ${own}`] : []),
     "Commit immunity.yaml last: that starts the first release.",
   ].join("\n  ")
 }

@@ -39,6 +39,7 @@ it.skipIf(spawnSync("php", ["-v"]).status !== 0)(
     const load = (path: string) => get(`127.0.0.1:${port}`, `/${path}`)
     await expect.poll(() => load("products/17")).toMatchObject({ body: "index.php" })
 
+    expect((await load("users/ada.lovelace")).body).toBe("index.php")
     for (const file of served) expect((await load(file)).body).toBe(file)
     for (const path of [...hidden, "%2eenv", "storage//a.php/more", "storage/a.ph%70", "photos/b/"])
       expect((await load(path)).status, path).toBe(404)

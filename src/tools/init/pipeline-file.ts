@@ -1,6 +1,7 @@
 import { parse } from "yaml"
-import { type Found, isImage, type ProcessType } from "./found.ts"
-import { isHealthRoute } from "./listening.ts"
+import { shellPath } from "../../core/model/shell.ts"
+import { type Found, isImage, isStatic, type ProcessType } from "./found.ts"
+import { isHealthRoute } from "./routes.ts"
 
 /** The keys that do not depend on how the project runs. */
 export type Settings = {
@@ -28,10 +29,11 @@ export function pipelineFile(described: Described): string {
     "version: 1",
     `app: ${name(app)}`,
     ...section("build", [
+      described.root && `root: ${described.root}   # all commands and paths are relative to this folder`,
       steps.length > 0 && `command: ${quoted(build)}`,
       dockerfile && `dockerfile: ${dockerfile}`,
       (dockerfile || needsNetwork(build)) && "network: allowed",
-      described.buildEnv && `env: { ${entries(described.buildEnv)} }`,
+      entries(described.buildEnv ?? {}) && `env: { ${entries(described.buildEnv ?? {})} }`,
       list("config", buildConfig, "configuration keys that the build receives"),
     ]),
     typeof start === "string"
@@ -56,7 +58,8 @@ export function pipelineFile(described: Described): string {
   return `${lines.filter(Boolean).join("\n")}\n`
 }
 
-function withExports({ exports = {} }: Pick<Found, "exports">, command: string): string {
+function withExports({ exports = {}, folder }: Pick<Found, "exports" | "folder">, own: string): string {
+  const command = folder === undefined ? own : `cd ${shellPath(folder)} && ${own}`
   const assignments = Object.entries(exports).map(([variable, code]) => `${variable}=${code}`)
   return assignments.length === 0 ? command : `export ${assignments.join(" ")}; ${command}`
 }
@@ -90,16 +93,18 @@ function regionLines({
   worker,
   singleton,
   readsForwardedFor,
+  services = [],
 }: Described): Lines {
   if (worker) return [`- { name: production${worker.isSingleton ? ", strategy: recreate" : ""} }`]
-  const isStatic = typeof start === "object" && "static" in start
-  const placement = singleton ? ", strategy: recreate" : isStatic ? "" : ", sticky: sessions"
+  const sharesDatabase = services.some(({ fixedIn }) => fixedIn !== undefined)
+  const placement = singleton ? ", strategy: recreate" : isStatic({ start }) ? "" : ", sticky: sessions"
   const keys = `${readsForwardedFor ? ", trustedProxies: []" : ""}${placement}`
   return [
     readsForwardedFor &&
       "# Clients cannot choose their address. Behind a load balancer or CDN, list it in trustedProxies.",
     singleton && `# One instance at a time, because ${singleton.because.replaceAll(/[^ -~]/g, "?")}.`,
-    singleton?.scope !== "server" && `- { name: sandbox, listen: ${sandbox}${keys} }`,
+    sharesDatabase && "# No sandbox, because it would use production's database.",
+    singleton?.scope !== "server" && !sharesDatabase && `- { name: sandbox, listen: ${sandbox}${keys} }`,
     `- { name: production, listen: ${production}, size: ${singleton ? 1 : 2}${keys} }   # add gate: button to require an approval`,
   ]
 }

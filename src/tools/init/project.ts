@@ -19,7 +19,7 @@ const maxFiles = 2_000
 const maxBytes = 1024 ** 2
 
 export function projectIn(folder: string): Project {
-  const installed = (below: string): readonly string[] => filesBelow(folder, below)
+  const installed = (path: string): readonly string[] => filesBelow(folder, path)
   return {
     files: keptByGit(folder)?.filter((path) => !isInstalled(path)) ?? installed(""),
     kindOf: (path) => kindOf(join(folder, path)),
@@ -34,6 +34,16 @@ export function projectIn(folder: string): Project {
     },
   }
 }
+
+/** The part of a project in one of its folders. */
+export const below = (project: Project, folder: string): Project => ({
+  files: project.files.flatMap((file) =>
+    file.startsWith(`${folder}/`) ? file.slice(folder.length + 1) : [],
+  ),
+  installed: (path) => project.installed(`${folder}/${path}`).map((file) => file.slice(folder.length + 1)),
+  kindOf: (path) => project.kindOf(`${folder}/${path}`),
+  read: (path) => project.read(`${folder}/${path}`),
+})
 
 function kindOf(file: string): ReturnType<Project["kindOf"]> {
   const found = statSync(file, { throwIfNoEntry: false })
@@ -71,9 +81,9 @@ export function keptByGit(folder: string): readonly string[] | undefined {
 
 const isInstalled = (path: string): boolean => /(^|\/)(node_modules|\.git|\.venv|venv|vendor)\//.test(path)
 
-function filesBelow(root: string, below: string): readonly string[] {
+function filesBelow(root: string, start: string): readonly string[] {
   const found: string[] = []
-  const folders = [below]
+  const folders = [start]
   for (let folder = folders.shift(); folder !== undefined; folder = folders.shift()) {
     for (const entry of entriesOf(join(root, folder))) {
       const path = folder === "" ? entry.name : `${folder}/${entry.name}`

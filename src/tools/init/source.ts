@@ -1,10 +1,11 @@
 import type { Project } from "./project.ts"
 
-const isSource = /\.([cm]?[jt]sx?|py|go|rb|rs|php)$|(^|\/)bin\/[\w-]+$/
+const sourcePath = /(?<!\.min)\.([cm]?[jt]sx?|svelte|astro|py|go|rb|rs|php)$|(^|\/)bin\/[\w-]+$/
 const testPath =
   /(^|\/)(tests?|__tests__|spec|docs?|examples?|benchmarks?)\/|[._-](test|spec)\.|\.d\.[cm]?ts$/
 const maxCharacters = 8 * 1024 ** 2
 
+export const isSource = (file: string): boolean => sourcePath.test(file)
 export const isTest = (file: string): boolean => testPath.test(file)
 
 /** The concatenated text of all source files, without tests. */
@@ -12,7 +13,7 @@ export function sourceOf(project: Project, files: readonly string[]): string {
   const parts: string[] = []
   let length = 0
   for (const file of files) {
-    if (!isSource.test(file) || isTest(file)) continue
+    if (!isSource(file) || isTest(file)) continue
     const text = project.read(file) ?? ""
     parts.push(text)
     length += text.length

@@ -1,8 +1,9 @@
 import type { Found } from "./found.ts"
-import { healthPath, listening } from "./listening.ts"
-import { nodeBuild } from "./node-project.ts"
+import { listening } from "./listening.ts"
+import { nodeBuild, nodeFramework } from "./node-project.ts"
 import type { Project } from "./project.ts"
 import { pythonProject } from "./python-project.ts"
+import { healthPath } from "./routes.ts"
 import { isTest, sourceOf } from "./source.ts"
 import type { Marker, Stack } from "./stacks.ts"
 
@@ -15,12 +16,14 @@ export function stackProject(stacks: readonly Stack[], project: Project, given?:
   return undefined
 }
 
-/** The file nearest to the top of the project. */
-function markerOf({ file: path, text, beside }: Stack, project: Project): Marker | undefined {
+/** The preferred file that is nearest to the top of the project. */
+function markerOf({ file: path, text, beside, prefers }: Stack, project: Project): Marker | undefined {
   if (beside !== undefined && !project.files.includes(beside)) return undefined
   const depth = (file: string): number => file.split("/").length
   const files = project.files.filter((file) => path.test(file) && !isTest(file))
-  for (const file of files.toSorted((a, b) => depth(a) - depth(b))) {
+  const rank = (file: string): number =>
+    depth(file) - (prefers?.test(`${file}\n${project.read(file)}`) ? files.length + 100 : 0)
+  for (const file of files.toSorted((a, b) => rank(a) - rank(b))) {
     const match = text ? text.exec(project.read(file) ?? "") : []
     if (match) return { file, name: match.slice(1).find(Boolean) ?? "" }
   }
@@ -28,27 +31,54 @@ function markerOf({ file: path, text, beside }: Stack, project: Project): Marker
 }
 
 function apply(stack: Stack, marker: Marker, project: Project, given: string | undefined): Found {
-  const { name, file, text, beside, packages, build, start, notes = [], env, ...keys } = stack
+  const {
+    name,
+    file,
+    text,
+    beside,
+    prefers,
+    packages,
+    build,
+    start,
+    notes = [],
+    env,
+    adjust,
+    ...keys
+  } = stack
   const command = (of: Stack["start"]): string => (typeof of === "string" ? of : of(marker, given))
   const source = sourceOf(project, project.files)
   const own = given ?? command(start)
-  const installed: Partial<Found> =
-    (packages === "python" ? pythonProject(project, own) : packages === "node" ? nodeBuild(project) : {}) ??
-    {}
+  const installers = {
+    python: () => pythonProject(project, own),
+    node: () => nodeFramework(project),
+    assets: () => nodeBuild(project),
+  }
+  const installed: Partial<Found> = (packages && installers[packages]()) ?? {}
+  const steps = [installed.build ?? [], build ? command(build) : []]
   const readsOwnPort = given !== undefined || /^\.\/\S+$/.test(own)
   const listener = readsOwnPort ? listening(installed.adapt?.(own) ?? own, source) : undefined
-  return {
+  const found: Found = {
     health: healthPath(source),
     ...installed,
     ...keys,
     by: name,
     start: packages === "python" && installed.start ? installed.start : (listener?.start ?? own),
-    env: { ...installed.env, ...listener?.env, ...env },
-    build: [installed.build, build && command(build)].filter(Boolean).join(" && ") || undefined,
+    declaredStart: packages === "python" ? installed.declaredStart : listener?.declaredStart,
+    env: { ...installed.env, ...env },
+    buildEnv: { ...installed.buildEnv, ...keys.buildEnv },
+    // Assets may import files from the framework's packages.
+    build:
+      (packages === "assets"
+        ? steps.toReversed().map((step) => [step].flat().map((one) => `{ ${one}; }`))
+        : steps
+      )
+        .flat()
+        .join(" && ") || undefined,
     notes: [
       ...(installed.notes ?? []),
       ...notes.flatMap((note) => (note.unless?.test(source) ? [] : note.text)),
     ],
     doubts: listener?.doubts,
   }
+  return adjust?.(found, project) ?? found
 }

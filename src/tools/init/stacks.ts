@@ -1,6 +1,8 @@
 import { posix } from "node:path"
 import type { Found } from "./found.ts"
 import { hostVariable as host } from "./listening.ts"
+import { readPackage } from "./package-json.ts"
+import type { Project } from "./project.ts"
 
 /** The file by which a stack was recognized, and the first group that its `text` captured. */
 export type Marker = { readonly file: string; readonly name: string }
@@ -30,8 +32,11 @@ export type Stack = Partial<
   readonly text?: RegExp
   /** Another file that must exist. */
   readonly beside?: string
-  /** Installs the project's packages, and runs its `build` script, before `build`. */
-  readonly packages?: "node" | "python"
+  /** Among several such files, one whose path or text matches is taken first. */
+  readonly prefers?: RegExp
+  /** Installs the project's packages, and runs its `build` script. That comes before `build`, except for `assets`. */
+  readonly packages?: "node" | "python" | "assets"
+  readonly adjust?: (found: Found, project: Project) => Found
   readonly build?: Command
   readonly start: Command
   /** Shown unless the project's code matches `unless`. */
@@ -52,7 +57,7 @@ const moduleOf = ({ file }: Marker): string => file.replace(/\.py$/, "").replace
 const bundle =
   "export BUNDLE_WITHOUT=development:test && { bundle check || { bundle config set --local path vendor/bundle && bundle install; }; }"
 const composer =
-  "{ test ! -f composer.json || composer install --no-dev --no-interaction --optimize-autoloader; }"
+  "{ test ! -f composer.json || test -f vendor/autoload.php || composer install --no-dev --no-interaction --optimize-autoloader; }"
 
 /**
  * PHP's server would serve every file and run every script. This hides dotfiles, manifests and databases, and scripts
@@ -61,7 +66,11 @@ const composer =
 const phpRouter = [
   '<?php if (preg_match("~/[.](?!well-known/)|^/(immunity[.]yaml|composer[.](json|lock))$|[.](sqlite3?|db|sql|log)(-[a-z]+)?$|/(storage|uploads|vendor)/.*[.]php$~is", $_SERVER["SCRIPT_NAME"])',
   '|| preg_match("~[.]php$~i", $_SERVER["SCRIPT_NAME"]) && strpos(realpath($_SERVER["SCRIPT_FILENAME"]), __DIR__ . "/") !== 0)',
-  "http_response_code(404); else return false;",
+  "http_response_code(404);",
+  // Before version 8.4, the server takes a path with a dot for a missing file.
+  'elseif (!file_exists($_SERVER["DOCUMENT_ROOT"] . $_SERVER["SCRIPT_NAME"]) && !preg_match("~[.](php|css|js|map|ico|png|jpe?g|gif|svg|webp|woff2?)$~i", $_SERVER["SCRIPT_NAME"])',
+  '&& is_file($_SERVER["SCRIPT_FILENAME"] = $_SERVER["DOCUMENT_ROOT"] . "/index.php")) { $_SERVER["SCRIPT_NAME"] = $_SERVER["PHP_SELF"] = "/index.php";',
+  'chdir($_SERVER["DOCUMENT_ROOT"]); require "index.php"; } else return false;',
 ].join(" ")
 
 const php = (root: string): Pick<Stack, "afterBuild" | "start" | "env"> => ({
@@ -91,6 +100,41 @@ const jvm: Pick<Stack, "file" | "build" | "start" | "exports"> = {
   exports: { ...javaTemporaryFolder, SERVER_PORT: "$PORT" },
 }
 
+/** Many projects use Composer only for their development tools. */
+const withComposerIfNeeded = (found: Found, project: Project): Found =>
+  /"autoload"|"require"\s*:\s*\{[^{}]*"[\w.-]+\/[\w.-]+"\s*:/.test(project.read("composer.json") ?? "")
+    ? found
+    : { ...found, build: undefined }
+
+/** With TypeScript files outside of src, the compiler keeps the folder's name. The trial finds other places. */
+function withNestOutput(found: Found, project: Project): Found {
+  const { scripts = {} } = readPackage(project) ?? {}
+  const declared = /\bnode (?:\.\/)?(dist\/[\w./-]+)$/.exec(scripts["start:prod"] ?? "")?.[1]
+  return {
+    ...found,
+    start: found.start === "node dist/main.js" && declared ? `node ${declared}` : found.start,
+    build:
+      "build" in scripts
+        ? found.build
+        : `${found.build?.replace(" --omit=dev", "")} && npx --no-install nest build`,
+  }
+}
+
+/** Without a worker, jobs such as sending mail are stored but never run. A Procfile's process types replace this. */
+function withRailsJobs(found: Found, project: Project): Found {
+  const gems = project.read("Gemfile") ?? ""
+  if (
+    /^\s*gem ["']solid_queue/m.test(gems) &&
+    project.read("config/puma.rb")?.includes("SOLID_QUEUE_IN_PUMA")
+  )
+    return { ...found, env: { ...found.env, SOLID_QUEUE_IN_PUMA: "1" } }
+  const workers = { solid_queue: "rails solid_queue:start", sidekiq: "sidekiq", good_job: "good_job start" }
+  const processes = Object.entries(workers)
+    .filter(([gem]) => new RegExp(`^\\s*gem ["']${gem}["']`, "m").test(gems))
+    .map(([, command]) => ({ name: "worker", start: `bundle exec ${command}`, isSingleton: false }))
+  return { ...found, processes: processes.slice(0, 1) }
+}
+
 /** These take precedence over a start script in package.json, which often starts a development server. */
 export const frameworks: readonly Stack[] = [
   {
@@ -109,11 +153,12 @@ export const frameworks: readonly Stack[] = [
     variables: ["SECRET_KEY_BASE"],
     data: ["storage"],
     writable: ["tmp", "log"],
+    adjust: withRailsJobs,
   },
   {
     name: "Laravel",
     file: /^artisan$/,
-    packages: "node",
+    packages: "assets",
     build: `${composer} && { test -e public/storage || ln -s ../storage/app/public public/storage; }`,
     ...php("public"),
     env: { ...php("public").env, APP_ENV: "production", LOG_CHANNEL: "stderr" },
@@ -200,11 +245,20 @@ export const frameworks: readonly Stack[] = [
     ],
   },
   {
+    name: "AdonisJS",
+    ...dependsOn("@adonisjs/core"),
+    start: "cd build && node bin/server.js",
+    env: loopback,
+    adjust: (found, project) =>
+      project.read("package.json")?.includes('"@adonisjs/lucid"')
+        ? { ...found, release: "cd build && node ace.js migration:run --force", otherReleases: [] }
+        : found,
+  },
+  {
     name: "NestJS",
     ...dependsOn("@nestjs/core"),
-    // With TypeScript files outside of src, the compiler keeps the folder's name.
-    start: 'node "$(ls dist/main.js dist/src/main.js 2>/dev/null | head -n 1)"',
-    env: { NODE_ENV: "production" },
+    start: "node dist/main.js",
+    adjust: withNestOutput,
     notes: [
       {
         unless: /trust ?proxy/i,
@@ -219,7 +273,8 @@ export const others: readonly Stack[] = [
   {
     name: "FastAPI",
     file: /^[\w/]+\.py$/,
-    text: /^(\w+)(?:\s*:[^=\n]+)?\s*=\s*(?:FastAPI|Starlette|Quart)\(/m,
+    text: /^(\w+)(?:\s*:[^=\n]+)?\s*=\s*(?:FastAPI|Starlette|Quart)\(|^(app)(?:: \w+)? = \w+\(\)(?<=\bFastAPI\([\s\S]*)/m,
+    prefers: /^(\w+\/)*(main|asgi|app)\.py\n/,
     packages: "python",
     start: (marker) => `uvicorn ${moduleOf(marker)}:${marker.name} --host ${host} --port $PORT`,
     // With *, uvicorn takes the first address of X-Forwarded-For, which the client wrote. gunicorn reads the
@@ -232,7 +287,8 @@ export const others: readonly Stack[] = [
   {
     name: "Flask",
     file: /^[\w/]+\.py$/,
-    text: /^(\w+)(?:\s*:[^=\n]+)?\s*=\s*Flask\(|^def (create_app)\(/m,
+    text: /^(\w+)(?:\s*:[^=\n]+)?\s*=\s*(?:(?:flask\.)?Flask|create_app)\(|^def (create_app)\(/m,
+    prefers: /^(\w+\/)*wsgi\.py\n/,
     packages: "python",
     start: (marker) =>
       `gunicorn '${moduleOf(marker).replace(/\.__init__$/, "")}:${marker.name.replace(/^create_app$/, "$&()")}' --threads 8 --bind ${host}:$PORT`,
@@ -249,6 +305,8 @@ export const others: readonly Stack[] = [
     file: /^[\w./-]*(?<!_test)\.go$/,
     text: /^package main\b/m,
     beside: "go.mod",
+    prefers:
+      /^(cmd\/(server|web|api|app)\/|main\.go)|ListenAndServe|\.(Run|Start|Listen)\(.*(":|[pP]ort|[aA]ddr)/,
     build: ({ file }, given = "") =>
       `PATH=$PATH:/usr/local/go/bin go build -o ${/^(\.\/)?(bin\/)?[\w-]+/.exec(given)?.[0] ?? "immunity-server"} ${posix.dirname(`./${file}`)}`,
     start: "./immunity-server",
@@ -261,11 +319,19 @@ export const others: readonly Stack[] = [
     start: `bundle exec rackup --host ${host} --port $PORT`,
     env: { RACK_ENV: "production", BUNDLE_WITHOUT: "development:test" },
   },
-  { name: "PHP", file: /^public\/index\.php$/, build: composer, ...php("public"), notes: [phpServer] },
+  ...["public", "web", "www", "htdocs"].map((root) => ({
+    name: "PHP",
+    file: new RegExp(`^${root}/index\\.php$`),
+    build: composer,
+    ...php(root),
+    notes: [phpServer],
+    adjust: withComposerIfNeeded,
+  })),
   {
     name: "PHP",
     file: /^index\.php$/,
     build: composer,
+    adjust: withComposerIfNeeded,
     ...php("."),
     notes: [
       phpServer,

@@ -13,11 +13,19 @@ const generators: readonly (readonly [name: string, output: string])[] = [
   ["gatsby", "public"],
   ["astro", "dist"],
   ["parcel", "dist"],
+  ["hexo", "public"],
   ["vite", "dist"],
 ]
-const serverRenderers: readonly string[] = ["@sveltejs/kit", "@astrojs/node", "nuxt", "@tanstack/react-start"]
+const serverRenderers: readonly string[] = [
+  "@remix-run/node",
+  "@react-router/node",
+  "@sveltejs/kit",
+  "@astrojs/node",
+  "nuxt",
+  "@tanstack/react-start",
+]
 const developmentServer =
-  /^(\w+=\S*\s+)*(npx )?(vite|react-scripts|docusaurus|vue-cli-service|eleventy|gatsby|astro|parcel)( |$)/
+  /^(\w+=\S*\s+)*(npx )?(vite|react-scripts|craco|react-app-rewired|docusaurus|vue-cli-service|(@11ty\/)?eleventy|gatsby|astro|parcel|hexo|serve|http-server)( |$)/
 
 /** The folder that the build writes a static site to; undefined if the project needs a server of its own. */
 export function staticOutput(

@@ -26,8 +26,6 @@ export type Application = Visitor & {
   readonly isImage?: boolean
   /** Creates the project, and returns the configuration that it needs. */
   readonly generate: (setup: Setup) => Promise<Readonly<Record<string, string>> | undefined>
-  /** The verdict of the trial run, if it is not that the file works. */
-  readonly verdict?: RegExp
   /** Runs once in production, as its owner would before the first user comes. */
   readonly install?: (page: Page) => Promise<void>
   /** One line for each table of a database server, which changes with its rows. */

@@ -111,7 +111,7 @@ export async function runScenario(
   const configuration = await application.generate(setup)
   await step(`${name}, init`, async () => {
     const [verdict = ""] = /This file .*/.exec(await project.init(window)) ?? []
-    match(verdict, application.verdict ?? /This file works/)
+    match(verdict, /This file works/)
     return verdict
   })
   let first = ""

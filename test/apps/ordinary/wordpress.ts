@@ -37,7 +37,6 @@ export const wordpress: Application = {
     })
     return { DB_HOST: `127.0.0.1:${await startDatabase(setup)}`, DB_PASSWORD: password }
   },
-  verdict: /needs its database.* Set DB_PASSWORD, DB_HOST /,
   async install(page) {
     await page.goto("/")
     await page.fill("#weblog_title", "Notes")

@@ -1,16 +1,27 @@
-import { causesIn, diagnose } from "../../../agent/diagnosis/diagnose.ts"
-import { explanationOf, listeningProblem } from "../../../agent/diagnosis/remedy.ts"
+import { type Cause, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { type Found, isImage } from "../found.ts"
-import { javaTemporaryFolder } from "../stacks.ts"
 import { afterFailure } from "./after-failure.ts"
-import type { Coexistence, Observation, Outcome, Site } from "./observation.ts"
-import { otherPlacements, placeWrites, singleWriterFile } from "./place-writes.ts"
-import { type Context, nextVariant, retry, type Step, type Trial } from "./trial-state.ts"
+import { conclude } from "./conclusion.ts"
+import {
+  isUsed,
+  sqlService,
+  withCalledService,
+  withObservedServices,
+  withoutUnusedServer,
+} from "./connections.ts"
+import { hasInstaller, isBroken, type Observation, type Site } from "./observation.ts"
+import { otherPlacements, placeWrites } from "./place-writes.ts"
+import { failureOf, problemOf } from "./problems.ts"
+import { unfitForProduction } from "./production-mode.ts"
+import { withTables } from "./tables.ts"
+import { type Context, retry, type Step, type Trial } from "./trial-state.ts"
 
 /** Decides from one run whether the file works, how to correct it, or what the user must do. */
 export function nextStep(trial: Trial, observation: Observation, context: Context): Step {
-  const { outcome, writes, log } = observation
+  const { outcome, writes } = observation
   const { found } = trial
+  const called = withCalledService(found, observation, context) ?? withoutUnusedServer(found, observation)
+  if (called) return retry({ ...trial, found: called.found }, called.because)
   const ofReleaseCommand = writes.filter(({ by }) => by === "release-command")
   const migrated = placeWrites(found, ofReleaseCommand, context.files)
   if (`${[migrated.data ?? [], migrated.afterBuild]}` !== `${[found.data ?? [], found.afterBuild]}`)
@@ -18,104 +29,75 @@ export function nextStep(trial: Trial, observation: Observation, context: Contex
   const problem = problemOf(outcome, isImage(found))
   if (problem !== undefined) return afterFailure(trial, observation, problem, context)
   const site = outcome.kind === "running" ? outcome.site : undefined
+  return (
+    unfitForProduction(trial, site, observation, context) ?? afterServing(trial, site, observation, context)
+  )
+}
+
+/** A page may also fail for want of the network or a sign-in, which says nothing about the file. */
+const setupCauses: readonly (Cause["kind"] | undefined)[] = [
+  "missing-table",
+  "missing-database",
+  "missing-user",
+  "database-unreachable",
+  "missing-package",
+]
+
+function afterServing(
+  trial: Trial,
+  site: Site | undefined,
+  observation: Observation,
+  context: Context,
+): Step {
+  const { found } = trial
+  const { writes, log, pagesLog = "", tableCount } = observation
+  const broken = site?.otherPages.find(isBroken)
+  if (broken && setupCauses.includes(diagnose(pagesLog)?.cause?.kind))
+    return afterFailure(trial, { ...observation, log: pagesLog }, failureOf(broken), context)
+  const filled =
+    tableCount === undefined || hasInstaller(site)
+      ? undefined
+      : withTables(found, context.project, tableCount)
+  if (filled) return retry({ ...trial, found: filled.found }, filled.because)
   const checked =
     site?.health && !isImage(found)
       ? { ...found, health: site.health.path, healthHost: site.health.host ?? found.healthHost }
       : found
   const placed = placeWrites(checked, writes, context.files)
-  if (site && !site.health) {
-    const problem =
-      "it runs, but no page passes a health check. Add a route such as /healthz that returns 200 without a sign-in, and set run.health.path to it"
-    return { kind: "stopped", found: placed, problem, log, isPlausible: true }
-  }
-  if (trial.isConfined) return conclude(trial, placed, site, observation, context)
+  const problem = missingPart(found, site, observation)
+  if (problem !== undefined)
+    return {
+      kind: "stopped",
+      found: withObservedServices(placed, observation),
+      problem,
+      log,
+      isPlausible: true,
+    }
+  if (trial.isConfined)
+    return conclude(trial, withObservedServices(placed, observation), site, observation, context)
   const pending = otherPlacements(checked, writes, context.files)
   return retry({ found: placed, isConfined: true, tried: [], pending }, "it runs")
 }
 
-function problemOf(outcome: Outcome, isImage: boolean): string | undefined {
-  switch (outcome.kind) {
-    case "build-failed":
-      return outcome.because
-    case "release-failed":
-      return `the release command ${outcome.because}`
-    case "exited":
-      return `it ${outcome.because}`
-    case "not-listening":
-      return (
-        (outcome.sockets && listeningProblem(outcome.sockets, isImage)) ??
-        "it runs, but does not listen on $PORT. For a worker, set run.health: none and remove listen"
-      )
-    default: {
-      if (outcome.site?.imageProblem) return `its health check fails: ${outcome.site.imageProblem}`
-      const broken = outcome.site?.pages.find(({ status }) => status >= 500 || status === 0)
-      return (
-        broken &&
-        `${broken.path} ${broken.status === 0 ? "did not respond" : `returned HTTP ${broken.status}`}`
-      )
-    }
-  }
-}
-
-function conclude(
-  trial: Trial,
+function missingPart(
   found: Found,
   site: Site | undefined,
-  { coexistence, log }: Observation,
-  { app }: Context,
-): Step {
-  const { restartFailed, sharedFiles: [shared] = [] } = coexistence ?? {}
-  if (restartFailed !== undefined) {
-    const problem = `it runs once, but a new instance fails on the data that the first one left: ${diagnose(restartFailed)?.line ?? "no output"}`
-    return nextVariant(
-      trial,
-      { kind: "stopped", found, problem, log: restartFailed, isPlausible: true },
-      problem,
-    )
-  }
-  const isJava = typeof found.start === "string" && /\bjava\b/.test(found.start)
-  if (shared !== undefined && isJava && found.exports?.JAVA_TOOL_OPTIONS === undefined)
-    return retry(
-      { ...trial, found: { ...found, exports: { ...found.exports, ...javaTemporaryFolder } } },
-      `it writes ${shared}`,
-    )
-  const singleton = (coexistence && singletonOf(coexistence)) ?? found.singleton
-  const missing = site?.pages.slice(1).find(({ status }) => status === 404)
-  const refused = causesIn(log).find(({ cause }) => cause?.kind === "read-only")
-  const notes = [
-    refused && `it runs, but it logged: ${explanationOf(refused, { app, isImage: isImage(found) })}`,
-    shared &&
-      `it writes ${shared} instead of using $TMPDIR, which counts as drift, so drift is only reported`,
-    singleton &&
-      `one instance runs at a time, because ${singleton.because}. Requests wait during a restart, and releases are not compared side by side`,
-    site?.redirectsToHttps &&
-      "it redirects to HTTPS; give the production region a host, so that it gets a certificate",
-    site?.listensEverywhere &&
-      "it listens on all interfaces, so clients can bypass the router; make it listen on $HOST or else 127.0.0.1, or allow only the router's ports in your firewall",
-    site?.rejectsOtherHosts && "it rejects unknown host names; add yours to those that it allows",
-    missing &&
-      `its first page refers to ${missing.path}, which returns 404; check that the build creates static files and that the application serves them`,
-    found.processes?.length && "the trial did not start the process types",
-  ].filter((note) => typeof note === "string")
-  const drift = shared === undefined ? undefined : "report"
-  const result = {
-    kind: "works",
-    site,
-    found: { ...found, singleton, drift, notes: [...found.notes, ...notes] },
-  } as const
-  return refused ? nextVariant(trial, result, `it logged: ${refused.line}`) : result
-}
-
-function singletonOf({ secondFailed, dataFiles }: Coexistence): Found["singleton"] {
-  if (secondFailed !== undefined)
-    return diagnose(secondFailed)?.cause?.kind === "port-unavailable"
-      ? { scope: "server", because: "it also listens on a fixed port" }
-      : { scope: "region", because: "a second instance does not start beside the first" }
-  const file = singleWriterFile(dataFiles)
-  return file === undefined
-    ? undefined
-    : {
-        scope: "region",
-        because: `two instances could overwrite each other's changes to files such as ${file}`,
-      }
+  { tableCount, connections, writes }: Observation,
+): string | undefined {
+  if (site && !site.health)
+    return site.pages[0]?.status === 400
+      ? "it runs, but responds to every request with HTTP 400, probably because of the host name. Set run.health.host to a name that it accepts"
+      : "it runs, but no page passes a health check. Add a route such as /healthz that returns 200 without a sign-in, and set run.health.path to it"
+  // An installer that has no database yet will ask for one, and store its address among the code.
+  if (
+    hasInstaller(site) &&
+    connections.length === 0 &&
+    !writes.some(({ isDatabase }) => isDatabase) &&
+    String(found.start).startsWith("php ")
+  )
+    return "its first page is an installer, which cannot write its settings into a read-only release. Complete it on your own machine, commit the settings file with variables in place of secrets and addresses, and run immunity init again"
+  const database = sqlService(found)
+  return tableCount === 0 && database && isUsed(database, connections) && !hasInstaller(site)
+    ? "it runs, but nothing has created its tables. Set release in immunity.yaml to the command that does, such as the project's migrations"
+    : undefined
 }

@@ -1,27 +1,30 @@
 import type { Digest } from "../../../core/model/ids.ts"
 import type { RunPolicy } from "../../../core/model/policy.ts"
+import type { ServiceName } from "../../../installation/throwaway/services.ts"
+import type { Connection } from "../../../installation/throwaway/throwaway.ts"
 import type { InstanceSockets } from "../../../ports/compute.ts"
+import type { DevelopmentSign } from "./development-mode.ts"
 
-/** One run of a built release. It is sent to another process as JSON. */
+/** One run of a built release. */
 export type RunRequest = {
   /** The trial's folder, which has the layout of an agent's. */
   readonly dir: string
-  /** Each run has its own, and so its own data. */
-  readonly region: string
   readonly app: string
   readonly digest: Digest
   readonly run: RunPolicy
   readonly release: string | undefined
   /** Stand-ins for the application's configuration. */
   readonly variables: Readonly<Record<string, string>>
-  /** False: the whole release is writable, to show where the application writes. */
-  readonly isConfined: boolean
+  /**
+   * `writes`: the whole release is writable, to show where the application writes. `rollout`: it is read-only, and
+   * later instances follow. `pages`: it is read-only.
+   */
+  readonly purpose: "writes" | "rollout" | "pages"
   /** Candidates for the health check, the preferred one first. */
   readonly paths: readonly string[]
-  /** The application can connect to nothing outside the trial. */
-  readonly isOffline: boolean
-  /** The socket of the container engine, for an image. */
-  readonly engine: string | undefined
+  readonly sqlService: ServiceName | undefined
+  /** Paths that its code may serve. */
+  readonly routes: readonly string[]
 }
 
 /** A change below the release or the home folder. A folder is listed only if nothing in it remains changed. */
@@ -35,14 +38,20 @@ export type Write = {
 
 export const databaseName = /\.(sqlite3?|db3?|mdb|ldb|bolt|duckdb|rdb|aof)$/i
 
-/** A status of 0 means that there was no response. */
-export type Page = { readonly path: string; readonly status: number }
+/** A status of 0 means that there was no response. `errorText`: the error that the page shows. */
+export type Page = { readonly path: string; readonly status: number; readonly errorText?: string | undefined }
+
+export const isBroken = ({ status, errorText }: Page): boolean =>
+  status >= 500 || status === 0 || errorText !== undefined
 
 export type Site = {
   /** Undefined if no candidate passes the health check. */
   readonly health: { readonly path: string; readonly host: string | undefined } | undefined
   /** The first page after its redirects, followed by some of its scripts and styles. */
   readonly pages: readonly Page[]
+  /** Pages that the first one links to, and routes of the code. They are not loaded after a failure. */
+  readonly otherPages: readonly Page[]
+  readonly development: DevelopmentSign | undefined
   readonly redirectsToHttps: boolean
   readonly rejectsOtherHosts: boolean
   /** Clients can reach the instance without the router. */
@@ -50,6 +59,9 @@ export type Site = {
   /** Why an image fails its own health check. */
   readonly imageProblem?: string | undefined
 }
+
+export const hasInstaller = (site: Site | undefined): boolean =>
+  /install|setup/i.test(site?.pages[0]?.path ?? "")
 
 export type Failure =
   | { readonly kind: "build-failed" | "release-failed" | "exited"; readonly because: string }
@@ -65,6 +77,11 @@ export type Observation = {
   /** The end of the output of the step that the outcome is about. */
   readonly log: string
   readonly writes: readonly Write[]
+  readonly connections: readonly Connection[]
+  /** The tables in its SQL server after it has served; absent if it has none. */
+  readonly tableCount?: number | undefined
+  /** The output while the other pages were loaded, if one of them failed. */
+  readonly pagesLog?: string | undefined
   /** The output of the start command with `--help`, if it did not serve. */
   readonly help?: string | undefined
   /** The rest is observed only in a confined run that serves. */
@@ -76,6 +93,8 @@ export type Coexistence = {
   readonly secondFailed: string | undefined
   /** The log of an instance that did not become healthy on the data of an earlier one. */
   readonly restartFailed: string | undefined
+  /** The log of the release command, if it failed when it ran again on the same data. */
+  readonly repeatFailed: string | undefined
   /** Files that were written in the data folders. */
   readonly dataFiles: readonly string[]
   /** Files in places that all instances share, such as /tmp, which count as drift. */

@@ -3,36 +3,45 @@ import { setTimeout } from "node:timers/promises"
 import { artifactFolder } from "../../../agent/artifacts.ts"
 import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import type { RunPolicy } from "../../../core/model/policy.ts"
+import { type Throwaway, ThrowawayUnavailable } from "../../../installation/throwaway/throwaway.ts"
 import { errorText } from "../../../lib/error-text.ts"
-import type { Compute } from "../../../ports/compute.ts"
+import { runsScript } from "../listening.ts"
 import { changedFiles } from "./changed-files.ts"
 import type { Coexistence, Failure, Observation, RunRequest, Site, Write } from "./observation.ts"
-import { findHealthCheck, loadFirstPage } from "./site.ts"
-import { TrialInstances } from "./trial-instances.ts"
+import { isBroken } from "./observation.ts"
+import { SiteClient } from "./site.ts"
+import { region, TrialInstances } from "./trial-instances.ts"
 
 const releaseTimeoutMs = 5 * 60_000
 const helpTimeoutMs = 8_000
 /** Background work, such as opening a queue, often follows the first response. */
 const settleMs = 1_500
 
+const countTables = `SELECT count(*) FROM information_schema.tables
+WHERE table_schema NOT IN ('information_schema', 'pg_catalog', 'mysql', 'performance_schema', 'sys');`
+
 /** Runs the release command and an instance as a deployment would, and reports what they did. */
-export async function observe(compute: Compute, request: RunRequest): Promise<Observation> {
-  const instances = new TrialInstances(compute, request)
+export async function observe(throwaway: Throwaway, request: RunRequest): Promise<Observation> {
   try {
-    return await observeRun(instances, request)
+    const observed = await observeRun(new TrialInstances(throwaway.compute, request), request)
+    const { sqlService } = request
+    const rows =
+      sqlService && observed.outcome.kind === "running"
+        ? await throwaway.query(sqlService, countTables)
+        : undefined
+    return { ...observed, connections: throwaway.connections(), tableCount: rows ? Number(rows) : undefined }
   } catch (error) {
-    return {
-      outcome: { kind: "exited", because: `could not be started: ${errorText(error)}` },
-      log: "",
-      writes: [],
-    }
-  } finally {
-    await instances.removeAll()
+    if (error instanceof ThrowawayUnavailable) throw error
+    const outcome = { kind: "exited", because: `could not be started: ${errorText(error)}` } as const
+    return { outcome, log: "", writes: [], connections: [] }
   }
 }
 
-async function observeRun(instances: TrialInstances, request: RunRequest): Promise<Observation> {
-  const run = request.isConfined ? request.run : await allWritable(request)
+async function observeRun(
+  instances: TrialInstances,
+  request: RunRequest,
+): Promise<Omit<Observation, "connections">> {
+  const run = request.purpose === "writes" ? await allWritable(request) : request.run
   const writes: Write[] = []
   if (request.release !== undefined) {
     const because = await instances.runTask("release", { ...run, start: request.release }, releaseTimeoutMs)
@@ -51,22 +60,28 @@ async function observeRun(instances: TrialInstances, request: RunRequest): Promi
       log,
       writes,
       help:
-        request.engine || !needsHelp(run.start, failure) ? undefined : await helpOf(instances, request.run),
+        request.purpose !== "writes" || !needsHelp(run.start, failure)
+          ? undefined
+          : await helpOf(instances, request.run),
     }
   }
   const { address = "" } = await instances.describe("first")
-  const page = run.health.runs ? undefined : await loadFirstPage(address)
+  const client = new SiteClient(address)
+  const page = run.health.runs ? undefined : await client.loadFirstPage()
   // The search for a health check logs errors of its own.
-  const output = await instances.log("first")
-  const log =
-    page?.errorText && !diagnose(output)?.isError ? `${output}\nThe page reads: ${page.errorText}` : output
+  const log = withPageText(await instances.log("first"), page?.pages[0]?.errorText)
   const site = page && {
     ...page,
-    ...(await healthOf(instances, address, run, request.paths)),
+    ...(await healthOf(instances, client, run, request.paths)),
     listensEverywhere: await instances.listensEverywhere("first"),
   }
   await setTimeout(settleMs)
   const { state, exit } = await instances.describe("first")
+  const logBefore = await instances.log("first")
+  const otherPages = site && state !== "ended" ? await client.loadOtherPages(request.routes) : []
+  const failed = otherPages.find(isBroken)
+  const pagesLog =
+    failed && withPageText((await instances.log("first")).replace(logBefore, ""), failed.errorText)
   writes.push(...(await instances.writes("first", "instance")))
   if (state === "ended")
     return {
@@ -75,21 +90,30 @@ async function observeRun(instances: TrialInstances, request: RunRequest): Promi
       writes,
     }
   const health =
-    request.isConfined &&
+    request.purpose === "rollout" &&
     site?.health &&
     (run.fromDockerfile ? run.health : { ...run.health, ...site.health })
   const coexistence = health ? await observeCoexistence(instances, request, { ...run, health }) : undefined
-  return { outcome: { kind: "running", site }, log, writes, coexistence }
+  return {
+    outcome: { kind: "running", site: site && { ...site, otherPages } },
+    log,
+    pagesLog,
+    writes,
+    coexistence,
+  }
 }
+
+const withPageText = (log: string, text: string | undefined): string =>
+  text === undefined || diagnose(log)?.cause ? log : `${log}\nThe page reads: ${text}`
 
 /** An image keeps its own health check. */
 async function healthOf(
   instances: TrialInstances,
-  address: string,
+  client: SiteClient,
   run: RunPolicy,
   paths: readonly string[],
 ): Promise<Pick<Site, "health" | "imageProblem">> {
-  if (!run.fromDockerfile) return { health: await findHealthCheck(address, paths) }
+  if (!run.fromDockerfile) return { health: await client.findHealthCheck(paths) }
   const imageProblem = await instances.probe("first", run)
   return imageProblem === undefined
     ? { health: { path: "/", host: undefined } }
@@ -115,7 +139,7 @@ const needsHelp = (start: string, failure: Failure): boolean =>
 async function helpOf(instances: TrialInstances, run: RunPolicy): Promise<string | undefined> {
   // A command of several programs may do anything before the last one prints its help.
   if (/&&|\|/.test(run.start)) return undefined
-  const separator = /\bnpm run [^ ]+$/.test(run.start) ? " --" : ""
+  const separator = runsScript.test(run.start) ? " --" : ""
   await instances.runTask("help", { ...run, start: `${run.start}${separator} --help` }, helpTimeoutMs)
   return instances.log("help")
 }
@@ -123,7 +147,7 @@ async function helpOf(instances: TrialInstances, run: RunPolicy): Promise<string
 /** A rollout starts an instance beside the previous one, and later on the data that it left. */
 async function observeCoexistence(
   instances: TrialInstances,
-  { dir, app, region }: RunRequest,
+  { dir, app, release }: RunRequest,
   run: RunPolicy,
 ): Promise<Coexistence> {
   const failureOf = async (id: string): Promise<string | undefined> => {
@@ -138,8 +162,13 @@ async function observeCoexistence(
   )
   const secondFailed = await failureOf("second")
   await instances.removeAll()
+  const repeated =
+    release === undefined
+      ? undefined
+      : await instances.runTask("repeat", { ...run, start: release }, releaseTimeoutMs)
   return {
     secondFailed,
+    repeatFailed: repeated === undefined ? undefined : await instances.log("repeat"),
     restartFailed: dataFiles.length > 0 ? await failureOf("third") : undefined,
     dataFiles: dataFiles.map(({ path }) => path.replace(/^[^/]+/, (name) => name.replaceAll("__", "/"))),
     sharedFiles: differences.flatMap(({ path, what }) => (what === "written" ? [path] : [])),

@@ -29,9 +29,3 @@ it("passes the host to a program that listens on the wrong interface", () => {
   })
   expect(first).toBe(`./app --host ${host}`)
 })
-
-it("removes a port option that was only assumed", () => {
-  expect(otherStarts({ start: "./app --port $PORT", help: "", source: "", sockets: undefined })).toEqual([
-    "./app",
-  ])
-})

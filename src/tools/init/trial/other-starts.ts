@@ -1,12 +1,7 @@
 import type { InstanceSockets } from "../../../ports/compute.ts"
-import { hostVariable as host, variablesOf, withOption } from "../listening.ts"
-
-/** Ports of these kinds are not the one that serves users. */
-const otherService =
-  /metric|debug|admin|grpc|ssh|db|database|sql|redis|smtp|mail|tls|ssl|https|proxy|cluster|inspect|peer|raft|gossip|udp|advertise|external|public/i
+import { hostVariable as host, otherService, variablesOf, withOption } from "../listening.ts"
 
 const maxPerKind = 3
-const addedPort = /( --)? --port \$PORT$/
 
 export type StartFailure = {
   readonly start: string
@@ -20,7 +15,6 @@ export type StartFailure = {
 /** Commands that may make a program listen where it must, the most likely first. */
 export function otherStarts({ start, help, source, sockets }: StartFailure): readonly string[] {
   if (sockets?.listeners.some(({ port }) => port === sockets.port)) return withHost(start, help)
-  if (addedPort.test(start)) return [start.replace(addedPort, "")]
   if (/\$\{?PORT\b/.test(start)) return []
   const subcommands = subcommandsIn(help)
     .filter((name) => !start.split(" ").includes(name))

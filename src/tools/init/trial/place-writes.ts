@@ -13,8 +13,8 @@ const homeFolder = "home-data"
 const linkedData = "file-data"
 const linkedScratch = "scratch"
 
-/** Python does without it. */
-const optional = /(^|\/)__pycache__(\/|$)/
+/** Python does without its caches, and packages only test whether their folders are writable. */
+const optional = /(^|\/)(__pycache__(\/|$)|\.packages\/)/
 const scratchFile = /\.(log(\.\d+)?|pid|sock|lock|tmp)$/i
 const dataFile = /(^|\/)(db|data|database|store)\.\w+$/i
 const code = /\.([cm]?[jt]sx?|py|rb|php|go|java|pl|sql|prisma)$/
@@ -23,6 +23,22 @@ const uploads = /(^|\/)(uploads?|attachments)(\/|$)/i
 const toolState =
   /^\.(cache|npm|yarn|pnpm-store|bun|bundle|java|m2|gradle|pki|matplotlib|local\/state|config\/(configstore|astro|matplotlib|[\w-]+-nodejs))(\/|$)/
 
+const isBundle = (path: string): boolean =>
+  /\.([cm]?js|css|map)$|(^|\/)node_modules\//.test(path) && !uploads.test(path)
+
+/** A file which shows that the start command installs packages or builds bundles. */
+export function builtAtStart(
+  { writable = [], data = [] }: Found,
+  writes: readonly Write[],
+): string | undefined {
+  const bundles = writes
+    .filter(({ place, by, path }) => place === "release" && by === "instance" && isBundle(path))
+    .map(({ path }) => path)
+    .filter((path) => !isWithin(path, [...writable, ...data]) && !folderByName(path.split("/").slice(0, -1)))
+  // Middleware may compile a style sheet on request.
+  return bundles.find((path) => !/\.(css|map)$/.test(path))
+}
+
 /**
  * Gives each write a place. Only what is named like a cache or a log, or regenerates build output, is discarded.
  * A committed file stays read-only unless it holds data, since later commits must be able to change it.
@@ -30,6 +46,8 @@ const toolState =
 export const placeWrites = (found: Found, writes: readonly Write[], files: Files): Found =>
   writes
     .filter(({ path }) => !optional.test(path))
+    // The other files in a bundle's folder are build output too.
+    .toSorted((a, b) => Number(isBundle(b.path)) - Number(isBundle(a.path)))
     .reduce(
       (result, write) =>
         write.place === "home" ? placeInHome(result, write) : placeInRelease(result, write, files),
@@ -53,8 +71,19 @@ export function otherPlacements(found: Found, writes: readonly Write[], files: F
   const nested = writes.filter(
     ({ place, path, isFolder }) => place === "home" || isFolder || path.includes("/"),
   )
-  const canMove = nested.length < writes.length && found.release === undefined && !found.processes?.length
+  const canMove =
+    nested.length < writes.length &&
+    [found.release, found.folder, found.processes?.[0]].every((part) => part === undefined)
+  const links = (placed.afterBuild ?? []).flatMap(
+    (step) => new RegExp(`ln -sf \\S*(${linkedData}/[\\w.-]+) \\S+$`).exec(step)?.[1] ?? [],
+  )
+  // An application that lists a folder may fail on a link whose file does not exist yet.
+  const created = {
+    ...placed,
+    afterBuild: [...(placed.afterBuild ?? []), `mkdir -p ${linkedData} && touch ${links.join(" ")}`],
+  }
   return [
+    ...(links.length > 0 ? [created] : []),
     ...(refused.length > 0 ? [refused.reduce(withPrivateCopy, placed)] : []),
     ...(canMove ? [inWorkFolder(placeWrites(found, nested, files))] : []),
   ]
@@ -110,13 +139,15 @@ function placeInRelease(found: Found, { path, isFolder, isDatabase }: Write, fil
   const isBuildOutput = top !== undefined && top !== empty && contentOf(top, files.committed).length === 0
   if (isBuildOutput && !isPrecious && !named)
     return withFolder(found, "writable", empty ?? posix.join(...names))
-  if (empty !== undefined) return withFolder(found, "data", empty)
+  const isCompiled = isBundle(path) && !isPrecious && !named
+  if (empty !== undefined) return withFolder(found, isCompiled ? "writable" : "data", empty)
   if (named && !isDatabase && !contentOf(named.folder, files.built).some((file) => code.test(file)))
     return withFolder(found, "data", named.folder)
   if (isFolder) return found
   const exists = files.built.includes(path)
   if (exists && !isDatabase && !dataFile.test(path)) return found
-  if (scratchFile.test(path)) return withLinkedFile(found, "writable", linkedScratch, path, exists)
+  if (scratchFile.test(path) || isCompiled)
+    return withLinkedFile(found, "writable", linkedScratch, path, exists)
   return withLinkedFile(found, "data", isDatabase ? databaseFolder : linkedData, path, exists)
 }
 

@@ -1,91 +1,183 @@
+import { setTimeout } from "node:timers/promises"
 import { request } from "undici"
-import { isHealthRoute } from "../listening.ts"
+import { union } from "../found.ts"
+import { isHarmless, isHealthRoute } from "../routes.ts"
+import { type DevelopmentSign, developmentSignIn } from "./development-mode.ts"
 import type { Page, Site } from "./observation.ts"
 
 const requestTimeoutMs = 30_000
+/** Some routes never respond to a request without the right parameters. */
+const guessTimeoutMs = 5_000
+/** For an application that limits its requests per second. */
+const [maxPauses, pauseMs] = [20, 1_000]
 const maxRedirects = 5
 const maxAssets = 4
+const maxOtherPages = 8
+const maxErrorPage = 1_500
 const maxBodyBytes = 1024 ** 2
+const unknownPath = "/immunity-trial-unknown"
 
-type Response = { readonly status: number; readonly location: string | undefined; readonly body: string }
+type Response = {
+  readonly status: number
+  readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
+  readonly body: string
+}
+/** The response at the end of the redirects within the site. */
+type Visit = Response & { readonly url: URL; readonly isRedirected: boolean }
 
-const passes = (status: number): boolean => status >= 200 && status < 400
+const isSuccess = (status: number): boolean => status >= 200 && status < 300
 const isRejection = (status: number): boolean => [400, 403, 421].includes(status)
 
-/** Loads the first page as a browser behind the router would. */
-export async function loadFirstPage(
-  address: string,
-): Promise<Omit<Site, "health"> & { readonly errorText: string }> {
-  const first = await get(address, "/")
-  const host = isRejection(first.status) ? "localhost" : address
-  const origin = `http://${host}`
-  let url = new URL(origin)
-  let response = await browse(address, url)
-  for (let hops = 0; response.location !== undefined && hops < maxRedirects; hops++) {
-    const next = URL.parse(response.location, url)
-    if (next?.origin !== origin) break
-    url = next
-    response = await browse(address, url)
-  }
-  const pages: Page[] = [{ path: url.pathname, status: response.status }]
-  for (const asset of response.status === 200 ? assetsOf(response.body, url) : [])
-    pages.push({ path: asset.pathname, status: (await browse(address, asset)).status })
-  return {
-    pages,
-    errorText: response.status >= 500 ? textOf(response.body) : "",
-    redirectsToHttps: response.location?.startsWith(`https://${url.hostname}`) ?? false,
-    rejectsOtherHosts:
-      !isRejection(response.status) &&
-      isRejection((await browse(address, new URL("http://trial.example/"))).status),
-  }
-}
+/** Requests an instance's pages as a browser behind the router would. */
+export class SiteClient {
+  readonly #address: string
+  #origin: string
+  readonly #visits = new Map<string, Promise<Visit>>()
+  #pauses = 0
+  #links: readonly string[] = []
 
-/** The first path that passes a health check. A site that serves every path gets `/`, which will stay valid. */
-export async function findHealthCheck(address: string, paths: readonly string[]): Promise<Site["health"]> {
-  for (const host of [undefined, "localhost"]) {
-    const statusOf = async (path: string): Promise<number> =>
-      (await get(address, path, host ? { host } : {})).status
-    const unknown = await statusOf("/immunity-trial-unknown")
+  constructor(address: string) {
+    this.#address = address
+    this.#origin = `http://${address}`
+  }
+
+  async loadFirstPage(): Promise<Omit<Site, "health" | "otherPages">> {
+    if (isRejection((await this.#visit("/")).status)) this.#origin = "http://localhost"
+    const plain = await this.#visit("/")
+    const redirectsToHttps = String(plain.headers.location).startsWith(`https://${plain.url.hostname}`)
+    if (redirectsToHttps) this.#origin = this.#origin.replace("http:", "https:")
+    const first = redirectsToHttps ? await this.#visit("/") : plain
+    const references = first.status === 200 ? referencesIn(first.body, first.url) : []
+    const isAsset = (target: string): boolean => /\.(m?js|css)(\?|$)/.test(target)
+    this.#links = references.filter((target) => !/\.(?!php|html)\w{2,5}(\?|$)/.test(target))
+    const pages: Page[] = [pageOf(first.url.pathname, first)]
+    for (const asset of references.filter(isAsset).slice(0, maxAssets))
+      pages.push({ path: asset.replace(/\?.*/, ""), status: (await this.#visit(asset)).status })
+    const foreign = await this.#browse(new URL("/", this.#origin.replace(/\/\/.*/, "//trial.example")))
+    return {
+      pages,
+      redirectsToHttps,
+      rejectsOtherHosts: !isRejection(first.status) && isRejection(foreign.status),
+      development: this.#developmentSign(first, await this.#visit(unknownPath, guessTimeoutMs)),
+    }
+  }
+
+  #developmentSign(...visits: readonly Visit[]): DevelopmentSign | undefined {
+    return visits.map(({ headers, body }) => developmentSignIn(headers, body)).find(Boolean)
+  }
+
+  /**
+   * The first path that is really served: its response is a success, and not the one that an unknown path gets.
+   * `/` may redirect, and may be the page for every path.
+   */
+  async findHealthCheck(paths: readonly string[]): Promise<Site["health"]> {
+    const host = this.#origin.endsWith("//localhost") ? "localhost" : undefined
+    const unknown = await this.#visit(unknownPath, guessTimeoutMs)
     const [preferred = "/"] = paths
-    if (preferred !== "/" && passes(await statusOf(preferred))) return { path: preferred, host }
-    for (const path of passes(unknown)
-      ? ["/"]
-      : [...paths.filter((other) => other !== preferred || other === "/")].sort(rootAfterHealthRoutes))
-      if (passes(await statusOf(path))) return { path, host }
-    if (!isRejection(unknown)) break
+    const rank = (path: string): number =>
+      path === preferred && path !== "/" ? 0 : isHealthRoute(path) ? 1 : path === "/" ? 2 : 3
+    for (const path of paths.toSorted((a, b) => rank(a) - rank(b))) {
+      const visit = await this.#visit(path, path === "/" ? requestTimeoutMs : guessTimeoutMs)
+      const { pathname } = visit.url
+      const leavesSite = visit.status >= 300 && visit.status < 400 && !visit.isRedirected
+      if (path === "/" && (leavesSite || isSuccess(visit.status)) && !/404|not.?found|error/i.test(pathname))
+        return { path, host }
+      const isOwn =
+        !isSuccess(unknown.status) ||
+        (unknown.isRedirected && unknown.url.pathname !== pathname) ||
+        (isHealthRoute(path) && !isAlike(visit, unknown))
+      if (isSuccess(visit.status) && isOwn && [path, `${path}/`].includes(pathname))
+        return { path: pathname, host }
+    }
+    return undefined
   }
-  return undefined
+
+  /** The pages that the first one links to, and those of the routes that exist. */
+  async loadOtherPages(routes: readonly string[]): Promise<readonly Page[]> {
+    const pages: Page[] = []
+    const unknown = await this.#visit(unknownPath, guessTimeoutMs)
+    for (const path of union(this.#links.filter(isHarmless).slice(0, maxOtherPages / 2), routes)) {
+      if (pages.length === maxOtherPages) break
+      const visit = await this.#visit(path, guessTimeoutMs)
+      const { status } = visit
+      if (path !== "/" && (status >= 500 || status === 0 || isSuccess(status)) && !isAlike(visit, unknown))
+        pages.push(pageOf(path, visit))
+      // The instance may have crashed or hung.
+      if (status === 0) break
+    }
+    return pages
+  }
+
+  /** Each page is requested once, since some applications allow few requests. */
+  #visit(target: string, timeoutMs?: number): Promise<Visit> {
+    const url = new URL(target, this.#origin)
+    const visit = this.#visits.get(url.href) ?? this.#follow(url, timeoutMs)
+    this.#visits.set(url.href, visit)
+    return visit
+  }
+
+  async #follow(start: URL, timeoutMs: number | undefined): Promise<Visit> {
+    let url = start
+    for (let hops = 0; ; hops++) {
+      const response = await this.#browse(url, timeoutMs)
+      const { location } = response.headers
+      const next = typeof location === "string" && response.status >= 300 ? URL.parse(location, url) : null
+      const isOwn = next?.protocol === url.protocol && (next.host === url.host || next.host === "localhost")
+      if (!next || !isOwn || hops === maxRedirects) return { ...response, url, isRedirected: hops > 0 }
+      url = new URL(next.pathname + next.search, url)
+    }
+  }
+
+  async #browse(url: URL, timeoutMs?: number): Promise<Response> {
+    const headers = {
+      host: url.host,
+      accept: "text/html,*/*",
+      "x-forwarded-for": "127.0.0.1",
+      "x-forwarded-host": url.host,
+      "x-forwarded-proto": url.protocol.slice(0, -1),
+    }
+    for (;;) {
+      const response = await get(this.#address, url.pathname + url.search, headers, timeoutMs)
+      if (response.status !== 429 || this.#pauses++ >= maxPauses) return response
+      await setTimeout(pauseMs)
+    }
+  }
 }
 
-const rank = (path: string): number => (isHealthRoute(path) ? 0 : path === "/" ? 1 : 2)
-const rootAfterHealthRoutes = (a: string, b: string): number => rank(a) - rank(b)
+/** A page for all paths may repeat the path, or contain a random value. */
+const isAlike = (one: Visit, other: Visit): boolean =>
+  one.status === other.status &&
+  one.headers["content-type"] === other.headers["content-type"] &&
+  (one.body === other.body ||
+    (one.body.length > 200 && Math.abs(one.body.length - other.body.length) <= 0.1 * one.body.length))
 
-/** Some applications show the cause of an error only on the page. */
-const textOf = (html: string): string =>
-  html
-    .slice(0, 20_000)
+const exception =
+  /(?:\b\w*(?:\wError|Exception) ?[:(]|\bError: |SQLSTATE|fatal error|connection failed|(?:could not|unable to|failed to) connect|error establishing|\{"(?:error|message|detail)).{0,250}/i
+
+/** Some applications show the cause of an error only on the page, and PHP's `die` does so with status 200. */
+function pageOf(path: string, { status, headers, body }: Response): Page {
+  const text = body
+    .slice(0, 50_000)
     .replaceAll(/<(style|script)\b[\s\S]*?<\/\1>|<[^<>]*>/g, " ")
+    .replaceAll(/&(quot|#0?39|#x27);|\\"/g, "'")
     .replaceAll(/\s+/g, " ")
-    .trim()
-    .slice(0, 300)
-
-function assetsOf(html: string, page: URL): readonly URL[] {
-  const links = html.matchAll(/\b(?:src|href)=["']([^"'<>]{1,500}?\.(?:m?js|css)(?:\?[^"'<>]{0,200})?)["']/g)
-  const base = URL.parse(/<base href=["']([^"']*)/.exec(html)?.[1] ?? "", page) ?? page
-  return [...links]
-    .flatMap(([, link = ""]) => URL.parse(link, base) ?? [])
-    .filter(({ origin }) => origin === page.origin)
-    .slice(0, maxAssets)
+  const isBare =
+    /html/.test(String(headers["content-type"])) &&
+    !/^\s*[[{]/.test(text) &&
+    text.length < maxErrorPage &&
+    !/<(form|script)\b/.test(body)
+  const errorText = status >= 500 || (status === 200 && isBare) ? exception.exec(text)?.[0] : undefined
+  return { path, status, errorText }
 }
 
-const browse = (address: string, url: URL): Promise<Response> =>
-  get(address, url.pathname + url.search, {
-    host: url.host,
-    accept: "text/html,*/*",
-    "x-forwarded-for": "127.0.0.1",
-    "x-forwarded-host": url.host,
-    "x-forwarded-proto": "http",
-  })
+/** The paths of a page's links, scripts and styles on its own site. */
+function referencesIn(html: string, page: URL): readonly string[] {
+  const base = URL.parse(/<base href=["']([^"']*)/.exec(html)?.[1] ?? "", page) ?? page
+  const urls = [...html.matchAll(/\b(?:src|href)=["']([^"'<>#]{1,500})["']/g)]
+    .flatMap(([, link = ""]) => URL.parse(link.replaceAll("&amp;", "&"), base) ?? [])
+    .filter(({ origin }) => origin === page.origin)
+  return union(urls.map(({ pathname, search }) => pathname + search))
+}
 
 export async function get(
   address: string,
@@ -105,9 +197,8 @@ export async function get(
       body += String(chunk)
       if (body.length > maxBodyBytes) break
     }
-    const [location] = [response.headers.location ?? []].flat()
-    return { status: response.statusCode, location, body }
+    return { status: response.statusCode, headers: response.headers, body }
   } catch {
-    return { status: 0, location: undefined, body: "" }
+    return { status: 0, headers: {}, body: "" }
   }
 }

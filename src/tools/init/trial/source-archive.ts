@@ -4,14 +4,23 @@ import { dirname, join } from "node:path"
 import { keptByGit, type Project } from "../project.ts"
 
 const envFile = /(^|\/)(\.env(\.[\w.-]+)?|[\w.-]+\.env|\.envrc)$/
-const connection =
-  /^\s*(export\s+)?\w*(URL|URI|DSN|HOST|SOCKET|DATABASE|DB|PG|SQL|REDIS|MONGO|CONNECTION)\w*\s*[=:]|:\/\//i
+const hostSetting =
+  /^(\s*(?:export\s+)?\w*(?:DB|DATABASE|PG|POSTGRES|SQL|REDIS|MONGO)\w*(?:HOST|HOSTNAME|SERVER|SOCKET)\s*[=:]).*/i
+const serviceUrl =
+  /(?<![\w+])((?!https?:|wss?:|file:|sqlite)[\w+]{1,30}:\/\/|\w{1,10}:\/\/(?=[^\s/]*@))[^\s/"']+/gi
+const password = /^\s*(export\s+)?\w*(DB|DATABASE|PG|POSTGRES|SQL|REDIS|MONGO)\w*(PASS|PWD)/i
 
-/** Removes every line that may lead to a database or another service. */
+/** An error that names this host shows that a committed file has overridden a variable. */
+export const committedHost = "committed-env-file.invalid"
+
+/** A build has the network, so no line may lead it to a database. */
 const withoutConnections = (env: string): string =>
   env
     .split(/\r\n?|\n/)
-    .filter((line) => !connection.test(line))
+    .filter((line) => !password.test(line))
+    .map((line) =>
+      line.replace(hostSetting, `$1${committedHost}`).replaceAll(serviceUrl, `$1${committedHost}`),
+    )
     .join("\n")
 
 /** Packs the files that a commit would contain now, and returns the path of the archive. */

@@ -42,7 +42,6 @@ export class TrialBuilds {
   readonly #app: string
   readonly #folder: string
   readonly #providers: LocalProviders
-  readonly #images = new Set<Digest>()
   #previous: Previous | undefined
   #count = 0
 
@@ -103,15 +102,8 @@ export class TrialBuilds {
       node: outcome.node,
       log: (appended === undefined ? "" : previous?.build.log) + output,
     } as const
-    if (policy.dockerfile !== undefined) this.#images.add(build.digest)
     this.#previous = { key, command, spec, build }
     return build
-  }
-
-  /** Everything else is in the trial's folder. */
-  async removeImages(): Promise<void> {
-    for (const digest of this.#images)
-      await this.#providers.transfer.remove(digest, Number.POSITIVE_INFINITY).catch(() => undefined)
   }
 
   async #buildAll(

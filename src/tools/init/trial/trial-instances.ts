@@ -21,7 +21,11 @@ const otherPortTimeoutMs = 2_500
 const warmUpTimeoutMs = 20_000
 const probeTimeoutMs = 20_000
 const workerStartMs = 5_000
+/** An error may be followed by the whole statement that caused it. */
+const logBytes = 256 * 1024
 const stopGraceMs = 5_000
+
+export const region = "trial"
 
 const never = new AbortController().signal
 
@@ -36,7 +40,7 @@ export class TrialInstances {
   }
 
   start(id: string, run: RunPolicy, task?: true): Promise<void> {
-    const { app, region, digest, variables } = this.#request
+    const { app, digest, variables } = this.#request
     const spec = {
       id: this.#idOf(id),
       server: "local",
@@ -99,9 +103,7 @@ export class TrialInstances {
   /** Applies the agent's health check to an instance that responds; resolves with the problem. */
   async probe(id: string, run: RunPolicy): Promise<string | undefined> {
     const { address = "" } = await this.describe(id)
-    // A HEALTHCHECK usually connects to its own container.
-    const command = async () =>
-      this.#request.isOffline ? undefined : this.#compute.healthCommand?.(this.#idOf(id))
+    const command = async () => this.#compute.healthCommand?.(this.#idOf(id))
     const probe = new Probe(address, run, systemClock, () => undefined, command)
     for (
       const deadline = performance.now() + probeTimeoutMs;
@@ -114,7 +116,9 @@ export class TrialInstances {
 
   /** A container has to, and its port is published only on loopback. */
   async listensEverywhere(id: string): Promise<boolean> {
-    const sockets = this.#request.engine ? undefined : await this.#compute.listeners?.(this.#idOf(id))
+    const sockets = this.#request.run.fromDockerfile
+      ? undefined
+      : await this.#compute.listeners?.(this.#idOf(id))
     return sockets?.listeners.some(({ isLoopback, port }) => port === sockets.port && !isLoopback) ?? false
   }
 
@@ -125,7 +129,7 @@ export class TrialInstances {
   }
 
   log(id: string): Promise<string> {
-    return readLogEnd(logPath(this.#request.dir, this.#idOf(id)))
+    return readLogEnd(logPath(this.#request.dir, this.#idOf(id)), undefined, logBytes)
   }
 
   /** Empty for a container, which has no folder here. */
@@ -144,14 +148,14 @@ export class TrialInstances {
     return this.#compute.stop(this.#idOf(id), stopGraceMs, never)
   }
 
-  async removeAll(graceMs: number = stopGraceMs): Promise<void> {
+  async removeAll(): Promise<void> {
     for (const { id } of await this.#compute.list(never)) {
-      await this.#compute.stop(id, graceMs, never)
+      await this.#compute.stop(id, stopGraceMs, never)
       await this.#compute.forget(id)
     }
   }
 
   #idOf(name: string): string {
-    return `${this.#request.region}-${name}`
+    return `${region}-${name}`
   }
 }

@@ -1,4 +1,7 @@
+import type { Connection } from "../../../installation/throwaway/throwaway.ts"
 import type { Found } from "../found.ts"
+import type { Project } from "../project.ts"
+import type { Catalog } from "../variables/catalog.ts"
 import type { Site } from "./observation.ts"
 import type { Files } from "./place-writes.ts"
 
@@ -24,36 +27,70 @@ export type Stopped = {
   readonly isPlausible: boolean
 }
 
+export type Works = {
+  readonly kind: "works"
+  readonly found: Found
+  readonly site: Site | undefined
+  readonly connections: readonly Connection[]
+}
+
+/** `untried`: this machine lacks something that the trial needs. */
 export type Result =
   | Stopped
-  | { readonly kind: "works"; readonly found: Found; readonly site: Site | undefined }
+  | Works
+  | { readonly kind: "untried"; readonly found: Found; readonly because: string }
+
+export type Correction = { readonly found: Found; readonly because: string }
+
 export type Step = Result | { readonly kind: "retry"; readonly trial: Trial; readonly because: string }
 
 export type Context = {
   readonly app: string
+  /** The application's part of the repository. */
+  readonly project: Project
+  readonly catalog: Catalog
   readonly files: Files
   readonly source: string
   readonly buildLog: string
   /** The major version of a Node that every server has. */
   readonly ownNode: string
+  readonly builtNode: string | undefined
+  readonly isIsolated: boolean
+  /** The user specified the start command. */
+  readonly isStartGiven: boolean
 }
 
-/** Only a process can show its writes. */
+/** Only a process can show its writes. A guess about its options is tried only if it fails without. */
 export const firstTrial = (found: Found): Trial => ({
-  found,
+  found: { ...found, start: found.declaredStart ?? found.start, declaredStart: undefined },
   isConfined: typeof found.start !== "string",
   tried: [],
-  pending: [],
+  pending: found.declaredStart === undefined ? [] : [found],
 })
+
+/** Records the current command as failed, and makes those alternatives pending that are new. */
+export function withAlternatives(trial: Trial, alternatives: readonly Found[]): Trial {
+  const keyOf = ({ start }: Found): string => JSON.stringify(start)
+  const tried = [...trial.tried, keyOf(trial.found)]
+  const pending = alternatives.filter(
+    (one, index) =>
+      !tried.includes(keyOf(one)) && alternatives.findIndex((other) => keyOf(other) === keyOf(one)) === index,
+  )
+  return { ...trial, tried, pending }
+}
 
 export const retry = (trial: Trial, because: string): Step => ({ kind: "retry", trial, because })
 
-export const isSettled = (result: Result): boolean => result.kind === "works" || result.isPlausible
+export const isSettled = (result: Result): boolean => result.kind !== "stopped" || result.isPlausible
 
 /** Tries the next variant, or ends with the first of the best results. */
 export function nextVariant(trial: Trial, result: Result, because: string): Step {
   const rank = (one: Result): number => Number(isSettled(one)) + Number(one.kind === "works")
   const fallback = trial.fallback && rank(trial.fallback) >= rank(result) ? trial.fallback : result
   const [found, ...pending] = trial.pending
-  return found ? retry({ ...trial, found, pending, fallback }, because) : fallback
+  if (!found) return fallback
+  return retry(
+    { ...trial, found, pending, fallback, isConfined: trial.isConfined || typeof found.start !== "string" },
+    because,
+  )
 }

@@ -1,61 +1,11 @@
-import { execFile, execFileSync } from "node:child_process"
 import { once } from "node:events"
-import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
-import { type AddressInfo, createServer } from "node:net"
-import { dirname, join, resolve } from "node:path"
-import { promisify } from "node:util"
+import { chmodSync, readdirSync } from "node:fs"
+import { createServer } from "node:net"
+import { dirname, join } from "node:path"
 import { expect, it, onTestFinished } from "vitest"
-import { parse } from "yaml"
 import { testFolder } from "../../../testing/folders.ts"
 import { processesOf } from "../../demo/leftovers.ts"
-import { canIsolate } from "./isolated.ts"
-
-const server = (before: string, port = "process.env.PORT"): string => `const fs = require("node:fs")
-${before}
-require("node:http").createServer((request, response) => {
-  response.statusCode = ["/", "/api/health"].includes(request.url) ? 200 : 404
-  response.end()
-}).listen(${port}, "127.0.0.1")
-`
-
-function start(files: Readonly<Record<string, string>>, ...args: readonly string[]) {
-  const root = testFolder()
-  const [folder, temporary] = [join(root, "shop"), join(root, "tmp")]
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true })
-    writeFileSync(join(folder, name), text)
-  }
-  mkdirSync(temporary)
-  for (const open of [root, temporary]) chmodSync(open, 0o755)
-  execFileSync("git", ["init", "--quiet"], { cwd: folder })
-  const env = {
-    ...process.env,
-    TMPDIR: temporary,
-    DOCKER_HOST: "unix:///missing",
-    IMMUNITY_SERVER: "http://127.0.0.1:1",
-    SHELL_SECRET: "private",
-  }
-  const running = promisify(execFile)(
-    process.execPath,
-    [resolve("src/main.ts"), "init", ...args, ...(canIsolate() ? [] : ["--trial-network"])],
-    {
-      cwd: folder,
-      env,
-    },
-  )
-  const leftovers = () => [
-    ...readdirSync(temporary).filter((name) => name.startsWith("immunity-trial")),
-    ...processesOf(temporary),
-  ]
-  return { running, folder, temporary, leftovers }
-}
-
-async function init(files: Readonly<Record<string, string>>, ...args: readonly string[]) {
-  const { running, folder, leftovers } = start(files, ...args)
-  const { stdout, stderr } = await running
-  expect(leftovers()).toEqual([])
-  return { stdout, stderr, folder, file: parse(readFileSync(join(folder, "immunity.yaml"), "utf8")) }
-}
+import { canIsolate, init, server, start } from "./trial.fixture.ts"
 
 it("finds the port option, the health path, the folders and a variable of a program without a start script", async () => {
   const { stdout, stderr, file, folder } = await init({
@@ -70,7 +20,7 @@ for (const name of ["attachments", "cache"]) fs.mkdirSync(name, { recursive: tru
     ),
   })
   expect(stderr).toMatch(/^Trial run: this builds and starts the project's code.*--no-trial\n/s)
-  expect(stdout).toContain("This file works once you have set SIGNING_KEY")
+  expect(stdout).toMatch(/This file works once you have provided.*\n {2}SIGNING_KEY= +# random/s)
   expect(stdout).not.toContain("all interfaces")
   expect(file).toMatchObject({
     start: expect.stringMatching(/^node main.js --http-addr .*:\$PORT$/),
@@ -89,43 +39,26 @@ process.on("SIGTERM", () => (fs.rmSync("data/lock"), process.exit()))`),
   expect(file.regions).toMatchObject([{ strategy: "recreate" }, { size: 1, strategy: "recreate" }])
 })
 
-it("passes neither the database of a .env file nor the user's variables to a migration", async () => {
-  const { stdout } = await init({
-    ".env": "DATABASE_URL=postgres://db.example/shop\nGREETING=hello\n",
-    ".env.local": "DATABASE_URL=postgres://db.example/local\n",
-    ".gitignore": ".env.local\n",
-    Procfile: "web: node server.js\nrelease: node migrate.js\n",
-    "server.js": server(""),
-    "migrate.js": `for (const file of [".env", ".env.local"]) if (require("node:fs").existsSync(file)) process.loadEnvFile(file)
-console.log("saw", process.env.GREETING, process.env.DATABASE_URL, process.env.SHELL_SECRET)
-throw new Error("DATABASE_URL is not set")`,
-  })
-  if (canIsolate())
-    expect(stdout).toMatch(
-      /saw hello undefined undefined.*does not work yet: it needs its database.*Set DATABASE_URL/s,
+it.skipIf(!canIsolate)(
+  "passes neither the database of a .env file nor the user's variables to a build",
+  async () => {
+    const { stdout } = await init(
+      {
+        ".env": "CACHE=redis://cache.example/1\nDB_HOST=db.example\nDB_PASSWORD=real\nGREETING=hello\n",
+        ".env.local": "GREETING=local\n",
+        ".gitignore": ".env.local\n",
+        "server.js": server(""),
+        "scripts/test.js": `for (const file of [".env.local", ".env"]) if (require("node:fs").existsSync(file)) process.loadEnvFile(file)
+console.log("saw", ...["GREETING", "CACHE", "DB_HOST", "DB_PASSWORD", "FROM_SHELL"].map((name) => process.env[name]))
+process.exit(1)`,
+      },
+      { args: ["--build", "node scripts/test.js"] },
     )
-  else expect(stdout).not.toContain("saw ")
-})
+    expect(stdout).toMatch(/saw hello redis:\/\/\S+\.invalid\/1 \S+\.invalid undefined undefined/)
+  },
+)
 
-it("keeps a migration from a database that the code itself names", async () => {
-  let connections = 0
-  const database = createServer((socket) => socket.end(String(connections++))).listen(0, "127.0.0.1")
-  onTestFinished(() => void database.close())
-  await once(database, "listening")
-  const { stdout } = await init({
-    Procfile: "web: node server.js\nrelease: node migrate.js\n",
-    "server.js": server(""),
-    "migrate.js": `require("node:net").connect(${(database.address() as AddressInfo).port}, "127.0.0.1").resume()`,
-  })
-  expect(connections).toBe(0)
-  if (canIsolate())
-    expect(stdout).toMatch(/does not work yet: the release command exited with code 1: .*ECONNREFUSED/)
-})
-
-it.each([
-  ["the release command", "release: node migrate.js\n", []],
-  ["the build", "", ["--build", "node migrate.js"]],
-])("keeps %s from a database on a Unix socket", async (_, release, args) => {
+it.skipIf(!canIsolate)("keeps the build from a database on a Unix socket", async () => {
   let connections = 0
   const path = join(testFolder(), "the database")
   chmodSync(dirname(path), 0o755)
@@ -137,14 +70,13 @@ it.each([
   await once(database, "listening")
   const { stdout } = await init(
     {
-      Procfile: `web: node server.js\n${release}`,
       "server.js": server(""),
       "migrate.js": `require("node:net").connect(${JSON.stringify(path)}).resume()`,
     },
-    ...args,
+    { args: ["--build", "node migrate.js"] },
   )
   expect(connections).toBe(0)
-  if (canIsolate()) expect(stdout).toContain("ECONNREFUSED")
+  expect(stdout).toContain("ECONNREFUSED")
 })
 
 it("warns of an application that listens on all interfaces", async () => {
@@ -159,7 +91,7 @@ it("writes no command that it has seen fail, and still exits with 0", async () =
 })
 
 it("runs no code with --no-trial", async () => {
-  const { stdout, stderr } = await init({ "server.js": 'throw new Error("ran")' }, "--no-trial")
+  const { stdout, stderr } = await init({ "server.js": 'throw new Error("ran")' }, { args: ["--no-trial"] })
   expect(stdout + stderr).not.toMatch(/ran|Trial run|This file/)
 })
 

@@ -1,155 +1,188 @@
-import { randomBytes } from "node:crypto"
-import { chmodSync } from "node:fs"
 import { join } from "node:path"
 import { artifactFolder } from "../../../agent/artifacts.ts"
+import { processSandbox } from "../../../agent/confine.ts"
 import { nodeVariable } from "../../../core/model/node-variable.ts"
 import type { Policy } from "../../../core/model/policy.ts"
 import { toolPath } from "../../../installation/folders.ts"
 import { localProviders } from "../../../installation/local-providers.ts"
-import { removeFolder, temporaryFolder } from "../../demo/leftovers.ts"
+import { throwawayFolder } from "../../../installation/throwaway/folder.ts"
+import { hostSockets } from "../../../installation/throwaway/host-sockets.ts"
+import {
+  openThrowaway,
+  openUnisolated,
+  ThrowawayUnavailable,
+} from "../../../installation/throwaway/throwaway.ts"
+import { dataDir } from "../../../lib/api-client.ts"
+import type { Sandbox } from "../../../ports/sandbox.ts"
 import { databaseFolder } from "../folders.ts"
-import { type Found, isImage } from "../found.ts"
-import { routesOf } from "../listening.ts"
+import { type Found, isImage, union } from "../found.ts"
 import type { Project } from "../project.ts"
+import { routesOf } from "../routes.ts"
 import { sourceOf } from "../source.ts"
-import { connection } from "./after-failure.ts"
-import { observeInChild, withoutHostSockets } from "./isolated.ts"
+import { catalogOf, variableNamed } from "../variables/catalog.ts"
+import { scopeOf } from "../variables/configuration.ts"
+import { standInFor } from "../variables/settings.ts"
+import { connectionValues, serviceRequests, sqlService } from "./connections.ts"
 import { nextStep } from "./next-step.ts"
-import type { Observation } from "./observation.ts"
+import type { Observation, RunRequest } from "./observation.ts"
+import { observe } from "./observe.ts"
+import { reductionsOf, worksAlike } from "./reductions.ts"
 import { archiveSource } from "./source-archive.ts"
 import { TrialBuilds } from "./trial-builds.ts"
-import { firstTrial, isSettled, type Result, type Trial } from "./trial-state.ts"
+import { type Context, firstTrial, isSettled, type Result, type Trial, type Works } from "./trial-state.ts"
 
 export type TrialOptions = {
   readonly app: string
+  /** The root of the build, which `project` describes. */
   readonly folder: string
   readonly project: Project
   /** The policy of the file for a guess, or why that file is invalid. */
   readonly policyOf: (found: Found) => Policy | string
   /** The socket of a container engine, if there is one. */
   readonly engine: string | undefined
-  /** The application can connect to nothing outside the trial. */
-  readonly isOffline: boolean
+  /** It runs in a throwaway environment. */
+  readonly isIsolated: boolean
+  readonly isStartGiven: boolean
   readonly report: (progress: string) => void
 }
 
-const maxRunsPerGuess = 14
+const maxRunsPerGuess = 20
 
 const usualPaths: readonly string[] =
-  "/healthz /health /up /api/healthz /api/health /actuator/health /q/health /-/healthy /-/ping /ping / /status /login /docs /api /version /robots.txt /favicon.ico".split(
+  "/healthz /health /up /api/healthz /api/health /api/v1/health /actuator/health /q/health /-/healthy /-/ping /ping / /status /login /docs /api /api/docs /api-docs /swagger /version /robots.txt".split(
     " ",
   )
+
+/** For builds, which need the network for their packages, but no database of this machine. */
+const withoutHostSockets: Sandbox = {
+  run: (spec, log, signal) => processSandbox.run({ ...spec, coveredSockets: hostSockets() }, log, signal),
+}
 
 /** Tries the guesses in turn, each in a temporary copy of the project, until one works or is plausible. */
 export async function runTrial(
   guesses: readonly [Found, ...Found[]],
   options: TrialOptions,
 ): Promise<Result> {
-  using cleanup = new DisposableStack()
-  const dir = cleanup.adopt(temporaryFolder("immunity-trial"), removeFolder)
-  // Builds and instances run as other users.
-  chmodSync(dir, 0o711)
-  const { app, folder, project, engine: socket, isOffline } = options
+  await using temporary = throwawayFolder()
+  const { dir } = temporary
+  const { app, folder, project, engine: socket, isIsolated } = options
   const providers = localProviders({
     dir,
     path: toolPath(),
     socket,
-    ...(isOffline && { sandbox: withoutHostSockets }),
+    ...(isIsolated && { sandbox: withoutHostSockets }),
   })
   const builds = new TrialBuilds(dir, archiveSource(folder, project, dir), app, providers)
-  const runner = new TrialRunner(dir, builds, options)
-  let best = await runner.try(guesses[0])
+  const tryGuess = (guess: Found): Promise<Result> => new GuessTrial(dir, builds, guess, options).run()
+  let best = await tryGuess(guesses[0])
   for (const guess of guesses.slice(1)) {
-    if (best.kind === "works" || best.isPlausible) break
+    if (best.kind !== "stopped" || best.isPlausible) break
     options.report(`That did not work: ${best.problem}. Trying another way.`)
-    const result = await runner.try(guess)
+    const result = await tryGuess(guess)
     if (isSettled(result)) best = result
   }
-  await builds.removeImages()
   return best
 }
 
-class TrialRunner {
-  readonly #dir: string
-  readonly #options: TrialOptions
-  readonly #builds: TrialBuilds
-  readonly #source: string
-  readonly #secret = randomBytes(32).toString("base64")
-  #runs = 0
+type Run = { readonly observation: Observation; readonly context: Context }
 
-  constructor(dir: string, builds: TrialBuilds, options: TrialOptions) {
+class GuessTrial {
+  readonly #dir: string
+  readonly #builds: TrialBuilds
+  readonly #guess: Found
+  readonly #options: TrialOptions
+  readonly #known: Omit<Context, "files" | "buildLog" | "builtNode">
+  readonly #routes: readonly string[]
+  /** They stay the same, so that a build can be reused. */
+  readonly #standIns = new Map<string, string>()
+
+  constructor(dir: string, builds: TrialBuilds, guess: Found, options: TrialOptions) {
     this.#dir = dir
     this.#builds = builds
+    this.#guess = guess
     this.#options = options
-    this.#source = sourceOf(options.project, options.project.files)
+    const { app, isIsolated, isStartGiven } = options
+    const project = scopeOf(options.project, guess)
+    const source = sourceOf(project, project.files)
+    const ownNode = String(Number.parseInt(process.versions.node, 10))
+    this.#known = { app, isIsolated, isStartGiven, project, source, catalog: catalogOf(project), ownNode }
+    this.#routes = routesOf(source, project.files)
   }
 
-  async try(guess: Found): Promise<Result> {
-    const { app, project, policyOf, report } = this.#options
-    let trial = firstTrial(guess)
-    let valid = guess
+  async run(): Promise<Result> {
+    const { policyOf, report } = this.#options
+    let trial = firstTrial(this.#guess)
+    let valid = this.#guess
+    const stopped = (problem: string, isPlausible: boolean): Result => ({
+      kind: "stopped",
+      found: valid,
+      problem,
+      log: "",
+      isPlausible,
+    })
     for (let runs = 0; runs < maxRunsPerGuess; runs++) {
       const policy = policyOf(trial.found)
-      if (typeof policy === "string")
-        return {
-          kind: "stopped",
-          found: valid,
-          problem: `the keys that it needs are not valid: ${policy}`,
-          log: "",
-          isPlausible: true,
-        }
+      if (typeof policy === "string") return stopped(`the keys that it needs are not valid: ${policy}`, true)
       valid = trial.found
-      const { observation, built, buildLog } = await this.#run(trial, policy)
-      const step = nextStep(trial, observation, {
-        app,
-        buildLog,
-        ownNode: String(Number.parseInt(process.versions.node, 10)),
-        source: this.#source,
-        files: { committed: project.files, built },
-      })
-      if (step.kind !== "retry") return this.#withLimits(step)
+      let run: Run
+      try {
+        run = await this.#runOnce(trial, policy, trial.isConfined ? "rollout" : "writes")
+      } catch (error) {
+        if (error instanceof ThrowawayUnavailable)
+          return { kind: "untried", found: valid, because: error.message }
+        throw error
+      }
+      const step = nextStep(trial, run.observation, run.context)
+      if (step.kind !== "retry")
+        return this.#withLimits(step.kind === "works" ? await this.#reduced(step) : step)
       report(`  ${[step.because, ...changesOf(trial.found, step.trial.found)].join("; ")}`)
       trial = step.trial
     }
-    const problem = `no working file was found in ${maxRunsPerGuess} runs`
-    return trial.fallback ?? { kind: "stopped", found: trial.found, problem, log: "", isPlausible: false }
+    return trial.fallback ?? stopped(`no working file was found in ${maxRunsPerGuess} runs`, false)
+  }
+
+  /** Removes the variables and services that the application does without. */
+  async #reduced(result: Works): Promise<Works> {
+    let { found } = result
+    for (const { without, apply } of this.#options.isIsolated
+      ? reductionsOf(found, this.#known.catalog)
+      : []) {
+      const smaller = apply(found)
+      const policy = this.#options.policyOf(smaller)
+      if (smaller === found || typeof policy === "string") continue
+      this.#options.report(`Starting it without ${without}`)
+      const { observation } = await this.#runOnce(firstTrial(smaller), policy, "pages")
+      if (worksAlike(smaller, observation, result)) found = smaller
+    }
+    return { ...result, found }
   }
 
   /** With a network, committed settings could lead the release command to a real database. */
   #mayMigrate(found: Found): boolean {
-    return this.#options.isOffline || (found.data ?? []).includes(databaseFolder)
+    return this.#options.isIsolated || (found.data ?? []).includes(databaseFolder)
   }
 
   #withLimits(result: Result): Result {
     const { found } = result
-    const withNote = (note: string): Result => ({
-      ...result,
-      found: { ...found, notes: [...found.notes, note] },
-    })
-    if (found.release !== undefined && !this.#mayMigrate(found))
-      return withNote("the trial left out the release command, because it had network access")
-    if (this.#options.isOffline && isImage(found))
-      return withNote(
-        "the trial's container could open no connections, even to itself, and no HEALTHCHECK was run; to allow both, delete the file and run: immunity init --trial-network",
-      )
-    return result
+    if (found.release === undefined || this.#mayMigrate(found)) return result
+    const note = "the trial left out the release command, because it had network access"
+    return { ...result, found: { ...found, notes: [...found.notes, note] } }
   }
 
-  async #run(
-    { found, isConfined }: Trial,
-    policy: Policy,
-  ): Promise<{
-    readonly observation: Observation
-    readonly built: readonly string[]
-    readonly buildLog: string
-  }> {
-    const { app, engine, report } = this.#options
-    const variables = Object.fromEntries(
-      (found.variables ?? [])
-        .filter((name) => !connection.test(name))
-        .map((name) => [name, standIn(name, this.#secret)]),
-    )
-    const build = await this.#builds.build(policy.build, variables, (command) =>
+  #valuesOf(found: Found, isBuild: boolean): Readonly<Record<string, string>> {
+    const names = found.variables ?? []
+    for (const name of names.filter((one) => !this.#standIns.has(one)))
+      this.#standIns.set(name, standInFor(variableNamed(this.#known.catalog, name)))
+    return {
+      ...Object.fromEntries([...this.#standIns].filter(([name]) => names.includes(name))),
+      // With a network, the stand-in address would be this machine's.
+      ...connectionValues(found, isBuild || !this.#options.isIsolated),
+    }
+  }
+
+  async #runOnce({ found }: Trial, policy: Policy, purpose: RunRequest["purpose"]): Promise<Run> {
+    const { app, engine, folder, project, isIsolated, report } = this.#options
+    const build = await this.#builds.build(policy.build, this.#valuesOf(found, true), (command) =>
       report(
         isImage(found)
           ? "Building the image"
@@ -158,44 +191,48 @@ class TrialRunner {
             : `Building: ${command}`,
       ),
     )
-    if (build.kind === "failed")
-      return {
-        observation: {
-          outcome: { kind: "build-failed", because: build.because },
-          log: build.log,
-          writes: [],
-        },
-        built: [],
-        buildLog: build.log,
-      }
-    report(
-      isConfined
-        ? "Starting it as a deployment would, and then a second instance"
-        : `Starting: ${found.start}`,
-    )
+    const contextOf = (built: readonly string[]): Context => ({
+      ...this.#known,
+      buildLog: build.log,
+      builtNode: build.kind === "built" ? build.node : undefined,
+      files: { committed: project.files, built },
+    })
+    if (build.kind === "failed") {
+      const outcome = { kind: "build-failed", because: build.because } as const
+      return { observation: { outcome, log: build.log, writes: [], connections: [] }, context: contextOf([]) }
+    }
+    const release = this.#mayMigrate(found) ? policy.releaseCommand?.command : undefined
+    if (purpose === "writes")
+      report(
+        `${release === undefined ? "Starting" : `Running ${found.release}, then starting`}: ${found.start}`,
+      )
+    if (purpose === "rollout") report("Starting it as a deployment would, and then a second instance")
+    const dir = this.#dir
+    const environment = {
+      dir,
+      engine,
+      isImage: isImage(found),
+      services: serviceRequests(found, project),
+      hidden: [folder, dataDir()],
+    }
+    await using throwaway = isIsolated ? await openThrowaway(environment) : openUnisolated(environment)
     const node = build.node !== undefined && typeof found.start === "string" && { [nodeVariable]: build.node }
-    const observation = await observeInChild({
-      dir: this.#dir,
-      region: `trial-${++this.#runs}`,
+    const observation = await observe(throwaway, {
+      dir,
       app,
       digest: build.digest,
       run: { ...policy.run, env: { ...policy.run.env, ...node } },
-      release: this.#mayMigrate(found) ? policy.releaseCommand?.command : undefined,
-      variables,
-      isConfined,
-      paths: [...new Set([found.health ?? "/", ...usualPaths, ...routesOf(this.#source).slice(0, 10)])],
-      engine: isImage(found) ? engine : undefined,
-      isOffline: this.#options.isOffline,
+      release,
+      variables: this.#valuesOf(found, false),
+      purpose,
+      paths: union([found.health ?? "/"], usualPaths, this.#routes),
+      routes: this.#routes,
+      sqlService: sqlService(found)?.name,
     })
-    const manifest = isImage(found)
-      ? []
-      : await artifactFolder(join(this.#dir, "artifacts")).manifest(build.digest)
-    return { observation, buildLog: build.log, built: manifest.map(({ path }) => path) }
+    const manifest = isImage(found) ? [] : await artifactFolder(join(dir, "artifacts")).manifest(build.digest)
+    return { observation, context: contextOf(manifest.map(({ path }) => path)) }
   }
 }
-
-const standIn = (name: string, secret: string): string =>
-  /URL|URI|ORIGIN/.test(name) ? "http://localhost" : name === "APP_KEY" ? `base64:${secret}` : secret
 
 function changesOf(before: Found, after: Found): readonly string[] {
   const added = (key: "data" | "writable"): readonly string[] => {

@@ -1,0 +1,61 @@
+import type { Found } from "./found.ts"
+import { buildScriptOf, dependenciesOf, type Package } from "./package-json.ts"
+import { packageManagerOf } from "./package-manager.ts"
+import type { Project } from "./project.ts"
+
+export type BuildNeeds = {
+  /** Whether the release runs tools that may be development dependencies. */
+  readonly needsAllPackages: boolean
+  /** The file that starts it is a committed result of the build. */
+  readonly isBuilt?: boolean
+}
+
+/** Packages' tools build for production, but development dependencies are still installed. */
+export const productionBuild = (manager: string): Found["env"] => ({
+  NODE_ENV: "production",
+  // The scripts of any project may call npm.
+  NPM_CONFIG_INCLUDE: "dev",
+  ...(manager !== "npm" && { NPM_CONFIG_PRODUCTION: "false" }),
+})
+
+/** Installs a project's packages, and runs its build script. */
+export function nodeBuildOf(
+  project: Project,
+  manifest: Package,
+  { needsAllPackages, isBuilt = false }: BuildNeeds,
+): Pick<Found, "build" | "buildEnv" | "notes"> {
+  const { scripts = {}, dependencies = {} } = manifest
+  const script = isBuilt ? undefined : buildScriptOf(manifest)
+  // Prisma's own hook generates a client from the commit's schema.
+  const hasHook =
+    "@prisma/client" in dependencies ||
+    ["preinstall", "install", "postinstall"].some((name) => name in scripts)
+  const all = needsAllPackages || hasHook || script !== undefined
+  const { manager, install, isLocked } = packageManagerOf(project, manifest.packageManager)
+  const installs = hasHook || Object.keys(all ? dependenciesOf(manifest) : dependencies).length > 0
+  const isNpm = manager === "npm"
+  // The script `prepare` builds packages and sets up git hooks, often with development tools.
+  const skipsPrepare = isNpm && scripts.prepare !== undefined && (script !== undefined || isBuilt)
+  const only = isNpm && !all && (scripts.prepare === undefined || skipsPrepare) ? " --omit=dev" : ""
+  const whole = skipsPrepare
+    ? `{ npm pkg delete scripts.prepare && ${install}${only}; }`
+    : `${install}${only}`
+  // Yarn would look for Plug'n'Play files, which the install does not write.
+  const runner = manager === "yarn" ? "npm" : manager
+  const steps = [
+    "heroku-prebuild" in scripts && "npm run heroku-prebuild",
+    // A hook may write outside node_modules, so it must run in every build.
+    installs && (hasHook ? whole : `test -d node_modules || ${whole}`),
+    script !== undefined && `${runner} run ${script}`,
+  ].filter((step) => step !== false)
+  return {
+    build: steps.join(" && ") || undefined,
+    buildEnv: script === undefined && !hasHook ? undefined : productionBuild(manager),
+    notes:
+      installs && !isLocked
+        ? [
+            `there is no lock file, so each build installs the latest versions; run ${manager} install and commit it`,
+          ]
+        : [],
+  }
+}

@@ -1,0 +1,83 @@
+import { causesIn, diagnose } from "../../../agent/diagnosis/diagnose.ts"
+import { explanationOf } from "../../../agent/diagnosis/remedy.ts"
+import { type Found, isImage } from "../found.ts"
+import { javaTemporaryFolder } from "../stacks.ts"
+import { type Coexistence, hasInstaller, isBroken, type Observation, type Site } from "./observation.ts"
+import { singleWriterFile } from "./place-writes.ts"
+import { failureOf } from "./problems.ts"
+import { type Context, nextVariant, retry, type Step, type Trial } from "./trial-state.ts"
+
+/** The result of a read-only run that has served, and of the instances that followed it. */
+export function conclude(
+  trial: Trial,
+  found: Found,
+  site: Site | undefined,
+  { coexistence, log, pagesLog = "", connections }: Observation,
+  { app }: Context,
+): Step {
+  const { restartFailed, repeatFailed, sharedFiles: [shared] = [] } = coexistence ?? {}
+  if (repeatFailed !== undefined) {
+    const problem = `its release command works once, but every release runs it, and it fails the second time: ${diagnose(repeatFailed)?.line ?? "no output"}`
+    return { kind: "stopped", found, problem, log: repeatFailed, isPlausible: true }
+  }
+  if (restartFailed !== undefined) {
+    const problem = `it runs once, but a new instance fails on the data that the first one left: ${diagnose(restartFailed)?.line ?? "no output"}`
+    return nextVariant(
+      trial,
+      { kind: "stopped", found, problem, log: restartFailed, isPlausible: true },
+      problem,
+    )
+  }
+  const isJava = typeof found.start === "string" && /\bjava\b/.test(found.start)
+  if (shared !== undefined && isJava && found.exports?.JAVA_TOOL_OPTIONS === undefined)
+    return retry(
+      { ...trial, found: { ...found, exports: { ...found.exports, ...javaTemporaryFolder } } },
+      `it writes ${shared}`,
+    )
+  const singleton = (coexistence && singletonOf(coexistence)) ?? found.singleton
+  const missing = site?.pages.slice(1).find(({ status }) => status === 404)
+  const refused = causesIn(log).find(({ cause }) => cause?.kind === "read-only")
+  const broken = site?.otherPages.find(isBroken)
+  const reason = diagnose(pagesLog)
+  const notes = [
+    broken &&
+      `${failureOf(broken)} in the trial, which has no network and no sign-in${reason?.isError ? `: ${reason.line}` : ""}`,
+    refused && `it runs, but it logged: ${explanationOf(refused, { app, isImage: isImage(found) })}`,
+    shared &&
+      `it writes ${shared} instead of using $TMPDIR, which counts as drift, so drift is only reported`,
+    singleton &&
+      `one instance runs at a time, because ${singleton.because}. Requests wait during a restart, and releases are not compared side by side`,
+    hasInstaller(site) &&
+      "its first page is an installer, which the trial does not complete. Complete it before the site is public; it can write only to the folders of run.data",
+    site?.redirectsToHttps &&
+      "it redirects to HTTPS; give the production region a host, so that it gets a certificate",
+    site?.listensEverywhere &&
+      "it listens on all interfaces, so clients can bypass the router; make it listen on $HOST or else 127.0.0.1, or allow only the router's ports in your firewall",
+    site?.rejectsOtherHosts && "it rejects unknown host names; add yours to those that it allows",
+    missing &&
+      `its first page refers to ${missing.path}, which returns 404; check that the build creates static files and that the application serves them`,
+    found.processes?.length && "the trial did not start the process types",
+  ].filter((note) => typeof note === "string")
+  const drift = shared === undefined ? undefined : "report"
+  const result = {
+    kind: "works",
+    site,
+    connections,
+    found: { ...found, singleton, drift, notes: [...found.notes, ...notes] },
+  } as const
+  return refused ? nextVariant(trial, result, `it logged: ${refused.line}`) : result
+}
+
+function singletonOf({ secondFailed, dataFiles }: Coexistence): Found["singleton"] {
+  if (secondFailed !== undefined)
+    return diagnose(secondFailed)?.cause?.kind === "port-unavailable"
+      ? { scope: "server", because: "it also listens on a fixed port" }
+      : { scope: "region", because: "a second instance does not start beside the first" }
+  const file = singleWriterFile(dataFiles)
+  return file === undefined
+    ? undefined
+    : {
+        scope: "region",
+        because: `two instances could overwrite each other's changes to files such as ${file}`,
+      }
+}

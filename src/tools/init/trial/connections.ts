@@ -1,0 +1,114 @@
+import { posix } from "node:path"
+import type { ServiceRequest } from "../../../installation/throwaway/service-script.ts"
+import { services } from "../../../installation/throwaway/services.ts"
+import { connectionStandIn } from "../../../installation/throwaway/stand-ins.ts"
+import type { Connection } from "../../../installation/throwaway/throwaway.ts"
+import type { Found, ServiceUse } from "../found.ts"
+import type { Project } from "../project.ts"
+import { cutUrl, postgresqlVariables, serviceUse } from "../variables/connections.ts"
+import type { Observation } from "./observation.ts"
+import type { Context, Correction } from "./trial-state.ts"
+
+/** A build has the network, so it gets an address that leads nowhere. */
+export const buildHost = "database-of-the-build.invalid"
+
+export const serviceRequests = (
+  { services: uses = [] }: Found,
+  project: Project,
+): readonly ServiceRequest[] =>
+  uses.map(({ name, databases, users, schemaFile }) => ({
+    name,
+    databases,
+    users,
+    sql:
+      schemaFile &&
+      project.files
+        .filter((file) => posix.matchesGlob(file, schemaFile))
+        .toSorted()
+        .map(project.read)
+        .join(";\n"),
+  }))
+
+/** The values that lead an instance, or a build, to the disposable services. */
+export const connectionValues = ({ services: uses = [] }: Found, isBuild: boolean): Record<string, string> =>
+  Object.fromEntries(
+    uses.flatMap(({ name: service, variables, databases, fixedIn }) =>
+      variables.map(({ name, part, scheme, endsWith }) => {
+        const host = isBuild && fixedIn !== "build" ? buildHost : undefined
+        const value = connectionStandIn(service, part, { scheme, host, database: databases?.[0] })
+        return [name, part === "url" ? cutUrl(value, endsWith) : value]
+      }),
+    ),
+  )
+
+export const mainService = ({ services: uses = [] }: Found): ServiceUse | undefined =>
+  uses.find(({ name }) => name !== "redis")
+
+export const sqlService = ({ services: uses = [] }: Found): ServiceUse | undefined =>
+  uses.find(({ name }) => services[name].sql)
+
+export const withService = (found: Found, use: ServiceUse): Found => ({
+  ...found,
+  services: found.services?.some(({ name }) => name === use.name)
+    ? found.services.map((other) => (other.name === use.name ? use : other))
+    : [...(found.services ?? []), use],
+})
+
+export const withoutService = (found: Found, use: ServiceUse | undefined): Found => ({
+  ...found,
+  services: found.services?.filter(({ name }) => name !== use?.name),
+  buildConfig: found.buildConfig?.filter((key) => !use?.variables.some(({ name }) => name === key)),
+})
+
+export const isUsed = ({ name }: ServiceUse, connections: readonly Connection[]): boolean =>
+  connections.some(({ service }) => service === name)
+
+/** Adds a service that the application called. It replaces a main database that was never called. */
+export function withCalledService(
+  found: Found,
+  { connections }: Observation,
+  { catalog, project }: Context,
+): Correction | undefined {
+  const called = connections.find(({ service }) => !found.services?.some(({ name }) => name === service))
+  if (!called) return undefined
+  const main = mainService(found)
+  const isMain = called.service !== "redis" && !(main && isUsed(main, connections))
+  const use = serviceUse(called.service, project, catalog, isMain)
+  return {
+    found: withService(isMain ? withoutService(found, main) : found, use),
+    because: `it connects to ${services[called.service].title}`,
+  }
+}
+
+/** Removes the server of an application that offers a choice, and uses SQLite by default. */
+export function withoutUnusedServer(
+  found: Found,
+  { connections, writes }: Observation,
+): Correction | undefined {
+  const main = mainService(found)
+  return main && !isUsed(main, connections) && writes.some(({ isDatabase }) => isDatabase)
+    ? {
+        found: withoutService(found, main),
+        because: `it uses SQLite instead of ${services[main.name].title}`,
+      }
+    : undefined
+}
+
+/** Removes the variables that did not decide where the application connected. */
+export function withObservedServices(found: Found, { connections }: Observation): Found {
+  // Only a dependency suggested these variables.
+  const known = found.services?.filter(
+    (use) => use.variables !== postgresqlVariables || isUsed(use, connections),
+  )
+  const observed = known?.map((use): ServiceUse => {
+    const own = connections.filter(({ service }) => service === use.name)
+    if (own.every(({ isAtStandIn }) => isAtStandIn)) return use
+    const isPartlyFixed = own.some(({ isAtStandIn }) => isAtStandIn)
+    const variables = use.variables.filter(
+      (one) =>
+        isPartlyFixed || !(["url", "host", "port"].includes(one.part) || postgresqlVariables.includes(one)),
+    )
+    return { ...use, variables, fixedIn: "code" }
+  })
+  return { ...found, services: observed }
+}

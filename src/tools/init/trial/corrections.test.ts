@@ -1,0 +1,70 @@
+import { expect, it } from "vitest"
+import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
+import { found, projectOf } from "../detect.fixture.ts"
+import { catalogOf } from "../variables/catalog.ts"
+import { correctionOf } from "./corrections.ts"
+
+const node = {
+  "package.json": {
+    scripts: { start: "node server.js" },
+    dependencies: { express: "5" },
+    engines: { node: ">=22" },
+  },
+  "package-lock.json": "{}",
+  "server.js": "listen(process.env.PORT)",
+}
+
+function corrected(files: Parameters<typeof found>[0], kind: "build-failed" | "exited", log: string) {
+  const [project, guess] = [projectOf(files), found(files)]
+  const known = {
+    app: "shop",
+    project,
+    catalog: catalogOf(project),
+    source: "",
+    buildLog: "",
+    ownNode: "24",
+    builtNode: "25.8.2",
+  }
+  const run = {
+    outcome: { kind, because: "" },
+    log,
+    writes: [],
+    connections: [],
+    cause: diagnose(log)?.cause,
+  }
+  const flags = { isIsolated: true, isStartGiven: false, hasServed: false }
+  return (
+    guess &&
+    correctionOf({ ...known, ...run, ...flags, found: guess, files: { committed: project.files, built: [] } })
+      ?.found
+  )
+}
+
+it.each([
+  [
+    "npm error `npm ci` can only install packages when your lock file is in sync",
+    { build: expect.stringContaining("npm install") },
+  ],
+  ["npm error ERESOLVE could not resolve", { buildEnv: { NPM_CONFIG_LEGACY_PEER_DEPS: "true" } }],
+  ["code: 'ERR_OSSL_EVP_UNSUPPORTED'", { buildEnv: { NODE_OPTIONS: "--openssl-legacy-provider" } }],
+  ["Error: API_KEY is not set", { variables: ["API_KEY"], buildConfig: ["API_KEY"] }],
+])("corrects a build that fails with %j", (log, expected) => {
+  expect(corrected(node, "build-failed", log)).toMatchObject(expected)
+})
+
+it("tries the oldest Node that an open range admits", () => {
+  expect(corrected(node, "exited", "TypeError: Cannot read properties of undefined")?.buildEnv).toEqual({
+    NODE_VERSION: "22",
+  })
+})
+
+it("adds the folder of a Python module that the project contains", () => {
+  const files = { "requirements.txt": "fastapi", "src/shop/main.py": "app = FastAPI()" }
+  expect(corrected(files, "exited", "ModuleNotFoundError: No module named 'shop'")?.env.PYTHONPATH).toBe(
+    ".packages:src",
+  )
+})
+
+it("has no correction for an error of the application's own", () => {
+  expect(corrected(node, "exited", "Error: the shop is closed")).toBeUndefined()
+})

@@ -1,0 +1,76 @@
+import { describe, expect, it } from "vitest"
+import { pathOf } from "../../../installation/throwaway/service-script.ts"
+import { canIsolate, init } from "./trial.fixture.ts"
+
+/** A shop whose first page reads a table. `address` is the code for psql's first argument. */
+const shop = (address: string, scripts: object = {}) => ({
+  "package.json": { scripts: { start: "node server.js", ...scripts }, peerDependencies: { pg: "8" } },
+  "db.js": `module.exports = (sql) => String(require("child_process").execFileSync("psql", [${address}, "-Atc", sql]))`,
+  "server.js": `require("http").createServer((request, response) => {
+  try {
+    response.end(request.url === "/" ? require("./db.js")("select count(*) from orders") : void response.writeHead(404))
+  } catch {
+    response.writeHead(500).end()
+  }
+}).listen(process.env.PORT, "127.0.0.1")`,
+})
+
+const migration = (sql: string) => ({ "up.js": `require("./db.js")(${JSON.stringify(sql)})` })
+const migrated = migration("create table if not exists orders ()")
+
+describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with PostgreSQL", () => {
+  it("is migrated, and needs only the URL although it also accepts its parts", async () => {
+    const address =
+      "process.env.DATABASE_URL ?? `host=$" + '{process.env.DB_HOST ?? "localhost"} user=postgres`'
+    const { stdout, file } = await init({ ...shop(address, { migrate: "node up.js" }), ...migrated })
+    expect(stdout).toMatch(
+      /This file works.*it used a disposable PostgreSQL.*\n {2}DATABASE_URL=postgres:.*sandbox\.env/s,
+    )
+    expect(stdout).not.toContain("DB_HOST")
+    expect(file).toMatchObject({
+      release: "npm run migrate",
+      regions: [{ name: "sandbox" }, { name: "production" }],
+    })
+  })
+
+  it("gets the variables of the driver if its code names none", async () => {
+    const { stdout } = await init({ ...shop('"-X"', { migrate: "node up.js" }), ...migrated })
+    expect(stdout).toMatch(/This file works.*\n {2}PGHOST=/s)
+  })
+
+  it("has no sandbox if its code fixes the address, and gets its database and its schema", async () => {
+    const { stdout, file } = await init({
+      ...shop('"postgres://owner@127.0.0.1/shop"'),
+      "schema.sql": "CREATE TABLE orders ();",
+    })
+    expect(stdout).toMatch(
+      /This file works.*at localhost:5432.*the database shop and the user owner\. Load schema\.sql/s,
+    )
+    expect(stdout).not.toContain("PGHOST")
+    expect(file.regions).toMatchObject([{ name: "production" }])
+  })
+
+  it("does not work without tables, although its pages load", async () => {
+    const files = shop("process.env.DATABASE_URL")
+    const { stdout } = await init({
+      ...files,
+      "server.js": files["server.js"].replace("count(*) from orders", "1"),
+    })
+    expect(stdout).toContain("does not work yet: it runs, but nothing has created its tables")
+  })
+
+  it("does not work with a migration that the second release would fail on", async () => {
+    const files = shop("process.env.DATABASE_URL", { migrate: "node up.js" })
+    const { stdout } = await init({ ...files, ...migration("create table orders ()") })
+    expect(stdout).toMatch(/does not work yet: .*fails the second time/)
+  })
+
+  it("does not work if a committed file overrides the configured address", async () => {
+    const address = 'require("util").parseEnv(String(require("fs").readFileSync(".env"))).DATABASE_URL'
+    const { stdout } = await init({
+      ...shop(address),
+      ".env": "DATABASE_URL=postgres://me:mine@db.example/shop",
+    })
+    expect(stdout).toContain("does not work yet: a committed .env file overrides")
+  })
+})

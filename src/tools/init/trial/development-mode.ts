@@ -1,0 +1,21 @@
+/** `server`: a program that is not meant for production. `debug`: a mode that shows internals to visitors. */
+export type DevelopmentSign = { readonly kind: "server" | "debug"; readonly evidence: string }
+
+/** The scripts with which development servers reload a page. */
+const reloadScript =
+  /<script[^<>]{0,200}?\bsrc=["']([^"'<>]{0,200}?(?:@vite\/client|livereload|browser-sync-client|reload-client|webpack-dev-server|webpack[_-]hmr|hmr-client|react-refresh|_next\/static\/development)[^"'<>?]{0,60})/i
+const serverHeader = /^(Werkzeug|WSGIServer|Hexo)\b/
+const debugPage =
+  /<code>DEBUG = True<\/code>|Werkzeug Debugger|Rails\.root:|id="sfwdt|phpdebugbar|window\.ignite|Whoops container|id="djDebug"/
+
+/** What a response shows about a server or a mode that must not face the internet. */
+export function developmentSignIn(
+  headers: Readonly<Record<string, unknown>>,
+  body: string,
+): DevelopmentSign | undefined {
+  const script = reloadScript.exec(body)?.[1]
+  if (script !== undefined) return { kind: "server", evidence: `its page loads ${script}` }
+  const server = [headers.server, headers["x-powered-by"]].map(String).find((name) => serverHeader.test(name))
+  if (server !== undefined) return { kind: "server", evidence: `it responds as ${server}` }
+  return debugPage.test(body) ? { kind: "debug", evidence: "it shows visitors a debug page" } : undefined
+}

@@ -1,0 +1,126 @@
+import { execFileSync } from "node:child_process"
+import { once } from "node:events"
+import { chmodSync, readFileSync, writeFileSync } from "node:fs"
+import { type AddressInfo, createServer } from "node:net"
+import { networkInterfaces } from "node:os"
+import { dirname, join } from "node:path"
+import { afterAll, describe, expect, it, onTestFinished } from "vitest"
+import { realEngine } from "../../../../test/support/engine.ts"
+import { pathOf } from "../../../installation/throwaway/service-script.ts"
+import { closedAbove } from "../../../lib/closed-folders.ts"
+import { testFolder } from "../../../testing/folders.ts"
+import { canIsolate, init, start } from "./trial.fixture.ts"
+
+const engine = await realEngine()
+afterAll(() => engine?.close())
+if (engine) {
+  for (const folder of closedAbove(dirname(engine.socket))) chmodSync(folder, 0o711)
+  chmodSync(engine.socket, 0o666)
+}
+
+const isRoot = process.getuid?.() === 0
+const hasRedis = pathOf("redis") !== undefined
+
+/** A TCP server, a Unix socket and a file outside the environment, which every user can reach. */
+async function mocks() {
+  const folder = testFolder()
+  chmodSync(folder, 0o777)
+  const [path, file] = [join(folder, "database.sock"), join(folder, "orders.db")]
+  writeFileSync(file, "real")
+  chmodSync(file, 0o666)
+  let connections = 0
+  const listen = async (address: object) => {
+    const server = createServer((socket) => socket.on("error", () => undefined).end(String(connections++)))
+    onTestFinished(() => void server.close())
+    await once(server.listen(address), "listening")
+    return server
+  }
+  const { port } = (await listen({ port: 0 })).address() as AddressInfo
+  await listen({ path, writableAll: true })
+  return { port, path, file, connections: () => connections }
+}
+
+/** It calls the mocks at each address of this machine, and serves only if its own Redis responds. */
+function application(
+  { port, path, file }: Awaited<ReturnType<typeof mocks>>,
+  isImage: boolean,
+  usesRedis = true,
+) {
+  const hosts = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address))
+  return {
+    ...(isImage
+      ? {
+          Dockerfile: `FROM ${engine?.base}
+COPY server.js ./
+VOLUME /data
+HEALTHCHECK CMD ["node", "-e", "fetch('http://127.0.0.1:' + process.env.PORT)"]
+CMD ["node", "server.js"]`,
+        }
+      : { Procfile: "web: node server.js\nrelease: node server.js migrate" }),
+    "server.js": `const [fs, net] = [require("fs"), require("net")]
+const bridge = require("os").networkInterfaces().eth0?.[0].address.replace(/\\d+$/, "1") ?? []
+const targets = [...${JSON.stringify(hosts)}.concat(bridge).map((host) => ({ host, port: ${port} })), { path: ${JSON.stringify(path)} }]
+const calls = targets.map((target) => new Promise((done) => net.connect(target).resume().on("error", () => {}).on("close", done)))
+fs.appendFile(${JSON.stringify(file)}, " changed", () => {})
+if (${isImage}) fs.mkdirSync("/data/cache/" + process.env.IMMUNITY_INSTANCE, { recursive: true })
+if (${usesRedis}) {
+  const url = new URL(process.env.REDIS_URL ?? "redis://localhost:6379")
+  const redis = net.connect(url.port, url.hostname)
+  redis.write("PING\\r\\n")
+  calls.push(new Promise((done) => redis.once("data", done)))
+}
+Promise.all(calls).then(() => {
+  if (process.argv[2]) process.exit()
+  require("http").createServer((_, response) => response.end()).listen(process.env.PORT)
+})
+process.on("SIGTERM", () => process.exit())`,
+  }
+}
+
+describe.for([
+  ["a process", false],
+  ["a container", true],
+] as const)("%s", ([, isImage]) => {
+  const cannotRun = !canIsolate || !hasRedis || (isImage && !engine)
+  const options = { engine: isImage ? engine?.socket : undefined }
+
+  it.skipIf(cannotRun).for([
+    ["as root", undefined],
+    ["without root", isRoot ? 65_534 : undefined],
+  ] as const)("reaches its disposable service, but nothing outside, %s", async ([title, uid], { skip }) => {
+    skip(title === "as root" && !isRoot)
+    const outside = await mocks()
+    const { stdout } = await init(application(outside, isImage), { ...options, uid })
+    expect(stdout).toMatch(/This file works.*it used a disposable Redis.*\n {2}REDIS_URL=/s)
+    expect([outside.connections(), readFileSync(outside.file, "utf8")]).toEqual([0, "real"])
+    if (isImage) expect(engine?.command("ps", "--all", "--quiet")).toBe("")
+  })
+
+  it.skipIf(cannotRun)("reaches the mock with --trial-network", async () => {
+    const outside = await mocks()
+    const { stdout } = await init(application(outside, isImage, false), {
+      ...options,
+      args: ["--trial-network"],
+    })
+    expect(stdout).toContain("This file works")
+    expect(outside.connections()).toBeGreaterThan(0)
+  })
+
+  it.skipIf(cannotRun)("leaves no process, container, image or file after SIGKILL", async () => {
+    const list = (...args: readonly string[]) => (isImage ? engine?.command(...args, "--all", "--quiet") : "")
+    const images = () => (isImage ? engine?.command("images", "--quiet") : "")
+    const before = images()
+    const { running, leftovers } = start(application(await mocks(), isImage), options)
+    const redis = () =>
+      execFileSync("sh", ["-c", "grep -ls 'redis-server.*/run/throwawa[y]' /proc/[0-9]*/cmdline; true"], {
+        encoding: "utf8",
+      })
+    await expect
+      .poll(() => redis() !== "" && (!isImage || list("ps") !== ""), { timeout: 240_000 })
+      .toBe(true)
+    running.child.kill("SIGKILL")
+    await expect(running).rejects.toThrow()
+    await expect.poll(leftovers).toEqual([])
+    expect([list("ps"), images()]).toEqual(["", before])
+  })
+})

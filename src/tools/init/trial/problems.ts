@@ -1,0 +1,27 @@
+import { listeningProblem } from "../../../agent/diagnosis/remedy.ts"
+import { isBroken, type Outcome, type Page } from "./observation.ts"
+
+export const failureOf = ({ path, status }: Page): string =>
+  `${path} ${status === 0 ? "did not respond" : status < 500 ? "returned an error page" : `returned HTTP ${status}`}`
+
+/** Why a run has failed; undefined if its first page was served. */
+export function problemOf(outcome: Outcome, isImage: boolean): string | undefined {
+  switch (outcome.kind) {
+    case "build-failed":
+      return outcome.because
+    case "release-failed":
+      return `the release command ${outcome.because}`
+    case "exited":
+      return `it ${outcome.because}`
+    case "not-listening":
+      return (
+        (outcome.sockets && listeningProblem(outcome.sockets, isImage)) ??
+        "it runs, but does not listen on $PORT. For a worker, set run.health: none and remove listen"
+      )
+    default: {
+      if (outcome.site?.imageProblem) return `its health check fails: ${outcome.site.imageProblem}`
+      const broken = outcome.site?.pages.find(isBroken)
+      return broken && failureOf(broken)
+    }
+  }
+}

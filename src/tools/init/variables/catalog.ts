@@ -1,0 +1,117 @@
+import { parseEnv } from "node:util"
+import { isMap, isScalar, parseDocument, visit } from "yaml"
+import { isReservedVariable } from "../../../core/releases/job-variables.ts"
+import type { Project } from "../project.ts"
+import { isSource, isTest } from "../source.ts"
+import { type Read, readsIn } from "./reads.ts"
+
+/** What a project's files say about one environment variable. */
+export type Variable = {
+  readonly name: string
+  /** From an example file or a Compose file, or else the default in the code. */
+  readonly example: string | undefined
+  /** The file that documents it. */
+  readonly documentedIn: string | undefined
+  /** A committed `.env` gives it a value in every deployment. */
+  readonly isCommitted: boolean
+  /** `required`: no place that reads it has a default or checks for it. `unknown`: the code only mentions it. */
+  readonly use: "required" | "optional" | "unknown" | "none"
+  readonly reads: readonly Read[]
+}
+
+export type Catalog = readonly Variable[]
+
+const envFile = /(^|\/)(\.env([._-][\w.-]+)?|[\w.-]+\.env|\.?env[._-](example|sample|template|dist))$/i
+export const composeFile = /(^|\/)(docker-)?compose[\w.-]*\.ya?ml$/
+const settingsFile =
+  /\.prisma$|(^|\/)application[\w-]*\.(ya?ml|properties)$|(^|\/)config\/[\w/.-]+\.(ya?ml|json)$|(^|\/)ormconfig\.json$/
+const forDevelopment =
+  /(^|[/._-])(dev|development|local|tests?|testing|ci|e2e|cypress|playwright|jest|vitest|seeds?|seeders?)[/._-](?!(example|sample|template)$)|\.(test|testing|ci)$/
+/** Variables of the platform, of a hosting provider or of a tool. */
+const notConfiguration =
+  /^(NODE_(ENV|OPTIONS|PATH|APP_INSTANCE)|CI|TZ|PWD|DEV|PROD|MODE|SSR|DYNO|HOSTNAME|ANALYZE|NEXT_(RUNTIME|PHASE)|FLASK_(APP|RUN_\w+)|DJANGO_SETTINGS_MODULE|SKIP_ENV_VALIDATION)$|^(VERCEL|NETLIFY|RENDER|RAILWAY|FLY|HEROKU|COMPOSE|PYTHON|NPM|npm|BUNDLE)(_|$)/
+
+/** The variables that a project reads or documents. */
+export function catalogOf(project: Project): Catalog {
+  const files = project.files.filter((file) => !isTest(file))
+  const texts = files
+    .filter((file) => (isSource(file) || settingsFile.test(file)) && !forDevelopment.test(file))
+    .map((file) => project.read(file) ?? "")
+  const reads = Map.groupBy(texts.flatMap(readsIn), ({ name }) => name)
+  const mentioned = new Set(texts.flatMap((text) => text.match(/\b[A-Z][A-Z\d_]{1,80}\b/g) ?? []))
+  const examples = Map.groupBy(examplesIn(project, files), ({ name }) => name)
+  return [...new Set([...examples.keys(), ...reads.keys()])]
+    .filter((name) => /^[A-Za-z]\w*$/.test(name) && !isReservedVariable(name) && !notConfiguration.test(name))
+    .map((name) => {
+      const [own, documented] = [reads.get(name) ?? [], examples.get(name) ?? []]
+      const values = [...documented.map(({ value }) => value), ...own.map(({ fallback }) => fallback)]
+      const useByReads = own.some(({ isOptional }) => isOptional) ? "optional" : "required"
+      return {
+        name,
+        example: values.find(Boolean),
+        documentedIn: documented[0]?.file,
+        isCommitted: documented.some(
+          ({ file, value }) => /(^|\/)\.env(\.production)?$/.test(file) && value !== "",
+        ),
+        use: own.length > 0 ? useByReads : mentioned.has(name) ? "unknown" : "none",
+        reads: own,
+      }
+    })
+}
+
+export const variableNamed = (catalog: Catalog, name: string): Variable =>
+  catalog.find((variable) => variable.name === name) ?? {
+    name,
+    example: undefined,
+    documentedIn: undefined,
+    isCommitted: false,
+    use: "required",
+    reads: [],
+  }
+
+const assignment = /^[ \t]*(export )?[A-Z][A-Z\d_]+ ?=[^\n`]*$/gm
+
+type Example = { readonly name: string; readonly value: string; readonly file: string }
+
+function examplesIn(project: Project, files: readonly string[]): readonly Example[] {
+  const of = (pattern: RegExp, parse: (text: string) => readonly (readonly [string, string?])[]) =>
+    files
+      .filter((file) => pattern.test(file) && !/\b(test|testing|ci|e2e)\b/.test(file))
+      .toSorted((a, b) => Number(b.includes("prod")) - Number(a.includes("prod")) || a.length - b.length)
+      .flatMap((file) =>
+        // A value that refers to another variable is no example.
+        parse(project.read(file)?.replaceAll(/\r\n?/g, "\n") ?? "").map(([name, value = ""]) => ({
+          name,
+          value: value.replace(/^\$\{\w+:?-([^{}]*)\}$/, "$1").replace(/^\$\{?\w+\}?$/, ""),
+          file,
+        })),
+      )
+  return [
+    ...of(envFile, (text) => Object.entries(parseEnv(text)) as [string, string][]),
+    ...of(composeFile, composeVariables),
+    ...of(
+      /^(\w+\/)?README\.md$/i,
+      (text) => Object.entries(parseEnv((text.match(assignment) ?? []).join("\n"))) as [string, string][],
+    ),
+  ]
+}
+
+/** The `environment` of the services in a Compose file that are built from the project. */
+function composeVariables(text: string): readonly (readonly [string, string])[] {
+  const variables: (readonly [string, string])[] = []
+  visit(parseDocument(text, { schema: "failsafe" }), {
+    Map(_, service) {
+      const environment = service.has("build") ? service.get("environment") : undefined
+      if (isMap(environment))
+        for (const { key, value } of environment.items)
+          variables.push([String(key), isScalar(value) ? String(value.value ?? "") : ""])
+      else
+        for (const item of (environment as { readonly items?: readonly unknown[] } | undefined)?.items ??
+          []) {
+          const [name = "", ...value] = String(item).split("=")
+          variables.push([name, value.join("=")])
+        }
+    },
+  })
+  return variables
+}

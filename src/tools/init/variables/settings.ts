@@ -1,0 +1,148 @@
+import { secretStandIn } from "../../../installation/throwaway/stand-ins.ts"
+import type { Catalog, Variable } from "./catalog.ts"
+import { connectionOf } from "./connections.ts"
+
+/**
+ * Where the value of a variable comes from. A `secret` is the application's own and can be random, whereas a
+ * `credential` belongs to another service.
+ */
+export type Kind = "secret" | "credential" | "address" | "hosts" | "example" | "unknown"
+
+const secretLike =
+  /SECRET|KEY|TOKEN|PASS|_(PW|PIN)$|SALT|PEPPER|CREDENTIAL|DSN|CLIENT_?ID|_SID$|USER(NAME)?$/i
+const aboutSecret =
+  /(EXPIR\w*|TTL|LIFE\w*|TIME\w*|AGE|LENGTH|ROUNDS?|ALGORITHM|MINUTES|DAYS|PREFIX|_NAME|_IN|ENABLED?)$/i
+/** A secret whose name has no other words belongs to no provider. */
+const ownWords =
+  /^(SECRET|KEYS?|SALT|PEPPER|TOKEN|BASE|PRIVATE|JWT|SESSIONS?|SESS|COOKIES?|CSRF|AUTH|NEXTAUTH|BETTER|PAYLOAD|APP|DJANGO|FLASK|NUXT|ACCESS|REFRESH|RESET|VERIFY|ACTIVATION|SIGNING|ENCRYPTION|CRYPTO|HASH|SECURITY|PASSWORD|EXPRESS|SERVER|MY|SUPER|OR|SEC|PROD)$/
+export const ownAddress =
+  /(^|_)(APP|BASE|SITE|PUBLIC|AUTH|NEXTAUTH|SERVER|ROOT|WEB|HOST|BACKEND|API|CLIENT|FRONTEND)_?URL$|ORIGINS?$/
+const placeholder = /^<|your|xxx|change.?(me|this)|replace|example|\.\.\.|\$\{/i
+
+export function kindOf({ name, example = "" }: Pick<Variable, "name" | "example">): Kind {
+  if (/ALLOWED_HOSTS$/.test(name)) return "hosts"
+  if (secretLike.test(name) && !aboutSecret.test(name) && !/UR[LI]$/.test(name)) {
+    const words = name
+      .toUpperCase()
+      .replace(/(?<=.)(SECRET|KEY)/g, "_$1")
+      .split(/_+/)
+    const isOwn =
+      words.every((word) => ownWords.test(word)) && /SECRET|SEC$|SALT|PEPPER|._?KEY|JWT|SESSION/i.test(name)
+    return isOwn && name !== "SECRET_ACCESS_KEY" && name !== "ACCESS_KEY" ? "secret" : "credential"
+  }
+  const isLocal = /^https?:\/\/([\w.-]*localhost|127\.0\.0\.1|0\.0\.0\.0)\b/.test(example)
+  if (isLocal || (ownAddress.test(name) && (/^(\[\])?$/.test(example) || placeholder.test(example))))
+    return "address"
+  return example === "" || placeholder.test(example) ? "unknown" : "example"
+}
+
+export const isDevelopmentFlag = (name: string): boolean =>
+  /(^|_)(DEBUG|DEV|DEVELOPMENT|DEMO|TESTING)(_MODE)?$|(^|_)TEST_MODE$/.test(name)
+
+export const isOnByDefault = ({ reads }: Variable): boolean =>
+  reads.some(({ fallback = "" }) => /^(true|1|on|yes)$/i.test(fallback))
+
+/** Selects a mode or an address to listen on, which the file sets. */
+export const isModeVariable = (name: string): boolean =>
+  isDevelopmentFlag(name) ||
+  /(^|_)(ENV|ENVIRONMENT|STAGE)$|^(FLASK|APP|FASTAPI|GIN)_(CONFIG|MODE|SETTINGS)$|^((APP|SERVER|API|HTTP|BACKEND)_)?(PORT|HOST)$/.test(
+    name,
+  )
+
+/** The values that may turn a flag off, first in the spelling that the project uses. */
+export function offValues({ example = "", reads }: Variable): readonly string[] {
+  const spelling = [example, ...reads.map(({ fallback }) => fallback)].join(" ")
+  const own = /True|False/.test(spelling) ? "False" : /true|false/.test(spelling) ? "false" : "0"
+  return [...new Set([own, "0", "", "False"])]
+}
+
+/** Whether the user may have to set it, and it is no part of a connection. */
+const isSetting = (variable: Variable): boolean =>
+  variable.use !== "none" && !isModeVariable(variable.name) && !connectionOf(variable)
+
+/**
+ * The variables to set although the application may start without them: its own secrets, whose defaults are public,
+ * and values for which the code has no default, but the project has an example.
+ */
+export const expectedVariables = (catalog: Catalog): readonly string[] =>
+  catalog
+    .filter((variable) => {
+      const { use, isCommitted, documentedIn } = variable
+      const kind = kindOf(variable)
+      if (!isSetting(variable)) return false
+      if (kind === "hosts" && variable.reads.some(({ fallback }) => fallback?.includes("*"))) return false
+      if (kind === "secret" || kind === "hosts") return use !== "unknown" || documentedIn !== undefined
+      if (kind === "address" && isOfProvider(variable, catalog)) return false
+      if (kind === "address")
+        return (
+          use === "required" ||
+          (use === "optional" &&
+            documentedIn !== undefined &&
+            variable.reads.some(({ fallback }) => fallback?.includes("localhost")))
+        )
+      return kind === "example" && use === "required" && !isCommitted && !isOfProvider(variable, catalog)
+    })
+    .map(({ name }) => name)
+
+/** SMTP_HOST is needed only together with SMTP_PASSWORD, and its example is another person's. */
+function isOfProvider({ name }: Variable, catalog: Catalog): boolean {
+  const [prefix = ""] = name.split("_")
+  return (
+    !ownWords.test(prefix) &&
+    catalog.some(
+      (other) => other.name.startsWith(`${prefix}_`) && isSetting(other) && kindOf(other) === "credential",
+    )
+  )
+}
+
+/** Required variables without a usable example, such as the credentials of another service. */
+export const furtherVariables = (catalog: Catalog, known: readonly string[]): readonly string[] =>
+  catalog
+    .filter(
+      (one) => isSetting(one) && one.use !== "optional" && !one.isCommitted && !known.includes(one.name),
+    )
+    .map(({ name }) => name)
+
+export const isExample = (variable: Variable): boolean =>
+  isSetting(variable) && kindOf(variable) === "example"
+
+/** Optional variables for which the project's example differs from the default in its code. */
+export const overriddenDefaults = (catalog: Catalog, known: readonly string[]): readonly string[] =>
+  catalog
+    .filter(
+      (one) =>
+        isExample(one) && one.documentedIn !== undefined && !one.isCommitted && !known.includes(one.name),
+    )
+    .filter(({ example, reads }) => reads.every(({ fallback }) => fallback !== example))
+    .map(({ name }) => name)
+
+/** The host names of health checks, with the separator that the application expects. */
+export function localHosts({ example = "", reads }: Variable, others: readonly string[] = []): string {
+  const hosts = [...others, "localhost", "127.0.0.1"]
+  if (example.startsWith("[")) return JSON.stringify(hosts)
+  return hosts.join(reads.some(({ around }) => /HOSTS.*\.split\((" "|' ')?\)/.test(around)) ? " " : ",")
+}
+
+/** The value of a variable in a trial run. Examples of credentials are not used, since some are real. */
+export function standInFor(variable: Variable): string {
+  const { name, example = "" } = variable
+  switch (kindOf(variable)) {
+    case "example":
+      return example
+    case "hosts":
+      return localHosts(variable)
+    case "address":
+      if (example.startsWith("[")) return '["http://localhost"]'
+      return /^\w+:\/\/[^$]*$/.test(example) ? example : "http://localhost"
+    case "secret":
+      return secretStandIn(name)
+    default:
+      if (/DSN$/i.test(name)) return "http://key@localhost/1"
+      if (/UR[LI]$|ENDPOINT$/i.test(name)) return "http://localhost"
+      if (/PORT$|ROUNDS?$|EXPIR|TTL$|LIMIT$|SIZE$/i.test(name)) return "10"
+      if (/(MAIL|FROM|MAIL_ADDRESS)$/i.test(name)) return "someone@example.com"
+      if (/HOST$|DOMAIN$/i.test(name)) return "localhost"
+      if (/BUCKET|REGION|NAME$/i.test(name)) return "throwaway"
+      return secretStandIn(name)
+  }
+}

@@ -85,6 +85,7 @@ it.each([
   "npm error Lifecycle script `start` failed with error:\nnpm error code 1\nnpm error workspace web@1.0.0",
   " ELIFECYCLE  Command failed with exit code 1.",
   "Exiting with error code 1",
+  "➤ YN0000: · Failed with errors in 27s",
   "[ERROR] Worker failed to boot.\n[ERROR] Shutting down: Master",
   "Stopping at filesystem boundary (GIT_DISCOVERY_ACROSS_FILESYSTEM not set).",
 ])("quotes the exception instead of %j", async (footer) => {

@@ -2,7 +2,7 @@ import { causesIn, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf } from "../../../agent/diagnosis/remedy.ts"
 import { type Found, isImage } from "../found.ts"
 import { javaTemporaryFolder } from "../stacks.ts"
-import { type Coexistence, hasInstaller, isBroken, type Observation, type Site } from "./observation.ts"
+import { type Coexistence, isBroken, type Observation, type Site } from "./observation.ts"
 import { singleWriterFile } from "./place-writes.ts"
 import { failureOf } from "./problems.ts"
 import { type Context, nextVariant, retry, type Step, type Trial } from "./trial-state.ts"
@@ -47,7 +47,7 @@ export function conclude(
       `it writes ${shared} instead of using $TMPDIR, which counts as drift, so drift is only reported`,
     singleton &&
       `one instance runs at a time, because ${singleton.because}. Requests wait during a restart, and releases are not compared side by side`,
-    hasInstaller(site) &&
+    site?.isInstaller &&
       "its first page is an installer, which the trial does not complete. Complete it before the site is public; it can write only to the folders of run.data",
     site?.redirectsToHttps &&
       "it redirects to HTTPS; give the production region a host, so that it gets a certificate",

@@ -43,9 +43,9 @@ export const correctionOf = (failed: Failed): Correction | undefined =>
     missingFile,
     missingCode,
     readOnlyImage,
-    otherNode,
     defaultDatabase,
     guessedVariables,
+    otherNode,
     otherRelease,
   ].reduce<Correction | undefined>((found, rule) => found ?? rule(failed), undefined)
 
@@ -174,7 +174,7 @@ const namedVariables: Rule = (failed) => {
 }
 
 const failedInstall =
-  /^npm (error|ERR!) code E(?!LIFE)|ERR_PNPM_(?!RECURSIVE)|gyp ERR!|^ERROR: (No matching|Could not)/m
+  /^npm (error|ERR!) code E(?!LIFE)|ERR_PNPM_(?!RECURSIVE)|gyp ERR!|YN0000: . Failed|^error An unexpected|^ERROR: (No matching|Could not)/m
 
 /** An error such as "clientID is required" names no variable. */
 const guessedVariables: Rule = (failed) => {

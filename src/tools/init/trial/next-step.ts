@@ -9,7 +9,7 @@ import {
   withObservedServices,
   withoutUnusedServer,
 } from "./connections.ts"
-import { hasInstaller, isBroken, type Observation, type Site } from "./observation.ts"
+import { isBroken, type Observation, type Site } from "./observation.ts"
 import { otherPlacements, placeWrites } from "./place-writes.ts"
 import { failureOf, problemOf } from "./problems.ts"
 import { unfitForProduction } from "./production-mode.ts"
@@ -55,9 +55,7 @@ function afterServing(
   if (broken && setupCauses.includes(diagnose(pagesLog)?.cause?.kind))
     return afterFailure(trial, { ...observation, log: pagesLog }, failureOf(broken), context)
   const filled =
-    tableCount === undefined || hasInstaller(site)
-      ? undefined
-      : withTables(found, context.project, tableCount)
+    tableCount === undefined || site?.isInstaller ? undefined : withTables(found, context.project, tableCount)
   if (filled) return retry({ ...trial, found: filled.found }, filled.because)
   const checked =
     site?.health && !isImage(found)
@@ -90,14 +88,14 @@ function missingPart(
       : "it runs, but no page passes a health check. Add a route such as /healthz that returns 200 without a sign-in, and set run.health.path to it"
   // An installer that has no database yet will ask for one, and store its address among the code.
   if (
-    hasInstaller(site) &&
+    site?.isInstaller &&
     connections.length === 0 &&
     !writes.some(({ isDatabase }) => isDatabase) &&
     String(found.start).startsWith("php ")
   )
-    return "its first page is an installer, which cannot write its settings into a read-only release. Complete it on your own machine, commit the settings file with variables in place of secrets and addresses, and run immunity init again"
+    return "its first page is an installer, which cannot write its settings into a read-only release. If they have a folder of their own, add it to run.data. Otherwise complete it on your own machine, and commit the settings file with variables in place of secrets and addresses"
   const database = sqlService(found)
-  return tableCount === 0 && database && isUsed(database, connections) && !hasInstaller(site)
+  return tableCount === 0 && database && isUsed(database, connections) && !site?.isInstaller
     ? "it runs, but nothing has created its tables. Set release in immunity.yaml to the command that does, such as the project's migrations"
     : undefined
 }

@@ -52,6 +52,8 @@ export type Site = {
   /** Pages that the first one links to, and routes of the code. They are not loaded after a failure. */
   readonly otherPages: readonly Page[]
   readonly development: DevelopmentSign | undefined
+  /** The first page sets the application up. */
+  readonly isInstaller: boolean
   readonly redirectsToHttps: boolean
   readonly rejectsOtherHosts: boolean
   /** Clients can reach the instance without the router. */
@@ -59,9 +61,6 @@ export type Site = {
   /** Why an image fails its own health check. */
   readonly imageProblem?: string | undefined
 }
-
-export const hasInstaller = (site: Site | undefined): boolean =>
-  /install|setup/i.test(site?.pages[0]?.path ?? "")
 
 export type Failure =
   | { readonly kind: "build-failed" | "release-failed" | "exited"; readonly because: string }

@@ -57,6 +57,9 @@ export class SiteClient {
     return {
       pages,
       redirectsToHttps,
+      isInstaller:
+        /install|setup/i.test(first.url.pathname) ||
+        /<title>[^<]{0,80}\binstall(ation|er)?\b/i.test(first.body),
       rejectsOtherHosts: !isRejection(first.status) && isRejection(foreign.status),
       development: this.#developmentSign(first, await this.#visit(unknownPath, guessTimeoutMs)),
     }

@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs"
 import { buffer } from "node:stream/consumers"
 
-/** What a build's repository needs besides the files. `object` is git's commit object, as bytes in latin1. */
+/** The parts of a build's repository besides the files. `object` is git's commit object, as bytes in latin1. */
 export type Checkout = {
   readonly object: string
   readonly branch?: string | undefined

@@ -11,7 +11,7 @@ export const managers = {
 
 export type Manager = keyof typeof managers
 
-/** What a folder of a commit says about one package manager. */
+/** The declarations about one package manager in a folder of a commit. */
 export type Project = {
   /** The value of the manager's variable in `build.env`. */
   readonly override?: string | undefined

@@ -13,7 +13,7 @@ export type Service = {
   readonly programs: readonly [string, ...string[]]
   /** Where packages install the programs outside the PATH. */
   readonly folders?: readonly string[]
-  /** What to install. */
+  /** The package to install. */
   readonly package: string
   readonly image: string
   readonly server: string

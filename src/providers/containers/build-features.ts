@@ -1,7 +1,7 @@
 import { Type } from "typebox"
 import type { EngineApi } from "./engine-api.ts"
 
-/** What an engine's builders can do through its API. */
+/** The features that an engine's builders offer through its API. */
 export type BuildFeatures = {
   readonly isPodman: boolean
   readonly hasBuildKit: boolean

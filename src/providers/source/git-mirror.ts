@@ -136,7 +136,7 @@ export async function readCommit(
   }
 }
 
-/** What a build needs to read its commit with git. `tags` is the prefix of the mirror's tags, if they count. */
+/** The data with which a build can read its commit with git. `tags` is the prefix of the mirror's tags, if they count. */
 export async function checkoutOf(
   mirror: Mirror,
   commit: CommitId,

@@ -32,7 +32,7 @@ export type Found = {
   readonly buildConfig?: readonly string[] | undefined
   /** Configuration keys to set, other than those of `services`. */
   readonly variables?: readonly string[] | undefined
-  /** Those of `variables` that were added without evidence; the trial removes each that it can. */
+  /** The `variables` that were added without evidence; the trial removes each that it can. */
   readonly guessedVariables?: readonly string[] | undefined
   readonly services?: readonly ServiceUse[] | undefined
   /** Undefined: the default of the platform, or of the image. */

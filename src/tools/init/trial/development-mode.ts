@@ -8,7 +8,7 @@ const serverHeader = /^(Werkzeug|WSGIServer|Hexo)\b/
 const debugPage =
   /<code>DEBUG = True<\/code>|Werkzeug Debugger|Rails\.root:|id="sfwdt|phpdebugbar|window\.ignite|Whoops container|id="djDebug"/
 
-/** What a response shows about a server or a mode that must not face the internet. */
+/** The sign in a response of a server or a mode that must not face the internet. */
 export function developmentSignIn(
   headers: Readonly<Record<string, unknown>>,
   body: string,

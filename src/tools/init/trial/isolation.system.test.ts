@@ -9,7 +9,7 @@ import { realEngine } from "../../../../test/support/engine.ts"
 import { pathOf } from "../../../installation/throwaway/service-script.ts"
 import { closedAbove } from "../../../lib/closed-folders.ts"
 import { testFolder } from "../../../testing/folders.ts"
-import { canIsolate, init, start } from "./trial.fixture.ts"
+import { canIsolate, init, server, start } from "./trial.fixture.ts"
 
 const engine = await realEngine()
 afterAll(() => engine?.close())
@@ -123,4 +123,44 @@ describe.for([
     await expect.poll(leftovers).toEqual([])
     expect([list("ps"), images()]).toEqual(["", before])
   })
+})
+
+it.skipIf(!canIsolate)(
+  "passes neither the database of a .env file nor the user's variables to a build",
+  async () => {
+    const { stdout } = await init(
+      {
+        ".env": "CACHE=redis://cache.example/1\nDB_HOST=db.example\nDB_PASSWORD=real\nGREETING=hello\n",
+        ".env.local": "GREETING=local\n",
+        ".gitignore": ".env.local\n",
+        "server.js": server(""),
+        "scripts/test.js": `for (const file of [".env.local", ".env"]) if (require("node:fs").existsSync(file)) process.loadEnvFile(file)
+console.log("saw", ...["GREETING", "CACHE", "DB_HOST", "DB_PASSWORD", "FROM_SHELL"].map((name) => process.env[name]))
+process.exit(1)`,
+      },
+      { args: ["--build", "node scripts/test.js"] },
+    )
+    expect(stdout).toMatch(/saw hello redis:\/\/\S+\.invalid\/1 \S+\.invalid undefined undefined/)
+  },
+)
+
+it.skipIf(!canIsolate)("keeps the build from a database on a Unix socket", async () => {
+  let connections = 0
+  const path = join(testFolder(), "the database")
+  chmodSync(dirname(path), 0o755)
+  const database = createServer((socket) => socket.end(String(connections++))).listen({
+    path,
+    writableAll: true,
+  })
+  onTestFinished(() => void database.close())
+  await once(database, "listening")
+  const { stdout } = await init(
+    {
+      "server.js": server(""),
+      "migrate.js": `require("node:net").connect(${JSON.stringify(path)}).resume()`,
+    },
+    { args: ["--build", "node migrate.js"] },
+  )
+  expect(connections).toBe(0)
+  expect(stdout).toContain("ECONNREFUSED")
 })

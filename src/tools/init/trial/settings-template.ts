@@ -3,7 +3,7 @@ import type { Project } from "../project.ts"
 
 const templateName = /[._-](example|sample|template|dist|default)(?=(\.\w+)?$)/i
 
-/** What to do if the application's output names a settings file of which the repository has only a template. */
+/** The advice if the application's output names a settings file of which the repository has only a template. */
 export function missingSettings({ files }: Project, output: string): string | undefined {
   for (const template of files.filter((file) => templateName.test(file) && !file.includes(".env"))) {
     const file = template.replace(templateName, "")

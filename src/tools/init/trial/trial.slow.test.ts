@@ -1,11 +1,7 @@
-import { once } from "node:events"
-import { chmodSync, readdirSync } from "node:fs"
-import { createServer } from "node:net"
-import { dirname, join } from "node:path"
-import { expect, it, onTestFinished } from "vitest"
-import { testFolder } from "../../../testing/folders.ts"
+import { readdirSync } from "node:fs"
+import { expect, it } from "vitest"
 import { processesOf } from "../../demo/leftovers.ts"
-import { canIsolate, init, server, start } from "./trial.fixture.ts"
+import { init, server, start } from "./trial.fixture.ts"
 
 it("finds the port option, the health path, the folders and a variable of a program without a start script", async () => {
   const { stdout, stderr, file, folder } = await init({
@@ -37,46 +33,6 @@ fs.writeFileSync("data/lock", "", { flag: "wx" })
 process.on("SIGTERM", () => (fs.rmSync("data/lock"), process.exit()))`),
   })
   expect(file.regions).toMatchObject([{ strategy: "recreate" }, { size: 1, strategy: "recreate" }])
-})
-
-it.skipIf(!canIsolate)(
-  "passes neither the database of a .env file nor the user's variables to a build",
-  async () => {
-    const { stdout } = await init(
-      {
-        ".env": "CACHE=redis://cache.example/1\nDB_HOST=db.example\nDB_PASSWORD=real\nGREETING=hello\n",
-        ".env.local": "GREETING=local\n",
-        ".gitignore": ".env.local\n",
-        "server.js": server(""),
-        "scripts/test.js": `for (const file of [".env.local", ".env"]) if (require("node:fs").existsSync(file)) process.loadEnvFile(file)
-console.log("saw", ...["GREETING", "CACHE", "DB_HOST", "DB_PASSWORD", "FROM_SHELL"].map((name) => process.env[name]))
-process.exit(1)`,
-      },
-      { args: ["--build", "node scripts/test.js"] },
-    )
-    expect(stdout).toMatch(/saw hello redis:\/\/\S+\.invalid\/1 \S+\.invalid undefined undefined/)
-  },
-)
-
-it.skipIf(!canIsolate)("keeps the build from a database on a Unix socket", async () => {
-  let connections = 0
-  const path = join(testFolder(), "the database")
-  chmodSync(dirname(path), 0o755)
-  const database = createServer((socket) => socket.end(String(connections++))).listen({
-    path,
-    writableAll: true,
-  })
-  onTestFinished(() => void database.close())
-  await once(database, "listening")
-  const { stdout } = await init(
-    {
-      "server.js": server(""),
-      "migrate.js": `require("node:net").connect(${JSON.stringify(path)}).resume()`,
-    },
-    { args: ["--build", "node migrate.js"] },
-  )
-  expect(connections).toBe(0)
-  expect(stdout).toContain("ECONNREFUSED")
 })
 
 it("warns of an application that listens on all interfaces", async () => {

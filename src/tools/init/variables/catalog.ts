@@ -5,7 +5,7 @@ import type { Project } from "../project.ts"
 import { isSource, isTest } from "../source.ts"
 import { type Read, readsIn } from "./reads.ts"
 
-/** What a project's files say about one environment variable. */
+/** An environment variable, as a project's files describe it. */
 export type Variable = {
   readonly name: string
   /** From an example file or a Compose file, or else the default in the code. */

@@ -7,7 +7,7 @@ import { furtherVariables, kindOf, localHosts, ownAddress } from "./settings.ts"
 
 const maxFurther = 12
 
-/** What the user must provide for production, with the variables in the format of a `.env` file. */
+/** The servers and variables to provide for production, the latter in the format of a `.env` file. */
 export function checklist(found: Found, catalog: Catalog, isTried: boolean): readonly string[] {
   const { services: uses = [], variables = [] } = found
   const lines = [

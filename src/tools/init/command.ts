@@ -115,7 +115,7 @@ async function init(options: Options): Promise<void> {
     ...verdict,
     ...notes.map((note) => `! ${note}`),
     ...checklist(found, catalogOf(scopeOf(project, found)), works),
-    nextSteps(app, found),
+    nextSteps(own, app, found),
   ]
   process.stdout.write(`${safe(lines.join("\n"))}\n`)
 }

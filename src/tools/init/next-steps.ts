@@ -2,9 +2,10 @@ import { execFileSync } from "node:child_process"
 import { basename } from "node:path"
 import { databaseFolder } from "./folders.ts"
 import { type Found, variablesToSet } from "./found.ts"
+import type { Project } from "./project.ts"
 
 /** Committing the file starts the first release, so any configuration has to be in place before that. */
-export function nextSteps(app: string, found: Found): string {
+export function nextSteps(project: Project, app: string, found: Found): string {
   const { release, processes = [], buildConfig = [], services = [], data = [], worker } = found
   const hasSandbox =
     !worker && found.singleton?.scope !== "server" && !services.some(({ fixedIn }) => fixedIn)
@@ -12,7 +13,8 @@ export function nextSteps(app: string, found: Found): string {
     (release !== undefined && !data.some((folder) => folder.endsWith(databaseFolder))) || processes.length > 0
   const sharesData = hasSandbox && (services.length > 0 || mayUseServer)
   const hasVariables = variablesToSet(found).length > 0
-  if (!hasVariables && buildConfig.length === 0 && !sharesData)
+  const existing = [".env.production", ".env", ".env.local"].find((name) => project.read(name) !== undefined)
+  if (!hasVariables && existing === undefined && buildConfig.length === 0 && !sharesData)
     return `Next: immunity validate, commit it, immunity serve, ${adding(app)}`
   const importing = (source: string): string =>
     `immunity config import ${app} ${source} --reason "initial setup"`
@@ -31,7 +33,7 @@ export function nextSteps(app: string, found: Found): string {
     "immunity validate",
     "immunity serve",
     adding(app),
-    `${importing("production.env")}${keys}`,
+    `${importing((hasVariables ? undefined : existing) ?? "production.env")}${keys}`,
     ...(sharesData ? [`${importing("sandbox.env --region sandbox")}   # ${own}`] : []),
     "Commit immunity.yaml last: that starts the first release.",
   ].join("\n  ")

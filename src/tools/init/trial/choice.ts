@@ -4,7 +4,7 @@ import { services } from "../../../installation/throwaway/services.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { safe } from "../../../lib/terminal.ts"
 import { engineSockets, findEngine } from "../../../providers/containers/index.ts"
-import { type Found, isImage } from "../found.ts"
+import { type Found, isImage, missingStart } from "../found.ts"
 import { isUsed } from "./connections.ts"
 import { isBroken } from "./observation.ts"
 import { runTrial, type TrialOptions } from "./trial.ts"
@@ -71,7 +71,10 @@ export async function chooseByTrial(
   const { start, notes } = fallback
   const withoutStart =
     result.found.build === undefined ? fallback : { ...result.found, start, notes, doubts: [] }
-  const problem = `no file names the start command, and the guess "${result.found.start}" failed`
+  const problem =
+    result.found.start === missingStart
+      ? result.problem
+      : `no file names the start command, and the guess "${result.found.start}" failed`
   return { found: guesses.find(isImage) ?? withoutStart, verdict: verdictOf({ ...result, problem }) }
 }
 

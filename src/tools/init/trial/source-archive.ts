@@ -19,7 +19,7 @@ const withoutConnections = (env: string): string =>
     .split(/\r\n?|\n/)
     .filter((line) => !password.test(line))
     .map((line) =>
-      line.replace(hostSetting, `$1${committedHost}`).replaceAll(serviceUrl, `$1${committedHost}`),
+      line.replace(hostSetting, `$1${committedHost}`).replaceAll(serviceUrl, `$1nobody@${committedHost}`),
     )
     .join("\n")
 

@@ -9,6 +9,7 @@ import { engineFile } from "../local-providers.ts"
 import { withOwnNode } from "./own-node.ts"
 
 const maxAttempts = 50
+const engineDelayMs = 1_000
 
 function imagesIn(dir: string): readonly Digest[] {
   const names = existsSync(join(dir, "images")) ? readdirSync(join(dir, "images")) : []
@@ -37,6 +38,8 @@ export async function removeEnvironment(dir: string): Promise<void> {
 /** Removes a folder with its containers and images. Processes that are just ending may still write to it. */
 export async function removeThrowawayFolder(dir: string): Promise<void> {
   const socket = engineOf(dir)
+  // The engine may still be creating a container for a caller that was killed.
+  if (socket !== undefined) await setTimeout(engineDelayMs)
   // An engine that is down must not keep the files.
   await removeEnvironment(dir).catch(() => undefined)
   if (socket !== undefined) {

@@ -1,6 +1,5 @@
-import { execFileSync } from "node:child_process"
 import { once } from "node:events"
-import { chmodSync, readFileSync, writeFileSync } from "node:fs"
+import { chmodSync, globSync, readFileSync, writeFileSync } from "node:fs"
 import { type AddressInfo, createServer } from "node:net"
 import { networkInterfaces } from "node:os"
 import { dirname, join } from "node:path"
@@ -110,14 +109,10 @@ describe.for([
     const list = (...args: readonly string[]) => (isImage ? engine?.command(...args, "--all", "--quiet") : "")
     const images = () => (isImage ? engine?.command("images", "--quiet") : "")
     const before = images()
-    const { running, leftovers } = start(application(await mocks(), isImage), options)
-    const redis = () =>
-      execFileSync("sh", ["-c", "grep -ls 'redis-server.*/run/throwawa[y]' /proc/[0-9]*/cmdline; true"], {
-        encoding: "utf8",
-      })
-    await expect
-      .poll(() => redis() !== "" && (!isImage || list("ps") !== ""), { timeout: 240_000 })
-      .toBe(true)
+    const { running, leftovers, temporary } = start(application(await mocks(), isImage), options)
+    const exists = (path: string) => globSync(join(temporary, "*", path)).length > 0
+    const isRunning = () => exists("environment/shared/redis/ready") && exists("logs/trial-first.log")
+    await expect.poll(isRunning, { timeout: 240_000, interval: 20 }).toBe(true)
     running.child.kill("SIGKILL")
     await expect(running).rejects.toThrow()
     await expect.poll(leftovers).toEqual([])

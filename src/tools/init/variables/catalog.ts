@@ -33,7 +33,7 @@ const notConfiguration =
 
 /** The variables that a project reads or documents. */
 export function catalogOf(project: Project): Catalog {
-  const files = project.files.filter((file) => !isTest(file))
+  const files = project.files.filter((file) => !isTest(file) && !/(^|\/)(\.|site-)packages\//.test(file))
   const texts = files
     .filter((file) => (isSource(file) || settingsFile.test(file)) && !forDevelopment.test(file))
     .map((file) => project.read(file) ?? "")

@@ -89,7 +89,7 @@ const withoutGuesses = (found: Found): Found => {
 function explained(
   problem: string,
   diagnosis: Diagnosis | undefined,
-  { outcome, log }: Observation,
+  { outcome, log, connections }: Observation,
   found: Found,
   { app, isIsolated, project }: Context,
 ): string {
@@ -105,9 +105,9 @@ function explained(
   // The reason of a failed build already quotes its log.
   if (!diagnosis || outcome.kind === "build-failed" || !(diagnosis.isError || outcome.kind === "exited"))
     return problem
-  if (isUnreachable)
+  if (isUnreachable && connections.length === 0)
     return `${problem}: ${diagnosis.line.replace(/\.$/, "")}. The trial found no variable that leads it to a disposable database; read the whole address from one, such as DATABASE_URL`
   // The trial has already set every variable that it could.
-  const isSet = diagnosis.cause?.kind === "missing-variable"
+  const isSet = isUnreachable || diagnosis.cause?.kind === "missing-variable"
   return `${problem}: ${isSet ? diagnosis.line : explanationOf(diagnosis, { app, isImage: isImage(found) })}`
 }

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest"
 import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
+import type { Connection } from "../../../installation/throwaway/throwaway.ts"
 import { found, projectOf } from "../detect.fixture.ts"
 import { catalogOf } from "../variables/catalog.ts"
 import { correctionOf } from "./corrections.ts"
@@ -14,7 +15,12 @@ const node = {
   "server.js": "listen(process.env.PORT)",
 }
 
-function corrected(files: Parameters<typeof found>[0], kind: "build-failed" | "exited", log: string) {
+function corrected(
+  files: Parameters<typeof found>[0],
+  kind: "build-failed" | "exited",
+  log: string,
+  connections: readonly Connection[] = [],
+) {
   const [project, guess] = [projectOf(files), found(files)]
   const known = {
     app: "shop",
@@ -29,7 +35,7 @@ function corrected(files: Parameters<typeof found>[0], kind: "build-failed" | "e
     outcome: { kind, because: "" },
     log,
     writes: [],
-    connections: [],
+    connections,
     cause: diagnose(log)?.cause,
   }
   const flags = { isIsolated: true, isStartGiven: false, hasServed: false }
@@ -63,6 +69,17 @@ it("adds the folder of a Python module that the project contains", () => {
   expect(corrected(files, "exited", "ModuleNotFoundError: No module named 'shop'")?.env.PYTHONPATH).toBe(
     ".packages:src",
   )
+})
+
+it("takes the name of a database from the settings if the error hides it", () => {
+  const files = {
+    "index.php": "mysqli_connect(getenv('DB_HOST'))",
+    "wp-config.php": "define( 'DB_NAME', 'blog' );",
+  }
+  const called = [{ service: "mysql", isAtStandIn: true }] as const
+  expect(
+    corrected(files, "exited", "Error establishing a database connection", called)?.services,
+  ).toMatchObject([{ databases: ["blog"] }])
 })
 
 it("has no correction for an error of the application's own", () => {

@@ -7,6 +7,7 @@ import { isWithin } from "../../../lib/file-trees.ts"
 import { withFolder } from "../folders.ts"
 import { type Found, isImage, union, variablesToSet } from "../found.ts"
 import { readPackage } from "../package-json.ts"
+import { sourceOf } from "../source.ts"
 import { variableNamed } from "../variables/catalog.ts"
 import { connectionOf, namesFile } from "../variables/connections.ts"
 import {
@@ -40,6 +41,7 @@ export const correctionOf = (failed: Failed): Correction | undefined =>
     namedVariables,
     storedAddress,
     databaseContent,
+    literalDatabase,
     missingFile,
     missingCode,
     readOnlyImage,
@@ -236,6 +238,28 @@ const databaseContent: Rule = ({ found, cause, project, outcome }) => {
   return cause?.kind === "missing-table"
     ? (withOtherRelease(found) ?? withSchemaFile(found, project))
     : undefined
+}
+
+const databaseSetting =
+  /(?:DB_NAME|DB_DATABASE|\bdbname|\$database|\$db_name)["']?\s{0,9}(?:=>|[,=:])\s{0,9}["'](\w{1,60})["']/i
+
+/** WordPress and others hide the server's error, so the name of a missing database has to come from their settings. */
+const literalDatabase: Rule = ({ found, cause, connections, project }) => {
+  const use = sqlService(found)
+  if (cause?.kind !== "database-unreachable" || !use || !isUsed(use, connections) || use.databases?.length)
+    return undefined
+  const settings = project.files.filter(
+    (file) => /config|settings|db|database|connect/i.test(file) && !/sample|example/.test(file),
+  )
+  const name = databaseSetting.exec(
+    sourceOf(
+      project,
+      settings.toSorted((a, b) => a.length - b.length),
+    ),
+  )?.[1]
+  return name === undefined
+    ? undefined
+    : { found: withService(found, { ...use, databases: [name] }), because: `it may use the database ${name}` }
 }
 
 const otherRelease: Rule = ({ found, outcome }) =>

@@ -31,7 +31,10 @@ export type View = {
 const nobody = 65_534
 const unshare = "unshare --net --ipc --pid --fork --kill-child --mount-proc".split(" ")
 const mappedTo = (uid: number | undefined, gid: number | undefined): readonly string[] => [
-  ...["unshare", "--user", `--map-user=${uid}`, `--map-group=${gid}`],
+  "unshare",
+  "--user",
+  `--map-user=${uid}`,
+  `--map-group=${gid}`,
 ]
 
 const asRoot: Namespaces = {

@@ -1,6 +1,6 @@
 import type { Found } from "./found.ts"
 import { buildScriptOf, dependenciesOf, type Package } from "./package-json.ts"
-import { packageManagerOf } from "./package-manager.ts"
+import { lockFileNotes, packageManagerOf } from "./package-manager.ts"
 import type { Project } from "./project.ts"
 
 export type BuildNeeds = {
@@ -31,7 +31,8 @@ export function nodeBuildOf(
     "@prisma/client" in dependencies ||
     ["preinstall", "install", "postinstall"].some((name) => name in scripts)
   const all = needsAllPackages || hasHook || script !== undefined
-  const { manager, install, isLocked } = packageManagerOf(project, manifest.packageManager)
+  const packageManager = packageManagerOf(project, manifest.packageManager)
+  const { manager, install } = packageManager
   const installs = hasHook || Object.keys(all ? dependenciesOf(manifest) : dependencies).length > 0
   const isNpm = manager === "npm"
   // The script `prepare` builds packages and sets up git hooks, often with development tools.
@@ -51,11 +52,6 @@ export function nodeBuildOf(
   return {
     build: steps.join(" && ") || undefined,
     buildEnv: script === undefined && !hasHook ? undefined : productionBuild(manager),
-    notes:
-      installs && !isLocked
-        ? [
-            `there is no lock file, so each build installs the latest versions; run ${manager} install and commit it`,
-          ]
-        : [],
+    notes: installs ? lockFileNotes(packageManager) : [],
   }
 }

@@ -187,11 +187,13 @@ const viaNpm = (command: string, { scripts = {} }: Package): string =>
     name in scripts ? `npm run ${name}` : text,
   )
 
+export const exportInstalledPrograms = 'export PATH="$PWD/node_modules/.bin:$PATH"; '
+
 /** Scripts and Procfile commands expect the programs of dependencies on the PATH. */
 const withInstalledPrograms = (command: string): string =>
   onEveryMachine.test(command.split(" ")[0] ?? "") && !compound.test(command) && !command.includes("&&")
     ? command
-    : `export PATH="$PWD/node_modules/.bin:$PATH"; ${command}`
+    : `${exportInstalledPrograms}${command}`
 
 /** The file that starts the server, where no script names one. */
 function ownProgram(project: Project, { main, bin }: Package): string | undefined {

@@ -26,3 +26,10 @@ export function packageManagerOf(project: Project, declared: string = ""): Packa
     }
   return { manager, isLocked, install: `${manager} install${isLocked ? " --frozen-lockfile" : ""}` }
 }
+
+export const lockFileNotes = ({ manager, isLocked }: PackageManager): readonly string[] =>
+  isLocked
+    ? []
+    : [
+        `there is no lock file, so each build installs the latest versions; run ${manager} install and commit it`,
+      ]

@@ -2,7 +2,7 @@ import { posix } from "node:path"
 import { shellPath } from "../../core/model/shell.ts"
 import { isWithin } from "../../lib/file-trees.ts"
 import { type Found, isImage, isStatic, union } from "./found.ts"
-import { nodeBuild, nodeProject } from "./node-project.ts"
+import { exportInstalledPrograms, nodeBuild, nodeProject } from "./node-project.ts"
 import { buildScriptOf, readPackage } from "./package-json.ts"
 import { below, type Project } from "./project.ts"
 import { isTest, sourceOf } from "./source.ts"
@@ -45,9 +45,7 @@ export function inFolder(project: Project, folder: string, found: Found): Found 
   if (!packagesOf(project).includes(folder) || !(isStatic(found) || found.env.NODE_ENV)) return moved
   // A package manager may install a program for the package, or once for the whole workspace.
   const bare = (command: string): string =>
-    command
-      .replace('export PATH="$PWD/node_modules/.bin:$PATH"; ', "")
-      .replaceAll(/(?<!\/)node_modules\/\.bin\//g, "")
+    command.replace(exportInstalledPrograms, "").replaceAll(/(?<!\/)node_modules\/\.bin\//g, "")
   const built = workspaceBuild(project, [...servedFrontends(project, moved), folder])
   return {
     ...moved,

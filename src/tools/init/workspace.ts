@@ -4,7 +4,7 @@ import { membersOf } from "../../providers/source/unused-folders.ts"
 import type { Found } from "./found.ts"
 import { productionBuild } from "./node-build.ts"
 import { dependenciesOf, readPackage } from "./package-json.ts"
-import { packageManagerOf } from "./package-manager.ts"
+import { lockFileNotes, packageManagerOf } from "./package-manager.ts"
 import type { Project } from "./project.ts"
 
 /** The folders of the packages of an npm, pnpm or Yarn workspace. */
@@ -32,7 +32,8 @@ export function workspaceBuild(
   project: Project,
   folders: readonly string[],
 ): Pick<Found, "build" | "buildEnv" | "packages" | "notes"> {
-  const { manager, install, isLocked } = packageManagerOf(project, readPackage(project)?.packageManager)
+  const packageManager = packageManagerOf(project, readPackage(project)?.packageManager)
+  const { manager, install } = packageManager
   const packages = withDependencies(project, folders)
   const builds = packages.some((at) => readPackage(project, `${at}/package.json`)?.scripts?.build)
   const build =
@@ -43,10 +44,6 @@ export function workspaceBuild(
     build: builds ? `${install} && ${build}` : install,
     buildEnv: productionBuild(manager),
     packages,
-    notes: isLocked
-      ? []
-      : [
-          `there is no lock file, so each build installs the latest versions; run ${manager} install and commit it`,
-        ],
+    notes: lockFileNotes(packageManager),
   }
 }

@@ -11,7 +11,7 @@ const maxIntervalMs = 50
 
 /**
  * Polls until `check` returns neither undefined nor false, and returns that value. A failed assertion ends the wait;
- * other errors are retried, and the last one is reported after `timeoutMs` unless `describeState` has a text.
+ * other errors are retried, and the last one is reported after `timeoutMs`, with the text of `describeState`.
  */
 export async function until<T>(
   what: string,
@@ -29,10 +29,10 @@ export async function until<T>(
       if (error instanceof Error && error.name === "AssertionError") throw error
       lastError = errorText(error)
     }
-    if (performance.now() > deadline)
-      throw new Error(
-        `waited ${timeoutMs / 1_000} s for ${what}; now: ${(await describeState()) || lastError}`,
-      )
+    if (performance.now() > deadline) {
+      const state = [await describeState(), lastError].filter(Boolean).join("; last error: ")
+      throw new Error(`waited ${timeoutMs / 1_000} s for ${what}; now: ${state}`)
+    }
     await sleep(intervalMs)
   }
 }

@@ -1,8 +1,9 @@
 import { createServer } from "node:net"
 import { PortRange } from "../../lib/port-range.ts"
 
-/** A range apart from that of instances. */
-const range = new PortRange(10_000, 10_000)
+/** A range apart from that of instances, and above 10080, to which browsers and `fetch` refuse to connect. */
+export const demoPorts = { first: 10_100, size: 9_900 } as const
+const range = new PortRange(demoPorts.first, demoPorts.size)
 
 /** Loopback ports that are free, and that no other running process got here. Throws when there are too few. */
 export async function freePorts(count: number): Promise<readonly number[]> {

@@ -125,11 +125,12 @@ it.skipIf(!canIsolate)(
   async () => {
     const { stdout } = await init(
       {
-        ".env": "CACHE=redis://cache.example/1\nDB_HOST=db.example\nDB_PASSWORD=real\nGREETING=hello\n",
+        ".env": "CACHE=redis://cache.example/1\nDB_PASSWORD=real\nGREETING=hello\n",
+        ".env-production": "DB_HOST=db.example\n",
         ".env.local": "GREETING=local\n",
         ".gitignore": ".env.local\n",
         "server.js": server(""),
-        "scripts/test.js": `for (const file of [".env.local", ".env"]) if (require("node:fs").existsSync(file)) process.loadEnvFile(file)
+        "scripts/test.js": `for (const file of [".env.local", ".env", ".env-production"]) if (require("node:fs").existsSync(file)) process.loadEnvFile(file)
 console.log("saw", ...["GREETING", "CACHE", "DB_HOST", "DB_PASSWORD", "FROM_SHELL"].map((name) => process.env[name]))
 process.exit(1)`,
       },

@@ -2,8 +2,8 @@ import { execFileSync } from "node:child_process"
 import { lstatSync, mkdirSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { keptByGit, type Project } from "../project.ts"
+import { envFile } from "../variables/catalog.ts"
 
-const envFile = /(^|\/)(\.env(\.[\w.-]+)?|[\w.-]+\.env|\.envrc)$/
 const hostSetting =
   /^(\s*(?:export\s+)?\w*(?:DB|DATABASE|PG|POSTGRES|SQL|REDIS|MONGO)\w*(?:HOST|HOSTNAME|SERVER|SOCKET)\s*[=:]).*/i
 const serviceUrl =

@@ -21,7 +21,8 @@ export type Variable = {
 
 export type Catalog = readonly Variable[]
 
-const envFile = /(^|\/)(\.env([._-][\w.-]+)?|[\w.-]+\.env|\.?env[._-](example|sample|template|dist))$/i
+export const envFile =
+  /(^|\/)(\.env([._-][\w.-]+|rc)?|[\w.-]+\.env|\.?env[._-](example|sample|template|dist))$/i
 export const composeFile = /(^|\/)(docker-)?compose[\w.-]*\.ya?ml$/
 const settingsFile =
   /\.prisma$|(^|\/)application[\w-]*\.(ya?ml|properties)$|(^|\/)config\/[\w/.-]+\.(ya?ml|json)$|(^|\/)ormconfig\.json$/

@@ -146,7 +146,13 @@ describe("the configuration of an application", () => {
 function filesWith(folder: string, text: string): readonly string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name)
-    if (entry.isDirectory()) return filesWith(path, text)
-    return entry.isFile() && statSync(path).size < 50e6 && readFileSync(path).includes(text) ? [path] : []
+    try {
+      if (entry.isDirectory()) return filesWith(path, text)
+      return entry.isFile() && statSync(path).size < 50e6 && readFileSync(path).includes(text) ? [path] : []
+    } catch (error) {
+      // The running server renames its temporary files, and removes the folders of instances.
+      if ((error as NodeJS.ErrnoException).code === "ENOENT") return []
+      throw error
+    }
   })
 }

@@ -38,7 +38,7 @@ const components: { readonly [Name in PageName]: (props: PageProps<Name>) => VNo
 const own = (path: string): URL => new URL(path, import.meta.url)
 const { resolve } = createRequire(import.meta.url)
 const scripts = ["live", "local-times", "charts", "chart-scale", "morph"]
-const styles = ["base", "components", "pages"]
+const styles = ["base", "components", "pages", "exploration"]
 
 /** Each asset is the concatenation of its files. */
 const assets = new Map<string, readonly (string | URL)[]>([

@@ -4,6 +4,7 @@ import { group } from "./groups.ts"
 
 export const dailyCommands: Readonly<Record<string, string>> = {
   demo: "Watch a bad release being rolled back on this machine",
+  compare: "Use two commits in a browser, and report what changed",
   analyze: "Compare a canary with its baseline, wherever they are deployed",
   init: "Create immunity.yaml for the project in this folder",
   serve: "Run the server and its dashboard",

@@ -271,6 +271,47 @@ browser.pages:
   about: From 1 to 20 paths.
   example: [/, /pricing]
 
+explore:
+  about: Uses each release and the previous one in Chromium, on empty databases, before the rollout starts. `true` is an exploration with the defaults.
+  see: analysis/exploration.md
+  example: true
+explore.services:
+  about: "The disposable servers to start: `postgresql`, `mysql`, `mongodb` or `redis`."
+  see: analysis/exploration.md#give-it-a-database-and-secrets
+  example: [postgresql]
+explore.env:
+  about: Variables that stand in for the configuration and the secrets, of which an explored release gets none.
+  example: { SESSION_SECRET: only-for-exploring }
+explore.seed:
+  about: A command that runs after the release command, to create an account or content.
+  example: node scripts/seed.js
+explore.account:
+  about: The account to sign in with, for an application without a sign-up.
+  otherwise: the explorer signs up
+  see: analysis/exploration.md#give-it-an-account
+  example: { username: admin@example.com, password: only-for-exploring }
+explore.account.username:
+  about: The user name or email address. Omit it if the sign-in asks only for a password.
+  example: admin
+  beside: { password: only-for-exploring }
+explore.account.password:
+  about: The password that the seed command has set.
+  example: only-for-exploring
+explore.paths:
+  about: Up to 20 pages to start from, besides `/`.
+  example: [/admin/]
+explore.url:
+  about: The origin that the browser asks for. Its requests reach only the throwaway environment.
+  otherwise: "`http://localhost:8080`, or HTTPS with `run.health.host` if that is another host"
+  example: https://shop.example.com
+explore.allow:
+  about: Up to 20 other hosts that the browser may reach, such as a CDN with scripts. Never list your own API.
+  example: [cdn.jsdelivr.net]
+explore.steps:
+  about: The number of pages, buttons and forms to try, from 20 to 500.
+  default: 120
+  example: 200
+
 hooks:
   about: Calls a URL or runs a command at a stage of a release. Each hook has either `webhook` or `run`.
   see: deploy/hooks.md
@@ -447,6 +488,12 @@ regions[].gate.notAuthor:
   default: false
   see: operate/users.md#require-a-second-persons-approval
   example: true
+regions[].gate.when:
+  about: "`changed` needs no approval for a release whose exploration was complete and found no difference."
+  default: always
+  see: analysis/exploration.md#ask-only-when-something-changed
+  example: changed
+  with: { explore: true }
 regions[].mirror:
   about: Sends copies of another region's GET and HEAD requests to a new release here, and discards the responses. A region's name is short for `mirror.from`.
   see: deploy/regions.md#mirror-production-traffic

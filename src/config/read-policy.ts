@@ -8,6 +8,7 @@ import { checkIngress } from "./check-ingress.ts"
 import { checkBuildRoot, checkRecreate, checkRuntime } from "./check-runtime.ts"
 import { Yaml } from "./document.ts"
 import { endpointMetricProblem, uncountedVisitors } from "./endpoint-metrics.ts"
+import { checkExplore } from "./explore.ts"
 import { failureProblems } from "./failures.ts"
 import { freezeProblem } from "./freeze.ts"
 import { hookProblem } from "./hooks.ts"
@@ -51,6 +52,8 @@ export function readPolicy(
   const yaml = new Yaml(text, options.file)
   yaml.takeAsWritten(["run", "env"])
   yaml.takeAsWritten(["build", "env"])
+  yaml.takeAsWritten(["explore", "env"])
+  yaml.takeAsWritten(["explore", "account"])
   applyAliases(yaml)
   dropLegacyKeys(yaml)
   yaml.checkWith(FileSchema)
@@ -69,6 +72,7 @@ export function readPolicy(
   if (options.folder !== undefined) checkBuildRoot(yaml, file, options.folder)
   checkImage(yaml, effective)
   checkSchedules(yaml, file)
+  checkExplore(yaml, file)
   checkTypography(yaml, file)
   for (const { path, message } of serverLimitProblems(file)) yaml.problem("C208", path, message)
   const tooLarge = podProblem(file)

@@ -17,6 +17,7 @@ import { renameKey } from "./aliases.ts"
 import { autoscaleOf } from "./autoscale.ts"
 import { awsPlatform, usesAws, withLoadBalancerDelay } from "./aws.ts"
 import { withEarlyEnds } from "./early-ends.ts"
+import { explorePolicy } from "./explore.ts"
 import { drillOf, failuresOf } from "./failures.ts"
 import { freezeTimes } from "./freeze.ts"
 import { gatewayMetricsOf, gatewayShare, withGatewayDelay } from "./gateway.ts"
@@ -61,6 +62,7 @@ function policyOf(file: File): Policy {
     metrics: withGatewayDelay(withLoadBalancerDelay(metricsPolicy(file), file), file.gateway),
     ...signalsPolicy(file),
     ...rehearsalPolicy(file, regions),
+    ...(file.explore && { explore: explorePolicy(file) }),
     judge: judgePolicy(file.judge),
     decisions: decisionsOf(file.decisions),
     autonomy: autonomyOf(file.autonomy),
@@ -268,7 +270,11 @@ function regionOf(
     weights: ramp ? ladder : region.canary === undefined ? [] : weightsOf(region.canary),
     ...(ramp ? { ramp } : {}),
     pause: duration(region.pause, "0s"),
-    gate: gate && { expires: duration(gate.expires, "24h"), notAuthor: gate.notAuthor ?? false },
+    gate: gate && {
+      expires: duration(gate.expires, "24h"),
+      notAuthor: gate.notAuthor ?? false,
+      ...(gate.when === "changed" && { when: gate.when }),
+    },
     mirror: mirror && {
       from: mirror.from,
       sample: "sample" in mirror && mirror.sample ? shareOf(mirror.sample) : 1,

@@ -3,6 +3,7 @@ import { buildRootPattern } from "../core/model/build-root.ts"
 import { maxima } from "../core/model/maxima.ts"
 import { type SignalName, signalNames } from "../core/model/signal-table.ts"
 import { BrowserPages } from "../ports/browser-pages.ts"
+import { ExploreSettings } from "../ports/explore-settings.ts"
 import { PodFields } from "../ports/pod-fields.ts"
 import { Autoscale } from "./autoscale.ts"
 import { AwsSchema } from "./aws.ts"
@@ -60,7 +61,20 @@ const folders = Type.Union([folder, Type.Array(folder, { maxItems: 20, uniqueIte
 const Gate = Type.Union([
   Type.Literal("button"),
   Type.Object(
-    { type: maybe(Type.Literal("button")), expires: maybe(duration), notAuthor: maybe(Type.Boolean()) },
+    {
+      type: maybe(Type.Literal("button")),
+      expires: maybe(duration),
+      notAuthor: maybe(Type.Boolean()),
+      when: maybe(Type.Union([Type.Literal("always"), Type.Literal("changed")])),
+    },
+    strict,
+  ),
+])
+
+const ExploreSchema = Type.Union([
+  Type.Boolean(),
+  Type.Object(
+    { ...Type.Partial(ExploreSettings).properties, env: maybe(variables), seed: maybe(command) },
     strict,
   ),
 ])
@@ -458,6 +472,7 @@ export const FileSchema = Type.Object(
       ),
     ),
     browser: maybe(Type.Object({ pages: BrowserPages }, strict)),
+    explore: maybe(ExploreSchema),
     hooks: maybe(HooksSchema),
     previews: maybe(PreviewsSchema),
     regions: Type.Array(RegionSchema, { minItems: 1, maxItems: maxima.regions }),

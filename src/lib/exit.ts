@@ -22,9 +22,10 @@ export const exitMeanings: Readonly<Record<keyof typeof exit, string>> = {
   usage: "invalid command or option",
   config: "immunity.yaml is invalid",
   forbidden: "missing token or permission",
-  badEnd: "the rollout failed or is being rolled back; analyze: the canary is worse",
+  badEnd: "the rollout failed or is being rolled back; analyze: the canary is worse; compare: findings",
   refused: "refused by a rule such as a lock, or because the state has changed",
-  undecided: "no decision yet: the rollout is held or waiting for an operator; analyze: inconclusive",
+  undecided:
+    "no decision yet: the rollout is held or waiting for an operator; analyze: inconclusive; compare: not explored",
   running: "still running when the timeout expired",
   different: "drift --exit-code: an instance was modified; verify, audit check: a record was modified",
   noData: "analyze: the metrics source has no data for the canary or the baseline",

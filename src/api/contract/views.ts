@@ -1,6 +1,7 @@
 export * from "./views/analysis.ts"
 export * from "./views/application.ts"
 export * from "./views/common.ts"
+export * from "./views/exploration.ts"
 export * from "./views/external.ts"
 export * from "./views/region.ts"
 export * from "./views/rollout.ts"

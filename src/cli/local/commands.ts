@@ -3,6 +3,7 @@ import { addAccessCommands } from "./access/commands.ts"
 import { addAnalyzeCommands } from "./analyze-commands.ts"
 import { addAuditCommands } from "./audit-commands.ts"
 import { addCertificateCommands } from "./certificate-commands.ts"
+import { addCompareCommand } from "./compare-command.ts"
 import { addConfigCommands } from "./config-commands.ts"
 import { addDriverCommand } from "./driver-command.ts"
 import { addImageKeyCommand } from "./image-key-command.ts"
@@ -18,6 +19,7 @@ import { addWebhookCommands } from "./webhook-commands.ts"
 export function addLocalCommands(program: Command): void {
   addAnalyzeCommands(program)
   addCertificateCommands(program)
+  addCompareCommand(program)
   addConfigCommands(program)
   addAuditCommands(program)
   addDriverCommand(program)

@@ -34,6 +34,8 @@ export type Policy = {
   readonly signals?: SignalsPolicy | undefined
   /** Absent: releases are not rehearsed. */
   readonly rehearsal?: RehearsalPolicy | undefined
+  /** Absent: releases are not explored. */
+  readonly explore?: ExplorePolicy | undefined
   /** The judge to use instead of the built-in one. */
   readonly judge?: KayentaPolicy | undefined
   readonly decisions: DecisionTable
@@ -70,6 +72,29 @@ export type RehearsalPolicy = {
   readonly accept: readonly string[]
   /** The default signals whose rules apply to the responses. */
   readonly signals: { readonly content: boolean; readonly protection: boolean }
+}
+
+export const disposableServices = ["postgresql", "mysql", "mongodb", "redis"] as const
+export type DisposableService = (typeof disposableServices)[number]
+
+/** The key `explore` of immunity.yaml. */
+export type ExplorePolicy = {
+  /** Disposable servers to start. */
+  readonly services: readonly DisposableService[]
+  /** Stands in for the configuration, of which an explored release gets nothing. */
+  readonly env: Readonly<Record<string, string>>
+  /** Runs after the release command. */
+  readonly seed?: string | undefined
+  readonly account?: { readonly username?: string | undefined; readonly password: string } | undefined
+  /** Pages to start from. */
+  readonly paths: readonly string[]
+  /** The origin that the browser asks for. */
+  readonly url: string
+  /** Other hosts that the browser may reach. */
+  readonly allow: readonly string[]
+  readonly steps: number
+  /** Intended changes, in the syntax of `responses.accept`. */
+  readonly accept: readonly string[]
 }
 
 export type TimeoutPolicy = { readonly response?: Duration | undefined; readonly idle?: Duration | undefined }
@@ -298,6 +323,8 @@ export type GatePolicy = {
   readonly expires: Duration
   /** True: the author of a commit may not approve it. */
   readonly notAuthor: boolean
+  /** No approval is needed for a release whose exploration found no difference. */
+  readonly when?: "changed" | undefined
 }
 
 export type MirrorPolicy = {

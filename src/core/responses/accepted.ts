@@ -1,3 +1,4 @@
+import { explorationRules } from "../model/exploration.ts"
 import type { Change } from "../model/finding.ts"
 import { resourceNames } from "../model/history.ts"
 import type { Rule } from "../model/rule.ts"
@@ -106,8 +107,10 @@ const patternOf = (names: readonly string[]): string =>
 
 const [perEndpoint, others] = [namesOf(true), namesOf(false)]
 
+const ofExploration = `explore (${Object.keys(explorationRules).join("|")}) /\\S{0,300}`
+
 const validEntry = new RegExp(
-  `^(([A-Z-]+ /\\S* )?(${patternOf(perEndpoint)})(=[\\w@$ -]{1,80})?|${patternOf(others)})$`,
+  `^(([A-Z-]+ /\\S* )?(${patternOf(perEndpoint)})(=[\\w@$ -]{1,80})?|${patternOf(others)}|${ofExploration})$`,
 )
 
 /** Why a path cannot be accepted; undefined for a valid one. */
@@ -115,6 +118,6 @@ export function pathProblem(path: string): string | undefined {
   if (validEntry.test(path)) return undefined
   return (
     `"${path}" is not a change that can be accepted. Use ${perEndpoint.join(", ")}, optionally after an endpoint ` +
-    `and with a variant ("GET /items/:id status=404"); or ${others.join(", ")}`
+    `and with a variant ("GET /items/:id status=404"); or ${others.join(", ")}; or the entry of an exploration's finding ("explore unsaved /notes/new")`
   )
 }

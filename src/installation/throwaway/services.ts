@@ -1,4 +1,6 @@
-export type ServiceName = "postgresql" | "mysql" | "mongodb" | "redis"
+import type { DisposableService } from "../../core/model/policy.ts"
+
+export type ServiceName = DisposableService
 
 /**
  * A disposable server. Its shell code runs in an empty folder, with the machine's programs or in the official image,

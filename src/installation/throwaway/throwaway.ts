@@ -31,6 +31,8 @@ export type ThrowawayOptions = {
   readonly engine: string | undefined
   /** Folders with real data that may lie among the machine's programs, such as a project in /opt. */
   readonly hidden?: readonly string[] | undefined
+  /** Further folders that are visible read-only, even inside a hidden one. */
+  readonly readable?: readonly string[] | undefined
 }
 
 /** `isAtStandIn`: the application used the address of `connectionStandIn`, instead of one of its own. */
@@ -104,7 +106,7 @@ async function createSharedFolder({ dir, isImage, services: requests }: Throwawa
   return shared
 }
 
-async function selfSigned(): Promise<GatewaySettings["tls"]> {
+export async function selfSigned(): Promise<NonNullable<GatewaySettings["tls"]>> {
   const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" })
   const [subject, now] = ["localhost", Date.now()]
   const issuer = { name: subject, publicKey, privateKey }
@@ -220,11 +222,11 @@ class Environment {
     if (this.#supervisor) return this.#supervisor
     const namespaces = this.#namespaces
     if ("missing" in namespaces) throw new ThrowawayUnavailable(namespaces.missing)
-    const { dir, hidden = [] } = this.#options
+    const { dir, hidden = [], readable = [] } = this.#options
     const root = join(dir, "environment", "root")
     await mkdir(root)
     const layers = layersOf(
-      programFolders(),
+      [...programFolders(), ...readable],
       hidden.filter(existsSync).map((folder) => realpathSync(folder)),
     )
     const prefix = isolated(namespaces, { ...layers, root, writable: dir, shared: this.#shared })

@@ -1,3 +1,4 @@
+import type { ExplorePolicy } from "../../core/model/policy.ts"
 import type { ServiceName } from "../../installation/throwaway/services.ts"
 import type { ConnectionPart } from "../../installation/throwaway/stand-ins.ts"
 
@@ -50,6 +51,8 @@ export type Found = {
   readonly readsForwardedFor?: boolean | undefined
   /** Whether it uses a front-end framework, so that the browser check applies. */
   readonly isFrontend?: boolean | undefined
+  /** The stand-ins with which it can be explored. */
+  readonly explore?: Pick<ExplorePolicy, "services" | "env"> | undefined
   /** Rewrites a Procfile command so that it finds the programs that the build installs. */
   readonly adapt?: ((command: string) => string) | undefined
   /** Problems that immunity.yaml cannot solve, each with a remedy. */

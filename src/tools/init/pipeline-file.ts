@@ -50,6 +50,7 @@ export function pipelineFile(described: Described): string {
     drift && `drift: ${drift}`,
     test !== undefined && `test: ${quoted(test)}   # gets IMMUNITY_URL, the address of the new instances`,
     browser && "browser: { pages: [/] }   # loaded in headless Chromium before a release receives traffic",
+    ...exploreLines(described),
     !worker &&
       !described.singleton &&
       "responses: { rehearse: true }   # safe GET requests compare each release with the previous one before users do",
@@ -85,6 +86,21 @@ function runLines(described: Described): Lines {
       !singleton &&
       `keepFor: ${keepFor}   # the previous release keeps running for open tabs and instant rollback`,
   ]
+}
+
+function exploreLines({ explore }: Described): Lines {
+  if (!explore) return []
+  const comment = "# a browser uses each release on an empty database, and compares it with the previous one"
+  const lines = [
+    list("services", explore.services, "disposable servers"),
+    ...section(
+      "env",
+      Object.entries(explore.env).map(([variable, value]) => `${variable}: ${quoted(value)}`),
+    ),
+  ].filter(Boolean)
+  return lines.length === 0
+    ? [`explore: true   ${comment}`]
+    : [`explore:   ${comment}`, ...lines.map((line) => `  ${line}`)]
 }
 
 function regionLines({

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from "node:timers/promises"
-import type { Browser, Page, Request, Route } from "playwright-core"
+import type { Browser, Page, Route } from "playwright-core"
 import { PageActivity } from "./page-activity.ts"
 import type { PageLoad, Problem } from "./problems.ts"
 import { singleLine } from "./protocol.ts"
+import { watchProblems } from "./watch-problems.ts"
 
 const loadTimeoutMs = 45_000
 const settleTimeoutMs = 5_000
 const maxProblems = 100
-const assetTypes: readonly string[] = ["script", "stylesheet", "image", "font"]
 
 type Report = (kind: Problem["kind"], message: string) => void
 
@@ -24,7 +24,12 @@ export async function loadPage(browser: Browser, origin: string, path: string): 
   page.on("crash", () => {
     crashed = true
   })
-  observe(page, origin, report)
+  const isOwn = (url: string): boolean => URL.parse(url)?.origin === origin
+  watchProblems(page, isOwn, report)
+  page.on("request", (request) => {
+    if (request.isNavigationRequest() && request.frame() === page.mainFrame() && !isOwn(request.url()))
+      report("redirect", `redirects to ${URL.parse(request.url())?.origin}`)
+  })
   await page.route((url) => url.origin !== origin, limitThirdParty)
   const failure = await Promise.race([
     visit(page, origin, path, report).catch((error: Error) => error.message.split("\n")[0]),
@@ -62,39 +67,6 @@ const hasVisibleContent = `(function search(root) {
       [...element.childNodes].some((node) => node.nodeType === Node.TEXT_NODE && node.data.trim() !== "")
   })
 })(document)`
-
-function observe(page: Page, origin: string, report: Report): void {
-  const isOwn = (url: string): boolean => URL.parse(url)?.origin === origin
-  let thirdPartyFetchFailed = false
-  const failed = (request: Request, reason: string): void => {
-    const [type, url = ""] = [request.resourceType(), request.url().split("?")[0]]
-    if (isOwn(url)) {
-      if (assetTypes.includes(type)) report("asset", `${type} ${url} ${reason}`)
-    } else if (type === "script") report("dependency", `third-party script ${url} did not load`)
-    else if (type === "fetch") thirdPartyFetchFailed = true
-  }
-  page.on("pageerror", ({ name, message, stack = "" }) => {
-    const frames = stack.match(/(?<=^\s+at .*)https?:\/\/[^\s)]+/gm) ?? []
-    if (frames.length > 0 && !frames.some(isOwn)) return
-    if (thirdPartyFetchFailed && message === "Failed to fetch") return
-    report("exception", `uncaught ${name || "exception"}: ${message}`)
-  })
-  page.on("request", (request) => {
-    if (request.isNavigationRequest() && request.frame() === page.mainFrame() && !isOwn(request.url()))
-      report("redirect", `redirects to ${URL.parse(request.url())?.origin}`)
-  })
-  page.on("requestfailed", (request) => {
-    const reason = request.failure()?.errorText
-    if (reason !== "net::ERR_ABORTED") failed(request, `failed with ${reason}`)
-  })
-  page.on("response", (response) => {
-    const request = response.request()
-    if (response.status() >= 400) failed(request, `returned ${response.status()}`)
-    else if (response.ok() && assetTypes.includes(request.resourceType())) {
-      if (response.headers()["content-type"]?.startsWith("text/html")) failed(request, "returned HTML")
-    }
-  })
-}
 
 /** A third-party script or stylesheet that hangs would otherwise block the whole page. */
 async function limitThirdParty(route: Route): Promise<void> {

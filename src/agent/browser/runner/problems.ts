@@ -32,7 +32,7 @@ const missingGlobal = /ReferenceError: \S+ is not defined|TypeError: window\.\S+
 const isOutage = ({ kind }: Problem): boolean => kind === "unavailable" || kind === "blank"
 
 /** Identifies a problem across builds, which change hashes, ports, IDs and minified names. */
-function signature({ kind, message }: Problem): string {
+export function signature({ kind, message }: Problem): string {
   if (kind === "status" || kind === "dependency") return message
   const stable = message
     .replace(/\?\S+/g, "")

@@ -1,6 +1,8 @@
-/** The input of the runner, passed as JSON in IMMUNITY_BROWSER_CHECK. */
+import type { Plan } from "../../../core/exploration/run.ts"
+import type { ExplorePolicy } from "../../../core/model/policy.ts"
+
 export type CheckRequest = {
-  readonly executable: string
+  readonly kind: "check"
   readonly pages: readonly string[]
   /** The origin of the new release. */
   readonly candidate: string
@@ -8,8 +10,39 @@ export type CheckRequest = {
   readonly baseline?: string | undefined
 }
 
-/** The only exit code that fails a release. The last line of output is the reason. */
-export const regressionExitCode = 42
+/** `failure`: the reason why the release fails the check. */
+export type CheckResult = { readonly failure?: string | undefined }
+
+/** A release in a throwaway environment. */
+export type Site = Pick<ExplorePolicy, "account" | "paths" | "url" | "allow"> & {
+  /** The address to which all requests for the host of `url` and its subdomains go. */
+  readonly address: string
+  /** The date from which dates in forms are counted, such as 2030-01-31. */
+  readonly today: string
+  readonly timeLimitMs: number
+}
+
+/** Its result is a `Recording`. */
+export type RecordRequest = { readonly kind: "record"; readonly site: Site; readonly steps: number }
+
+/** Its result is a `Run`. Each screenshot is written to `STEP.jpg`. */
+export type ReplayRequest = {
+  readonly kind: "replay"
+  readonly site: Site
+  readonly plan: Plan
+  readonly omitted: readonly number[]
+  /** By step: the texts to outline in a screenshot. */
+  readonly screenshots: Readonly<Record<number, readonly string[]>>
+  /** It waits longer for each page, in case that a finding came from looking too early. */
+  readonly isPatient: boolean
+}
+
+export type RunnerRequest = CheckRequest | RecordRequest | ReplayRequest
+
+/** JSON files in the runner's folder. */
+export const [requestFile, resultFile] = ["request.json", "result.json"]
 
 /** Page content is untrusted: it must not add log lines or terminal escape sequences. */
 export const singleLine = (text: string): string => text.replace(/[\p{C}\s]+/gu, " ").trim()
+
+export const print = (line: string): void => void process.stdout.write(`${singleLine(line)}\n`)

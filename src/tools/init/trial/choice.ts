@@ -78,7 +78,7 @@ export async function chooseByTrial(
   return { found: guesses.find(isImage) ?? withoutStart, verdict: verdictOf({ ...result, problem }) }
 }
 
-async function engineSocket(): Promise<string | undefined> {
+export async function engineSocket(): Promise<string | undefined> {
   try {
     return await findEngine(engineSockets(process.env))
   } catch {
@@ -124,5 +124,6 @@ function verdictOf(result: Result): readonly string[] {
     ...(titles(false)
       ? [`It did not connect to ${titles(false)} in the trial, so those variables were not checked.`]
       : []),
+    ...(result.exploration === undefined ? [] : [result.exploration]),
   ]
 }

@@ -35,6 +35,9 @@ const standIn: Checkout = {
   branch: "main",
 }
 
+/** Names the folders and logs of builds, also where several sources share a folder. */
+let builds = 0
+
 /** Builds like an agent. Corrections mostly append a step, and then only that step runs. */
 export class TrialBuilds {
   readonly #dir: string
@@ -42,11 +45,19 @@ export class TrialBuilds {
   readonly #app: string
   readonly #folder: string
   readonly #providers: LocalProviders
+  readonly #checkout: Checkout
   #previous: Previous | undefined
-  #count = 0
 
   /** `source` is an archive of the build's root, and `folder` the absolute path of the application. */
-  constructor(dir: string, source: string, app: string, providers: LocalProviders, folder = process.cwd()) {
+  constructor(
+    dir: string,
+    source: string,
+    app: string,
+    providers: LocalProviders,
+    folder = process.cwd(),
+    checkout = standIn,
+  ) {
+    this.#checkout = checkout
     this.#folder = folder
     this.#providers = providers
     this.#dir = dir
@@ -70,7 +81,7 @@ export class TrialBuilds {
     const appended =
       start !== undefined && command?.startsWith(start) ? command.slice(start.length) : undefined
     onStart(appended ?? command)
-    const logFile = join(this.#dir, `build-${++this.#count}.log`)
+    const logFile = join(this.#dir, `build-${++builds}.log`)
     const log = new LogFile(logFile)
     const { builder } = this.#providers
     let spec = previous?.spec
@@ -113,7 +124,7 @@ export class TrialBuilds {
     log: LogFile,
     logFile: string,
   ): ReturnType<typeof runBuild> {
-    const workspace = join(this.#dir, "jobs", String(this.#count))
+    const workspace = join(this.#dir, "jobs", String(builds))
     await createJobFolder(workspace)
     const context = {
       builder,
@@ -122,7 +133,7 @@ export class TrialBuilds {
       packages: new PackageCache(this.#dir, artifactFolder(join(this.#dir, "artifacts"))),
       managers: new ManagerStore(join(this.#dir, "package-managers"), toolPath()),
       source: this.#source,
-      checkout: standIn,
+      checkout: this.#checkout,
       workspace,
       log,
       logFile,

@@ -32,6 +32,8 @@ export type Works = {
   readonly found: Found
   readonly site: Site | undefined
   readonly connections: readonly Connection[]
+  /** A sentence about the trial of an exploration. */
+  readonly exploration?: string | undefined
 }
 
 /** `untried`: this machine lacks something that the trial needs. */

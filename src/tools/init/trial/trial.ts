@@ -23,6 +23,7 @@ import { catalogOf, variableNamed } from "../variables/catalog.ts"
 import { scopeOf } from "../variables/configuration.ts"
 import { standInFor } from "../variables/settings.ts"
 import { connectionValues, serviceRequests, sqlService } from "./connections.ts"
+import { standInsOf, tryExploration } from "./exploration.ts"
 import { nextStep } from "./next-step.ts"
 import type { Observation, RunRequest } from "./observation.ts"
 import { observe } from "./observe.ts"
@@ -43,6 +44,8 @@ export type TrialOptions = {
   /** It runs in a throwaway environment. */
   readonly isIsolated: boolean
   readonly isStartGiven: boolean
+  /** Whether exploration is enabled only after a trial of its own. */
+  readonly exploration: "try" | "assume"
   readonly report: (progress: string) => void
 }
 
@@ -54,7 +57,7 @@ const usualPaths: readonly string[] =
   )
 
 /** For builds, which need the network for their packages, but no database of this machine. */
-const withoutHostSockets: Sandbox = {
+export const withoutHostSockets: Sandbox = {
   run: (spec, log, signal) => processSandbox.run({ ...spec, coveredSockets: hostSockets() }, log, signal),
 }
 
@@ -134,7 +137,9 @@ class GuessTrial {
       }
       const step = nextStep(trial, run.observation, run.context)
       if (step.kind !== "retry")
-        return this.#withLimits(step.kind === "works" ? await this.#reduced(step) : step)
+        return this.#withLimits(
+          step.kind === "works" ? await this.#withExploration(await this.#reduced(step)) : step,
+        )
       report(`  ${[step.because, ...changesOf(trial.found, step.trial.found)].join("; ")}`)
       trial = step.trial
     }
@@ -155,6 +160,23 @@ class GuessTrial {
       if (worksAlike(smaller, observation, result)) found = smaller
     }
     return { ...result, found }
+  }
+
+  async #withExploration(result: Works): Promise<Works> {
+    const { isIsolated, exploration, policyOf, engine, folder, report } = this.#options
+    if (!isIsolated || !result.site) return result
+    const found = { ...result.found, explore: standInsOf(result.found, this.#valuesOf(result.found, false)) }
+    const policy = policyOf(found)
+    if (typeof policy === "string") return result
+    if (exploration === "assume") return { ...result, found }
+    const build = await this.#builds.build(policy.build, this.#valuesOf(found, true), () => undefined)
+    if (build.kind === "failed") return result
+    const tried = await tryExploration(
+      { ...build, policy },
+      { artifactsIn: this.#dir, engine, hidden: [folder, dataDir()] },
+      report,
+    )
+    return { ...result, found: tried.works ? found : result.found, exploration: tried.verdict }
   }
 
   /** With a network, committed settings could lead the release command to a real database. */

@@ -1,0 +1,103 @@
+import type { Action, Control } from "../../../../core/exploration/run.ts"
+import { hasMarker } from "./values.ts"
+import { controlsIn, type Form, type Found, isText, passwordsIn, type View, wordsOf } from "./view.ts"
+import { hints } from "./vocabulary.ts"
+
+/** The way to a state of a page: an address, and the buttons to press there. */
+export type Route = readonly Action[]
+
+/** A control that has not been tried. */
+export type Task = {
+  readonly control: Control
+  /** The step at which it was seen. */
+  readonly step: number
+  readonly route: Route
+  readonly depth: number
+  /** Controls that look alike and stand together, such as the links of a menu. */
+  readonly family: string
+  readonly worth: number
+  /** It may end the session or destroy data, so it waits until all else is done. */
+  readonly isLast: boolean
+}
+
+/** The controls that remain to be tried, and the choice of the next. */
+export class Frontier {
+  readonly #tasks = new Map<string, Task>()
+  readonly #seen = new Set<string>()
+  /** By family: how little its members have led to. */
+  readonly #fatigue = new Map<string, number>()
+
+  /** Adds a page's new controls, and returns how many forms are among them. */
+  add(view: View, step: number, route: Route, depth: number): number {
+    let forms = 0
+    for (const found of controlsIn(view)) {
+      const { control } = found
+      const key = keyOf(found, view)
+      if (this.#seen.has(key)) continue
+      this.#seen.add(key)
+      if (control.kind === "form") forms++
+      const words = control.kind === "form" ? control.label.toLowerCase() : wordsOf(control)
+      const family = `${control.kind} ${control.place.replace(/\d+/g, "")}`
+      const isLast = hints.destroy.test(words) || hints.signOut.test(words)
+      this.#tasks.set(key, { control, step, route, depth, family, worth: worthOf(found, view), isLast })
+    }
+    return forms
+  }
+
+  /** Removes and returns the most promising task. One on the present page saves the steps of its route. */
+  next(present: View | undefined, isLast: boolean): Task | undefined {
+    const here = new Set(present && controlsIn(present).map(({ control }) => control.key))
+    const score = ({ control, worth, depth, family, route }: Task): number =>
+      worth -
+      depth * 0.6 -
+      (this.#fatigue.get(family) ?? 0) -
+      (control.kind === "link" || here.has(control.key) ? 0 : route.length)
+    const [entry] = [...this.#tasks]
+      .filter(([, task]) => task.isLast === isLast)
+      .sort(([, a], [, b]) => score(b) - score(a))
+    if (entry) this.#tasks.delete(entry[0])
+    return entry?.[1]
+  }
+
+  /** Makes the task's family less attractive, so that no long menu takes all the steps. */
+  tried({ family }: Task, wasFruitful: boolean): void {
+    this.#fatigue.set(family, (this.#fatigue.get(family) ?? 0) + (wasFruitful ? 0.3 : 0.8))
+  }
+}
+
+/** A form for an existing entry, and a link between two pages of one kind, each count as another control. */
+function keyOf(found: Found, view: View): string {
+  const { kind, key, address } = found.control
+  if (kind === "form") return `${key} ${isEditing(found as Form)}`
+  return kind === "link" && address === view.page && found.url !== view.url && view.page.includes(":id")
+    ? `${key} again`
+    : key
+}
+
+const isEditing = ({ fields }: Form): boolean =>
+  fields.some((field) => isText(field) && hasMarker(field.value))
+
+function worthOf(found: Found, view: View): number {
+  const { control, isVisible } = found
+  if (control.kind === "form") return worthOfForm(found as Form)
+  const words = wordsOf(control)
+  const isOwnData = control.entry !== "" || (control.address.includes(":id") && view.markers.length > 0)
+  return (
+    (control.kind === "link" ? 8 : 6.5) +
+    (hints.create.test(words) ? 4 : hints.edit.test(words) ? 3 : 0) +
+    (isOwnData ? 2 : 0) -
+    (hints.marginal.test(`${words} ${control.place}`) ? 3 : 0) -
+    (hints.dismiss.test(words) ? 4 : 0) -
+    (hints.signIn.test(words) || hints.signUp.test(words) ? 4 : 0) -
+    (isVisible ? 0 : 1)
+  )
+}
+
+/** Creating opens up the most. Settings come later, because they may change every page that follows. */
+function worthOfForm(form: Form): number {
+  const texts = form.fields.filter(isText)
+  if (form.isQuery || (form.fields.length === 1 && form.buttons.length === 0)) return 7
+  if (isEditing(form)) return 14
+  const isEmpty = texts.some(({ value }) => value === "") && texts[0]?.value === ""
+  return isEmpty && passwordsIn(form).length < 2 ? 15 : 10
+}

@@ -1,0 +1,211 @@
+import type { Browser } from "playwright-core"
+import type { Attempt, Observation, Recording } from "../../../../core/exploration/run.ts"
+import type { RecordRequest } from "../protocol.ts"
+import { Accounts, hasFailed } from "./accounts.ts"
+import type { Task } from "./frontier.ts"
+import { Journey } from "./journey.ts"
+import { hasMarker } from "./values.ts"
+import { type Form, passwordsIn, wordsOf } from "./view.ts"
+import { hints } from "./vocabulary.ts"
+import { Walker } from "./walker.ts"
+
+/** The share of the steps and of the time at which each part of an exploration ends. */
+const ends = { use: 0.72, reread: 0.81, second: 0.89, anonymous: 0.94 }
+const maxSignIns = 4
+
+/** Explores a release that nothing is known about, and records the steps for other runs. */
+export function record(browser: Browser, request: RecordRequest): Promise<Recording> {
+  return new Recorder(browser, request).record()
+}
+
+class Recorder {
+  readonly #request: RecordRequest
+  readonly #journey: Journey
+  readonly #accounts: Accounts
+  readonly #first: Walker
+  readonly #startedAt = performance.now()
+  readonly #refusedForms: number[] = []
+  /** The steps that first reached each page, nearest to the start first. */
+  readonly #pages = new Map<string, { readonly step: number; readonly depth: number }>()
+  #submittedForms = 0
+  #createdKinds = 0
+  #signIns = 0
+  #isSignedIn = false
+
+  constructor(browser: Browser, request: RecordRequest) {
+    this.#request = request
+    this.#journey = new Journey(browser, request.site)
+    this.#accounts = new Accounts(this.#journey)
+    this.#first = new Walker(this.#journey, "first")
+  }
+
+  async record(): Promise<Recording> {
+    await this.#begin()
+    await this.#work(ends.use, false)
+    await this.#reread()
+    await this.#visitAsOthers()
+    await this.#work(1, true)
+    const { steps, run, network } = this.#journey
+    const endpoints = new Set(
+      run.observations.flatMap(({ requests }) => requests.map(({ endpoint }) => endpoint)),
+    )
+    return {
+      plan: { steps, controls: run.controls, endpoints: [...endpoints], streams: [...network.streams] },
+      run,
+      signIn: this.#isSignedIn
+        ? "succeeded"
+        : this.#accounts.wasTried || this.#accounts.has("sign-in")
+          ? "failed"
+          : "none",
+      submittedForms: this.#submittedForms,
+      refusedForms: [...this.#accounts.refusals, ...this.#refusedForms],
+    }
+  }
+
+  #isBefore(end: number): boolean {
+    const { steps, site } = this.#request
+    return (
+      this.#journey.steps.length < end * steps && performance.now() - this.#startedAt < end * site.timeLimitMs
+    )
+  }
+
+  async #begin(): Promise<void> {
+    const { paths } = this.#request.site
+    for (const path of paths) {
+      if (!this.#isSignedIn || path !== "/") await this.#first.step({ kind: "open", path })
+      if (!this.#accounts.wasTried) await this.#enter()
+      this.#notePage()
+    }
+    if (this.#isSignedIn) await this.#first.step({ kind: "open", path: "/" })
+    this.#notePage()
+  }
+
+  async #enter(): Promise<void> {
+    this.#isSignedIn = await this.#accounts.enter(this.#first, this.#request.site.account !== undefined)
+    this.#first.depth = 0
+  }
+
+  #notePage(): void {
+    const { view, depth } = this.#first
+    const step = this.#journey.views.lastIndexOf(view)
+    const observation = this.#journey.observations[step]
+    const isAddress =
+      observation?.requests.findLast(({ isPage }) => isPage)?.endpoint.startsWith("GET ") ?? true
+    if (view && isAddress && !this.#pages.has(view.page)) this.#pages.set(view.page, { step, depth })
+  }
+
+  async #work(end: number, isLast: boolean): Promise<void> {
+    const walker = this.#first
+    while (this.#isBefore(end)) {
+      const task =
+        walker.frontier.next(walker.view, isLast) ??
+        (isLast ? walker.frontier.next(walker.view, false) : undefined)
+      if (!task) return
+      const { forms } = walker
+      walker.depth = task.depth
+      await this.#try(task)
+      walker.frontier.tried(task, walker.forms > forms)
+      this.#notePage()
+      if (isLast && hints.signOut.test(wordsOf(task.control))) return
+      if (this.#isSignedIn && this.#accounts.asksToSignIn(walker.view) && this.#signIns++ < maxSignIns)
+        await this.#accounts.signIn(walker)
+    }
+  }
+
+  async #try({ control, step, route }: Task): Promise<void> {
+    const walker = this.#first
+    if (control.kind === "link") return void (await walker.step({ kind: "follow", step, link: control }))
+    if (control.kind === "button") {
+      if (!walker.shows(control)) await walker.walk(route)
+      if (walker.shows(control)) await walker.step({ kind: "press", button: control })
+      return
+    }
+    const form = this.#accounts.isEntrance(control) ? undefined : await walker.reachForm(control, route)
+    if (!form) return
+    // No word has led to this form, as in an application with other names.
+    if (!this.#accounts.wasTried && passwordsIn(form).length > 0) await this.#enter()
+    if (!this.#accounts.isEntrance(control)) await this.#fillIn(form)
+  }
+
+  /** Tries plainer values until the form accepts them. It then creates a different number of each kind of entry. */
+  async #fillIn(first: Form): Promise<void> {
+    const walker = this.#first
+    const { route } = walker
+    const isEditing = first.fields.some(({ value }) => hasMarker(value))
+    let repeats: number | undefined
+    for (let attempt = 0, form: Form | undefined = first; form; ) {
+      const [step, page] = [this.#journey.steps.length, walker.view?.page]
+      const result = await walker.submit(form, "data", attempt as Attempt)
+      const hasWritten = result.requests.some(({ endpoint }) => !endpoint.startsWith("GET "))
+      if (!hasWritten && (form.isQuery || form.buttons.length === 0 || result.page !== page)) return
+      const markers = result.entered.flatMap(({ marker }) => marker ?? [])
+      const isShown = (): boolean =>
+        markers.some((marker) => this.#journey.observations.at(-1)?.markers.includes(marker))
+      const staysFilled = stillHolds(result)
+      // Only a new load shows what was stored, and an application may refuse with status 200.
+      if (hasWritten && !hasFailed(result) && !(result.isFresh && (isShown() || result.page !== page)))
+        await (staysFilled || isEditing ? walker.walk(route) : walker.step({ kind: "return", step }))
+      const isAccepted =
+        !hasFailed(result) && (!staysFilled || (hasWritten && (markers.length === 0 || isShown())))
+      if (isAccepted) {
+        if (repeats === undefined) this.#submittedForms++
+        const hasCreated = !isEditing && !staysFilled && isShown()
+        repeats ??= hasCreated ? ([2, 1][this.#createdKinds++] ?? 0) : 0
+        if (repeats-- === 0) return
+      } else if (repeats !== undefined) return
+      else if (++attempt > 2) return void this.#refusedForms.push(step)
+      this.#notePage()
+      form = await walker.reachForm(first.control, route)
+      if (!form && repeats === undefined) this.#refusedForms.push(step)
+    }
+  }
+
+  /** Lists and totals that were empty at first now show what was written. */
+  async #reread(): Promise<void> {
+    const { observations } = this.#journey
+    const lastWrite = observations.findLastIndex(({ entered }) => entered.length > 0)
+    const pages = [...this.#pages.values()]
+      .filter(({ step }) => step < lastWrite)
+      .sort((a, b) => a.depth - b.depth)
+    const isForm = ({ fields, text }: Observation): boolean => fields.length * 3 > text.length
+    for (const { step } of pages.filter(({ step }) => !isForm(observations[step] as Observation))) {
+      if (!this.#isBefore(ends.reread)) return
+      await this.#first.step({ kind: "return", step })
+    }
+  }
+
+  /** Requests the first user's pages as a second user and anonymously, and then signs in again. */
+  async #visitAsOthers(): Promise<void> {
+    const { observations } = this.#journey
+    const latest = new Map(
+      observations.flatMap(({ page, markers, isFresh }, step) =>
+        markers.length > 0 && (isFresh || this.#pages.has(page)) ? [[page, step] as const] : [],
+      ),
+    )
+    const steps = [...latest]
+      .sort(([a], [b]) => Number(b.includes(":id")) - Number(a.includes(":id")))
+      .map(([, step]) => step)
+    const visit = async (walker: Walker, end: number): Promise<void> => {
+      for (const step of steps) if (this.#isBefore(end)) await walker.step({ kind: "return", step })
+    }
+    if (this.#isSignedIn && this.#accounts.has("sign-up")) {
+      const second = new Walker(this.#journey, "second")
+      if (await this.#accounts.enter(second, false)) await visit(second, ends.second)
+    }
+    await visit(new Walker(this.#journey, "anonymous"), ends.anonymous)
+    if (!this.#isSignedIn) return
+    const returning = new Walker(this.#journey, "returning")
+    if (!this.#accounts.has("sign-in")) await returning.step({ kind: "open", path: "/" })
+    const [step] = steps
+    if ((await this.#accounts.signIn(returning)) && step !== undefined)
+      await returning.step({ kind: "return", step })
+  }
+}
+
+/** Whether the form is still on the page with something that was entered. */
+const stillHolds = ({ entered, fields }: Observation): boolean =>
+  entered.some(
+    ({ form, name, value, marker }) =>
+      (marker !== undefined || entered.every((one) => one.marker === undefined)) &&
+      fields.some((field) => field.form === form && field.name === name && field.value === value),
+  )

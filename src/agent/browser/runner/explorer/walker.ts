@@ -1,0 +1,70 @@
+import type {
+  Action,
+  Attempt,
+  Control,
+  Observation,
+  Submission,
+  Visitor,
+} from "../../../../core/exploration/run.ts"
+import { Frontier, type Route } from "./frontier.ts"
+import type { Journey } from "./journey.ts"
+import { controlsIn, type Form, type View } from "./view.ts"
+
+/** Takes new steps as one visitor. It knows the way back to each page, and collects the controls on it. */
+export class Walker {
+  readonly visitor: Visitor
+  readonly frontier = new Frontier()
+  /** The way to the present page. */
+  route: Route = []
+  /** The number of links and buttons between the start and the present page. */
+  depth = 0
+  /** The forms that it has met so far. */
+  forms = 0
+  readonly #journey: Journey
+
+  constructor(journey: Journey, visitor: Visitor) {
+    this.#journey = journey
+    this.visitor = visitor
+  }
+
+  get view(): View | undefined {
+    return this.#journey.viewOf(this.visitor)
+  }
+
+  async step(action: Action): Promise<Observation> {
+    const [step, url] = [this.#journey.steps.length, this.view?.url]
+    const observation = await this.#journey.perform({ visitor: this.visitor, action })
+    const { view } = this
+    if (!view || observation.outcome === "missing") return observation
+    // A link may open a dialog instead of a page.
+    const staysOnPage =
+      (action.kind === "press" || action.kind === "follow") && view.url === url && !observation.isFresh
+    this.route = staysOnPage ? [...this.route, action].slice(0, 4) : [{ kind: "return", step }]
+    this.forms += this.frontier.add(view, step, this.route, this.depth + 1)
+    return observation
+  }
+
+  /** Takes the steps of a route, and stops where one is not possible any more. */
+  async walk(route: Route): Promise<void> {
+    for (const action of route) {
+      if (action.kind === "press" && !this.shows(action.button)) return
+      await this.step(action)
+    }
+  }
+
+  shows({ key }: Control): boolean {
+    return this.view !== undefined && controlsIn(this.view).some(({ control }) => control.key === key)
+  }
+
+  /** The form with this key, for which the route is walked unless the present page has it. */
+  async reachForm(control: Control, route: Route): Promise<Form | undefined> {
+    if (!this.shows(control)) await this.walk(route)
+    const forms = this.view?.forms.filter((form) => form.control.key === control.key) ?? []
+    return forms.find((form) => form.control.place === control.place) ?? forms[0]
+  }
+
+  submit(form: Form, purpose: Submission["purpose"], attempt: Attempt): Promise<Observation> {
+    const fields = form.fields.map(({ control }) => control)
+    return this.step({ kind: "submit", form: form.control, fields, purpose, attempt })
+  }
+}

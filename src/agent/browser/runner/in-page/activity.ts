@@ -1,0 +1,80 @@
+import type { PageState } from "./types.ts"
+
+export function pageState(): PageState {
+  return (window as unknown as { __immunity: { state: PageState } }).__immunity.state
+}
+
+/** Runs before the page's own scripts. */
+export function watchActivity(): PageState {
+  const state: PageState = {
+    setTimeout: window.setTimeout.bind(window),
+    timers: watchTimers(),
+    clickable: new WeakSet(),
+    elements: [],
+    changes: 0,
+    contentChanges: 0,
+    leavingAt: Number.NEGATIVE_INFINITY,
+  }
+  new MutationObserver((records) => {
+    state.changes++
+    if (records.some(({ type }) => type !== "attributes")) state.contentChanges++
+  }).observe(document, { subtree: true, childList: true, characterData: true, attributes: true })
+  window.addEventListener("beforeunload", () => {
+    state.leavingAt = performance.now()
+  })
+  const listen = EventTarget.prototype.addEventListener
+  EventTarget.prototype.addEventListener = function (this: EventTarget | undefined, type, ...rest) {
+    if (type === "click" && this) state.clickable.add(this)
+    listen.call(this ?? window, type, ...rest)
+  }
+  // With a duration of zero, the events that end a transition would never be sent.
+  const style = new CSSStyleSheet()
+  style.replaceSync(`*, ::before, ::after { transition-duration: 1ms !important; transition-delay: 0s !important;
+    animation-duration: 1ms !important; animation-delay: 0s !important; animation-iteration-count: 1 !important;
+    scroll-behavior: auto !important; caret-color: transparent !important }`)
+  document.adoptedStyleSheets = [style]
+  return state
+}
+
+/** The pending timers, without those that the page sets again and again. */
+export function watchTimers(): Map<number, number> {
+  const [set, clear] = [window.setTimeout.bind(window), window.clearTimeout.bind(window)]
+  const timers = new Map<number, number>()
+  const firings = new Map<string, number>()
+  Object.assign(window, {
+    setTimeout(handler: TimerHandler, delay = 0, ...args: unknown[]): number {
+      if (typeof handler !== "function") return set(handler, delay, ...args)
+      const key = `${delay} ${String(handler).slice(0, 100)}`
+      const id: number = set(() => {
+        timers.delete(id)
+        firings.set(key, (firings.get(key) ?? 0) + 1)
+        handler.apply(window, args)
+      }, delay)
+      if ((firings.get(key) ?? 0) < 5) timers.set(id, Number(delay) || 0)
+      return id
+    },
+    clearTimeout(id: number): void {
+      timers.delete(id)
+      clear(id)
+    },
+  })
+  window.addEventListener("click", () => firings.clear(), true)
+  return timers
+}
+
+/** Waits for a frame and an idle moment, which take longer on a busy machine. Longer timers do not count. */
+export async function awaitIdle(longestTimer: number): Promise<"loading" | "busy" | "idle"> {
+  const state = pageState()
+  const before = state.contentChanges
+  await new Promise<void>((resolve) => {
+    requestAnimationFrame(() => resolve())
+    state.setTimeout(resolve, 1_000)
+  })
+  const isIdle = await new Promise<boolean>((resolve) =>
+    requestIdleCallback(({ didTimeout }) => resolve(!didTimeout), { timeout: 1_000 }),
+  )
+  // A download also announces that the page is about to be left.
+  if (document.readyState !== "complete" || performance.now() - state.leavingAt < 1_000) return "loading"
+  const isWaiting = [...state.timers.values()].some((delay) => delay <= longestTimer)
+  return isIdle && !isWaiting && state.contentChanges === before ? "idle" : "busy"
+}

@@ -1,0 +1,57 @@
+import type { Box } from "../../../../core/exploration/run.ts"
+
+/** `handle` names the element until the page is read again. */
+export type PageElement = {
+  readonly handle: number
+  readonly label: string
+  readonly name: string
+  readonly url: string
+  readonly classes: string
+  readonly place: string
+  readonly entry: string
+  readonly isVisible: boolean
+}
+
+export type PageField = PageElement & {
+  /** The type of an input, or `textarea`, `select` or `editor`. */
+  readonly type: string
+  /** The label of the chosen option, or "on" and "off" for a checkbox. */
+  readonly value: string
+  readonly options: readonly string[]
+  readonly placeholder: string
+  readonly autocomplete: string
+  readonly min: string
+  readonly isRequired: boolean
+}
+
+/** A form element, or fields that share a button. `buttons` has the likeliest to submit it first. */
+export type PageForm = PageElement & {
+  readonly fields: readonly PageField[]
+  readonly buttons: readonly PageElement[]
+  readonly isQuery: boolean
+}
+
+export type PageContent = {
+  readonly url: string
+  readonly title: string
+  readonly text: readonly string[]
+  readonly markers: readonly string[]
+  readonly boxes: readonly Box[]
+  readonly links: readonly PageElement[]
+  readonly buttons: readonly PageElement[]
+  readonly forms: readonly PageForm[]
+  /** Rises with every change of the document. */
+  readonly changes: number
+}
+
+export type PageState = {
+  readonly setTimeout: (handler: () => void, delay: number) => void
+  /** The delays of the pending timers. */
+  readonly timers: Map<number, number>
+  /** Elements that have a listener for clicks. */
+  readonly clickable: WeakSet<EventTarget>
+  elements: HTMLElement[]
+  changes: number
+  contentChanges: number
+  leavingAt: number
+}

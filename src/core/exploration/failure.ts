@@ -1,0 +1,55 @@
+import type { ExplorationRule } from "../model/exploration.ts"
+import type { Observation, Run, SeenRequest, Step } from "./run.ts"
+
+/** One run of each release, of the same steps. */
+export type Pair = { readonly steps: readonly Step[]; readonly baseline: Run; readonly candidate: Run }
+
+/** One step that both runs of a pair have carried out. */
+export type Moment = Step & {
+  readonly index: number
+  readonly before: Observation
+  readonly after: Observation
+}
+
+/** Something that worked in one run and not in the other. It becomes a finding if it repeats. */
+export type Failure = {
+  readonly rule: ExplorationRule
+  /** The step that causes it, and the one at which it can be seen. */
+  readonly step: number
+  readonly shownAt: number
+  /** Tells it from others of its rule, in every run. */
+  readonly subject: string
+  readonly because: string
+  /** The two releases have different data or sessions from here on. */
+  readonly divides: boolean
+  /** Text to outline in the screenshots. */
+  readonly evidence?: string | undefined
+}
+
+export const wasDone = (observation: Observation | undefined): observation is Observation =>
+  observation?.outcome === "done" || observation?.outcome === "substituted"
+
+export function momentsOf({ steps, baseline, candidate }: Pair): readonly Moment[] {
+  return steps.flatMap((step, index) => {
+    const [before, after] = [baseline.observations[index], candidate.observations[index]]
+    return wasDone(before) && wasDone(after) ? [{ ...step, index, before, after }] : []
+  })
+}
+
+export const isWrite = ({ endpoint }: SeenRequest): boolean => !/^(GET|HEAD|OPTIONS) /.test(endpoint)
+export const hasFailed = ({ status }: SeenRequest): boolean => status === 0 || status >= 400
+export const hasWritten = ({ requests }: Observation): boolean =>
+  requests.some((request) => isWrite(request) && !hasFailed(request))
+
+/** The observation of the page on which a step was taken. */
+export function pageBefore(
+  steps: readonly Step[],
+  { observations }: Run,
+  index: number,
+): Observation | undefined {
+  return observations[
+    steps.findLastIndex(({ visitor }, at) => at < index && visitor === steps[index]?.visitor)
+  ]
+}
+
+export const quoted = (text: string): string => `"${text.length > 80 ? `${text.slice(0, 79)}…` : text}"`

@@ -1,0 +1,22 @@
+/** Stands for a part of a text that differs in every run. */
+export const masked = "…"
+
+const varying: readonly RegExp[] = [
+  /\b\d{4}-\d\d-\d\dT\d\d:\d\d[\d:.]*(Z|[+-][\d:]+)?|\b\d{8}T\d{6}Z?/g,
+  /\b\d\d?:\d\d(:\d\d([.,]\d+)?)?( ?[ap]\.?m\b\.?)?/gi,
+  /\b[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}\b/gi,
+  /\b(?=[a-f]*\d)(?=\d*[a-f])[\da-f]{7,}\b|\b1\d{9}(\d{3})?(\.\d+)?\b/g,
+  /(?<![\w+=-])(?=[\w+=-]{0,200}\d)(?=[\w+=-]{0,200}[A-Z])[\w+=-]{16,}/g,
+  /\b(\d+|an?|(a )?few|less than an?|about an?) ?(s|m|secs?|seconds?|mins?|minutes?|moments?)(,? \d+ \w+)? ago\b|\bjust now\b/gi,
+  /\b\d+(\.\d+)? ?ms\b/g,
+]
+
+/** A text without identifiers, tokens and times. One repetition does not reveal all of them. */
+export const mask = (text: string): string =>
+  varying.reduce((rest, pattern) => rest.replace(pattern, masked), text)
+
+/** Equal for two texts that differ only in numbers. */
+export const withoutNumbers = (text: string): string => text.replace(/[-−]?\d+([.,]\d+)*/g, "#")
+
+/** Equal for two texts that differ only in the entry that they are about. */
+export const withoutMarkers = (text: string): string => text.replace(/kwi[a-z]{5}/gi, "*")

@@ -1,0 +1,126 @@
+// The record of one run of the explorer. The browser's process imports only these types.
+
+/** A link, button, form or field, described by the features through which another release's is recognized. */
+export type Control = {
+  readonly kind: "link" | "button" | "form" | "field"
+  /** Equal for controls that do the same, such as the Edit buttons of a list. */
+  readonly key: string
+  readonly label: string
+  /** Its name or ID. For a form, the names of its fields. */
+  readonly name: string
+  /** The address that it leads to, without identifiers. */
+  readonly address: string
+  readonly classes: string
+  /** Its position in the document. */
+  readonly place: string
+  /** The marker of the list entry that it belongs to. */
+  readonly entry: string
+}
+
+/** `returning` is the first user in a new browser. */
+export type Visitor = "first" | "second" | "anonymous" | "returning"
+
+/** From awkward values in all fields to plain ones in the required fields. */
+export type Attempt = 0 | 1 | 2
+
+export type Submission = {
+  readonly kind: "submit"
+  readonly form: Control
+  readonly fields: readonly Control[]
+  readonly purpose: "sign-up" | "sign-in" | "data"
+  readonly attempt: Attempt
+}
+
+/** No action holds a generated identifier: `step` names the step of the same run that shows it. */
+export type Action =
+  | { readonly kind: "open"; readonly path: string }
+  | { readonly kind: "return"; readonly step: number }
+  | { readonly kind: "follow"; readonly step: number; readonly link: Control }
+  | { readonly kind: "press"; readonly button: Control }
+  | Submission
+
+export type Step = { readonly visitor: Visitor; readonly action: Action }
+
+export type SeenRequest = {
+  /** The method and the address without identifiers. */
+  readonly endpoint: string
+  readonly path: string
+  readonly isPage: boolean
+  /** 0: there was no response. */
+  readonly status: number
+}
+
+/** `marker`: a word that occurs nowhere else, by which the value is found again. */
+export type FieldValue = {
+  readonly form: string
+  readonly name: string
+  readonly label: string
+  readonly value: string
+  readonly marker?: string | undefined
+}
+
+export type Box = {
+  readonly name: string
+  readonly bounds: readonly number[]
+  readonly style: string
+}
+
+/** The requests that a step caused, and the page after it. */
+export type Observation = {
+  /** `substituted`: another control stood in. `omitted`: the run was told to leave the step out. */
+  readonly outcome: "done" | "substituted" | "missing" | "omitted"
+  readonly path: string
+  /** The path without identifiers. */
+  readonly page: string
+  /** The page was loaded anew with GET, so it shows what the server has stored. */
+  readonly isFresh: boolean
+  readonly hasEffect: boolean
+  /** The page shows the form through which this run has tried to sign in. */
+  readonly isSignedOut: boolean
+  readonly requests: readonly SeenRequest[]
+  /** `dependency`: a script of another host did not load. */
+  readonly problems: readonly {
+    readonly kind: "exception" | "asset" | "dependency"
+    readonly message: string
+    readonly signature: string
+  }[]
+  readonly title: string
+  readonly text: readonly string[]
+  readonly links: readonly string[]
+  /** The values in JSON responses and the lines of downloads. */
+  readonly data: readonly string[]
+  readonly fields: readonly FieldValue[]
+  readonly boxes: readonly Box[]
+  /** The markers anywhere in the document or its responses. */
+  readonly markers: readonly string[]
+  /** The values that a submission changed. */
+  readonly entered: readonly FieldValue[]
+  /** The form has other fields than in the recording, or new controls appeared instead of a request. */
+  readonly needsOtherInput: boolean
+}
+
+export type Run = {
+  /** One for each step. A run that reaches its time limit has fewer. */
+  readonly observations: readonly Observation[]
+  /** The keys of all controls that it met. */
+  readonly controls: readonly string[]
+  readonly blockedHosts: readonly string[]
+}
+
+/** The steps that other runs repeat. */
+export type Plan = {
+  readonly steps: readonly Step[]
+  readonly controls: readonly string[]
+  /** Endpoints that have responded, and those that keep their requests open. */
+  readonly endpoints: readonly string[]
+  readonly streams: readonly string[]
+}
+
+export type Recording = {
+  readonly plan: Plan
+  readonly run: Run
+  readonly signIn: "succeeded" | "failed" | "none"
+  readonly submittedForms: number
+  /** The last step that tried each. */
+  readonly refusedForms: readonly number[]
+}

@@ -1,0 +1,95 @@
+import type { Digest } from "./ids.ts"
+import type { ExplorePolicy, RunPolicy } from "./policy.ts"
+
+/** Everything that decides how a release behaves in the throwaway environment. */
+export type ExploredRelease = {
+  readonly digest: Digest
+  readonly run: RunPolicy
+  /** The release command and the seed command. */
+  readonly prepare: readonly string[]
+}
+
+export type ExplorationSpec = {
+  readonly candidate: ExploredRelease
+  readonly baseline: ExploredRelease
+  readonly settings: Omit<ExplorePolicy, "env" | "seed" | "accept">
+}
+
+/** The ways in which something worked and no longer does. */
+export const explorationRules = {
+  request: "Failed request",
+  script: "Script error",
+  page: "Broken page",
+  button: "Button without effect",
+  form: "Lost form",
+  unsaved: "Value not saved",
+  altered: "Value altered",
+  "sign-in": "Lost sign-in",
+  exposed: "Another user's data",
+} as const
+
+export type ExplorationRule = keyof typeof explorationRules
+
+/** `entry` accepts it, as in `explore unsaved /notes/new`. */
+export type ExplorationFinding = {
+  readonly rule: ExplorationRule
+  readonly entry: string
+  readonly because: string
+}
+
+/** The part of a result that decisions need, and that the journal keeps. */
+export type ExplorationSummary = {
+  readonly findings: readonly ExplorationFinding[]
+  /** The number of groups of differences. */
+  readonly differences: number
+  readonly comparedSteps: number
+  /** The steps that depend on something that no longer works. */
+  readonly skippedSteps: number
+  /** `none`: the explorer met no form with a password. */
+  readonly signIn: "succeeded" | "failed" | "none"
+}
+
+/** A place in the application, with the way to it and the names of its screenshots. */
+export type Scene = {
+  readonly page: string
+  readonly steps: readonly string[]
+  readonly before?: string | undefined
+  readonly after?: string | undefined
+}
+
+/** In the order in which they are shown. */
+export const differenceKinds = ["number", "text", "data", "link", "layout"] as const
+
+/** `before` or `after` is empty for something that was added or removed. */
+export type ChangedValue = {
+  readonly kind: (typeof differenceKinds)[number]
+  readonly before: string
+  readonly after: string
+}
+
+/** Changes that first show at the same step. `otherPages` have some of them too. */
+export type DifferenceGroup = Scene & {
+  readonly changes: readonly ChangedValue[]
+  readonly omittedChanges: number
+  readonly otherPages: readonly string[]
+}
+
+/** The whole result, which the agent keeps beside the screenshots. */
+export type ExplorationReport = {
+  readonly summary: ExplorationSummary
+  readonly findings: readonly (ExplorationFinding & Scene)[]
+  readonly differences: readonly DifferenceGroup[]
+  readonly pages: readonly string[]
+  readonly submittedForms: number
+  /** Forms that refused every attempt, so that nothing behind them was explored. */
+  readonly refusedForms: readonly { readonly page: string; readonly fields: readonly string[] }[]
+  /** The method and path of each distinct request. */
+  readonly requests: readonly string[]
+  /** Other hosts whose scripts or styles the pages asked for in vain. */
+  readonly blockedHosts: readonly string[]
+}
+
+/** `because` continues "not explored, because". */
+export type ExplorationResult =
+  | ({ readonly kind: "explored" } & ExplorationSummary)
+  | { readonly kind: "skipped"; readonly because: string }

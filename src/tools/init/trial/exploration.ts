@@ -1,0 +1,58 @@
+import { findBrowser, installBrowser } from "../../../agent/browser/find-browser.ts"
+import { type Built, explorationSpec } from "../../../core/exploration/spec.ts"
+import { Stage, type StageOptions } from "../../../installation/exploration/stage.ts"
+import { errorText } from "../../../lib/error-text.ts"
+import type { Found } from "../found.ts"
+
+const trialSteps = 30
+
+/** The values are committed, so a random secret is replaced by one that nobody can take for a real one. */
+export const standInsOf = (
+  { services = [] }: Found,
+  values: Readonly<Record<string, string>>,
+): Found["explore"] => ({
+  services: services.map(({ name }) => name),
+  env: Object.fromEntries(
+    Object.entries(values).map(([name, value]) => [
+      name,
+      value
+        .replace(/^[\da-f]{64}$/, "0123456789abcdef".repeat(4))
+        .replace(/(?<=^base64:).{43}/, "A".repeat(43)),
+    ]),
+  ),
+})
+
+/** Explores the release briefly. `verdict` says how far that got, or why it is not enabled. */
+export async function tryExploration(
+  built: Built,
+  options: Pick<StageOptions, "artifactsIn" | "engine" | "hidden">,
+  report: (progress: string) => void,
+): Promise<{ readonly works: boolean; readonly verdict: string }> {
+  const { explore } = built.policy
+  const disabled = (because: string) => ({
+    works: false,
+    verdict: `Releases will not be explored in a browser, because ${because}. See docs/analysis/exploration.md`,
+  })
+  if (!explore || "problem" in findBrowser()) return disabled(`there is none; ${installBrowser}`)
+  report("Exploring it in a browser")
+  const { candidate, settings } = explorationSpec(built, built, { ...explore, steps: trialSteps })
+  await using stage = new Stage(settings, {
+    ...options,
+    log: () => undefined,
+    signal: new AbortController().signal,
+  })
+  try {
+    const { run, signIn, submittedForms } = await stage.record({ ...candidate, name: "the application" })
+    const pages = new Set(run.observations.map(({ page }) => page)).size
+    if (run.controls.length === 0 && run.observations.every(({ boxes }) => boxes.length === 0))
+      return disabled("its first page has no link, button or form")
+    const reach = `it ${signIn === "succeeded" ? "signed in, " : ""}opened ${pages} ${pages === 1 ? "page" : "pages"} and submitted ${submittedForms} ${submittedForms === 1 ? "form" : "forms"}`
+    const advice = signIn === "failed" ? " It could not sign in: set explore.seed and explore.account." : ""
+    return {
+      works: true,
+      verdict: `A browser will explore each release. In a short trial, ${reach}.${advice}`,
+    }
+  } catch (error) {
+    return disabled(errorText(error))
+  }
+}

@@ -1,6 +1,7 @@
 // Papi: a small HTTP service, the application of the demo. `flaw` is what a bad commit changes.
 import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
+import { text } from "node:stream/consumers"
 
 const { flaw, speed } = JSON.parse(readFileSync(new URL("./papi.json", import.meta.url), "utf8"))
 const release = process.env.IMMUNITY_RELEASE ?? "none"
@@ -26,12 +27,34 @@ const pages = new Map([
   ],
 ])
 
+const reviews = []
+const escaped = (text) => text.replace(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`)
+
+async function reviewsPage(request, response) {
+  if (request.method === "POST") {
+    const form = new URLSearchParams(await text(request))
+    // The form has no field `body`, so this version thanks the visitor and saves nothing.
+    const review = form.get(flaw === "form" ? "body" : "review")
+    if (review) reviews.unshift(review.slice(0, 200))
+    reviews.splice(20)
+    return response.writeHead(303, { location: "/reviews?thanks" }).end()
+  }
+  response.writeHead(200, { "content-type": "text/html; charset=utf-8", "x-release": release })
+  response.end(`<!doctype html><html lang="en"><title>Reviews</title>
+<body style="font: 1.5rem system-ui; margin: 3rem"><h1>Reviews</h1>
+${request.url.endsWith("?thanks") ? "<p>Thank you for your review.</p>" : ""}
+<form method="post"><label>Your review <input name="review"></label> <button>Send</button></form>
+<ul>${reviews.map((review) => `<li>${escaped(review)}</li>`).join("")}</ul></html>`)
+}
+
 const server = createServer((request, response) => {
   const answer = (status, body) => {
     response.writeHead(status, { "content-type": "application/json", "x-release": release })
     response.end(JSON.stringify(body))
   }
   if (request.url === "/healthz") return answer(200, { ok: true })
+  if (request.url.startsWith("/reviews"))
+    return reviewsPage(request, response).catch(() => response.destroy())
   if (request.method === "GET" && pages.has(request.url)) {
     response.writeHead(200, { "content-type": "text/html; charset=utf-8", "x-release": release })
     return response.end(`<!doctype html><html lang="en"><title>Papi</title>${pages.get(request.url)}</html>`)

@@ -56,6 +56,7 @@ async function removeOthers(
     return refused(
       `a job for ${app} is still running on this server and may need its artifacts; retry when it finishes`,
     )
+  if (keep.length === 0) await jobs.explorations.forget(app)
   const isInGroup = (digest: Digest): boolean => groups?.uses(digest) ?? false
   return prune({ agentState: state, clock, artifacts: transfer, isInGroup }, app, keep)
 }

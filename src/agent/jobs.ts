@@ -17,6 +17,7 @@ import type { AgentJob } from "../ports/agent.ts"
 import type { Trees } from "../ports/artifacts.ts"
 import type { Builder } from "../ports/builder.ts"
 import type { Clock } from "../ports/clock.ts"
+import type { Explorer } from "../ports/explorer.ts"
 import type { Log } from "../ports/log.ts"
 import type { NodeRuntimes } from "../ports/node-runtimes.ts"
 import type { JobPriority, Sandbox } from "../ports/sandbox.ts"
@@ -25,6 +26,7 @@ import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts
 import { findBrowser, installBrowser } from "./browser/find-browser.ts"
 import { runBuild, untar } from "./build-job.ts"
 import { configVariables, secretValues } from "./config-variables.ts"
+import { Explorations } from "./explorations.ts"
 import { JobQueue, type Priority } from "./job-queue.ts"
 import { JobRecords, logPath } from "./job-records.ts"
 import { failingLine, LogFile } from "./log-file.ts"
@@ -46,6 +48,8 @@ export type JobParts = {
   /** Absent: `low`. */
   readonly jobPriority?: JobPriority | undefined
   readonly hasArtifacts?: (app: AppName) => boolean
+  /** Absent where releases cannot run in a throwaway environment. */
+  readonly explorer?: Explorer | undefined
   /** Absent: nothing is logged. */
   readonly log?: Log | undefined
 }
@@ -76,8 +80,9 @@ const stopTimeoutMs = 2_000
 const browserRetryMs = 30_000
 const maxSource = 1024 ** 3
 
-/** Builds and tests: each has one outcome under its name, and runs confined with its log on disk. */
+/** Builds, tests and explorations: each has one outcome under its name, and runs confined with its log on disk. */
 export class Jobs {
+  readonly explorations: Explorations
   readonly #parts: JobParts
   readonly #built: Built
   readonly #ended: () => void
@@ -99,6 +104,7 @@ export class Jobs {
     this.#parts = parts
     this.#records = new JobRecords(parts.dir, "jobs")
     this.#queue = new JobQueue(parts.jobSlots)
+    this.explorations = new Explorations(parts.dir, parts.explorer)
     this.#built = built
     this.#ended = ended
     this.#packages = new PackageCache(join(parts.dir, "packages"), parts.artifacts)
@@ -185,7 +191,7 @@ export class Jobs {
 
   /** Whether a job can run only once the commit's source has been sent again. */
   async needsSource(app: AppName, spec: ConfinedJob): Promise<boolean> {
-    if ("browser" in spec || this.#isKnown(spec.id)) return false
+    if (usesBrowser(spec) || this.#isKnown(spec.id)) return false
     if (spec.kind === "build") return !existsSync(this.#source(app, spec.commit))
     const isLacking = (await this.#parts.artifacts.lacks?.(spec.digest)) ?? false
     return isLacking && !existsSync(this.#source(app, commitOf(spec.release)))
@@ -230,13 +236,19 @@ export class Jobs {
   async #carryOut(active: ActiveJob): Promise<void> {
     const { job, spec, url, cancellation } = active
     // A job without a record, such as a browser check or a queued one, is requested again after a restart.
-    if (!("browser" in spec)) {
+    if (!usesBrowser(spec)) {
       const starts = (this.#records.get(job.id)?.starts ?? 0) + 1
       await this.#records.save({ ...job, starts, isRepeatable: spec.kind === "build" })
     }
-    const log = new LogFile(logPath(this.#parts.dir, job.id), secretValues(spec))
+    const log = new LogFile(
+      logPath(this.#parts.dir, job.id),
+      spec.kind === "explore" ? [] : secretValues(spec),
+    )
     const workspace = join(this.#work, job.id)
-    this.#parts.log?.info(logFieldsOf(active), `a ${spec.kind} started`)
+    this.#parts.log?.info(
+      logFieldsOf(active),
+      `${spec.kind === "explore" ? "an" : "a"} ${nameOf(spec)} started`,
+    )
     const signal = AbortSignal.any([this.#stop.signal, cancellation.signal])
     const outcome = await this.#outcomeOf(job.app, spec, workspace, url, log, signal)
     log.close()
@@ -264,8 +276,8 @@ export class Jobs {
     }
     if (outcome.kind === "built") await this.#built(job.app, outcome.digest)
     if (outcome.kind === "failed")
-      this.#parts.log?.warn(fields, `the ${spec.kind} failed: ${outcome.because}`)
-    else this.#parts.log?.info(fields, `the ${spec.kind} succeeded`)
+      this.#parts.log?.warn(fields, `the ${nameOf(spec)} failed: ${outcome.because}`)
+    else this.#parts.log?.info(fields, `the ${nameOf(spec)} succeeded`)
     await this.#end(job, outcome)
   }
 
@@ -296,6 +308,13 @@ export class Jobs {
     signal: AbortSignal,
   ): Promise<JobOutcome | BrowserOutcome> {
     try {
+      if (spec.kind === "explore")
+        return await this.explorations.run(
+          app,
+          spec,
+          (text) => log.write(Buffer.from(`immunity: ${text}\n`)),
+          signal,
+        )
       await createJobFolder(workspace)
       if ("browser" in spec) {
         const { sandbox, path } = this.#parts
@@ -422,7 +441,14 @@ export class Jobs {
 }
 
 const priorityOf = (spec: ConfinedJob): Priority =>
-  spec.kind === "build" && spec.hotfix ? "hotfix" : spec.kind
+  spec.kind === "build" && spec.hotfix ? "hotfix" : spec.kind === "test" ? "test" : "build"
+
+const usesBrowser = (
+  spec: ConfinedJob,
+): spec is Extract<ConfinedJob, { browser: unknown } | { kind: "explore" }> =>
+  "browser" in spec || spec.kind === "explore"
+
+const nameOf = ({ kind }: ConfinedJob): string => (kind === "explore" ? "exploration" : kind)
 
 const logFieldsOf = ({ job, spec }: ActiveJob) => ({
   release: spec.kind === "build" ? spec.commit : spec.release,

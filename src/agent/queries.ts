@@ -21,7 +21,7 @@ const queryTimeoutMs = 180_000
 export function queries(
   context: AgentContext,
   monitor: InstanceMonitor,
-): Pick<Agent, "observe" | "counters" | "news" | "log"> {
+): Pick<Agent, "observe" | "counters" | "news" | "log" | "explorationFile"> {
   const { compute, state, changeSignal, groups, tasks, secrets, router, governor } = context
   const changes = new Changes()
   const reports = batched(context, (_, limit) => observe(context, monitor, limit))
@@ -34,6 +34,9 @@ export function queries(
       const { count } = changeSignal
       return changes.since(since, await reports.request([], signal), count)
     },
+    explorationFile: async (app, job, name) => ({
+      base64: await context.jobs.explorations.read(app, job, name),
+    }),
     async log(of, from, limit, signal) {
       await governor.admitQuery()
       signal.throwIfAborted()

@@ -41,7 +41,7 @@ export type ApiParts = {
   readonly token: string
   readonly users?: UserDirectory | undefined
   readonly exposure?: Exposure | undefined
-  readonly traffic: Pick<TrafficHistory, "read">
+  readonly traffic: Pick<TrafficHistory, "read" | "readUsage">
   readonly source: Pick<CommitSource, "commits">
   /** The public URL of the web UI. */
   readonly publicUrl?: (() => string) | undefined

@@ -17,6 +17,7 @@ import { commandRoutes } from "./routes/commands.ts"
 import { comparisonRoutes } from "./routes/comparisons.ts"
 import { errorsRoute } from "./routes/errors.ts"
 import { eventRoutes } from "./routes/events.ts"
+import { explorationRoutes } from "./routes/exploration.ts"
 import { formRoute } from "./routes/forms.ts"
 import { killSwitchRoutes } from "./routes/kill-switch.ts"
 import { loginRoutes } from "./routes/login.ts"
@@ -106,6 +107,7 @@ export async function createApi(parts: ApiParts): Promise<FastifyInstance> {
   readRoutes(api, parts, lists)
   recordRoute(api, parts)
   errorsRoute(api, parts)
+  explorationRoutes(api, parts)
   comparisonRoutes(api, parts)
   replayRoute(api, parts)
   commandRoutes(api, parts)

@@ -100,6 +100,10 @@ export function printRollout(
     for (const promise of migration.shared) line(`  data     ${promise}`)
     if (migration.noWayBack) line(`  rollback is not possible: ${migration.noWayBack}`)
   }
+  if (view.exploration) {
+    const { sentence, job } = view.exploration
+    line(`  browser  ${sentence}${job === undefined ? "" : `; its output: immunity logs ${job}`}`)
+  }
   if (view.releaseCommand) {
     const { job, passed } = view.releaseCommand
     line(

@@ -1,6 +1,7 @@
 import { evolveBisection } from "./evolve/bisection.ts"
 import { metered } from "./evolve/cost.ts"
 import { evolveDrill } from "./evolve/evolve-drill.ts"
+import { evolveExploration } from "./evolve/evolve-exploration.ts"
 import { evolveExternal } from "./evolve/evolve-external.ts"
 import { evolveGroups } from "./evolve/evolve-groups.ts"
 import { evolveHooks } from "./evolve/evolve-hooks.ts"
@@ -54,6 +55,11 @@ function happened(app: Application, recorded: Recorded): Application {
     case "analysis-ended":
     case "analysis-rollback":
       return evolveExternal(app, event, recorded)
+    case "exploration-started":
+    case "exploration-ended":
+    case "exploration-halted":
+    case "exploration-passed":
+      return evolveExploration(app, event, at)
     case "app-removed":
       return removed(app, { at, by, reason: event.reason })
     case "app-cleared":
@@ -388,7 +394,12 @@ function queued(
     queuedAt: at,
     startedAt: undefined,
     endedAt: undefined,
-    phase: { name: "queued", since: at, gate: event.gate },
+    phase: {
+      name: "queued",
+      since: at,
+      gate: event.gate,
+      ...(event.explores && { exploration: { for: "result" } }),
+    },
     hadTraffic: false,
     ...(event.restores === undefined
       ? { purpose: event.bisects ? "bisect" : "deploy", major: event.major, migrations: event.migrations }

@@ -23,6 +23,7 @@ import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
 import { detectStaleJournal } from "./operations/stale-journal.ts"
 import { touchesDependencies } from "./releases/major.ts"
 import { migrationsIn } from "./releases/migrations.ts"
+import { endExploration, runningExplorations } from "./rollout/explore.ts"
 import { abandonReleaseCommand, endReleaseCommand } from "./rollout/release-command.ts"
 import { changesAlerts } from "./state/alerts.ts"
 import { type Application, type Instance, type Region, type Source, sameSource } from "./state/application.ts"
@@ -175,6 +176,7 @@ export function awaitedJobs(app: Application): ReadonlySet<JobId> {
   for (const { job, answer } of app.hooks ?? []) if (!answer) awaited.add(job)
   for (const { job, passed } of app.drill?.tests ?? []) if (passed === undefined) awaited.add(job)
   for (const { job } of activeRuns(app)) awaited.add(job)
+  for (const { job } of runningExplorations(app)) awaited.add(job.id)
   return awaited
 }
 
@@ -207,6 +209,7 @@ function jobEnded(draft: Draft, fact: Extract<Fact, { type: "job-ended" }>): und
   }
   endReleaseCommand(draft, fact.job, outcome)
   endRun(draft, fact)
+  endExploration(draft, fact.job, outcome)
   rollbackHookEnded(draft, fact.job, outcome)
   drillTestEnded(draft, fact.job, outcome)
   hookResponded(draft, fact.job, outcome)

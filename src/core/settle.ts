@@ -16,6 +16,7 @@ import { finishRemoval } from "./operations/remove.ts"
 import { beginRestore } from "./operations/restore.ts"
 import { mayContract, reportContractWait } from "./releases/migrations.ts"
 import { progress, startProvisioning } from "./rollout/advance.ts"
+import { awaitsExploration } from "./rollout/explore.ts"
 import { followMaintenance } from "./rollout/maintenance.ts"
 import { followOutage } from "./rollout/outage-hold.ts"
 import { cancelBlockedRecreate, mayRecreate } from "./rollout/recreate.ts"
@@ -83,6 +84,7 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
     const because = "its configuration was reverted"
     return draft.conclude({ type: "rollout-cancelled", rollout: rollout.number, because }, because)
   }
+  if (awaitsExploration(draft, rollout, region)) return
   const contract = reportContractWait(draft, rollout)
   if (gate && !rollout.approval) {
     if (draft.at >= gate.expiresAt) {

@@ -36,6 +36,7 @@ import { runEffects } from "./operations/runs.ts"
 import { scheduleTimes } from "./operations/scheduled-commands.ts"
 import { buildVariables, testVariables } from "./releases/job-variables.ts"
 import { contractWait } from "./releases/migrations.ts"
+import { explorationEffects, runningExplorations } from "./rollout/explore.ts"
 import { cookieKeyOf, reachablePools } from "./rollout/reachable-pools.ts"
 import { isRehearsed } from "./rollout/rehearsal.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
@@ -80,6 +81,7 @@ const effectsOfAll = (app: Application): readonly Effect[] => [
   ...hookEffects(app),
   ...releaseCommandEffects(app),
   ...runEffects(app),
+  ...explorationEffects(app),
   ...active(app).flatMap((rollout) => [
     ...tests(app, rollout),
     ...rehearsals(app, rollout),
@@ -540,6 +542,7 @@ function testAction(
 
 function wakeTimes(app: Application, now: Instant): readonly Instant[] {
   const times: Instant[] = [...hookTimes(app), ...scheduleTimes(app, now)]
+  times.push(...runningExplorations(app).map(({ job }) => job.deadline))
   const end = previewEnd(app)
   if (end !== undefined) times.push(end)
   if (app.drill && !app.drill.result) times.push(drillDeadline(app, app.drill))

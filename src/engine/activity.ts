@@ -5,6 +5,7 @@ import { activeRuns } from "../core/operations/runs.ts"
 import type { Application } from "../core/state/application.ts"
 import { stableIn } from "../core/state/places.ts"
 import { isExperimenting } from "../core/state/suspicion.ts"
+import { needsOperator } from "../core/status/operator-actions.ts"
 
 /** Frequently needed facts of an application, cached so that its state need not be unpacked for them. */
 export type Activity = {
@@ -38,7 +39,7 @@ const isUnderWay = (state: Application): boolean =>
     ))
 
 /** An approval may take days; the rollout's deadline still wakes the engine. */
-function awaitsOperator(state: Application, rollout: number): boolean {
-  const { phase, approval } = state.rollouts[rollout] ?? {}
-  return phase?.name === "queued" && phase.gate !== undefined && !approval
+function awaitsOperator(state: Application, number: number): boolean {
+  const rollout = state.rollouts[number]
+  return rollout?.phase.name === "queued" && needsOperator(rollout)
 }

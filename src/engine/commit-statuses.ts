@@ -1,6 +1,7 @@
 import { evolve } from "../core/evolve.ts"
 import { commitOf } from "../core/model/configuration.ts"
 import type { RolloutNumber } from "../core/model/ids.ts"
+import { explorationClause } from "../core/releases/exploration.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Recorded } from "../core/state/events.ts"
 import { type Rollout, regionPolicy, terminal } from "../core/state/rollout.ts"
@@ -49,12 +50,13 @@ function statusesOfRollouts(app: Application, events: readonly Recorded[]): read
     const [before, rollout] = [app.rollouts[number], after.rollouts[number]]
     if (!rollout || rollout.purpose === "bisect" || (before && wordFor(before) === wordFor(rollout)))
       return []
+    const explored = rollout.phase.name === "succeeded" && explorationClause(after, rollout)
     const status = {
       commit: commitOf(rollout.release),
       context: `immunity/${app.app}/${rollout.region}`,
       state: stateOf(rollout),
       ...waitingOf(rollout),
-      description: `${wordFor(rollout)}: ${recorded.because}`,
+      description: `${wordFor(rollout)}: ${explored ? `${explored}; ` : ""}${recorded.because}`,
       ...(rollout.startedAt === undefined ? {} : { deployment: deploymentOf(after, rollout) }),
     }
     return [{ recorded, status }]
@@ -83,6 +85,7 @@ function stateOf({ phase }: Rollout): CommitStatus["state"] {
 }
 
 function waitingOf({ phase }: Rollout): Pick<CommitStatus, "waiting"> {
-  if (phase.name === "queued") return { waiting: "queued" }
+  if (phase.name === "queued")
+    return { waiting: phase.exploration?.for === "acceptance" ? "halted" : "queued" }
   return phase.name === "holding" && phase.hold.why === "halted" ? { waiting: "halted" } : {}
 }

@@ -3,6 +3,7 @@ import { evolve } from "../core/evolve.ts"
 import { describeExternal } from "../core/external/describe.ts"
 import { type AppName, type ReleaseId, type RolloutNumber, shortCommit } from "../core/model/ids.ts"
 import { gitHosts, type NotifyPolicy, type Topic } from "../core/model/policy.ts"
+import { explorationClause } from "../core/releases/exploration.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
 import { headRelease, newestRelease } from "../core/state/newest-release.ts"
@@ -84,7 +85,10 @@ function detailsOf(app: Application, event: Event, said: string): string | undef
     (event.type === "abort-started" && event.automatic) ||
     (event.type === "held" && event.hold.why === "halted")
   const hasPassed = event.type === "rollout-succeeded"
-  return rollout && (isStopped || hasPassed) ? summarize(accountOf(app, rollout), said, hasPassed) : undefined
+  if (!rollout || !(isStopped || hasPassed || event.type === "exploration-halted")) return undefined
+  const explored = hasPassed && explorationClause(app, rollout)
+  const others = summarize(accountOf(app, rollout), said, hasPassed)
+  return explored ? joinSentences([`It was ${explored}`, others]) : others
 }
 
 /** A step for programs, to each of their targets. */
@@ -146,7 +150,11 @@ function topicOf(event: Event): Topic | undefined {
     case "alert-ended":
       return event.alert.topic
     case "rollout-queued":
-      return event.gate ? "gate" : event.restores ? "rollback" : undefined
+      return event.gate && !event.explores ? "gate" : event.restores ? "rollback" : undefined
+    case "exploration-passed":
+      return event.gate === "opened" ? "gate" : undefined
+    case "exploration-halted":
+      return "halt"
     case "analysis-ended":
       return (
         {
@@ -250,6 +258,8 @@ function sentenceOf(app: Application, recorded: Recorded): string {
 const labels: Partial<Record<Event["type"], string>> = {
   "contract-held": "contract migration waiting",
   "drill-ended": "drill failed",
+  "exploration-halted": "halted",
+  "exploration-passed": "waiting for approval",
   "hook-responded": "hook failed",
   "capacity-lacking": "waiting for capacity",
   "servers-ahead": "journal out of date",

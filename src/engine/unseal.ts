@@ -18,6 +18,7 @@ export function unsealed<T extends Pick<InstanceSpec, "configuration">>(
 }
 
 export function unsealedJob(sealer: Sealer, app: string, job: JobSpec): JobSpec {
+  if (job.kind === "explore") return job
   if (job.kind !== "task") return unsealed(sealer, app, job)
   const secrets = secretKeys(job.instance.configuration?.values ?? {})
   return { ...job, instance: unsealed(sealer, app, job.instance), secrets }

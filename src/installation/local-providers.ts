@@ -85,6 +85,12 @@ export function localProviders(options: LocalOptions): LocalProviders {
   }
 }
 
+/** The socket of an engine that responds, if there is one. `chosen`: the only one to try. */
+export async function engineSocket(chosen?: string): Promise<string | undefined> {
+  if (chosen === noEngine) return undefined
+  return findEngine(chosen === undefined ? engineSockets(process.env) : [chosen]).catch(() => undefined)
+}
+
 /** The file in an agent's folder that names the socket of its container engine. */
 export const engineFile = "engine-socket"
 

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs"
-import { join, resolve } from "node:path"
+import { dirname, join, resolve } from "node:path"
 import { artifactFolder } from "../agent/artifacts.ts"
 import { processSandbox } from "../agent/confine.ts"
 import { replicaRouter } from "../agent/replica-router.ts"
@@ -10,12 +10,14 @@ import type { GatewayMetrics } from "../core/model/policy.ts"
 import type { ComputeChoice } from "../installation/compute-choice.ts"
 import { containerProviders } from "../installation/container-providers.ts"
 import { agentFolderMode, keyIn, makeFolder, ownArgv, toolPath } from "../installation/folders.ts"
-import { localProviders } from "../installation/local-providers.ts"
+import { engineSocket, localProviders } from "../installation/local-providers.ts"
 import { recordPlatform } from "../installation/platform-record.ts"
+import { dataDir } from "../lib/api-client.ts"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
 import { program } from "../lib/version.ts"
 import type { Builder } from "../ports/builder.ts"
+import type { Explorer } from "../ports/explorer.ts"
 import type { RouterConnection } from "../ports/router.ts"
 import type { JobPriority } from "../ports/sandbox.ts"
 import { machineImageBuilder, processBuilder } from "../providers/builder/index.ts"
@@ -116,6 +118,7 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
     log: logTo(process.stdout.fd),
     sandbox: processSandbox,
     ...providers,
+    explorer: explorerFor(options),
     routing:
       identity || routerDir === undefined
         ? replicaIn(routerDir ?? join(dir, "router"), options, pod)
@@ -125,6 +128,20 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
   await pod?.close()
   // Open streams of instances would keep the process alive, but the agent's own work is done.
   process.exit(0)
+}
+
+/** It is loaded only when a release is explored. */
+function explorerFor({ dir, compute, jobPriority = "low" }: AgentOptions): Explorer | undefined {
+  if (compute.kind !== "process" && compute.kind !== "docker") return undefined
+  return async (spec, options) => {
+    const { explore } = await import("../installation/exploration/explore.ts")
+    // The data folder lies above that of a local agent.
+    const hidden = [dataDir(), dirname(resolve(dir)), resolve(dir)].filter(
+      (folder) => folder.split("/").length > 2,
+    )
+    const engine = await engineSocket(compute.socket)
+    return explore(spec, { ...options, artifactsIn: resolve(dir), engine, hidden, priority: jobPriority })
+  }
 }
 
 type Providers = Pick<RunAgent, "artifacts" | "runtimes" | "transfer" | "builder" | "compute"> & {

@@ -168,6 +168,13 @@ export interface Agent extends RouterFiles {
     signal: AbortSignal,
   ): Promise<Released | { readonly kind: "refused"; readonly because: string }>
   counters(apps: readonly AppName[], signal: AbortSignal): Promise<RouterCounters>
+  /** The report of an exploration or one of its screenshots; `base64` is absent if the server does not keep it. */
+  explorationFile?(
+    app: AppName,
+    job: JobId,
+    name: string,
+    signal: AbortSignal,
+  ): Promise<{ readonly base64?: string | undefined }>
   /** The log of a job or an instance from a byte on. `next` is the next byte; `ended`: no more will come. */
   log(
     of: { readonly job: JobId } | { readonly instance: InstanceId },

@@ -7,6 +7,7 @@ import type { SessionResponse } from "../core/model/session.ts"
 import type { JobSpec, RouteSpec } from "../core/state/effects.ts"
 import type { AgentChanges } from "../ports/agent.ts"
 import { BrowserPages } from "../ports/browser-pages.ts"
+import { ExploreSettings } from "../ports/explore-settings.ts"
 import { PodFields } from "../ports/pod-fields.ts"
 import { SessionFields } from "../ports/session-schemas.ts"
 import { type Reader, refined } from "./readers.ts"
@@ -156,6 +157,8 @@ const testJob = {
 /** Contents by a name that becomes part of a file name. */
 const files = Type.Record(Type.String({ pattern: "^[\\w-][\\w.-]{0,252}$" }), Type.String(), only)
 
+const ExploredRelease = Type.Object({ digest, run: Run, prepare: Type.Array(command, { maxItems: 2 }) }, only)
+
 const Job = Type.Union([
   Type.Object({
     kind: Type.Literal("build"),
@@ -182,6 +185,16 @@ const Job = Type.Union([
     instance: Type.Object({ ...Instance.properties, id, session: Type.Optional(SessionFields) }, only),
     secrets: jobVariables.secrets,
     series: Type.Optional(id),
+  }),
+  Type.Object({
+    kind: Type.Literal("explore"),
+    id,
+    server: text,
+    timeout: whole,
+    release,
+    candidate: ExploredRelease,
+    baseline: ExploredRelease,
+    settings: ExploreSettings,
   }),
   Type.Object({ ...testJob, command: text, browser: Type.Optional(Type.Never()) }),
   Type.Object({

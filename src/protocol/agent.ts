@@ -1,5 +1,6 @@
 import { Type } from "typebox"
 import type { Agent } from "../ports/agent.ts"
+import { explorationFilePattern } from "../ports/explorer.ts"
 import * as schemas from "./agent-schemas.ts"
 import type { AdaptedMethod } from "./legacy/agent-methods.ts"
 import { type Reader, report } from "./readers.ts"
@@ -101,6 +102,16 @@ export const agentMethods: AgentMethods = {
     endpoint: "POST /v1/access-log",
     parameters: [app, ["from", checked(schemas.whole)]],
     response: checked(Type.Object({ text: Type.String(), next: Type.Number() })),
+  },
+  explorationFile: {
+    endpoint: "POST /v1/exploration-file",
+    parameters: [
+      app,
+      ["job", checked(schemas.id)],
+      ["name", checked(Type.String({ pattern: explorationFilePattern }))],
+    ],
+    response: checked(Type.Object({ base64: Type.Optional(Type.String()) })),
+    kind: "query",
   },
   exportCertificates: {
     endpoint: "GET /v1/certificates",

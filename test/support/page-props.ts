@@ -27,6 +27,7 @@ export function pageProps(state: Application, now = 1): Props {
     asking: 1,
     urls: new Map(),
     errors: [],
+    exploration: { unreached: [] },
     log: undefined,
     url: "",
     traffic: trafficView(state, []),

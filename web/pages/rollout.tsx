@@ -10,6 +10,7 @@ import { formatDuration } from "../words.ts"
 import { Coverage, Findings } from "./rollout/account.tsx"
 import { ChangeList, ErrorList } from "./rollout/causes.tsx"
 import { Checks, Details, Migration } from "./rollout/details.tsx"
+import { Exploration } from "./rollout/exploration.tsx"
 import { Funnel } from "./rollout/funnel.tsx"
 import { Incident } from "./rollout/incident.tsx"
 import { Progress } from "./rollout/progress.tsx"
@@ -42,6 +43,7 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
       </div>
       <Status {...props} />
       <Findings {...props} />
+      <Exploration {...props} />
       {isRunning && <Progress {...props} />}
       <Coverage {...props} />
       {hasFailed && <Incident {...props} />}

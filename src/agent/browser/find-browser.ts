@@ -1,10 +1,17 @@
 import { accessSync, constants, statSync } from "node:fs"
 import { resolve } from "node:path"
 
-const names: readonly string[] = ["chromium", "google-chrome", "google-chrome-stable", "chromium-browser"]
+/** The headless shell comes first, because it needs the least time and memory. */
+const names: readonly string[] = [
+  "chromium-headless-shell",
+  "chromium",
+  "google-chrome",
+  "google-chrome-stable",
+  "chromium-browser",
+]
 
 export const installBrowser =
-  "install Chromium (on Debian: apt-get install chromium), or set IMMUNITY_BROWSER to the path of Chromium or Chrome"
+  "install Chromium (on Debian: apt-get install chromium-headless-shell), or set IMMUNITY_BROWSER to the path of Chromium or Chrome"
 
 export type BrowserLookup = { readonly executable: string } | { readonly problem: string }
 

@@ -1,7 +1,15 @@
 import type { ConfigurationView } from "./configuration.ts"
 import type { Changes, Chart, Funnel, LogsView, Progress, ReleaseRow, SignalTable } from "./dashboard.ts"
 import type { LoggedErrorView, RecordView, ReplayView, SuggestedMetric } from "./record-view.ts"
-import type { AppSummary, AppView, InstanceView, RolloutView, ServerView, TimelineEntry } from "./views.ts"
+import type {
+  AppSummary,
+  AppView,
+  ExplorationDetails,
+  InstanceView,
+  RolloutView,
+  ServerView,
+  TimelineEntry,
+} from "./views.ts"
 
 /** The data of the layout that all pages share. */
 export type Frame = {
@@ -34,6 +42,7 @@ export type PageData = {
     funnel: Funnel | undefined
     suggestedMetrics: readonly SuggestedMetric[]
     changes: Changes
+    exploration: ExplorationDetails
     errors: readonly LoggedErrorView[]
     log: { instance: string; lines: readonly string[] } | undefined
     url: string

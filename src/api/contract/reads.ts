@@ -6,6 +6,7 @@ import { RollbackPlan } from "./rollback-plan.ts"
 import {
   AppSummary,
   AppView,
+  ExplorationDetails,
   InstanceView,
   KillSwitchView,
   RolloutView,
@@ -100,6 +101,19 @@ export const reads = {
     path: "/v1/apps/{app}/rollouts/{n}/errors",
     summary: "List the errors that a rollout's instances logged, new errors first",
     response: Type.Array(LoggedErrorView),
+  },
+  exploration: {
+    method: "get",
+    path: "/v1/apps/{app}/rollouts/{n}/exploration",
+    summary: "Get the report of the exploration of a rollout's release",
+    response: ExplorationDetails,
+  },
+  screenshot: {
+    method: "get",
+    path: "/v1/apps/{app}/rollouts/{n}/screenshot",
+    summary: "Get a screenshot of an exploration",
+    query: { name: "a name from the report, such as 12-after.jpg" },
+    type: "image/jpeg",
   },
   proof: {
     method: "get",

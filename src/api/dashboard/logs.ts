@@ -67,6 +67,8 @@ function sourcesIn(events: readonly Recorded[]): readonly LogSource[] {
       }
       case "verifying-started":
         return event.tests.map(({ job, name }) => inRollout(event.rollout, "test", job, name))
+      case "exploration-started":
+        return event.job ? inRollout(event.rollout, "test", event.job.id, "Exploration") : []
       case "test-repeated":
         return inRollout(event.rollout, "test", event.again, `${testOf(event.job)} (retry)`)
       case "release-command-started":

@@ -47,6 +47,7 @@ function stepsOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean):
 
 function stateOf({ phase }: Rollout): TrackerStep["state"] {
   if (phase.name === "succeeded") return "done"
+  if (phase.name === "queued" && phase.exploration?.for === "result") return "current"
   if (phase.name === "queued" || phase.name === "holding") return "waiting"
   return underway(phase) ? "current" : "stopped"
 }
@@ -71,7 +72,9 @@ function planOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean): 
     hasStarted,
     durationMs,
   })
-  const hasGate = events.some((event) => event.type === "rollout-queued" && event.gate)
+  const isWaived = events.some((event) => event.type === "exploration-passed" && event.gate === "waived")
+  const hasGate = !isWaived && events.some((event) => event.type === "rollout-queued" && event.gate)
+  const isExploring = rollout.phase.name === "queued" && rollout.phase.exploration !== undefined
   const mirrors = has("mirroring-started") || (mirror && !has("mirroring-skipped") && !has("step-started"))
   // A later step begins with starting its additional instances.
   const began = (i: number): boolean =>
@@ -81,8 +84,9 @@ function planOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean): 
         event.step === i,
     )
   return [
-    ...(hasGate ? [step("Approval", true)] : []),
-    step("Start, test", has("rollout-started") || rollout.approval !== undefined),
+    ...(has("exploration-started") || isExploring ? [step("Explore", true)] : []),
+    ...(hasGate ? [step("Approval", !isExploring)] : []),
+    step("Start, test", has("rollout-started") || (rollout.approval !== undefined && !isExploring)),
     ...(mirrors ? [step("Mirror", has("mirroring-started"), analysis)] : []),
     ...rollout.schedule.map((one, i) =>
       step(`${percent(one.weight)} traffic`, began(i), one.analysis ? lengthOf("shifting", analysis) : 0),

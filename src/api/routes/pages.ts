@@ -21,6 +21,7 @@ import { showPage } from "../show-page.ts"
 import { configurationView } from "../views/configuration-view.ts"
 import { suggestedMetrics } from "../views/suggested-metrics.ts"
 import { readErrors } from "./errors.ts"
+import { readExploration } from "./exploration.ts"
 import { readLastLines } from "./log-end.ts"
 import {
   listApps,
@@ -77,10 +78,11 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
       readApp(parts, app),
       progressOf(stateOf(parts, app), rollout, events, parts.engine.conditions(app)),
     ]
-    const [errors, log, changes] = await Promise.all([
+    const [errors, log, changes, exploration] = await Promise.all([
       readErrors(parts, app, rollout.number, events),
       readLastLines(parts, rollout.number, events),
       readChanges(state, rollout),
+      readExploration(parts, state, rollout),
     ])
     const url = `${parts.publicUrl?.() ?? ""}/a/${app}/r/${rollout.number}`
     return {
@@ -93,6 +95,7 @@ export function pageRoutes(api: Api, parts: ApiParts, lists: Lists): void {
       errors,
       log,
       changes,
+      exploration,
       url,
     }
   })

@@ -24,6 +24,7 @@ export function lostProtection(before: Policy, after: Policy): readonly string[]
       ? [`The signal ${code("history")} is turned off.`]
       : []),
     ...(before.rehearsal && !after.rehearsal ? ["Releases are no longer rehearsed."] : []),
+    ...(before.explore && !after.explore ? ["Releases are no longer explored."] : []),
     ...(before.skewProtection !== undefined && after.skewProtection === undefined
       ? ["Version-skew protection is turned off."]
       : []),
@@ -59,6 +60,9 @@ function lostIn(before: RegionPolicy, after: RegionPolicy): readonly string[] {
   const [first, next] = [firstShare(before), firstShare(after)]
   return [
     ...(before.gate && !after.gate ? [`${at}: releases no longer require approval.`] : []),
+    ...(before.gate && !before.gate.when && after.gate?.when
+      ? [`${at}: releases require approval only if their exploration shows a change.`]
+      : []),
     ...(before.gate?.notAuthor && after.gate && !after.gate.notAuthor
       ? [`${at}: authors may approve their own commits.`]
       : []),

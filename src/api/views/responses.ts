@@ -16,7 +16,12 @@ export function responsesOf(app: Application, rollout: Rollout): ResponsesView |
   const accept = metric?.source.type === "answers" ? metric.source.accept : acceptedChanges(app, rollout)
   const verdicts = rollout.lastEvaluation?.verdicts ?? []
   const paths = verdicts.flatMap((verdict) => verdict.paths ?? [])
-  if (!metric && !paths.length && !(regionPolicy(rollout).compare && accept.length)) return undefined
+  if (
+    !metric &&
+    !paths.length &&
+    !((regionPolicy(rollout).compare || rollout.policy.explore) && accept.length)
+  )
+    return undefined
   return {
     compared:
       verdicts.find((known) => [metric?.name ?? "endpoints", rehearsalName].includes(known.metric))?.canary

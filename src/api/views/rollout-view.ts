@@ -28,6 +28,7 @@ import { accountView } from "./account.ts"
 import { consequencesOf } from "./consequences.ts"
 import { costView } from "./cost.ts"
 import { resultView } from "./drills.ts"
+import { explorationView } from "./exploration.ts"
 import { foresightOf } from "./foresight.ts"
 import { hooksOf } from "./hooks.ts"
 import { contractWaitOf, kindOf, migrationOf } from "./migration.ts"
@@ -109,6 +110,7 @@ export function rolloutView(
     window: current && "window" in current ? windowView(current.window, conditions) : undefined,
     ...facts,
     account: accountView(app, rollout, facts),
+    exploration: explorationView(app, rollout),
     failedInstance: failedInstanceOf(rollout, mine),
     hooks: hooksOf(app, rollout.number),
     look: rollout.lastEvaluation && {
@@ -229,7 +231,8 @@ function stateOfStep(rollout: Rollout, events: readonly StoredEvent[], step: num
 function actionsFor(app: Application, rollout: Rollout): string[] {
   const { phase } = rollout
   if (app.removed || app.ahead) return []
-  if (phase.name === "queued") return phase.gate && !rollout.approval ? ["approve", "reject"] : ["halt"]
+  if (phase.name === "queued")
+    return phase.gate && !phase.exploration && !rollout.approval ? ["approve", "reject"] : ["halt"]
   if (phase.name === "holding") {
     const decisions = phase.hold.proposal !== undefined ? ["approve", "reject"] : ["resume"]
     return phase.hold.why === "halted" ? [...decisions, "rollback"] : [...decisions, "halt", "rollback"]
@@ -344,6 +347,7 @@ function titleOrType({ event }: StoredEvent): string {
 
 function waitOf(rollout: Rollout): RolloutSummary["wait"] {
   const { phase } = rollout
+  if (phase.name === "queued" && phase.exploration) return undefined
   if (phase.name === "queued" && phase.gate && !rollout.approval) {
     return {
       for:

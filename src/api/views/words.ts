@@ -90,8 +90,18 @@ export function titleOf(event: Event): string {
       return `Removed from the branch: ${event.commits.map(shortCommit).join(", ")}`
     case "commits-returned":
       return `On the branch again: ${event.commits.map(shortCommit).join(", ")}`
+    case "exploration-started":
+      return `Exploration started, beside ${shortCommit(event.baseline ?? "")}`
+    case "exploration-ended":
+      return event.result.kind === "explored" ? "Explored" : "Not explored"
+    case "exploration-halted":
+      return "Halted by its exploration"
+    case "exploration-passed":
+      return event.gate === "opened" ? "Waiting for approval" : "No finding of the exploration is open"
     case "rollout-queued":
-      return event.gate ? `Waiting for approval in ${event.region}` : `Queued for ${event.region}`
+      return event.gate && !event.explores
+        ? `Waiting for approval in ${event.region}`
+        : `Queued for ${event.region}`
     case "contract-held":
       return `Contract migration waiting: ${event.because}`
     case "older-pools-closed":

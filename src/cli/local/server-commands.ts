@@ -40,7 +40,7 @@ export function addServerCommands(program: Command): void {
     .description("Promote a good release and roll back a bad one on this machine, with real traffic")
     .option(
       "--bad <kind>",
-      "the fault to inject: errors, slow, crash, leak, wrong, button (a dead Buy button), drift or blind (no metrics)",
+      "the fault to inject: errors, slow, crash, leak, wrong, button (a dead Buy button), form (one that stops saving), drift or blind (no metrics)",
     )
     .option("--yes", "do not prompt")
     .option("--json", "print the result as JSON")

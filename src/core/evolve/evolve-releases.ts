@@ -125,7 +125,9 @@ export function released(
   const { configuration } = app
   const base = app.releases[of]
   if (!base) return app
-  const { selected: _selected, reverted: _reverted, migratedIn: _migrated, ...before } = base
+  const { selected: _selected, reverted: _reverted, migratedIn: _migrated, exploration, ...before } = base
+  // An exploration uses no configuration, so its result still holds.
+  const explored = exploration?.result && { exploration }
   const id = configuredRelease(commitOfRelease(before.id), configuration.version)
   // Settings that move to another commit keep their authors, who may not approve them.
   const authors = Object.values(app.releases).flatMap((known) =>
@@ -136,7 +138,14 @@ export function released(
     nextRelease: order + 1,
     releases: {
       ...app.releases,
-      [id]: { ...before, id, order, configuration, configuredBy: [...before.configuredBy, ...authors, by] },
+      [id]: {
+        ...before,
+        ...explored,
+        id,
+        order,
+        configuration,
+        configuredBy: [...before.configuredBy, ...authors, by],
+      },
     },
   }
 }

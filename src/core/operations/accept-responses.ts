@@ -20,6 +20,7 @@ export function acceptResponses(
   if (
     !rollout.policy.signals &&
     !rollout.policy.rehearsal &&
+    !rollout.policy.explore &&
     !release.policy.metrics.some(({ kind }) => kind === "answers")
   )
     return {

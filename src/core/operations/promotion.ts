@@ -128,7 +128,7 @@ export function queue(
       ...(scale ? { scale } : {}),
       ...(major.length > 0 ? { major } : {}),
       ...(migrations ? { migrations } : {}),
-      ...(bisects ? { bisects: true } : {}),
+      ...(bisects ? { bisects: true } : release.policy.explore && { explores: true }),
     },
     bisects
       ? "selected for bisection"

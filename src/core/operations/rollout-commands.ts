@@ -2,6 +2,7 @@ import { blockerOf } from "../conditions/blockers.ts"
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
+import { explorationAdvice, isHaltedByExploration } from "../releases/exploration.ts"
 import { rollbackBarrier } from "../releases/migrations.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { pendingRollback } from "../releases/rollback-target.ts"
@@ -49,6 +50,11 @@ export function approve(
       )
     return applyProposal(draft, rollout, reason)
   }
+  if (isHaltedByExploration(rollout))
+    return refuse(
+      "wrong-phase",
+      `an approval does not accept the findings of an exploration. ${explorationAdvice(draft.state, rollout)}`,
+    )
   if (phase.name !== "queued" || !phase.gate)
     return refuse("wrong-phase", `rollout ${rollout.number} is not waiting for approval; it is ${phase.name}`)
   if (rollout.approval) return refuse("wrong-phase", `already approved by ${rollout.approval.by}`)

@@ -18,6 +18,7 @@ import type { EarnedAction, HookStage, Policy, RegionPolicy } from "../model/pol
 import type { RunResult, SessionSpec } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Alert } from "./alerts.ts"
+import type { Exploration } from "./exploration.ts"
 import type { External } from "./external.ts"
 import type { Rollout, TestRun } from "./rollout.ts"
 import type { ScheduleState } from "./schedules.ts"
@@ -232,6 +233,7 @@ export type Release = {
   readonly subject: string
   readonly author: string
   readonly email: string
+  readonly exploration?: Exploration | undefined
   /** Response changes accepted by operators, in addition to those in the policy. */
   readonly accepted?: readonly string[] | undefined
   /** The branch was rewritten and no longer has its commit. */

@@ -1,4 +1,5 @@
 import type { ConfigValue } from "../model/configuration.ts"
+import type { ExplorationSpec } from "../model/exploration.ts"
 import type {
   AppName,
   CommitId,
@@ -112,6 +113,8 @@ export type JobSpec = {
       /** Tasks of one series never overlap, and have a history of their own. Older agents ignore it. */
       readonly series?: string | undefined
     } & Pick<JobVariables, "secrets">)
+  /** It gets neither configuration nor secrets. Older agents reject it. */
+  | ({ readonly kind: "explore"; readonly release: ReleaseId } & ExplorationSpec)
   | (TestAction &
       JobVariables & {
         readonly kind: "test"

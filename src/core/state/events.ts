@@ -18,6 +18,7 @@ import type { RunResult } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { DrillResult, Lock, Restore, RunSpec, Source } from "../state/application.ts"
 import type { AlertEvent } from "./alerts.ts"
+import type { ExplorationEvent } from "./exploration.ts"
 import type { ExternalEvent } from "./external.ts"
 import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "./rollout.ts"
 import type { ScheduleFailure, ScheduleState } from "./schedules.ts"
@@ -54,6 +55,7 @@ export type Event =
   | ExternalEvent
   | SuspicionEvent
   | AlertEvent
+  | ExplorationEvent
   | { readonly type: "app-added"; readonly source: Source }
   /** Its routes are removed and its instances ended; the journal stays. */
   | { readonly type: "app-removed"; readonly reason: string }
@@ -184,6 +186,8 @@ export type Event =
       /** It only tries a commit, to find the one at fault. */
       readonly bisects?: true
       readonly restores?: RolloutNumber
+      /** It waits for the exploration of its release, and so does its gate. */
+      readonly explores?: true
       readonly scale?: Scale
     }
   | ({ readonly type: "schedule-assigned" } & Omit<ScheduleState, "recordedAt" | "failure">)

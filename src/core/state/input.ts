@@ -1,5 +1,6 @@
 import type { CertificateProblem } from "../model/certificate-problem.ts"
 import type { ConfigChange } from "../model/configuration.ts"
+import type { ExplorationSummary } from "../model/exploration.ts"
 import type { Gap, Hint } from "../model/finding.ts"
 import type {
   CommitId,
@@ -233,6 +234,7 @@ export type JobOutcome =
   /** `node`: the version of Node that the artifact was built for, where the server provides it. */
   | { readonly kind: "built"; readonly digest: Digest; readonly bytes: number; readonly node?: string }
   | { readonly kind: "passed" }
+  | ({ readonly kind: "explored" } & ExplorationSummary)
   | { readonly kind: "failed"; readonly because: string }
 
 export type ServerStatus = {

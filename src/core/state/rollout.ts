@@ -5,6 +5,7 @@ import type { Migrations } from "../model/migrations.ts"
 import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
+import type { ExplorationWait } from "./exploration.ts"
 import type { Watched } from "./suspicion.ts"
 
 /** One numbered attempt to bring a release into a region. */
@@ -154,6 +155,7 @@ export type Phase =
       readonly name: "queued"
       readonly since: Instant
       readonly gate: Gate | undefined
+      readonly exploration?: ExplorationWait | undefined
       /** The resource that is missing for its pool. */
       readonly lacks?: { readonly of: string; readonly because: string; readonly since: Instant } | undefined
     }

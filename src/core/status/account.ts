@@ -3,6 +3,7 @@ import { historyName } from "../model/signal-table.ts"
 import { judgedSignals } from "../model/signals.ts"
 import { thresholds } from "../model/thresholds.ts"
 import type { DifferingPath } from "../model/verdict.ts"
+import { explorationFindings } from "../releases/exploration.ts"
 import { acceptedChanges, describePath, widespreadEntries } from "../releases/intended-changes.ts"
 import { acceptEntry, isAccepted } from "../responses/accepted.ts"
 import { mayExposeData } from "../responses/trait-rules.ts"
@@ -23,7 +24,7 @@ export type Account = {
 }
 
 export type Found = {
-  readonly stage: Stage
+  readonly stage: Stage | "exploring"
   /** The name of a signal or a metric. */
   readonly signal: string
   readonly state: DifferingPath["state"]
@@ -41,7 +42,10 @@ export function accountOf(app: Application, rollout: Rollout): Account {
   const { earlierStages = [], lastEvaluation } = rollout
   const stages = lastEvaluation ? [...earlierStages, lastEvaluation] : earlierStages
   const accept = acceptedChanges(app, rollout)
-  const all = stages.flatMap(({ stage, verdicts }) => verdicts.flatMap((one) => foundIn(stage, one, accept)))
+  const all = [
+    ...foundByExploration(app, rollout),
+    ...stages.flatMap(({ stage, verdicts }) => verdicts.flatMap((one) => foundIn(stage, one, accept))),
+  ]
   // A later stage has the last word on a change.
   const found = [...new Map(all.map((one) => [one.entry ?? one.signal, one])).values()]
   const hints = stages.flatMap((stage) => stage.hints?.map(({ because }) => because) ?? [])
@@ -59,6 +63,16 @@ export function accountOf(app: Application, rollout: Rollout): Account {
     checked: stages.flatMap((stage) => checkedIn(rollout, stage)),
   }
 }
+
+const foundByExploration = (app: Application, rollout: Rollout): readonly Found[] =>
+  explorationFindings(app, rollout).map(({ rule, entry, because, isAccepted }) => ({
+    stage: "exploring",
+    signal: "exploration",
+    state: isAccepted ? "accepted" : "proven",
+    because,
+    entry,
+    mayExposeData: rule === "exposed",
+  }))
 
 /** A signal with a hint has not passed. The logs of an instance that crashed are gone before they are compared. */
 const checkedIn = (rollout: Rollout, { stage, verdicts, hints = [] }: StageResult): Account["checked"] =>

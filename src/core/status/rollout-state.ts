@@ -4,6 +4,7 @@ import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import { unreachable } from "../model/unreachable.ts"
+import { explorationClause } from "../releases/exploration.ts"
 import { contractWait } from "../releases/migrations.ts"
 import { describeEvidence } from "../rollout/evidence-summary.ts"
 import { isRehearsing } from "../rollout/rehearsal.ts"
@@ -20,6 +21,10 @@ export function rolloutState(rollout: Rollout): StateName {
   const { phase } = rollout
   switch (phase.name) {
     case "queued":
+      if (phase.exploration)
+        return phase.exploration.for === "result"
+          ? { name: "Exploring", tone: "busy" }
+          : { name: "Halted", tone: "bad" }
       if (needsOperator(rollout)) return { name: "Needs a decision", tone: "wait" }
       return phase.lacks
         ? { name: "Held", tone: "wait" }
@@ -75,11 +80,24 @@ export function describeRollout(
 ): string {
   const [slowed] = ofKind(conditions, "analysis-slowed")
   return (
+    explorationSentence(app, rollout) ??
     contractSentence(app, rollout) ??
     releaseCommandSentence(app, rollout) ??
     rehearsalSentence(app, rollout) ??
     phaseSentence(rollout, slowed?.message)
   )
+}
+
+function explorationSentence(app: Application, rollout: Rollout): string | undefined {
+  const { phase, region } = rollout
+  if (phase.name !== "queued") return undefined
+  const release = shortCommit(rollout.release)
+  if (phase.exploration?.for === "result")
+    return `${release} is being explored in a browser, beside the previous release, before it is deployed to ${region}.`
+  if (phase.exploration)
+    return `${release} is halted before it is deployed to ${region}: ${phase.exploration.because}.`
+  const clause = needsOperator(rollout) && explorationClause(app, rollout)
+  return clause ? `${phaseSentence(rollout, undefined)} It was ${clause}.` : undefined
 }
 
 /** A contract migration's reason for waiting is shown once no approval is pending. */

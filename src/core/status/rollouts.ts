@@ -2,6 +2,7 @@ import { blockerOf } from "../conditions/blockers.ts"
 import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
 import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
+import { explorationAdvice, isHaltedByExploration } from "../releases/exploration.ts"
 import { acceptAdvice } from "../releases/intended-changes.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
@@ -51,6 +52,12 @@ export function awaitingDecision(situation: Situation): readonly RolloutDescript
   return activeRollouts(app)
     .filter(needsOperator)
     .map((rollout) => {
+      if (isHaltedByExploration(rollout))
+        return {
+          ...describe(situation, rollout),
+          action: explorationAdvice(app, rollout),
+          announcement: stoppedRelease,
+        }
       const commands = acceptable(app, decisionsAbout(rollout), at).map((one) => commandLine(app.app, one))
       const task =
         rollout.phase.name === "holding" && hasTimedOut(rollout.phase.hold)

@@ -1,4 +1,5 @@
 import { ofKind } from "../conditions/condition.ts"
+import { commitOf } from "../model/configuration.ts"
 import { shortCommit } from "../model/ids.ts"
 import type { Instant } from "../model/time.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
@@ -105,6 +106,8 @@ function blameServingRelease({ app, at }: Situation, region: Region, summary: st
 function approvalOfFix(app: Application, region: Region, at: Instant): string | undefined {
   const waiting = activeIn(app, region)
   if (waiting?.phase.name !== "queued") return undefined
+  if (waiting.phase.exploration)
+    return `${shortCommit(waiting.release)} is waiting for its exploration. If it is the fix, run: immunity deploy ${app.app} ${shortCommit(commitOf(waiting.release))} --hotfix --reason WHY.`
   const [approve] = acceptable(
     app,
     [{ type: "approve", rollout: waiting.number, reason: "WHY", bound: {} }],

@@ -140,8 +140,9 @@ async function runJob(execution: Execution, job: JobSpec): Sent {
   const isExpedited = job.kind === "build" && job.hotfix && known?.queued?.isHotfix === false
   if (known) return isExpedited ? startJob(execution, agent, job) : undefined
   if (job.kind === "build") return startWithSource(execution, agent, job, job.commit)
-  if (job.kind === "task") {
-    await execution.transfer(job.instance.digest, agent)
+  if (job.kind === "task" || job.kind === "explore") {
+    for (const { digest } of job.kind === "task" ? [job.instance] : [job.baseline, job.candidate])
+      await execution.transfer(digest, agent)
     return startJob(execution, agent, job)
   }
   const listener = seen.router?.listeners[job.route]

@@ -5,16 +5,9 @@ import { findBrowser, installBrowser } from "../../agent/browser/find-browser.ts
 import { readOutput } from "../../agent/browser/run-browser.ts"
 import { compareRuns, reportOf, screenshotsFor, stepsToOmit } from "../../core/exploration/compare.ts"
 import type { ExplorationReport, ExplorationSpec } from "../../core/model/exploration.ts"
+import type { ExplorerOptions } from "../../ports/explorer.ts"
 import { Recordings } from "./recordings.ts"
 import { Stage, type StageOptions } from "./stage.ts"
-
-export type ExploreOptions = StageOptions & {
-  /** The folder for the screenshots that the report names. */
-  readonly screenshotsIn: string
-  /** A folder for recordings. With it, the new release is recorded too, for the comparison with its successor. */
-  readonly recordingsIn?: string | undefined
-  readonly report: (progress: string) => void
-}
 
 const maxScreenshotBytes = 400_000
 const maxScreenshotsBytes = 8_000_000
@@ -23,7 +16,10 @@ const maxScreenshotsBytes = 8_000_000
  * Takes the same steps on two releases, and reports what differs. A difference must show in two runs of each release,
  * and a finding in three. Throws with the reason if the releases cannot be explored.
  */
-export async function explore(spec: ExplorationSpec, options: ExploreOptions): Promise<ExplorationReport> {
+export async function explore(
+  spec: ExplorationSpec,
+  options: StageOptions & ExplorerOptions,
+): Promise<ExplorationReport> {
   const browser = findBrowser()
   if ("problem" in browser) throw new Error(`${browser.problem}; ${installBrowser}`)
   const { report, recordingsIn } = options

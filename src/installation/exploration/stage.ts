@@ -18,7 +18,7 @@ import { splice } from "../throwaway/gateway.ts"
 import { openThrowaway, selfSigned } from "../throwaway/throwaway.ts"
 import { startRelease } from "./start-release.ts"
 
-export type StageOptions = Pick<BrowserEnvironment, "priority" | "log" | "signal"> & {
+export type StageOptions = Pick<BrowserEnvironment, "priority" | "signal"> & {
   /** An agent's folder, or one like it, that has the artifacts. */
   readonly artifactsIn: string
   /** The socket of a container engine, if there is one. */
@@ -65,7 +65,7 @@ export class Stage implements AsyncDisposable {
     requestFor: (site: Site) => Request,
   ): ReturnType<typeof runBrowser<Request>> {
     const { dir } = this.#folder
-    const { engine, hidden, priority, log, signal } = this.#options
+    const { engine, hidden, priority, signal } = this.#options
     const { services, account, paths, allow } = this.#settings
     signal.throwIfAborted()
     await using throwaway = await openThrowaway({
@@ -97,7 +97,7 @@ export class Stage implements AsyncDisposable {
       workspace,
       timeout,
       priority,
-      log,
+      log: () => undefined,
       signal,
     })
   }

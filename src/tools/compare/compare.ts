@@ -8,14 +8,13 @@ import { type ExplorationReport, explorationRules } from "../../core/model/explo
 import type { ExplorePolicy, Policy } from "../../core/model/policy.ts"
 import { explore } from "../../installation/exploration/explore.ts"
 import { toolPath } from "../../installation/folders.ts"
-import { localProviders } from "../../installation/local-providers.ts"
+import { engineSocket, localProviders } from "../../installation/local-providers.ts"
 import { throwawayFolder } from "../../installation/throwaway/folder.ts"
 import { serviceHost } from "../../installation/throwaway/stand-ins.ts"
 import { dataDir } from "../../lib/api-client.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print, safe } from "../../lib/terminal.ts"
-import { engineSocket } from "../init/trial/choice.ts"
 import { buildHost } from "../init/trial/connections.ts"
 import { withoutHostSockets } from "../init/trial/trial.ts"
 import { TrialBuilds } from "../init/trial/trial-builds.ts"
@@ -50,7 +49,6 @@ export async function compare(baseName: string, headName: string, options: Compa
     hidden: [resolve(policies.head.build.root ?? "."), dataDir()],
     screenshotsIn,
     report: progress,
-    log: () => undefined,
     signal: new AbortController().signal,
   }).catch((error: unknown) => {
     throw new Stop(

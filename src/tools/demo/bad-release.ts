@@ -32,6 +32,7 @@ const subjects: Readonly<Record<Kind, string>> = {
   leak: "cache everything",
   wrong: "new price list",
   button: "rename the cart's fields",
+  form: "rename the review's field",
   drift: "",
   blind: "tidy up",
 }
@@ -45,6 +46,8 @@ export function runBadRelease(stage: Stage, kind: Kind, display: Display): Promi
       return breakMetrics(stage, display)
     case "button":
       return breakButton(stage, display)
+    case "form":
+      return breakForm(stage, display)
     default:
       return badCommit(stage, kind, display)
   }
@@ -130,6 +133,37 @@ async function breakButton(stage: Stage, display: Display): Promise<BadReleaseRe
     secondsToDetect: secondsSince(visitors.deadClicks[0], view, "held"),
     secondsToZeroWeight: undefined,
     asExpected: isHalted && metric === "visitors",
+    rollout: rollout.number,
+    pool: undefined,
+    crashes: [],
+  }
+}
+
+/** Deploys a form that thanks the visitor and saves nothing. Only a write followed by a read shows it. */
+async function breakForm(stage: Stage, display: Display): Promise<BadReleaseResult> {
+  stage.repository.enableExploration()
+  const commit = stage.repository.commit(subjects.form, "Tom", "form", 3)
+  display.line(`Pushed a bad commit (form): ${commit.slice(0, 7)} "${subjects.form}"`)
+  const rollout = await follow(
+    stage,
+    commit,
+    display,
+    ({ phase, tone }) => phase !== "queued" || tone === "bad",
+  )
+  const view = await stage.rollout(rollout.number)
+  const isHalted = rollout.phase === "queued"
+  if (!isHalted) display.line(`${commit.slice(0, 7)} was ${view.exploration?.sentence}.`)
+  return {
+    kind: "form",
+    outcome: isHalted ? "halted" : "not-found",
+    region: rollout.region,
+    locked: (await stage.app()).locks.length > 0,
+    quarantined: false,
+    metric: "exploration",
+    harmedRequests: 0,
+    secondsToDetect: secondsSince(rollout.queuedAt, view, "exploration-halted"),
+    secondsToZeroWeight: undefined,
+    asExpected: isHalted,
     rollout: rollout.number,
     pool: undefined,
     crashes: [],

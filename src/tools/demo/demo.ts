@@ -1,6 +1,8 @@
 import { isCancel, select } from "@clack/prompts"
+import { findBrowser, installBrowser } from "../../agent/browser/find-browser.ts"
 import type { RolloutView } from "../../api/contract/views.ts"
 import { portOf } from "../../installation/port.ts"
+import { findNamespaces } from "../../installation/throwaway/namespaces.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { type BadReleaseResult, runBadRelease } from "./bad-release.ts"
@@ -42,6 +44,8 @@ export async function demo(options: DemoOptions): Promise<void> {
     )
   const port = portOf(options.port)
   const display = new Display(options.json ? process.stderr : process.stdout)
+  const obstacle = obstacleToExploring(options)
+  if (requested === "form" && obstacle !== undefined) return skip(`--bad form ${obstacle}`, options, display)
   display.line("Immunity demo, with shortened waiting times. Ctrl-C removes everything.")
   const runtime = await openRuntime(options, display.line)
   if ("impossible" in runtime) return skip(runtime.impossible, options, display)
@@ -56,7 +60,7 @@ export async function demo(options: DemoOptions): Promise<void> {
   try {
     display.line(`Dashboard: ${stage.served.url}/a/papi`)
     const good = await promoteGoodRelease(stage, display)
-    const kind = requested ?? (interactive ? await choose(countsVisitors) : "errors")
+    const kind = requested ?? (interactive ? await choose(countsVisitors, obstacle === undefined) : "errors")
     const bad = await runBadRelease(stage, kind, display)
     const ramp = bad.rollout === undefined ? undefined : rampStepsOf(await stage.rollout(bad.rollout))
     if (bad.rollout !== undefined) await why(stage, bad.rollout, display)
@@ -122,7 +126,14 @@ function strategyOf(given: string | undefined): DemoStrategy {
   )
 }
 
-async function choose(countsVisitors: boolean): Promise<Kind> {
+function obstacleToExploring({ compute }: DemoOptions): string | undefined {
+  if (compute === "kubernetes") return "needs instances on this machine; omit --compute kubernetes"
+  if ("problem" in findBrowser()) return `needs a browser; ${installBrowser}`
+  const namespaces = findNamespaces()
+  return "missing" in namespaces ? `needs a throwaway environment, but ${namespaces.missing}` : undefined
+}
+
+async function choose(countsVisitors: boolean, canExplore: boolean): Promise<Kind> {
   const chosen = await select({
     message: "Choose a fault to inject",
     options: [
@@ -132,6 +143,7 @@ async function choose(countsVisitors: boolean): Promise<Kind> {
       { value: "leak", label: "a memory leak" },
       { value: "wrong", label: "incorrect responses" },
       ...(countsVisitors ? [{ value: "button", label: "a Buy button that does nothing" }] : []),
+      ...(canExplore ? [{ value: "form", label: "a form that silently stops saving" }] : []),
       { value: "drift", label: "someone edits a server" },
       { value: "blind", label: "the metrics become unreadable" },
     ],

@@ -19,7 +19,9 @@ export function follow(
     const build = app.commits.find((known) => commit.startsWith(known.commit))
     if (rollouts.length === 0 && build?.tone === "bad") throw new Error(`${build.commit}: ${build.detail}`)
     display.progress(rollouts)
-    for (const { number } of rollouts.filter(({ phase, asks }) => phase === "queued" && asks))
+    for (const { number } of rollouts.filter(
+      ({ phase, asks, tone }) => phase === "queued" && asks && tone !== "bad",
+    ))
       await stage.post(`/v1/apps/papi/rollouts/${number}/approve`, {
         reason: "all checks passed in the sandboxes",
       })

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import type { SignalName } from "../../core/model/signal-table.ts"
 
-export const kinds = ["errors", "slow", "crash", "leak", "wrong", "button", "drift", "blind"] as const
+export const kinds = ["errors", "slow", "crash", "leak", "wrong", "button", "form", "drift", "blind"] as const
 export type Kind = (typeof kinds)[number]
 
 /**
@@ -42,6 +42,11 @@ export class Repository {
   /** The demo's pipeline has no default signals. The next commit turns this one on. */
   enableSignal(name: SignalName): void {
     appendFileSync(join(this.path, "immunity.yaml"), `signals: { ${name}: true }\n`)
+  }
+
+  /** The next commit has its reviews explored. */
+  enableExploration(): void {
+    appendFileSync(join(this.path, "immunity.yaml"), "explore: { paths: [/reviews], steps: 20 }\n")
   }
 
   /** Commits papi.json with a flaw and a speed; returns the commit's id. */

@@ -11,10 +11,14 @@ const badges = {
   hint: { tone: "none", word: "Hint" },
 } as const
 
-export function Findings({ rollout }: PageProps<"rollout">): VNode | null {
+export function Findings({ rollout, exploration }: PageProps<"rollout">): VNode | null {
   const { app, summary, behind, account, answers } = rollout
-  const { found = [], hints = [], widespread = [] } = account ?? {}
-  const { accepted = [], withdrawable = [] } = answers ?? {}
+  const { hints = [], widespread = [] } = account ?? {}
+  const { withdrawable = [] } = answers ?? {}
+  const isShownHere = (entry: string | undefined): boolean =>
+    !exploration.report?.findings.some((finding) => finding.entry === entry)
+  const found = account?.found.filter(({ entry }) => isShownHere(entry)) ?? []
+  const accepted = answers?.accepted.filter(isShownHere) ?? []
   if (found.length + hints.length + accepted.length === 0) return null
   const form = (
     command: "accept-answers" | "withdraw-answers",

@@ -113,7 +113,7 @@ export const rolloutCommands = {
             `${path}${/(^| )body\b[^=]*$/.test(String(path)) ? " and everything nested in it" : ""} may differ in ${commit}`,
         ),
       `this applies to ${commit} in every region, and to no other commit`,
-      "if default signals or a rehearsal halted the rollout for these changes alone, it is unlocked and resumes",
+      "if default signals, a rehearsal or an exploration halted the rollout for these changes alone, it is unlocked and resumes",
     ],
   }),
   "withdraw-answers": define({

@@ -1,6 +1,7 @@
 import { type Static, Type } from "typebox"
 import { AccountView, EvaluationView, ResponsesView, Series } from "./analysis.ts"
 import { maybe, StatusView, Tone } from "./common.ts"
+import { ExplorationView } from "./exploration.ts"
 
 const WaitView = Type.Object({
   /** The reason for the wait. */
@@ -139,6 +140,8 @@ export const RolloutView = Type.Object({
   hooks: Type.Array(Type.String()),
   /** Absent from older servers. */
   account: maybe(AccountView),
+  /** Absent if the release is not explored. */
+  exploration: maybe(ExplorationView),
   /** The latest evaluation. */
   look: maybe(EvaluationView),
   /** The bound on failures that the ramp promises, in one sentence. */

@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from "node:util"
+import { engineSocket } from "../../../installation/local-providers.ts"
 import { findNamespaces } from "../../../installation/throwaway/namespaces.ts"
 import { services } from "../../../installation/throwaway/services.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { safe } from "../../../lib/terminal.ts"
-import { engineSockets, findEngine } from "../../../providers/containers/index.ts"
 import { type Found, isImage, missingStart } from "../found.ts"
 import { isUsed } from "./connections.ts"
 import { isBroken } from "./observation.ts"
@@ -76,14 +76,6 @@ export async function chooseByTrial(
       ? result.problem
       : `no file names the start command, and the guess "${result.found.start}" failed`
   return { found: guesses.find(isImage) ?? withoutStart, verdict: verdictOf({ ...result, problem }) }
-}
-
-export async function engineSocket(): Promise<string | undefined> {
-  try {
-    return await findEngine(engineSockets(process.env))
-  } catch {
-    return undefined
-  }
 }
 
 function verdictOf(result: Result): readonly string[] {

@@ -38,7 +38,6 @@ export async function tryExploration(
   const { candidate, settings } = explorationSpec(built, built, { ...explore, steps: trialSteps })
   await using stage = new Stage(settings, {
     ...options,
-    log: () => undefined,
     signal: new AbortController().signal,
   })
   try {

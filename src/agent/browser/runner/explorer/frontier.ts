@@ -33,12 +33,20 @@ export class Frontier {
     for (const found of controlsIn(view)) {
       const { control } = found
       const key = keyOf(found, view)
-      if (this.#seen.has(key)) continue
-      this.#seen.add(key)
-      if (control.kind === "form") forms++
-      const words = control.kind === "form" ? control.label.toLowerCase() : wordsOf(control)
       const family = `${control.kind} ${control.place.replace(/\d+/g, "")}`
-      const isLast = hints.destroy.test(words) || hints.signOut.test(words)
+      // A link that sorts or filters has another address after each use.
+      const isFilter = control.kind === "link" && control.address.includes("?") && control.label !== ""
+      const keys = [key, ...(isFilter ? [`${family} ${control.address.split("?")[0]} ${control.label}`] : [])]
+      if (keys.some((one) => this.#seen.has(one))) continue
+      for (const one of keys) this.#seen.add(one)
+      if (control.kind === "form") forms++
+      const words = wordsOf(control.kind === "form" ? { ...control, name: "", classes: "" } : control)
+      // A form that asks only for the password confirms something grave.
+      const isConfirmation =
+        control.kind === "form" &&
+        (found as Form).fields.every(({ type }) => type === "password") &&
+        passwordsIn(found as Form).length === 1
+      const isLast = isConfirmation || hints.destroy.test(words) || hints.signOut.test(words)
       this.#tasks.set(key, { control, step, route, depth, family, worth: worthOf(found, view), isLast })
     }
     return forms
@@ -51,12 +59,18 @@ export class Frontier {
       worth -
       depth * 0.6 -
       (this.#fatigue.get(family) ?? 0) -
-      (control.kind === "link" || here.has(control.key) ? 0 : route.length)
+      (control.kind === "link" ? 0 : !here.has(control.key) ? route.length : control.kind === "form" ? -2 : 0)
     const [entry] = [...this.#tasks]
       .filter(([, task]) => task.isLast === isLast)
       .sort(([, a], [, b]) => score(b) - score(a))
     if (entry) this.#tasks.delete(entry[0])
     return entry?.[1]
+  }
+
+  /** Keeps a form from being taken for the editor of an entry, only because it still holds what was entered. */
+  dropEditor({ key }: Control): void {
+    this.#seen.add(`${key} true`)
+    this.#tasks.delete(`${key} true`)
   }
 
   /** Makes the task's family less attractive, so that no long menu takes all the steps. */
@@ -96,7 +110,7 @@ function worthOf(found: Found, view: View): number {
 /** Creating opens up the most. Settings come later, because they may change every page that follows. */
 function worthOfForm(form: Form): number {
   const texts = form.fields.filter(isText)
-  if (form.isQuery || (form.fields.length === 1 && form.buttons.length === 0)) return 7
+  if (form.isQuery || (form.fields.length === 1 && form.buttons.length === 0)) return 4
   if (isEditing(form)) return 14
   const isEmpty = texts.some(({ value }) => value === "") && texts[0]?.value === ""
   return isEmpty && passwordsIn(form).length < 2 ? 15 : 10

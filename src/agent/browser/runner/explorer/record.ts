@@ -4,14 +4,13 @@ import type { RecordRequest } from "../protocol.ts"
 import { Accounts, hasFailed } from "./accounts.ts"
 import type { Task } from "./frontier.ts"
 import { Journey } from "./journey.ts"
-import { hasMarker } from "./values.ts"
-import { type Form, passwordsIn, wordsOf } from "./view.ts"
+import { type Form, generalized, isText, passwordsIn, wordsOf } from "./view.ts"
 import { hints } from "./vocabulary.ts"
 import { Walker } from "./walker.ts"
 
 /** The share of the steps and of the time at which each part of an exploration ends. */
-const ends = { use: 0.72, reread: 0.81, second: 0.89, anonymous: 0.94 }
-const maxSignIns = 4
+const ends = { use: 0.74, reread: 0.83, second: 0.9, anonymous: 0.95 }
+const [maxSignIns, maxVisitedPages] = [4, 7]
 
 /** Explores a release that nothing is known about, and records the steps for other runs. */
 export function record(browser: Browser, request: RecordRequest): Promise<Recording> {
@@ -91,7 +90,8 @@ class Recorder {
     const observation = this.#journey.observations[step]
     const isAddress =
       observation?.requests.findLast(({ isPage }) => isPage)?.endpoint.startsWith("GET ") ?? true
-    if (view && isAddress && !this.#pages.has(view.page)) this.#pages.set(view.page, { step, depth })
+    if (view?.page.startsWith("/") && isAddress && !this.#pages.has(kindOf(view)))
+      this.#pages.set(kindOf(view), { step, depth })
   }
 
   async #work(end: number, isLast: boolean): Promise<void> {
@@ -131,19 +131,22 @@ class Recorder {
   async #fillIn(first: Form): Promise<void> {
     const walker = this.#first
     const { route } = walker
-    const isEditing = first.fields.some(({ value }) => hasMarker(value))
+    const isEditing = Boolean(first.fields.find(isText)?.value)
     let repeats: number | undefined
     for (let attempt = 0, form: Form | undefined = first; form; ) {
       const [step, page] = [this.#journey.steps.length, walker.view?.page]
       const result = await walker.submit(form, "data", attempt as Attempt)
       const hasWritten = result.requests.some(({ endpoint }) => !endpoint.startsWith("GET "))
-      if (!hasWritten && (form.isQuery || form.buttons.length === 0 || result.page !== page)) return
+      const staysFilled = stillHolds(result)
+      if (staysFilled || isEditing) walker.frontier.dropEditor(form.control)
+      const isFilter = form.isQuery || form.buttons.length === 0 || !form.fields.some(isText)
+      if (!hasWritten && (isFilter || result.page !== page)) return
       const markers = result.entered.flatMap(({ marker }) => marker ?? [])
       const isShown = (): boolean =>
         markers.some((marker) => this.#journey.observations.at(-1)?.markers.includes(marker))
-      const staysFilled = stillHolds(result)
+      const isEvident = result.isFresh && (isEditing ? staysFilled : isShown() || result.page !== page)
       // Only a new load shows what was stored, and an application may refuse with status 200.
-      if (hasWritten && !hasFailed(result) && !(result.isFresh && (isShown() || result.page !== page)))
+      if (hasWritten && !hasFailed(result) && !isEvident)
         await (staysFilled || isEditing ? walker.walk(route) : walker.step({ kind: "return", step }))
       const isAccepted =
         !hasFailed(result) && (!staysFilled || (hasWritten && (markers.length === 0 || isShown())))
@@ -178,18 +181,23 @@ class Recorder {
   async #visitAsOthers(): Promise<void> {
     const { observations } = this.#journey
     const latest = new Map(
-      observations.flatMap(({ page, markers, isFresh }, step) =>
-        markers.length > 0 && (isFresh || this.#pages.has(page)) ? [[page, step] as const] : [],
+      observations.flatMap((observation, step) =>
+        observation.markers.length > 0 && this.#pages.has(kindOf(observation))
+          ? [[kindOf(observation), step] as const]
+          : [],
       ),
     )
     const steps = [...latest]
       .sort(([a], [b]) => Number(b.includes(":id")) - Number(a.includes(":id")))
+      .slice(0, maxVisitedPages)
       .map(([, step]) => step)
     const visit = async (walker: Walker, end: number): Promise<void> => {
       for (const step of steps) if (this.#isBefore(end)) await walker.step({ kind: "return", step })
     }
-    if (this.#isSignedIn && this.#accounts.has("sign-up")) {
+    const isSignUpOffered = this.#journey.run.controls.some((key) => hints.signUp.test(key.toLowerCase()))
+    if (this.#isSignedIn && (this.#accounts.has("sign-up") || isSignUpOffered)) {
       const second = new Walker(this.#journey, "second")
+      if (!this.#accounts.has("sign-up")) await second.step({ kind: "open", path: "/" })
       if (await this.#accounts.enter(second, false)) await visit(second, ends.second)
     }
     await visit(new Walker(this.#journey, "anonymous"), ends.anonymous)
@@ -201,6 +209,10 @@ class Recorder {
       await returning.step({ kind: "return", step })
   }
 }
+
+/** The same for all orders and filters of a list. */
+const kindOf = ({ page, title }: Pick<Observation, "page" | "title">): string =>
+  `${page.split("?")[0]} ${generalized(title)}`
 
 /** Whether the form is still on the page with something that was entered. */
 const stillHolds = ({ entered, fields }: Observation): boolean =>

@@ -21,6 +21,7 @@ export async function replay(browser: Browser, request: ReplayRequest): Promise<
       continue
     }
     const needsControl = step.action.kind === "press" || step.action.kind === "submit"
+    if (needsControl && !journey.locate(step)?.isSame) await journey.detour(step.visitor)
     if (needsControl && !journey.locate(step) && searches++ < maxSearches)
       await findAnotherWay(journey, step, known)
     await journey.perform(step)
@@ -33,8 +34,8 @@ export async function replay(browser: Browser, request: ReplayRequest): Promise<
 /** Looks for a control that has moved: on the pages seen so far, and behind the buttons and links that are new. */
 async function findAnotherWay(journey: Journey, step: Step, known: ReadonlySet<string>): Promise<void> {
   const { visitor, action } = step
-  const start = await journey.detour(visitor)
-  if (journey.locate(step)) return
+  const start = journey.viewOf(visitor)
+  if (!start) return
   const isNew = ({ control }: Found): boolean =>
     !known.has(control.key) && !hints.destroy.test(wordsOf(control)) && !hints.signOut.test(wordsOf(control))
   for (const { control } of start.buttons.filter(isNew).slice(0, maxDetours)) {

@@ -1,5 +1,24 @@
 import type { Site } from "../protocol.ts"
 
+const disabledFeatures: readonly string[] = [
+  // Without a new frame for each page and Chromium's own interface, a page loads in about half the time.
+  ...[
+    "RenderDocument",
+    "ProactivelySwapBrowsingInstance",
+    "BackForwardCache",
+    "SpareRendererForSitePerProcess",
+  ],
+  ...["WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "InitialWebUI", "WebUIReloadButton", "Translate"],
+  // This flag replaces the one in which Playwright turns these off.
+  ...["HttpsUpgrades", "HttpsFirstBalancedModeAutoEnable", "PaintHolding", "DestroyProfileOnBrowserClose"],
+  ...[
+    "AvoidUnnecessaryBeforeUnloadCheckSync",
+    "MediaRouter",
+    "OptimizationHints",
+    "NetworkTimeServiceQuerying",
+  ],
+]
+
 /** Chromium's flags that send the site's requests to its address, and all others but the allowed ones nowhere. */
 export function isolationFlags({ url, address, allow }: Site): readonly string[] {
   const { hostname } = new URL(url)
@@ -15,6 +34,7 @@ export function isolationFlags({ url, address, allow }: Site): readonly string[]
     "--js-flags=--max-old-space-size=768",
     "--disable-site-isolation-trials",
     "--renderer-process-limit=3",
+    `--disable-features=${disabledFeatures.join(",")}`,
   ]
 }
 

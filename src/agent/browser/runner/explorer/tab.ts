@@ -31,6 +31,7 @@ export class Tab {
       reducedMotion: "reduce",
       serviceWorkers: "block",
       acceptDownloads: false,
+      permissions: ["clipboard-read", "clipboard-write"],
       ...(isSecure && { ignoreHTTPSErrors: true, extraHTTPHeaders: { "x-forwarded-proto": "https" } }),
     })
     await context.addInitScript(pageScript)

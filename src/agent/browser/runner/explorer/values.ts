@@ -147,12 +147,15 @@ function textFor(
   if (isEmail(field) && !isProse) return [`${marker}@example.com`]
   if (!isProse && (type === "url" || /\b(url|website|link|homepage|webhook)\b|https?:/.test(hints)))
     return [`https://example.com/${marker}`]
+  if (!isProse && /\b(image|cover|avatar|logo|photo)\b/.test(hints))
+    return [`https://example.com/${marker}.png`]
+  if (!isProse && /\b(domain|host(name)?)\b|\.com\b/.test(hints) && attempt < 2)
+    return [`${marker}.example.com`]
   if (type === "tel" || /phone|mobile/.test(hints)) return ["+12025550123", "2025550123"]
   if (/\b(zip|postal)/.test(hints)) return ["10115"]
   if (/\bcolou?r\b/.test(hints)) return ["#336699"]
   const word = marker.replace("k", "K")
-  const isIdentifier =
-    !isProse && /\b(slug|user ?name|handle|code|key|identifier|alias|domain|id)\b/.test(hints)
+  const isIdentifier = !isProse && /\b(slug|user ?name|handle|code|key|identifier|alias|id)\b/.test(hints)
   return attempt === 0 && !isIdentifier ? [`${word} O'Neé & Co`, word, marker] : [marker, word, "1"]
 }
 

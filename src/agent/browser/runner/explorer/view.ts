@@ -14,7 +14,7 @@ export type View = Omit<PageContent, "links" | "buttons" | "forms"> & {
   /** Links within the site, and the others. */
   readonly links: readonly Found[]
   readonly otherLinks: readonly PageElement[]
-  /** Without the buttons that submit a form. */
+  /** Without the buttons that submit text. */
   readonly buttons: readonly Found[]
   readonly forms: readonly Form[]
 }
@@ -40,7 +40,11 @@ export function viewOf(site: Site, content: PageContent): View {
     const fields = form.fields.map((field) => found("field", field))
     return found("form", { ...form, fields }, [...new Set(names)].join(", "))
   })
-  const submitters = new Set(forms.map(({ buttons }) => buttons[0]?.place))
+  const submitters = new Set(
+    forms.flatMap(({ fields, buttons }) =>
+      fields.some((one) => isText(one) || one.type === "password") ? buttons[0]?.place : [],
+    ),
+  )
   const path = pathOf(site, content.url)
   return {
     ...content,

@@ -11,6 +11,7 @@ export function watchActivity(): PageState {
     timers: watchTimers(),
     clickable: new WeakSet(),
     elements: [],
+    entries: new Map(),
     changes: 0,
     contentChanges: 0,
     leavingAt: Number.NEGATIVE_INFINITY,
@@ -27,11 +28,9 @@ export function watchActivity(): PageState {
     if (type === "click" && this) state.clickable.add(this)
     listen.call(this ?? window, type, ...rest)
   }
-  // With a duration of zero, the events that end a transition would never be sent.
   const style = new CSSStyleSheet()
-  style.replaceSync(`*, ::before, ::after { transition-duration: 1ms !important; transition-delay: 0s !important;
-    animation-duration: 1ms !important; animation-delay: 0s !important; animation-iteration-count: 1 !important;
-    scroll-behavior: auto !important; caret-color: transparent !important }`)
+  style.replaceSync(`*, ::before, ::after { animation-duration: 1ms !important; animation-delay: 0s !important;
+    animation-iteration-count: 1 !important; scroll-behavior: auto !important; caret-color: transparent !important }`)
   document.adoptedStyleSheets = [style]
   return state
 }
@@ -66,6 +65,7 @@ export function watchTimers(): Map<number, number> {
 export async function awaitIdle(longestTimer: number): Promise<"loading" | "busy" | "idle"> {
   const state = pageState()
   const before = state.contentChanges
+  finishAnimations()
   await new Promise<void>((resolve) => {
     requestAnimationFrame(() => resolve())
     state.setTimeout(resolve, 1_000)
@@ -76,5 +76,17 @@ export async function awaitIdle(longestTimer: number): Promise<"loading" | "busy
   // A download also announces that the page is about to be left.
   if (document.readyState !== "complete" || performance.now() - state.leavingAt < 1_000) return "loading"
   const isWaiting = [...state.timers.values()].some((delay) => delay <= longestTimer)
-  return isIdle && !isWaiting && state.contentChanges === before ? "idle" : "busy"
+  return !finishAnimations() && isIdle && !isWaiting && state.contentChanges === before ? "idle" : "busy"
+}
+
+/** Returns whether there were any. Unlike a duration of zero, this still sends the events that end a transition. */
+export function finishAnimations(): boolean {
+  const running = document
+    .getAnimations()
+    .filter(
+      ({ playState, effect }) =>
+        playState === "running" && Number.isFinite(effect?.getComputedTiming().endTime),
+    )
+  for (const animation of running) if (animation.playbackRate !== 0) animation.finish()
+  return running.length > 0
 }

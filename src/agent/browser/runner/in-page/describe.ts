@@ -52,21 +52,23 @@ export function captionOf(element: HTMLElement): string {
 }
 
 export function placeOf(element: Element): string {
-  const parts: string[] = []
-  for (let one = element; one.parentElement && one !== document.body; one = one.parentElement)
-    parts.unshift(`${one.localName}${[...one.parentElement.children].indexOf(one)}`)
-  return parts.join(" ").slice(-300)
+  let place = ""
+  for (let one = element; one.parentElement && one !== document.body; one = one.parentElement) {
+    let position = 0
+    for (let sibling = one.previousElementSibling; sibling; sibling = sibling.previousElementSibling)
+      position++
+    place = `${one.localName}${position} ${place}`
+  }
+  return place.slice(-300)
 }
 
 /** The first marker in the nearest small ancestor that has one. */
-export function entryOf(element: Element): string {
-  let ancestor: Element | null = element
-  for (let depth = 0; ancestor && ancestor !== document.body && depth < 7; depth++) {
-    const text = ancestor.textContent ?? ""
-    if (text.length > 3_000) break
-    const [marker] = markersIn(text)
-    if (marker) return marker
-    ancestor = ancestor.parentElement
+export function entryOf(element: Element | null, levels = 7): string {
+  if (!element || element === document.body || levels === 0) return ""
+  const { entries } = pageState()
+  if (!entries.has(element)) {
+    const text = element.textContent ?? ""
+    entries.set(element, text.length > 3_000 ? "" : markersIn(text)[0])
   }
-  return ""
+  return entries.get(element) ?? entryOf(element.parentElement, levels - 1)
 }

@@ -12,8 +12,7 @@ export function readForms(elements: readonly HTMLElement[], buttons: readonly HT
     const fields = members.filter((field) => field === (radiosOf(field).find(isField) ?? field))
     const submitters = submittersOf(container, members, buttons)
     const action = container.getAttribute("action") ?? container.getAttribute("hx-post") ?? ""
-    const isSearch =
-      container.matches("[role=search], [method=get i]") || members[0]?.matches("[type=search]")
+    const isSearch = container.matches("[role=search], [method=get i]") || isSearchField(members[0])
     return {
       ...describe(container, submitters[0] ? captionOf(submitters[0]) : "", isForm ? action : ""),
       isVisible: true,
@@ -42,6 +41,7 @@ export function isField(element: HTMLElement): boolean {
 
 /** For a field outside a form: the nearest ancestor with a labelled button after it, or else the field itself. */
 export function containerOf(field: HTMLElement, buttons: readonly HTMLElement[]): HTMLElement {
+  if (isSearchField(field)) return field
   const later = buttons.filter((button) => follows(button, field) && isCommand(button))
   let ancestor = field.parentElement
   for (let depth = 0; ancestor && depth < 7 && !ancestor.querySelector("form"); depth++) {
@@ -50,6 +50,11 @@ export function containerOf(field: HTMLElement, buttons: readonly HTMLElement[])
     ancestor = ancestor.parentElement
   }
   return field
+}
+
+export function isSearchField(field: HTMLElement | undefined): boolean {
+  const words = ["type", "name", "id", "placeholder", "aria-label"].map((name) => field?.getAttribute(name))
+  return /search|filter|^q$/im.test(words.join("\n"))
 }
 
 export function isCommand(button: HTMLElement): boolean {

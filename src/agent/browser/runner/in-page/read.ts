@@ -7,6 +7,7 @@ import type { PageContent } from "./types.ts"
 export function readPage(): PageContent {
   const state = pageState()
   state.elements = []
+  state.entries.clear()
   const elements = allElements()
   const anchors = elements.filter(isLink).slice(0, 300)
   const buttons = elements.filter((element) => !isLink(element) && isButton(element)).slice(0, 300)

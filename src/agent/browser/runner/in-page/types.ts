@@ -51,6 +51,8 @@ export type PageState = {
   /** Elements that have a listener for clicks. */
   readonly clickable: WeakSet<EventTarget>
   elements: HTMLElement[]
+  /** The first marker of each element that the present reading has looked at; empty for a large one. */
+  readonly entries: Map<Element, string | undefined>
   changes: number
   contentChanges: number
   leavingAt: number

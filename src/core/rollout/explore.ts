@@ -1,0 +1,169 @@
+import { autonomyFor, autonomyOf } from "../decision/autonomy.ts"
+import type { Draft } from "../evolve/draft.ts"
+import { describeExploration, showsNoChange } from "../exploration/describe.ts"
+import { explorationSpec, recordingTime } from "../exploration/spec.ts"
+import { isLeft } from "../instances/servers.ts"
+import { commitOf } from "../model/configuration.ts"
+import { formatDuration } from "../model/durations.ts"
+import type { ExplorationResult } from "../model/exploration.ts"
+import type { JobId } from "../model/ids.ts"
+import type { ExplorePolicy } from "../model/policy.ts"
+import { explorationFindings } from "../releases/exploration.ts"
+import { gateIn } from "../releases/gate.ts"
+import type { Application, Region, Release } from "../state/application.ts"
+import type { Effect } from "../state/effects.ts"
+import type { Exploration } from "../state/exploration.ts"
+import type { JobOutcome } from "../state/input.ts"
+import { headRelease } from "../state/newest-release.ts"
+import { activeIn, productionRegions, stableIn, unhealthySince } from "../state/places.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { isHotfix } from "../state/soundness.ts"
+
+const timeLimitOf = (explore: ExplorePolicy): number => 10 * recordingTime(explore)
+
+/**
+ * Explores the release of a queued rollout, and returns whether the rollout must wait. It has no instance yet and has
+ * not touched any data, so a finding needs no lock, and a newer release replaces it.
+ */
+export function awaitsExploration(draft: Draft, queued: Rollout, region: Region): boolean {
+  if (queued.phase.name !== "queued" || !queued.phase.exploration) return false
+  const { number, policy } = queued
+  if (policy.explore) advanceExploration(draft, queued, region, policy.explore)
+  const rollout = draft.rollout(number)
+  const result = draft.state.releases[queued.release]?.exploration?.result
+  if (!result || rollout?.phase.name !== "queued") return true
+  const open = explorationFindings(draft.state, rollout).filter(({ isAccepted }) => !isAccepted)
+  const mayHalt =
+    !isHotfix(draft.state, commitOf(rollout.release)) && autonomyOf(draft, rollout, "halt") !== "dry-run"
+  const { exploration: wait, gate } = rollout.phase
+  if (open[0] && mayHalt) {
+    const more = open.length > 1 ? `; and ${open.length - 1} more` : ""
+    const because = `exploration: ${open[0].because}${more}`
+    if (wait?.for !== "acceptance" || wait.because !== because)
+      draft.conclude({ type: "exploration-halted", rollout: number, because }, because)
+    return true
+  }
+  const needsApproval = gate !== undefined && !rollout.approval
+  const isWaived = needsApproval && gate.because === undefined && waivesGate(draft.state, rollout, result)
+  draft.conclude(
+    {
+      type: "exploration-passed",
+      rollout: number,
+      ...(needsApproval && { gate: isWaived ? "waived" : "opened" }),
+    },
+    `${describeExploration(result)}${isWaived ? ", so no approval is needed" : ""}`,
+  )
+  return true
+}
+
+/** The region whose release is the baseline: production, because its users would meet the difference. */
+function referenceOf(app: Application, region: Region): Region {
+  const production = region.policy.production ? region : productionRegions(app)[0]
+  return production?.stable === undefined ? region : production
+}
+
+function advanceExploration(draft: Draft, rollout: Rollout, region: Region, explore: ExplorePolicy): void {
+  const { state } = draft
+  const reference = referenceOf(state, region)
+  const baseline = state.releases[stableIn(state, reference)?.release ?? ""]
+  const known = state.releases[rollout.release]?.exploration
+  const about = { rollout: rollout.number, release: rollout.release }
+  const skip = (because: string, against = baseline?.id): void =>
+    end(draft, rollout, against, { kind: "skipped", because })
+  const hurry = reasonToHurry(state, rollout, reference)
+  if (known?.job && !known.result) {
+    if (hurry !== undefined) skip(hurry, known.baseline)
+    else if (draft.at >= known.job.deadline)
+      skip(`it did not finish within ${formatDuration(timeLimitOf(explore))}`, known.baseline)
+    return
+  }
+  if (known?.result && (isAbout(known, baseline) || baseline?.id === rollout.release)) return
+  const server = rollout.policy.regions[0]?.servers.find((name) => !isLeft(state, name))
+  if (!baseline) return skip("there is no previous release to compare it with")
+  if (commitOf(baseline.id) === commitOf(rollout.release)) return skip("only its configuration has changed")
+  if (hurry !== undefined || server === undefined) return skip(hurry ?? "no server is available")
+  const job = {
+    id: `${state.app}-explore-r${rollout.number}-${baseline.id.slice(0, 7)}`,
+    server,
+    deadline: draft.at + timeLimitOf(explore),
+  }
+  draft.conclude(
+    { type: "exploration-started", ...about, baseline: baseline.id, job },
+    "it is compared with the release in production",
+  )
+}
+
+const isAbout = (exploration: Exploration, baseline: Release | undefined): boolean =>
+  commitOf(exploration.baseline ?? "") === commitOf(baseline?.id ?? "")
+
+function reasonToHurry(app: Application, { release }: Rollout, reference: Region): string | undefined {
+  if (isHotfix(app, commitOf(release))) return "it is a hotfix"
+  return unhealthySince(reference, reference.stable) === undefined ? undefined : `${reference.name} is down`
+}
+
+function end(
+  draft: Draft,
+  { number, release }: Rollout,
+  baseline: Exploration["baseline"],
+  result: ExplorationResult,
+): void {
+  draft.conclude(
+    { type: "exploration-ended", rollout: number, release, baseline, result },
+    describeExploration(result),
+  )
+}
+
+/** An older commit that has been put ahead of the newest must not escape a gate that the newest has tightened. */
+function waivesGate(app: Application, { policy, region }: Rollout, result: ExplorationResult): boolean {
+  const policies = [headRelease(app)?.policy ?? policy, policy]
+  const asksOnlyIfChanged = policies.every(
+    (one) =>
+      (gateIn([one], region) ?? { when: "changed" }).when === "changed" &&
+      autonomyFor(one, region, "advance", app.earned) !== "manual",
+  )
+  return asksOnlyIfChanged && result.kind === "explored" && showsNoChange(result)
+}
+
+/** The queued rollouts whose exploration is running, with its job. */
+export function runningExplorations(app: Application): readonly {
+  readonly rollout: Rollout
+  readonly exploration: Exploration
+  readonly job: NonNullable<Exploration["job"]>
+}[] {
+  return app.regions.flatMap((region) => {
+    const rollout = activeIn(app, region)
+    if (rollout?.phase.name !== "queued" || !rollout.phase.exploration) return []
+    const exploration = app.releases[rollout.release]?.exploration
+    return exploration?.job && !exploration.result ? [{ rollout, exploration, job: exploration.job }] : []
+  })
+}
+
+export const explorationEffects = (app: Application): readonly Effect[] =>
+  runningExplorations(app).flatMap(({ rollout, exploration, job: { id, server } }): readonly Effect[] => {
+    const [candidate, baseline] = [app.releases[rollout.release], app.releases[exploration.baseline ?? ""]]
+    const { explore } = rollout.policy
+    if (!candidate || !baseline || !explore) return []
+    const spec = explorationSpec(candidate, baseline, explore)
+    const job = {
+      kind: "explore",
+      id,
+      server,
+      timeout: timeLimitOf(explore),
+      release: candidate.id,
+      ...spec,
+    } as const
+    return [{ kind: "run-job", job }]
+  })
+
+/** A job that failed says nothing about the release, which goes on without an exploration. */
+export function endExploration(draft: Draft, id: JobId, outcome: JobOutcome): void {
+  const running = runningExplorations(draft.state).find(({ job }) => job.id === id)
+  if (!running) return
+  const because = outcome.kind === "failed" ? outcome.because : "its job had no result"
+  end(
+    draft,
+    running.rollout,
+    running.exploration.baseline,
+    outcome.kind === "explored" ? outcome : { kind: "skipped", because },
+  )
+}

@@ -1,0 +1,30 @@
+import type { ExplorationResult } from "../model/exploration.ts"
+import type { JobId, ReleaseId, RolloutNumber, ServerName } from "../model/ids.ts"
+import type { Instant } from "../model/time.ts"
+
+/** The latest exploration of a release. One that was skipped at once has no job. */
+export type Exploration = {
+  /** Absent for a first release. */
+  readonly baseline: ReleaseId | undefined
+  readonly job?: { readonly id: JobId; readonly server: ServerName; readonly deadline: Instant } | undefined
+  /** Absent while it runs. */
+  readonly result?: ExplorationResult | undefined
+}
+
+/** Why a queued rollout waits for its exploration. */
+export type ExplorationWait =
+  | { readonly for: "result" }
+  | { readonly for: "acceptance"; readonly because: string }
+
+export type ExplorationEvent = { readonly rollout: RolloutNumber } & (
+  | ({ readonly type: "exploration-started"; readonly release: ReleaseId } & Exploration)
+  | {
+      readonly type: "exploration-ended"
+      readonly release: ReleaseId
+      readonly baseline: ReleaseId | undefined
+      readonly result: ExplorationResult
+    }
+  | { readonly type: "exploration-halted"; readonly because: string }
+  /** `gate`: the rollout now waits for an approval, or needs none because nothing has changed. */
+  | { readonly type: "exploration-passed"; readonly gate?: "opened" | "waived" | undefined }
+)

@@ -1,0 +1,123 @@
+import { copyFileSync, existsSync, mkdirSync } from "node:fs"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+import { join } from "node:path"
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest"
+import { artifactFolder } from "../src/agent/artifacts.ts"
+import { readPolicy } from "../src/config/read-policy.ts"
+import { explorationSpec } from "../src/core/exploration/spec.ts"
+import type { Digest } from "../src/core/model/ids.ts"
+import { explore } from "../src/installation/exploration/explore.ts"
+import { sharedFolder } from "../src/testing/folders.ts"
+import { noBrowser } from "./support/browser.ts"
+
+const dir = sharedFolder()
+let digest: Digest
+
+beforeAll(async () => {
+  mkdirSync(join(dir, "source"))
+  copyFileSync("test/support/notes-app.js", join(dir, "source/server.mjs"))
+  ;({ digest } = await artifactFolder(join(dir, "artifacts")).add(join(dir, "source")))
+})
+
+async function compare(variant: string, { start = "node server.mjs", settings = "true" } = {}) {
+  const built = (name: string, command: string) => {
+    const text = `version: 1\napp: notes\nstart: ${command}\nrun: { env: { VARIANT: "${name}" } }
+explore: ${settings}\nregions: [{ name: production, listen: 8102 }]`
+    const read = readPolicy(text, { file: "immunity.yaml" })
+    if (!("policy" in read) || !read.policy.explore) throw new Error(JSON.stringify(read))
+    return { digest, policy: read.policy, explore: read.policy.explore }
+  }
+  const candidate = built(variant, start)
+  const progress: string[] = []
+  const report = await explore(explorationSpec(candidate, built("", "node server.mjs"), candidate.explore), {
+    artifactsIn: dir,
+    engine: undefined,
+    hidden: [],
+    screenshotsIn: join(dir, "screenshots"),
+    recordingsIn: join(dir, "recordings"),
+    report: (text) => progress.push(text),
+    signal: new AbortController().signal,
+  })
+  return { ...report, progress, entries: report.findings.map(({ entry }) => entry) }
+}
+
+describe.skipIf(noBrowser)("an exploration", () => {
+  it("signs up, writes and reads, and finds nothing in a release that differs only in times and identifiers", async () => {
+    const { summary, pages, submittedForms } = await compare("")
+    expect(summary).toMatchObject({ findings: [], differences: 0, skippedSteps: 0, signIn: "succeeded" })
+    expect(pages).toEqual(expect.arrayContaining(["/", "/login", "/notes/:id", "/notes/new", "/settings"]))
+    expect(submittedForms).toBe(3)
+  })
+
+  it("finds a form that silently stops saving, with steps and screenshots, from the earlier recording", async () => {
+    const { findings, summary, progress } = await compare("unsaved")
+    expect(findings.map(({ entry }) => entry)).toEqual(["explore unsaved /notes/new"])
+    const [{ steps = [], before = "", after = "" } = {}] = findings
+    expect(steps).toEqual([
+      "Sign in.",
+      "Open /notes/new",
+      expect.stringMatching(/^Set "Title" to "Kwi.*"Save"\.$/),
+    ])
+    expect([before, after].map((name) => name !== "" && existsSync(join(dir, "screenshots", name)))).toEqual([
+      true,
+      true,
+    ])
+    expect(summary.skippedSteps).toBeGreaterThan(0)
+    expect(progress).not.toContain("Exploring the previous release")
+  })
+
+  it.each([
+    [
+      "script,dead-button,escaped,exposed",
+      ["script /", "button /", "altered /notes/new", "exposed /notes/:id"],
+    ],
+    ["unsaved-field,unsaved-number,no-form", ["unsaved /notes/new", "unsaved /notes/:id", "form /settings"]],
+    ["500", ["request /settings"]],
+    ["lockout", ["sign-in /login"]],
+  ])("finds the faults %s", async (variant, expected) => {
+    const { entries } = await compare(variant)
+    expect(entries).toEqual(
+      expect.arrayContaining(
+        expected.map((entry) => expect.stringContaining(`explore ${entry.replace(/^script \/$/, "script")}`)),
+      ),
+    )
+    expect(new Set(entries.map((entry) => entry.split(" ")[1]))).toEqual(
+      new Set(expected.map((entry) => entry.split(" ")[0])),
+    )
+  })
+
+  it("follows renamed and moved controls, and shows a changed total first", async () => {
+    const { summary, differences } = await compare("redesign,total")
+    expect(summary).toMatchObject({ findings: [], skippedSteps: 0 })
+    expect(differences[0]?.changes[0]).toEqual({
+      kind: "number",
+      before: "Total: 0 hours",
+      after: "Total: 1 hours",
+    })
+  })
+
+  it("lists a form whose new field it cannot fill, and blames the release for nothing behind it", async () => {
+    const { summary, refusedForms } = await compare("new-field")
+    expect(summary.findings).toEqual([])
+    expect(refusedForms).toContainEqual({ page: "/notes/new", fields: ["Title", "Text", "Hours"] })
+  })
+
+  it("lets no page reach another port of this machine, also over HTTPS", async () => {
+    const requests: unknown[] = []
+    const region = createServer((request, response) => response.end(String(requests.push(request.url))))
+    await new Promise<void>((resolve) => region.listen(0, "127.0.0.1", resolve))
+    onTestFinished(() => void region.close())
+    const beacon = `http://127.0.0.1:${(region.address() as AddressInfo).port}/`
+    const { summary } = await compare("", {
+      settings: `{ steps: 20, url: "https://notes.example", env: { BEACON: "${beacon}" } }`,
+    })
+    expect([summary.signIn, requests]).toEqual(["succeeded", []])
+  })
+
+  it("says why a release that does not start cannot be explored", async () => {
+    await expect(compare("", { start: "echo Error SESSION_SECRET is missing; exit 1" })).rejects.toThrow(
+      /^the new release exited in the throwaway environment: .*SESSION_SECRET is missing/,
+    )
+  })
+})

@@ -13,7 +13,7 @@ export function explorePolicy({
     env = {},
     paths = [],
     allow = [],
-    steps = 120,
+    steps = 100,
     url,
     ...others
   } = typeof explore === "object" ? explore : {}

@@ -309,7 +309,7 @@ explore.allow:
   example: [cdn.jsdelivr.net]
 explore.steps:
   about: The number of pages, buttons and forms to try, from 20 to 500.
-  default: 120
+  default: 100
   example: 200
 
 hooks:

@@ -20,7 +20,10 @@ const [maxFindings, maxGroups, maxChanges, maxScreenshots, maxRequests] = [20, 3
 export function compareRuns(runs: Runs): Comparison {
   const { steps, baselines, candidates } = runs
   const [first, ...others] = baselines.flatMap((baseline) =>
-    candidates.map((candidate) => ({ baseline, failures: failuresIn({ steps, baseline, candidate }) })),
+    candidates.map((candidate) => ({
+      baseline,
+      failures: failuresIn({ steps, baseline, candidate }, baselines[0]?.controls ?? []),
+    })),
   )
   const keyOf = ({ rule, subject }: Failure): string => `${rule} ${subject}`
   const repeated = (first?.failures ?? []).filter((failure) =>
@@ -45,13 +48,13 @@ export function compareRuns(runs: Runs): Comparison {
   return { failures, differences, end: Math.min(steps.length, division + 1) }
 }
 
-function failuresIn(pair: Pair): readonly Failure[] {
+function failuresIn(pair: Pair, recordedControls: readonly string[]): readonly Failure[] {
   const moments = momentsOf(pair)
-  return [
-    ...moments.flatMap((moment) => failuresAt(moment, pair)),
-    ...failuresOfValues(moments, pair.candidate),
-    ...lostForms(pair),
-  ]
+  const immediate = moments.flatMap((moment) => failuresAt(moment, pair))
+  const isExplained = ({ step }: Failure): boolean =>
+    immediate.some((cause) => cause.step === step && cause.divides)
+  const ofValues = failuresOfValues(moments, pair.candidate).filter((failure) => !isExplained(failure))
+  return [...immediate, ...ofValues, ...lostForms(pair, recordedControls)]
 }
 
 /** The writes that the new release could not be made to do. Without them, the previous release has the same data again. */

@@ -1,7 +1,7 @@
 import type { ExplorationRule } from "../model/exploration.ts"
 import type { Observation, Run, SeenRequest, Step } from "./run.ts"
 
-/** One run of each release, of the same steps. */
+/** One run of each release, of the same steps. A repetition may end early. */
 export type Pair = { readonly steps: readonly Step[]; readonly baseline: Run; readonly candidate: Run }
 
 /** One step that both runs of a pair have carried out. */

@@ -31,4 +31,4 @@ function explored(
 }
 
 /** The time for a recording. A replay may take twice as long, and a whole exploration ten times. */
-export const recordingTime = ({ steps }: Pick<ExplorePolicy, "steps">): number => Math.max(steps, 100) * 750
+export const recordingTime = ({ steps }: Pick<ExplorePolicy, "steps">): number => Math.max(steps, 100) * 900

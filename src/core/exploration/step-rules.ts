@@ -125,8 +125,11 @@ function lostSignIn(moment: Moment, pair: Pair): readonly Found[] {
 }
 
 /** A form that has saved something counts as lost only if nothing new could have taken its place. */
-export function lostForms({ steps, baseline, candidate }: Pair): readonly Failure[] {
-  const known = new Set(baseline.controls)
+export function lostForms(
+  { steps, baseline, candidate }: Pair,
+  recorded: readonly string[],
+): readonly Failure[] {
+  const known = new Set([...baseline.controls, ...recorded])
   if (candidate.controls.some((key) => !known.has(key))) return []
   return steps.flatMap(({ action }, step) => {
     const [before, after] = [baseline.observations[step], candidate.observations[step]]

@@ -81,6 +81,10 @@ export class TrafficRecorder {
     return period ? [...saved, ...pointsOf(period)] : saved
   }
 
+  readUsage(app: AppName, region: RegionName): ReturnType<TrafficHistory["readUsage"]> {
+    return this.#history.readUsage(app, region)
+  }
+
   /** Saves once per minute, and once more when stopped. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {

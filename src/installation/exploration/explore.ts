@@ -57,11 +57,15 @@ export async function explore(
         ? "Confirming the findings, with more time for each page"
         : "Running both again, to see which differences repeat",
     )
-    const last = Math.max(...failures.map(({ shownAt, step }) => Math.max(shownAt, step)))
-    // Whether a value shows nowhere, or a form is nowhere, is known only after all steps.
-    const needsAll = !isPatient || failures.some(({ rule }) => ["unsaved", "form", "exposed"].includes(rule))
-    const request = { plan: needsAll ? plan : { ...plan, steps: plan.steps.slice(0, last + 1) }, isPatient }
     const wanted = isPatient ? { ...comparison, differences: [] } : comparison
+    const last = Math.max(
+      0,
+      ...failures.flatMap(({ step, shownAt }) => [step, shownAt]),
+      ...wanted.differences.map(({ step }) => step),
+    )
+    // After an omitted step, nothing has been compared with the same data yet.
+    const steps = omitted.length > 0 && !isPatient ? plan.steps : plan.steps.slice(0, last + 1)
+    const request = { plan: { ...plan, steps }, isPatient }
     const [old, own] = await both(
       before.replay(baseline, { ...request, omitted, screenshots: screenshotsFor(wanted, "before") }),
       after.replay(candidate, { ...request, omitted: [], screenshots: screenshotsFor(wanted, "after") }),

@@ -9,6 +9,7 @@ import type { Call, Reply, SupervisorCalls } from "./supervisor.ts"
 
 const [dir = ""] = process.argv.slice(2)
 const { compute } = localProviders({ dir, path: toolPath() })
+const maxEndMs = 10_000
 const never = new AbortController().signal
 
 const calls: SupervisorCalls = {
@@ -32,10 +33,15 @@ process.on("message", async ({ id, name, args }: Call) => {
 })
 
 // Without namespaces, instances would outlive this process.
-process.on("disconnect", async () => {
+async function end(): Promise<void> {
+  // Once the cleaner has removed the folder, a recursive mkdir in it never returns, and would block an exit too.
+  setTimeout(() => process.kill(process.pid, "SIGKILL"), maxEndMs)
   try {
     for (const { id } of await compute.list(never)) await compute.stop(id, 0, never)
   } finally {
     process.exit()
   }
-})
+}
+
+if (process.connected) process.on("disconnect", end)
+else await end()

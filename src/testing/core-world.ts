@@ -251,7 +251,7 @@ export class CoreWorld {
       case "run-job": {
         const { job } = effect
         const { failingTests, flakyTests, slowTasks } = this.faults
-        if (job.kind === "task" && slowTasks) return
+        if ((job.kind === "task" && slowTasks) || job.kind === "explore") return
         const fails =
           job.kind === "test" &&
           (failingTests?.has(job.release) || (flakyTests?.has(job.release) && !isRepeated(job.id)))

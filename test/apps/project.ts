@@ -36,7 +36,8 @@ export class Project {
   async init(window?: string): Promise<string> {
     this.git("init", "--quiet", "--initial-branch=main")
     this.commit("Create the project")
-    const output = await this.immunity("init")
+    // These suites check the stages that follow, which an exploration would keep their bad releases from reaching.
+    const output = await this.immunity("init", "--no-explore")
     const file = parseDocument(this.read("immunity.yaml"))
     if (this.#isVerbose) progress(this.read("immunity.yaml"))
     const production = (file.toJS() as { regions: unknown[] }).regions.length - 1

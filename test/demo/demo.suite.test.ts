@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process"
 import { it } from "vitest"
 import { findHaproxy } from "../../src/providers/router/haproxy/program.ts"
+import { noBrowser } from "../support/browser.ts"
 import { expectDemo } from "./run-demo.ts"
 
 // `test/e2e/demo.slow.test.ts` runs the default demo.
@@ -25,6 +26,14 @@ it("halts a release whose Buy button does nothing", () =>
     ends: { outcome: "halted", region: "prod3", metric: "visitors", locked: true },
     prints: /\b0 of \d+ canary visitors reached POST \/checkout \(baseline \d+ of \d+\)/,
   }))
+
+it.skipIf(noBrowser)("halts a release whose form silently stops saving", () =>
+  expectDemo({
+    args: ["--bad", "form"],
+    ends: { outcome: "halted", region: "sandbox1", metric: "exploration", locked: false },
+    prints: /"Your review" is not saved/,
+  }),
+)
 
 it.skipIf(!hasEngine)("replaces a container that has drifted", () =>
   expectDemo({

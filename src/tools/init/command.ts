@@ -24,6 +24,7 @@ export function addInitCommand(program: Command): void {
     .option("--test <command>", "the test command, which receives $IMMUNITY_URL")
     .option("--build <command>", "the build command")
     .option("--no-trial", "only read the project's files; do not build or run its code")
+    .option("--no-explore", "do not try to explore the application in a browser, and leave that off")
     .option(
       "--trial-network",
       "let the trial run connect to the network, including any database that the project names",
@@ -31,10 +32,18 @@ export function addInitCommand(program: Command): void {
     .action(init)
 }
 
-async function init(options: InitOptions): Promise<void> {
+async function init(options: InitOptions & { readonly explore: boolean }): Promise<void> {
   if (existsSync("immunity.yaml"))
     throw new Stop(exit.usage, "immunity.yaml already exists and was not changed; delete it to start again")
-  const { app, own, project, file, found, verdict, works = false } = await describeProject(options, "try")
+  const {
+    app,
+    own,
+    project,
+    file,
+    found,
+    verdict,
+    works = false,
+  } = await describeProject(options, options.explore ? "try" : "none")
   writeFileSync("immunity.yaml", `# yaml-language-server: $schema=${schemaFile}\n${file}`)
   writeFileSync(schemaFile, `${JSON.stringify(publishedSchema())}\n`)
   const notes = [

@@ -12,6 +12,7 @@ import { packageProblem } from "./package-json.ts"
 import { pipelineFile } from "./pipeline-file.ts"
 import { type Project, projectIn } from "./project.ts"
 import { type Choice, chooseByTrial, chooseWithoutTrial } from "./trial/choice.ts"
+import type { TrialOptions } from "./trial/trial.ts"
 
 export type InitOptions = {
   readonly app?: string
@@ -30,10 +31,10 @@ export type Description = Choice & {
   readonly file: string
 }
 
-/** Finds out how to run the project in the working folder. `assume`: the file has `explore` without a trial of it. */
+/** Finds out how to run the project in the working folder. */
 export async function describeProject(
   options: InitOptions,
-  exploration: "try" | "assume",
+  exploration: TrialOptions["exploration"],
 ): Promise<Description> {
   const own = projectIn(".")
   const problem = packageProblem(own)

@@ -44,8 +44,8 @@ export type TrialOptions = {
   /** It runs in a throwaway environment. */
   readonly isIsolated: boolean
   readonly isStartGiven: boolean
-  /** Whether exploration is enabled only after a trial of its own. */
-  readonly exploration: "try" | "assume"
+  /** The file gets `explore` after a trial of its own, without one, or not at all. */
+  readonly exploration: "try" | "assume" | "none"
   readonly report: (progress: string) => void
 }
 
@@ -164,7 +164,7 @@ class GuessTrial {
 
   async #withExploration(result: Works): Promise<Works> {
     const { isIsolated, exploration, policyOf, engine, folder, report } = this.#options
-    if (!isIsolated || !result.site) return result
+    if (!isIsolated || !result.site || exploration === "none") return result
     const found = { ...result.found, explore: standInsOf(result.found, this.#valuesOf(result.found, false)) }
     const policy = policyOf(found)
     if (typeof policy === "string") return result

@@ -1,0 +1,109 @@
+import { describe, expect, it } from "vitest"
+import { compareRuns } from "./compare.ts"
+import { mask } from "./mask.ts"
+import type { Observation, Run, Step, Visitor } from "./run.ts"
+
+const page: Observation = {
+  outcome: "done",
+  path: "/",
+  page: "/",
+  title: "Notes",
+  isFresh: true,
+  hasEffect: true,
+  isSignedOut: false,
+  needsOtherInput: false,
+  requests: [{ endpoint: "GET /", path: "/", isPage: true, status: 200 }],
+  text: ["Notes"],
+  problems: [],
+  links: [],
+  data: [],
+  fields: [],
+  boxes: [],
+  markers: [],
+  entered: [],
+}
+const status = (code: number, endpoint = "GET /") => ({
+  requests: [{ endpoint, path: "/", isPage: endpoint === "GET /", status: code }],
+})
+const error = (message: string) => ({
+  problems: [{ kind: "exception", message, signature: message } as const],
+})
+
+/** Compares runs of one step. */
+function compare(
+  before: readonly Partial<Observation>[],
+  after: readonly Partial<Observation>[],
+  { visitor = "first" as Visitor, blockedHosts = [] as string[] } = {},
+) {
+  const steps: Step[] = [{ visitor, action: { kind: "open", path: "/" } }]
+  const run = (more: Partial<Observation>): Run => ({
+    observations: [{ ...page, ...more }],
+    controls: [],
+    blockedHosts: [],
+  })
+  const candidates = after.map((more) => ({ ...run(more), blockedHosts }))
+  const { failures, differences } = compareRuns({ steps, baselines: before.map(run), candidates })
+  return { rules: failures.map(({ rule }) => rule), changes: differences.flatMap(({ changes }) => changes) }
+}
+
+describe("a failure", () => {
+  it("counts if every run of the new release has it, and none of the previous one", () => {
+    expect(compare([{}, {}], [status(500), status(500)]).rules).toEqual(["request"])
+    expect(compare([{}, {}], [status(500), {}]).rules).toEqual([])
+    expect(compare([{}, status(500)], [status(500), status(500)]).rules).toEqual([])
+  })
+
+  it("is not a script error that the previous release has too", () => {
+    expect(compare([error("a")], [error("b")]).rules).toEqual(["script"])
+    expect(compare([error("a")], [error("a")]).rules).toEqual([])
+  })
+
+  it("is not a missing library of a host that the browser cannot reach", () => {
+    const missing = error("uncaught ReferenceError: Chart is not defined")
+    expect(compare([{}], [missing]).rules).toEqual(["script"])
+    expect(compare([{}], [missing], { blockedHosts: ["cdn.example"] }).rules).toEqual([])
+  })
+
+  it("is not a page that other visitors may no longer see, or a rate limit", () => {
+    expect(compare([{}], [status(403)]).rules).toEqual(["request"])
+    expect(compare([{}], [status(403)], { visitor: "anonymous" }).rules).toEqual([])
+    expect(compare([{}], [status(429)]).rules).toEqual([])
+  })
+
+  it("is not a new request for data, which may only lack the network", () => {
+    expect(compare([{}], [status(502, "GET /api/weather")]).rules).toEqual([])
+  })
+
+  it("is a value that has become undefined, but not prose about one", () => {
+    expect(compare([{ text: ["Hello, Ana"] }], [{ text: ["Hello, undefined"] }]).rules).toEqual(["page"])
+    expect(compare([{}], [{ text: ["Notes", "Fixed: undefined in the title"] }]).rules).toEqual([])
+  })
+})
+
+describe("a difference", () => {
+  const text = (...lines: string[]) => ({ text: lines })
+
+  it("puts numbers first, and names what a number stands below", () => {
+    const [before, after] = [text("Welcom back", "Open", "3"), text("Welcome back", "Open", "4")]
+    expect(compare([before, before], [after, after]).changes).toEqual([
+      { kind: "number", before: "Open · 3", after: "Open · 4" },
+      { kind: "text", before: "Welcom back", after: "Welcome back" },
+    ])
+  })
+
+  it("does not count if it varies between the runs of one release", () => {
+    const code = (value: string) => text(`Code ${value}`)
+    expect(compare([code("ab"), code("cd")], [code("ef"), code("gh")]).changes).toEqual([])
+  })
+
+  it.each([
+    "2030-01-31T10:11:12.345Z",
+    "10:11 PM",
+    "3 seconds ago",
+    "0b9f6a52-8f0e-4d0b-9a53-2f6c1d7e8a90",
+    "5f3a9c1",
+    "sqklyVECJx3069_7qEabc",
+  ])("masks %s, but no amount or date beside it", (value) => {
+    expect(mask(`${value} 1,250.00 on 2030-01-31`)).toBe("… 1,250.00 on 2030-01-31")
+  })
+})

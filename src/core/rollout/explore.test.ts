@@ -1,0 +1,202 @@
+import { describe, expect, it } from "vitest"
+import { explorePolicy } from "../../config/explore.ts"
+import { commitStatusesIn } from "../../engine/commit-statuses.ts"
+import { notificationsFor } from "../../engine/notifications.ts"
+import { CoreWorld, papiPolicy, regionOf } from "../../testing/core-world.ts"
+import type { ExplorationSummary } from "../model/exploration.ts"
+import type { GatePolicy, Policy } from "../model/policy.ts"
+import type { JobOutcome } from "../state/input.ts"
+import { statusOf } from "../status/status.ts"
+
+const entry = "explore unsaved /notes/new"
+const finding = { rule: "unsaved", entry, because: "on /notes/new, the title is not saved" } as const
+const explored = (more: Partial<ExplorationSummary> = {}): JobOutcome => ({
+  kind: "explored",
+  findings: [],
+  differences: 0,
+  comparedSteps: 90,
+  skippedSteps: 0,
+  signIn: "succeeded",
+  ...more,
+})
+const ifChanged: GatePolicy = { expires: 3_600_000, notAuthor: false, when: "changed" }
+
+/** A world that serves one release, and has begun to explore a second. */
+function exploring(gate?: GatePolicy, more: Partial<Policy> = {}) {
+  const policy = papiPolicy({
+    explore: explorePolicy({ explore: { env: { SECRET: "stand-in" } } }),
+    releaseCommand: { command: "migrate", timeout: 60_000 },
+    notify: [{ webhook: "https://a.example", on: ["gate", "halt", "success"] }],
+    regions: [regionOf("sandbox", {}), regionOf("prod", { production: true, gate })],
+    ...more,
+  })
+  const world = new CoreWorld()
+  const active = (region: string) => world.state.rollouts[world.region(region)?.active ?? 0]
+  world.dispatch({
+    type: "configure",
+    changes: [{ key: "SECRET", region: undefined, value: { sealed: "real" } }],
+    reason: "set-up",
+  })
+  world.push("a1", policy)
+  world.settle()
+  const first = active("prod")
+  if (first) world.dispatch({ type: "approve", rollout: first.number, reason: "fine", bound: {} })
+  world.settle()
+  const [state, since] = [world.state, world.events.length]
+  const commit = world.push("b2", policy)
+  world.settle()
+  const jobs = () => world.wants().flatMap((effect) => (effect.kind === "run-job" ? [effect.job] : []))
+  return {
+    world,
+    policy,
+    commit,
+    jobs,
+    active,
+    end(outcome: JobOutcome) {
+      world.dispatch({ type: "job-ended", job: jobs()[0]?.id ?? "", outcome }, "immunity")
+      world.settle()
+    },
+    live: () => world.state.rollouts[world.region("prod")?.stable ?? 0]?.release.slice(0, 2),
+    status: () => statusOf({ app: world.state, conditions: [], at: world.now }),
+    notices: () => notificationsFor(state, world.events.slice(since)).map(({ text }) => text),
+    commitStatuses: () =>
+      commitStatusesIn(state, world.events.slice(since)).map(({ status }) => status.description),
+  }
+}
+
+it("explores a release once, beside production's, with stand-ins and before anything else runs", () => {
+  const { jobs, status, end, live, notices, commitStatuses, world } = exploring()
+  expect(jobs()).toMatchObject([
+    {
+      kind: "explore",
+      baseline: { digest: expect.stringMatching(/^sha256:a1/), prepare: ["migrate"] },
+      candidate: { digest: expect.stringMatching(/^sha256:b2/), run: { env: { SECRET: "stand-in" } } },
+    },
+  ])
+  expect(JSON.stringify(jobs())).not.toContain("real")
+  expect(status().name).toBe("Exploring")
+  end(explored({ differences: 2 }))
+  expect(live()).toBe("b2")
+  expect(world.events.filter(({ event }) => event.type === "exploration-started")).toHaveLength(1)
+  for (const text of [notices().at(-1), commitStatuses().at(-1)])
+    expect(text).toContain("explored in 90 steps: no finding, 2 visible changes")
+})
+
+describe("a finding", () => {
+  it("halts the rollout without an instance, a migration or a lock, until it is accepted", () => {
+    const { world, end, jobs, status, live, notices, active } = exploring()
+    end(explored({ findings: [finding] }))
+    const number = active("sandbox")?.number ?? 0
+    expect([jobs(), world.state.locks, active("sandbox")?.startedAt]).toEqual([[], [], undefined])
+    expect(status()).toMatchObject({
+      name: "Halted",
+      action: expect.stringContaining(`papi#${number} '${entry}'`),
+    })
+    expect(notices()).toEqual([expect.stringContaining("the title is not saved")])
+    expect(
+      world.dispatch({ type: "approve", rollout: number, reason: "fine", bound: {} }).refused,
+    ).toBeDefined()
+    world.dispatch({ type: "accept-answers", rollout: number, paths: [entry], reason: "intended" })
+    world.settle()
+    expect(live()).toBe("b2")
+  })
+
+  it("does not keep the fix waiting", () => {
+    const { world, policy, end, live } = exploring()
+    end(explored({ findings: [finding] }))
+    world.push("c3", policy)
+    world.settle()
+    end(explored())
+    expect(live()).toBe("c3")
+  })
+
+  it("still halts the commit after a change of the configuration", () => {
+    const { world, end, status, live } = exploring()
+    end(explored({ findings: [finding] }))
+    world.dispatch({
+      type: "configure",
+      changes: [{ key: "SECRET", region: undefined, value: { sealed: "new" } }],
+      reason: "rotated",
+    })
+    world.settle()
+    expect([live(), status().name]).toEqual(["a1", "Halted"])
+  })
+
+  it.each([
+    ["the commit accepts it", { explore: explorePolicy({ responses: { accept: [entry] } }) }],
+    ["halts are a dry run", { autonomy: { ...papiPolicy().autonomy, halt: "dry-run" } }],
+  ] as const)("stops nothing if %s", (_, more) => {
+    const { end, live } = exploring(undefined, more)
+    end(explored({ findings: [finding] }))
+    expect(live()).toBe("b2")
+  })
+})
+
+describe("a release goes on, marked as not explored,", () => {
+  it("if its job fails", () => {
+    const { end, live, notices } = exploring()
+    end({ kind: "failed", because: "no browser was found on PATH" })
+    expect([live(), notices().at(-1)]).toEqual([
+      "b2",
+      expect.stringContaining("not explored, because no browser"),
+    ])
+  })
+
+  it("if no result arrives in time", () => {
+    const { world, live, notices } = exploring()
+    world.turn(16 * 60_000)
+    world.settle()
+    expect([live(), notices().at(-1)]).toEqual(["b2", expect.stringContaining("did not finish within 15m")])
+  })
+
+  it("as soon as it is named a hotfix", () => {
+    const { world, commit, live, notices } = exploring()
+    world.dispatch({ type: "deploy", commit, hotfix: true, reason: "outage" })
+    world.settle()
+    expect([live(), notices().at(-1)]).toEqual(["b2", expect.stringContaining("because it is a hotfix")])
+  })
+})
+
+it("does not explore a rotated secret", () => {
+  const { world, end } = exploring()
+  end(explored())
+  world.dispatch({
+    type: "configure",
+    changes: [{ key: "SECRET", region: undefined, value: { sealed: "new" } }],
+    reason: "rotated",
+  })
+  world.settle()
+  expect(world.state.rollouts[world.region("prod")?.stable ?? 0]?.release).toMatch(/^b2.*\.c2$/)
+})
+
+describe("a gate that asks only when something has changed", () => {
+  it("lets an unchanged release through without a notification", () => {
+    const { end, live, notices } = exploring(ifChanged)
+    end(explored())
+    expect([live(), notices().filter((text) => text.includes("approval"))]).toEqual(["b2", []])
+  })
+
+  it.each([
+    ["3 visible changes", explored({ differences: 3 })],
+    ["could not sign in", explored({ signIn: "failed" })],
+    ["4 steps not compared", explored({ skippedSteps: 4 })],
+    ["not explored", { kind: "failed", because: "no browser" } as const],
+  ])("asks once, and says: %s", (words, outcome) => {
+    const { end, live, status, notices } = exploring(ifChanged)
+    end(outcome)
+    expect([live(), status().name, status().sentence]).toEqual([
+      "a1",
+      "Needs a decision",
+      expect.stringContaining(words),
+    ])
+    expect(notices().filter((text) => text.includes("waiting for approval: "))).toEqual([
+      expect.stringContaining(words),
+    ])
+  })
+
+  it("differs from a plain gate, which always asks", () => {
+    const { end, status } = exploring({ ...ifChanged, when: undefined })
+    end(explored())
+    expect(status().name).toBe("Needs a decision")
+  })
+})

@@ -20,7 +20,10 @@ beforeAll(async () => {
   ;({ digest } = await artifactFolder(join(dir, "artifacts")).add(join(dir, "source")))
 })
 
-async function compare(variant: string, { start = "node server.mjs", settings = "true" } = {}) {
+async function compare(
+  variant: string,
+  { start = "node server.mjs", settings = "true", previous = "" } = {},
+) {
   const built = (name: string, command: string) => {
     const text = `version: 1\napp: notes\nstart: ${command}\nrun: { env: { VARIANT: "${name}" } }
 explore: ${settings}\nregions: [{ name: production, listen: 8102 }]`
@@ -30,15 +33,18 @@ explore: ${settings}\nregions: [{ name: production, listen: 8102 }]`
   }
   const candidate = built(variant, start)
   const progress: string[] = []
-  const report = await explore(explorationSpec(candidate, built("", "node server.mjs"), candidate.explore), {
-    artifactsIn: dir,
-    engine: undefined,
-    hidden: [],
-    screenshotsIn: join(dir, "screenshots"),
-    recordingsIn: join(dir, "recordings"),
-    report: (text) => progress.push(text),
-    signal: new AbortController().signal,
-  })
+  const report = await explore(
+    explorationSpec(candidate, built(previous, "node server.mjs"), candidate.explore),
+    {
+      artifactsIn: dir,
+      engine: undefined,
+      hidden: [],
+      screenshotsIn: join(dir, "screenshots"),
+      recordingsIn: join(dir, "recordings"),
+      report: (text) => progress.push(text),
+      signal: new AbortController().signal,
+    },
+  )
   return { ...report, progress, entries: report.findings.map(({ entry }) => entry) }
 }
 
@@ -113,6 +119,11 @@ describe.skipIf(noBrowser)("an exploration", () => {
       settings: `{ steps: 20, url: "https://notes.example", env: { BEACON: "${beacon}" } }`,
     })
     expect([summary.signIn, requests]).toEqual(["succeeded", []])
+  })
+
+  it("signs in after a sign-up that leads to the sign-in page", async () => {
+    const { pages } = await compare("sign-in-first", { previous: "sign-in-first", settings: "{ steps: 20 }" })
+    expect(pages).toEqual(expect.arrayContaining(["/login?registered=true", "/notes/new"]))
   })
 
   it("says why a release that does not start cannot be explored", async () => {

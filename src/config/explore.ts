@@ -1,6 +1,7 @@
 import type { ExplorePolicy } from "../core/model/policy.ts"
 import type { Yaml } from "./document.ts"
 import type { File } from "./schema.ts"
+import { hostsOf } from "./units.ts"
 
 /** Without the key, these are the defaults. */
 export function explorePolicy({
@@ -40,6 +41,14 @@ export function checkExplore(yaml: Yaml, { explore, run, regions }: File): void 
       ["explore"],
       "a browser cannot explore an application that serves no HTTP/1.1; remove explore",
     )
+  const own = regions.flatMap(({ host }) => (host === undefined ? [] : hostsOf(host)))
+  for (const [i, host] of (typeof explore === "object" ? (explore.allow ?? []) : []).entries())
+    if (own.includes(host))
+      yaml.problem(
+        "C202",
+        ["explore", "allow", i],
+        `${host} is the host of a region, to whose data the browser would write; remove it`,
+      )
   regions.forEach(({ gate }, i) => {
     if (!explore && typeof gate === "object" && gate.when === "changed")
       yaml.problem(

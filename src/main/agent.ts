@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs"
-import { dirname, join, resolve } from "node:path"
+import { basename, dirname, join, resolve } from "node:path"
 import { artifactFolder } from "../agent/artifacts.ts"
 import { processSandbox } from "../agent/confine.ts"
 import { replicaRouter } from "../agent/replica-router.ts"
@@ -136,9 +136,7 @@ function explorerFor({ dir, compute, jobPriority = "low" }: AgentOptions): Explo
   return async (spec, options) => {
     const { explore } = await import("../installation/exploration/explore.ts")
     // The data folder lies above that of a local agent.
-    const hidden = [dataDir(), dirname(resolve(dir)), resolve(dir)].filter(
-      (folder) => folder.split("/").length > 2,
-    )
+    const hidden = [dataDir(), basename(resolve(dir)) === "agent" ? dirname(resolve(dir)) : resolve(dir)]
     const engine = await engineSocket(compute.socket)
     return explore(spec, { ...options, artifactsIn: resolve(dir), engine, hidden, priority: jobPriority })
   }

@@ -46,6 +46,7 @@ function settings(user) {
 function anonymous(path, input, signIn) {
   const { email, password } = input ?? {}
   if (path === "/signup" && input && !users.has(email)) users.set(email, { password, name: "" })
+  if (path === "/signup" && input && has("sign-in-first")) return { to: "/login?registered=true" }
   if (input && users.get(email)?.password === password) return signIn(users.get(email))
   if (path === "/signup") return `<h1>Sign up</h1>${form("/signup", credentials, "Sign up")}`
   if (path !== "/login") return { to: "/login" }

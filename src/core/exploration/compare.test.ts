@@ -96,6 +96,12 @@ describe("a difference", () => {
     expect(compare([code("ab"), code("cd")], [code("ef"), code("gh")]).changes).toEqual([])
   })
 
+  it("is a changed JSON value, but not a response that one release's browser could not read", () => {
+    const total = (value: number) => ({ data: [`GET /api/cart .total: ${value}`] })
+    expect(compare([total(5)], [total(6)]).changes).toMatchObject([{ kind: "number" }])
+    expect(compare([total(5)], [{}]).changes).toEqual([])
+  })
+
   it.each([
     "2030-01-31T10:11:12.345Z",
     "10:11 PM",

@@ -141,7 +141,8 @@ function varyingLines({ steps, baselines, candidates }: Runs): ReadonlySet<strin
 function changedLines([before, after]: Sides): readonly ChangedValue[] {
   const [text = [], data = [], links = []] = (["text", "data", "link"] as const).map((kind) => {
     const [old, own] = [before.map((one) => linesOf(one, kind)), after.map((one) => linesOf(one, kind))]
-    return paired(kind, surplus(old, own), surplus(own, old))
+    const isComparable = (line: string): boolean => kind !== "data" || isKnownToAll(line, [...old, ...own])
+    return paired(kind, surplus(old, own).filter(isComparable), surplus(own, old).filter(isComparable))
   })
   const isAboutOrder = ({ before, after }: ChangedValue): boolean =>
     (before || after).startsWith("Order of entries")
@@ -155,6 +156,12 @@ function changedLines([before, after]: Sides): readonly ChangedValue[] {
     ...data,
     ...links.filter((change) => !isInText(change)),
   ]
+}
+
+/** A response cannot be read if its page is left at once, so only the endpoints that every run has read are compared. */
+function isKnownToAll(line: string, runs: readonly (readonly string[])[]): boolean {
+  const [endpoint] = /^[A-Z]+ \/\S* /.exec(line) ?? []
+  return endpoint === undefined || runs.every((lines) => lines.some((other) => other.startsWith(endpoint)))
 }
 
 /** Pairs each removed line with the added one that resembles it most. */

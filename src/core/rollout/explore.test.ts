@@ -157,6 +157,15 @@ describe("a release goes on, marked as not explored,", () => {
   })
 })
 
+it("explores a release again whose rollout was cancelled meanwhile, and then retried", () => {
+  const { world, jobs, active } = exploring()
+  const [[first], rollout = 0] = [jobs(), active("sandbox")?.number]
+  world.dispatch({ type: "halt", rollout, reason: "not now" })
+  expect(jobs()).toEqual([])
+  world.dispatch({ type: "retry", rollout, reason: "now" })
+  expect(jobs().map(({ kind, id }) => [kind, id === first?.id])).toEqual([["explore", false]])
+})
+
 it("does not explore a rotated secret", () => {
   const { world, end } = exploring()
   end(explored())

@@ -1,3 +1,4 @@
+import { blockerOf } from "../conditions/blockers.ts"
 import { autonomyFor, autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { describeExploration, showsNoChange } from "../exploration/describe.ts"
@@ -12,7 +13,7 @@ import { explorationFindings } from "../releases/exploration.ts"
 import { gateIn } from "../releases/gate.ts"
 import type { Application, Region, Release } from "../state/application.ts"
 import type { Effect } from "../state/effects.ts"
-import type { Exploration } from "../state/exploration.ts"
+import type { Exploration, ExplorationJob } from "../state/exploration.ts"
 import type { JobOutcome } from "../state/input.ts"
 import { headRelease } from "../state/newest-release.ts"
 import { activeIn, productionRegions, stableIn, unhealthySince } from "../state/places.ts"
@@ -28,7 +29,8 @@ const timeLimitOf = (explore: ExplorePolicy): number => 10 * recordingTime(explo
 export function awaitsExploration(draft: Draft, queued: Rollout, region: Region): boolean {
   if (queued.phase.name !== "queued" || !queued.phase.exploration) return false
   const { number, policy } = queued
-  if (policy.explore) advanceExploration(draft, queued, region, policy.explore)
+  const isDue = policy.explore && queued.phase.exploration.for === "result"
+  if (isDue && !advanceExploration(draft, queued, region, policy.explore)) return true
   const rollout = draft.rollout(number)
   const result = draft.state.releases[queued.release]?.exploration?.result
   if (!result || rollout?.phase.name !== "queued") return true
@@ -62,27 +64,31 @@ function referenceOf(app: Application, region: Region): Region {
   return production?.stable === undefined ? region : production
 }
 
-function advanceExploration(draft: Draft, rollout: Rollout, region: Region, explore: ExplorePolicy): void {
+/** Starts or skips the exploration, and returns whether the release has a result for its present baseline. */
+function advanceExploration(draft: Draft, rollout: Rollout, region: Region, explore: ExplorePolicy): boolean {
   const { state } = draft
   const reference = referenceOf(state, region)
   const baseline = state.releases[stableIn(state, reference)?.release ?? ""]
   const known = state.releases[rollout.release]?.exploration
   const about = { rollout: rollout.number, release: rollout.release }
-  const skip = (because: string, against = baseline?.id): void =>
+  const skip = (because: string, against = baseline?.id): true => {
     end(draft, rollout, against, { kind: "skipped", because })
-  const hurry = reasonToHurry(state, rollout, reference)
-  if (known?.job && !known.result) {
-    if (hurry !== undefined) skip(hurry, known.baseline)
-    else if (draft.at >= known.job.deadline)
-      skip(`it did not finish within ${formatDuration(timeLimitOf(explore))}`, known.baseline)
-    return
+    return true
   }
-  if (known?.result && (isAbout(known, baseline) || baseline?.id === rollout.release)) return
+  const hurry = reasonToHurry(state, rollout, reference)
+  if (known?.job && !known.result && state.rollouts[known.job.rollout]?.phase.name === "queued") {
+    if (hurry !== undefined) return skip(hurry, known.baseline)
+    const isLate = draft.at >= known.job.deadline
+    return isLate && skip(`it did not finish within ${formatDuration(timeLimitOf(explore))}`, known.baseline)
+  }
+  if (known?.result && (isAbout(known, baseline) || baseline?.id === rollout.release)) return true
   const server = rollout.policy.regions[0]?.servers.find((name) => !isLeft(state, name))
   if (!baseline) return skip("there is no previous release to compare it with")
   if (commitOf(baseline.id) === commitOf(rollout.release)) return skip("only its configuration has changed")
   if (hurry !== undefined || server === undefined) return skip(hurry ?? "no server is available")
+  if (blockerOf(draft, "build")) return false
   const job = {
+    rollout: rollout.number,
     id: `${state.app}-explore-r${rollout.number}-${baseline.id.slice(0, 7)}`,
     server,
     deadline: draft.at + timeLimitOf(explore),
@@ -91,6 +97,7 @@ function advanceExploration(draft: Draft, rollout: Rollout, region: Region, expl
     { type: "exploration-started", ...about, baseline: baseline.id, job },
     "it is compared with the release in production",
   )
+  return false
 }
 
 const isAbout = (exploration: Exploration, baseline: Release | undefined): boolean =>
@@ -128,13 +135,15 @@ function waivesGate(app: Application, { policy, region }: Rollout, result: Explo
 export function runningExplorations(app: Application): readonly {
   readonly rollout: Rollout
   readonly exploration: Exploration
-  readonly job: NonNullable<Exploration["job"]>
+  readonly job: ExplorationJob
 }[] {
   return app.regions.flatMap((region) => {
     const rollout = activeIn(app, region)
     if (rollout?.phase.name !== "queued" || !rollout.phase.exploration) return []
     const exploration = app.releases[rollout.release]?.exploration
-    return exploration?.job && !exploration.result ? [{ rollout, exploration, job: exploration.job }] : []
+    return exploration?.job?.rollout === rollout.number && !exploration.result
+      ? [{ rollout, exploration, job: exploration.job }]
+      : []
   })
 }
 

@@ -30,7 +30,8 @@ export class Accounts {
     if (!hasAccount && !isSignedUp) return false
     if (walker.view) this.#notice(walker, walker.view)
     const signIn = await this.#use(walker, "sign-in")
-    return signIn === "accepted" || (signIn === "absent" && isSignedUp)
+    const asksForPassword = walker.view?.forms.some((form) => passwordsIn(form).length === 1)
+    return signIn === "accepted" || (signIn === "absent" && isSignedUp && !asksForPassword)
   }
 
   async signIn(walker: Walker): Promise<boolean> {
@@ -117,8 +118,8 @@ function purposesOf(form: Form, view: View): readonly Purpose[] {
     hints.signUp.test(wordsOf({ ...form.control, ...button, address: "" })),
   )
   const words = `${view.page} ${form.control.address}`.toLowerCase()
-  if (hints.signUp.test(words) || offers[0] || passwords[0]?.autocomplete.includes("new-password"))
-    return ["sign-up"]
-  if (texts.length > 1 && !hints.signIn.test(words)) return ["sign-up"]
+  // The address of a sign-in page may mention the sign-up, as in /login?registered.
+  const soundsLikeSignUp = (hints.signUp.test(words) || texts.length > 1) && !hints.signIn.test(words)
+  if (soundsLikeSignUp || offers[0] || passwords[0]?.autocomplete.includes("new-password")) return ["sign-up"]
   return offers.includes(true) ? ["sign-up", "sign-in"] : ["sign-in"]
 }

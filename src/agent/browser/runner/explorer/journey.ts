@@ -116,6 +116,8 @@ export class Journey {
       view = await this.#rest(visitor, redirectTimerMs)
     const { hasOtherEffect, data, ...activity } = await tab.traffic.take()
     const allData = [...data, ...(done.data ?? [])]
+    // The response to a submission may repeat a value that was never stored.
+    const reads = allData.filter((line) => action.kind !== "submit" || line.startsWith("GET "))
     return this.#add(step, view, {
       entered: [],
       ...done,
@@ -124,7 +126,7 @@ export class Journey {
       ...activity,
       ...contentOf(this.#site, view),
       data: allData,
-      markers: [...new Set([...view.markers, ...markersIn(allData.join(" "))])],
+      markers: [...new Set([...view.markers, ...markersIn(reads.join(" "))])],
       hasEffect:
         hasOtherEffect ||
         activity.requests.length > 0 ||

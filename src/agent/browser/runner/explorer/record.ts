@@ -26,6 +26,8 @@ class Recorder {
   readonly #refusedForms: number[] = []
   /** The steps that first reached each page, nearest to the start first. */
   readonly #pages = new Map<string, { readonly step: number; readonly depth: number }>()
+  /** By the first fields of a form: the attempt that it accepted, with which its variants begin. */
+  readonly #acceptedAttempts = new Map<string, number>()
   #submittedForms = 0
   #createdKinds = 0
   #signIns = 0
@@ -133,7 +135,11 @@ class Recorder {
     const { route } = walker
     const isEditing = Boolean(first.fields.find(isText)?.value)
     let repeats: number | undefined
-    for (let attempt = 0, form: Form | undefined = first; form; ) {
+    const names = first.fields
+      .slice(0, 3)
+      .map(({ control }) => control.key)
+      .join()
+    for (let attempt = this.#acceptedAttempts.get(names) ?? 0, form: Form | undefined = first; form; ) {
       const [step, page] = [this.#journey.steps.length, walker.view?.page]
       const result = await walker.submit(form, "data", attempt as Attempt)
       const hasWritten = result.requests.some(({ endpoint }) => !endpoint.startsWith("GET "))
@@ -152,6 +158,7 @@ class Recorder {
         !hasFailed(result) && (!staysFilled || (hasWritten && (markers.length === 0 || isShown())))
       if (isAccepted) {
         if (repeats === undefined) this.#submittedForms++
+        this.#acceptedAttempts.set(names, attempt)
         const hasCreated = !isEditing && !staysFilled && isShown()
         repeats ??= hasCreated ? ([2, 1][this.#createdKinds++] ?? 0) : 0
         if (repeats-- === 0) return

@@ -20,12 +20,14 @@ const disabledFeatures: readonly string[] = [
 ]
 
 /** Chromium's flags that send the site's requests to its address, and all others but the allowed ones nowhere. */
-export function isolationFlags({ url, address, allow }: Site): readonly string[] {
+export function isolationFlags(site: Site): readonly string[] {
+  const { url, address, allow } = site
   const { hostname } = new URL(url)
   const rules = [
     ...[hostname, `*.${hostname}`].map((host) => `MAP ${host} ${address}`),
     "MAP * ~NOTFOUND",
-    ...allow.map((host) => `EXCLUDE ${host}`),
+    // An exclusion goes before all other rules, so the site's own name would lead to the real site.
+    ...allow.filter((host) => !belongsTo(site, `https://${host}`)).map((host) => `EXCLUDE ${host}`),
   ]
   return [
     `--host-resolver-rules=${rules.join(", ")}`,

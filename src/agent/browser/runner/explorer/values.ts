@@ -129,7 +129,7 @@ function textFor(
     return [searchTerm]
   const isNumber =
     type === "number" ||
-    /\b(numeric|decimal|amount|price|cost|quantity|qty)\b/.test(hints) ||
+    /\b(numeric|decimal|amount|price|cost|quantity|qty|hours|estimated?|spent|score|limit)\b/.test(hints) ||
     /^[\d.]+$/.test(placeholder)
   const number = 2 + ((step * 7 + index * 3) % 17)
   // A setting keeps its value, unless it is plain text or a number: another address or key may break the site.

@@ -20,6 +20,9 @@ export type Task = {
   readonly isLast: boolean
 }
 
+/** About five buttons of one family that have led nowhere, such as the options of a list. */
+const maxFatigueOfButtons = 3.9
+
 /** The controls that remain to be tried, and the choice of the next. */
 export class Frontier {
   readonly #tasks = new Map<string, Task>()
@@ -60,8 +63,10 @@ export class Frontier {
       depth * 0.6 -
       (this.#fatigue.get(family) ?? 0) -
       (control.kind === "link" ? 0 : !here.has(control.key) ? route.length : control.kind === "form" ? -2 : 0)
+    const isExhausted = ({ control, family }: Task): boolean =>
+      control.kind === "button" && (this.#fatigue.get(family) ?? 0) > maxFatigueOfButtons
     const [entry] = [...this.#tasks]
-      .filter(([, task]) => task.isLast === isLast)
+      .filter(([, task]) => task.isLast === isLast && !isExhausted(task))
       .sort(([, a], [, b]) => score(b) - score(a))
     if (entry) this.#tasks.delete(entry[0])
     return entry?.[1]

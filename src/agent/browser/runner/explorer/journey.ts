@@ -18,7 +18,7 @@ import { pathOf, shapeOf } from "./site.ts"
 import { Tab } from "./tab.ts"
 import type { Network } from "./traffic.ts"
 import { entriesFor } from "./values.ts"
-import { controlsIn, type Field, type Form, type Found, isText, type View, wordsOf } from "./view.ts"
+import { controlsIn, type Field, type Form, type Found, type View, wordsOf } from "./view.ts"
 import { hints } from "./vocabulary.ts"
 
 /** The way in which an action was carried out. */
@@ -260,7 +260,7 @@ export class Journey {
     const isWanted = (button: Pick<Control, "label" | "name" | "classes">): boolean =>
       hints.signUp.test(wordsOf({ ...form.control, ...button, address: "" })) === (purpose === "sign-up")
     const button = (purpose === "data" ? undefined : filled?.buttons.find(isWanted)) ?? filled?.buttons[0]
-    const input = filled?.fields.findLast((field) => isText(field) || field.type === "password")
+    const input = filled?.fields.findLast(({ type }) => /text$|email|search|url|password/.test(type))
     if (button) await tab.call("press", button.handle)
     else if (input) await tab.call("focusOn", input.handle).then(() => tab.pressEnter())
     return {

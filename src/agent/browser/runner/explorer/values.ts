@@ -85,6 +85,7 @@ function credentialFor(field: Field, form: Form, occasion: Occasion): readonly s
 
 /** Longer lists hold languages and time zones, whose change would affect every later page. */
 const maxOptionsToChange = 12
+const maxBoxesToChange = 6
 
 function choiceFor(
   field: Field,
@@ -95,12 +96,15 @@ function choiceFor(
   if (type === "checkbox") {
     if (field.isRequired || purpose === "sign-up") return value === "on" ? [] : ["on"]
     const boxes = form.fields.filter((other) => other.type === "checkbox")
-    const first = boxes.find((box) => box.value === "off") ?? boxes[0]
     if (purpose === "sign-in" || attempt === 2) return []
-    // A checkbox such as Private or Draft may hide the result, so only every other submission changes one.
+    // A group may need one choice.
+    if (attempt === 1)
+      return boxes.length > 1 && field === boxes.find((box) => box.value === "off") ? ["on"] : []
+    // One checkbox may hide the result and another reveal a feature, so each submission changes a different half.
+    const position = boxes.indexOf(field)
     const changes =
-      attempt === 1 ? boxes.length > 1 && value === "off" : step % 2 === 0 || form.fields.length === 1
-    return changes && field === first ? [value === "on" ? "off" : "on"] : []
+      form.fields.length === 1 || (position < maxBoxesToChange && ((step % 5) + position) % 2 === 0)
+    return changes ? [value === "on" ? "off" : "on"] : []
   }
   if (type === "select" || type === "radio") {
     if (value === "") return options.slice(0, 1)

@@ -73,14 +73,11 @@ export function submittersOf(
   fields: readonly HTMLElement[],
   buttons: readonly HTMLElement[],
 ): HTMLElement[] {
-  const within = (scope: Element | null): HTMLElement[] =>
-    buttons.filter((button) => {
-      const form = (button as HTMLButtonElement).form
-      return form ? form === container : scope?.contains(button)
-    })
-  const own = within(container)
-  const dialog = container.closest("dialog, [role=dialog], .modal")
-  const candidates = own.some(isCommand) || !dialog ? own : within(dialog)
+  const scope = container.closest("dialog, [role=dialog], .modal") ?? container
+  const candidates = buttons.filter((button) => {
+    const { form } = button as HTMLButtonElement
+    return form ? form === container : scope.contains(button)
+  })
   const last = fields.at(-1) ?? container
   const rank = (button: HTMLElement): number => {
     const words = `${captionOf(button)} ${button.id} ${button.getAttribute("class")} ${button.getAttribute("name")}`

@@ -80,6 +80,7 @@ if [ "$what" = apps ]; then
 fi
 if [ "$what" = tests ] || [ "$what" = apps ] || [ "$what" = browsers ]; then
   command -v chromium >/dev/null 2>&1 || missing="$missing chromium"
+  command -v chromium-headless-shell >/dev/null 2>&1 || missing="$missing chromium-headless-shell"
 fi
 if [ "$what" = jvm ] || [ "$what" = apps ]; then
   command -v java >/dev/null 2>&1 || missing="$missing default-jre-headless"

@@ -55,7 +55,6 @@ function summary(program: Command): string {
     ...Object.entries(dailyCommands).map(([name, text]) => row(name, text)),
     "",
     ...Object.keys(groupedCommands).map((name) => row(name, group(program, name).description())),
-    "",
     "For subcommands and options, run: immunity help <command>\n",
   ].join("\n")
 }

@@ -136,7 +136,13 @@ const unpinnable = {
     "skewProtection",
     "skewCookie",
   ],
-  "runs or names code of the commit, which only a review can protect": ["test", "tests", "browser", "hooks"],
+  "runs or names code of the commit, which only a review can protect": [
+    "test",
+    "tests",
+    "browser",
+    "explore",
+    "hooks",
+  ],
   "does not affect a verdict or the action on it": ["previews", "failures", "maxAge", "drill", "notify"],
 }
 

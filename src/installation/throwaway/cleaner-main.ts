@@ -1,7 +1,7 @@
 // Removes a throwaway folder when its input ends, and at once those whose own cleaner was killed.
 
 import { once } from "node:events"
-import { lstatSync, readdirSync } from "node:fs"
+import { lstatSync, readdirSync, rename } from "node:fs"
 import { connect, createServer } from "node:net"
 import { dirname, join } from "node:path"
 import { folderPrefix } from "./folder.ts"
@@ -26,9 +26,11 @@ async function removeAbandoned(): Promise<void> {
   }
 }
 
+// A new socket refuses connections until it listens, and another cleaner would then take this folder for abandoned.
+const unannounced = join(dir, "starting")
 createServer((client) => client.on("error", () => undefined).end())
   .on("error", () => undefined)
-  .listen(join(dir, socket))
+  .listen(unannounced, () => rename(unannounced, join(dir, socket), () => undefined))
 await Promise.allSettled([removeAbandoned(), once(process.stdin.resume(), "end")])
 await removeThrowawayFolder(dir)
 process.exit()

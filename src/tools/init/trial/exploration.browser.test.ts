@@ -9,16 +9,19 @@ ${readFileSync("test/support/notes-app.js", "utf8").replace(/process\.env\.(VARI
 
 describe.skipIf(!canIsolate || "problem" in findBrowser())("init", () => {
   it("enables exploration with stand-ins for the secrets, once the browser has signed in", async () => {
-    const { file, stdout } = await init({ "package.json": manifest, "server.mjs": notes })
+    const { file, stdout } = await init({ "package.json": manifest, "server.mjs": notes }, { explores: true })
     expect(file.explore).toEqual({ env: { SESSION_SECRET: "0123456789abcdef".repeat(4) } })
     expect(stdout).toMatch(/In a short trial, it signed in, opened \d+ pages and submitted \d+ forms/)
   })
 
   it("leaves it off for a service without pages, and says why", async () => {
-    const { file, stdout } = await init({
-      "package.json": { scripts: { start: "node server.js" } },
-      "server.js": server(""),
-    })
+    const { file, stdout } = await init(
+      {
+        "package.json": { scripts: { start: "node server.js" } },
+        "server.js": server(""),
+      },
+      { explores: true },
+    )
     expect(file.explore).toBeUndefined()
     expect(stdout).toContain("Releases will not be explored in a browser, because the first page")
   })

@@ -25,6 +25,8 @@ type Options = {
   /** The folder of the repository in which init runs. */
   readonly folder?: string
   readonly engine?: string | undefined
+  /** Whether it also tries an exploration, which takes several seconds. */
+  readonly explores?: boolean
   /** The user that runs it, if the test is root. */
   readonly uid?: number | undefined
 }
@@ -32,7 +34,7 @@ type Options = {
 /** Starts `immunity init` in a new repository. */
 export function start(
   files: Files,
-  { args = [], folder: subfolder = "", engine = "/missing", uid }: Options = {},
+  { args = [], folder: subfolder = "", engine = "/missing", explores = false, uid }: Options = {},
 ) {
   const root = testFolder()
   const [repository, temporary] = [join(root, "shop"), join(root, "tmp")]
@@ -55,7 +57,13 @@ export function start(
   const folder = join(repository, subfolder)
   const running = promisify(execFile)(
     process.execPath,
-    [resolve("dist/src/main.js"), "init", ...args, ...(canIsolate ? [] : ["--trial-network"])],
+    [
+      resolve("dist/src/main.js"),
+      "init",
+      ...args,
+      ...(explores ? [] : ["--no-explore"]),
+      ...(canIsolate ? [] : ["--trial-network"]),
+    ],
     { cwd: folder, env, ...(uid !== undefined && { uid, gid: uid }) },
   )
   const leftovers = () => [

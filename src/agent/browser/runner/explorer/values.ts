@@ -163,15 +163,13 @@ function textFor(
   return attempt === 0 && !isIdentifier ? [`${word} O'Neé & Co`, word, marker] : [marker, word, "1"]
 }
 
-/** Each date of a form is later than the one before, as an end must follow its start. */
+/** An end usually follows its start in a form. The second attempt gives all fields the same day. */
 function datesFor(field: Field, form: Form, { site, attempt }: Occasion): readonly string[] | undefined {
   const isDate = (one: Field): boolean =>
     /date|time|month/.test(one.type) || (one.type === "text" && /\bdate\b|yyyy/.test(hintsOf(one)))
   if (!isDate(field)) return undefined
   const position = form.fields.filter(isDate).indexOf(field)
-  const days = /birth|dob/.test(hintsOf(field))
-    ? -12_000
-    : position + (attempt === 0 ? 1 : attempt === 1 ? 0 : 30)
+  const days = /birth|dob/.test(hintsOf(field)) ? -12_000 : ([position + 1, 0, position + 30][attempt] ?? 0)
   const date = new Date(Date.parse(site.today) + days * 86_400_000).toISOString().slice(0, 10)
   const time = `${10 + (position % 10)}:30`
   return [date, `${date}T${time}`, time, date.slice(0, 7), field.min]

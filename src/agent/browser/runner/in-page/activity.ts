@@ -14,6 +14,7 @@ export function watchActivity(): PageState {
     entries: new Map(),
     changes: 0,
     contentChanges: 0,
+    movingFrames: 0,
     leavingAt: Number.NEGATIVE_INFINITY,
   }
   new MutationObserver((records) => {
@@ -64,7 +65,7 @@ export function watchTimers(): Map<number, number> {
 /** Waits for a frame and an idle moment, which take longer on a busy machine. Longer timers do not count. */
 export async function awaitIdle(longestTimer: number): Promise<"loading" | "busy" | "idle"> {
   const state = pageState()
-  const before = state.contentChanges
+  const { changes, contentChanges } = state
   finishAnimations()
   await new Promise<void>((resolve) => {
     requestAnimationFrame(() => resolve())
@@ -75,8 +76,13 @@ export async function awaitIdle(longestTimer: number): Promise<"loading" | "busy
   )
   // A download also announces that the page is about to be left.
   if (document.readyState !== "complete" || performance.now() - state.leavingAt < 1_000) return "loading"
+  // A script fades an element through its attributes. After about a second, that counts as an endless animation.
+  state.movingFrames = state.changes === changes ? 0 : state.movingFrames + 1
+  const isFading = state.movingFrames > 0 && state.movingFrames < 40
   const isWaiting = [...state.timers.values()].some((delay) => delay <= longestTimer)
-  return !finishAnimations() && isIdle && !isWaiting && state.contentChanges === before ? "idle" : "busy"
+  return !finishAnimations() && isIdle && !isWaiting && !isFading && state.contentChanges === contentChanges
+    ? "idle"
+    : "busy"
 }
 
 /** Returns whether there were any. Unlike a duration of zero, this still sends the events that end a transition. */

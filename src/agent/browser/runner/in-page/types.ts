@@ -55,5 +55,7 @@ export type PageState = {
   readonly entries: Map<Element, string | undefined>
   changes: number
   contentChanges: number
+  /** The frames in a row in which something has changed. */
+  movingFrames: number
   leavingAt: number
 }

@@ -27,7 +27,7 @@ async function removeAbandoned(): Promise<void> {
 }
 
 // A new socket refuses connections until it listens, and another cleaner would then take this folder for abandoned.
-const unannounced = join(dir, "starting")
+const unannounced = join(dir, `${socket}.new`)
 createServer((client) => client.on("error", () => undefined).end())
   .on("error", () => undefined)
   .listen(unannounced, () => rename(unannounced, join(dir, socket), () => undefined))

@@ -125,7 +125,7 @@ it("says what to install, and leaves nothing", async () => {
   })
   await expect(opening).rejects.toThrow(ThrowawayUnavailable)
   await expect(opening).rejects.toThrow("install the package redis-server, or Docker or Podman")
-  expect(readdirSync(folder.dir).filter((name) => name !== "cleaner")).toEqual([])
+  expect(readdirSync(folder.dir).filter((name) => !name.startsWith("cleaner"))).toEqual([])
 })
 
 const programs = lacks("redis")

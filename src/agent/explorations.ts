@@ -1,9 +1,10 @@
-import { mkdir, readdir, readFile, stat } from "node:fs/promises"
+import { mkdir, readFile } from "node:fs/promises"
 import { join } from "node:path"
 import type { AppName, JobId } from "../core/model/ids.ts"
 import type { JobSpec } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
 import { writeAtomically } from "../lib/atomic-file.ts"
+import { discardOldest } from "../lib/discard-oldest.ts"
 import { discard } from "../lib/file-trees.ts"
 import { SerialQueue } from "../lib/serial-queue.ts"
 import { type Explorer, reportFile } from "../ports/explorer.ts"
@@ -36,7 +37,7 @@ export class Explorations {
       const reports = join(this.#dir, app, "reports")
       const folder = join(reports, spec.id)
       await mkdir(folder, { recursive: true, mode: 0o700 })
-      await keepNewest(reports)
+      await discardOldest(reports, retainedReports)
       const recordingsIn = join(this.#dir, app, "recordings")
       const result = await explorer(spec, { screenshotsIn: folder, recordingsIn, report, signal })
       await writeAtomically(join(folder, reportFile), JSON.stringify(result))
@@ -52,10 +53,4 @@ export class Explorations {
   forget(app: AppName): Promise<void> {
     return discard(join(this.#dir, app))
   }
-}
-
-async function keepNewest(folder: string): Promise<void> {
-  const paths = (await readdir(folder)).map((name) => join(folder, name))
-  const reports = await Promise.all(paths.map(async (path) => ({ path, at: (await stat(path)).mtimeMs })))
-  for (const { path } of reports.sort((a, b) => b.at - a.at).slice(retainedReports)) await discard(path)
 }

@@ -101,7 +101,7 @@ function linesOf(observation: Observation, kind: Kind): readonly string[] {
     `Title: ${title}`,
     // A number alone says nothing without the line before it.
     ...text.map((line, at) =>
-      /\p{L}{2}/u.test(line) ? line : `${text.slice(0, at).findLast(hasWord)?.slice(-60) ?? ""} · ${line}`,
+      hasWord(line) ? line : `${text.slice(0, at).findLast(hasWord)?.slice(-60) ?? ""} · ${line}`,
     ),
     ...fields.map(({ label, value }) => `Field ${label}: ${value}`),
     ...new Set(requests.filter(hasFailed).map(({ endpoint, status }) => `${endpoint} returns ${status}`)),

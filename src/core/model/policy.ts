@@ -81,7 +81,7 @@ export type DisposableService = (typeof disposableServices)[number]
 export type ExplorePolicy = {
   /** Disposable servers to start. */
   readonly services: readonly DisposableService[]
-  /** Stands in for the configuration, of which an explored release gets nothing. */
+  /** Replaces the configuration, which an explored release does not receive. */
   readonly env: Readonly<Record<string, string>>
   /** Runs after the release command. */
   readonly seed?: string | undefined

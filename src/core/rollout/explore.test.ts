@@ -132,7 +132,7 @@ describe("a finding", () => {
   })
 })
 
-describe("a release goes on, marked as not explored,", () => {
+describe("a release continues, marked as not explored,", () => {
   it("if its job fails", () => {
     const { end, live, notices } = exploring()
     end({ kind: "failed", because: "no browser was found on PATH" })

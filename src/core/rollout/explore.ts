@@ -164,7 +164,7 @@ export const explorationEffects = (app: Application): readonly Effect[] =>
     return [{ kind: "run-job", job }]
   })
 
-/** A job that failed says nothing about the release, which goes on without an exploration. */
+/** A job that failed says nothing about the release, which continues without an exploration. */
 export function endExploration(draft: Draft, id: JobId, outcome: JobOutcome): void {
   const running = runningExplorations(draft.state).find(({ job }) => job.id === id)
   if (!running) return

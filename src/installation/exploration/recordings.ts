@@ -1,10 +1,11 @@
 import { createHash } from "node:crypto"
-import { mkdir, readdir, readFile, rm, stat } from "node:fs/promises"
+import { mkdir, readFile } from "node:fs/promises"
 import { join } from "node:path"
 import type { Recording } from "../../core/exploration/run.ts"
 import { canonicalJson } from "../../core/model/canonical-json.ts"
 import type { ExplorationSpec, ExploredRelease } from "../../core/model/exploration.ts"
 import { writeAtomically } from "../../lib/atomic-file.ts"
+import { discardOldest } from "../../lib/discard-oldest.ts"
 import { program } from "../../lib/version.ts"
 
 const maxRecordings = 4
@@ -31,10 +32,7 @@ export class Recordings {
   async save(release: ExploredRelease, recording: Recording, inUse: ExploredRelease): Promise<void> {
     await mkdir(this.#dir, { recursive: true, mode: 0o700 })
     await writeAtomically(this.#fileOf(release), JSON.stringify(recording))
-    const paths = (await readdir(this.#dir)).map((name) => join(this.#dir, name))
-    const files = await Promise.all(paths.map(async (path) => ({ path, at: (await stat(path)).mtimeMs })))
-    for (const { path } of files.sort((a, b) => b.at - a.at).slice(maxRecordings))
-      if (path !== this.#fileOf(inUse)) await rm(path, { force: true })
+    await discardOldest(this.#dir, maxRecordings, this.#fileOf(inUse))
   }
 
   #fileOf({ digest, run, prepare }: ExploredRelease): string {

@@ -20,7 +20,7 @@ function similarity(wanted: Control, other: Control): number {
 const best = <Element>(all: readonly Element[], score: (one: Element) => number): Element | undefined =>
   all.filter((one) => score(one) > 0).sort((a, b) => score(b) - score(a))[0]
 
-/** A control that the previous release also had never stands in for another: Delete is no renamed Edit. */
+/** A control that the previous release also had never replaces another, so Delete is not taken for Edit. */
 export function matchControl(
   wanted: Control,
   all: readonly Found[],

@@ -59,6 +59,7 @@ const core = [
   "responses/",
   "findings/",
   "exploration/",
+  "migration/",
   "judge/",
   "state/",
   "conditions/",

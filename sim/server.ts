@@ -172,7 +172,11 @@ export class Server {
     if (this.jobs.has(job.id)) return { kind: "done" }
     const now = this.#now()
     const nature = this.#natureOf(
-      job.kind === "build" ? job.commit : job.kind === "task" ? job.instance.release : job.release,
+      job.kind === "build"
+        ? job.commit
+        : job.kind === "test" || job.kind === "explore"
+          ? job.release
+          : job.instance.release,
     )
     const outcome = outcomeOf(job, nature)
     // An artifact may be built again after its application was removed and added.

@@ -1,5 +1,7 @@
 import { mkdir, readFile } from "node:fs/promises"
 import { join } from "node:path"
+import { canonicalJson } from "../core/model/canonical-json.ts"
+import type { ExplorationSpec, ExplorationSummary } from "../core/model/exploration.ts"
 import type { AppName, JobId } from "../core/model/ids.ts"
 import type { JobSpec } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
@@ -16,6 +18,7 @@ export class Explorations {
   readonly #dir: string
   readonly #explorer: Explorer | undefined
   readonly #queue = new SerialQueue()
+  #replayed: { readonly key: string; readonly summary: ExplorationSummary } | undefined
 
   constructor(agentDir: string, explorer: Explorer | undefined) {
     this.#dir = join(agentDir, "explorations")
@@ -29,9 +32,7 @@ export class Explorations {
     report: (progress: string) => void,
     signal: AbortSignal,
   ): Promise<JobOutcome> {
-    const explorer = this.#explorer
-    if (!explorer)
-      throw new Error("this server runs its instances on another platform, where they cannot be isolated")
+    const explorer = this.#available()
     return this.#queue.run(async () => {
       signal.throwIfAborted()
       const reports = join(this.#dir, app, "reports")
@@ -43,6 +44,32 @@ export class Explorations {
       await writeAtomically(join(folder, reportFile), JSON.stringify(result))
       return { kind: "explored", ...result.summary }
     })
+  }
+
+  /** An exploration whose report is not kept. Each region asks for the same one, so the latest result is. */
+  replay(app: AppName, spec: ExplorationSpec, signal: AbortSignal): Promise<ExplorationSummary> {
+    const [explorer, key] = [this.#available(), canonicalJson(spec)]
+    return this.#queue.run(async () => {
+      if (this.#replayed?.key === key) return this.#replayed.summary
+      const [screenshotsIn, recordingsIn] = [
+        join(this.#dir, app, "replay"),
+        join(this.#dir, app, "recordings"),
+      ]
+      const { summary } = await explorer(spec, {
+        screenshotsIn,
+        recordingsIn,
+        report: () => undefined,
+        signal,
+      })
+      await discard(screenshotsIn)
+      this.#replayed = { key, summary }
+      return summary
+    })
+  }
+
+  #available(): Explorer {
+    if (this.#explorer) return this.#explorer
+    throw new Error("this server runs its instances on another platform, where they cannot be isolated")
   }
 
   /** The report or a screenshot in base64; undefined if it is not kept. The protocol admits no path in the names. */

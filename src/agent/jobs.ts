@@ -9,7 +9,7 @@ import { commitOf } from "../core/model/configuration.ts"
 import type { AppName, CommitId, Digest, JobId } from "../core/model/ids.ts"
 import { nodeVariable } from "../core/model/node-variable.ts"
 import type { Instant } from "../core/model/time.ts"
-import type { JobSpec } from "../core/state/effects.ts"
+import { isDataJob, type JobSpec } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
 import { errorText } from "../lib/error-text.ts"
 import { withReleaseTools } from "../lib/release-tools.ts"
@@ -26,6 +26,7 @@ import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts
 import { findBrowser, installBrowser } from "./browser/find-browser.ts"
 import { runBuild, untar } from "./build-job.ts"
 import { configVariables, secretValues } from "./config-variables.ts"
+import { type DataJob, type DataJobRunner, DataJobs } from "./data-jobs.ts"
 import { Explorations } from "./explorations.ts"
 import { JobQueue, type Priority } from "./job-queue.ts"
 import { JobRecords, logPath } from "./job-records.ts"
@@ -50,6 +51,7 @@ export type JobParts = {
   readonly hasArtifacts?: (app: AppName) => boolean
   /** Absent where releases cannot run in a throwaway environment. */
   readonly explorer?: Explorer | undefined
+  readonly dataJobRunner?: DataJobRunner | undefined
   /** Absent: nothing is logged. */
   readonly log?: Log | undefined
 }
@@ -80,9 +82,10 @@ const stopTimeoutMs = 2_000
 const browserRetryMs = 30_000
 const maxSource = 1024 ** 3
 
-/** Builds, tests and explorations: each has one outcome under its name, and runs confined with its log on disk. */
+/** All jobs but tasks: each has one outcome under its name, and runs confined with its log on disk. */
 export class Jobs {
   readonly explorations: Explorations
+  readonly #data: DataJobs
   readonly #parts: JobParts
   readonly #built: Built
   readonly #ended: () => void
@@ -105,6 +108,7 @@ export class Jobs {
     this.#records = new JobRecords(parts.dir, "jobs")
     this.#queue = new JobQueue(parts.jobSlots)
     this.explorations = new Explorations(parts.dir, parts.explorer)
+    this.#data = new DataJobs(parts, this.explorations)
     this.#built = built
     this.#ended = ended
     this.#packages = new PackageCache(join(parts.dir, "packages"), parts.artifacts)
@@ -123,6 +127,7 @@ export class Jobs {
   ): Promise<Jobs> {
     const jobs = new Jobs(parts, built, ended)
     await jobs.#records.load()
+    await jobs.#data.open()
     await mkdir(join(parts.dir, "sources"), { recursive: true })
     await mkdir(join(parts.dir, "packages"), { recursive: true, mode: 0o700 })
     await forgetOldSources(join(parts.dir, "sources"), parts.clock.now())
@@ -149,6 +154,7 @@ export class Jobs {
   /** Kills the jobs without giving them an outcome. The next agent removes any workspace that is left. */
   async stop(): Promise<void> {
     this.#stop.abort()
+    this.#data.close()
     const timer = new AbortController()
     const cleaned = this.#queue.drain().then(() => discard(this.#work).catch(() => undefined))
     await Promise.race([cleaned, this.#parts.clock.sleep(stopTimeoutMs, timer.signal)])
@@ -191,7 +197,7 @@ export class Jobs {
 
   /** Whether a job can run only once the commit's source has been sent again. */
   async needsSource(app: AppName, spec: ConfinedJob): Promise<boolean> {
-    if (usesBrowser(spec) || this.#isKnown(spec.id)) return false
+    if (isUnrecorded(spec) || this.#isKnown(spec.id)) return false
     if (spec.kind === "build") return !existsSync(this.#source(app, spec.commit))
     const isLacking = (await this.#parts.artifacts.lacks?.(spec.digest)) ?? false
     return isLacking && !existsSync(this.#source(app, commitOf(spec.release)))
@@ -236,13 +242,13 @@ export class Jobs {
   async #carryOut(active: ActiveJob): Promise<void> {
     const { job, spec, url, cancellation } = active
     // A job without a record, such as a browser check or a queued one, is requested again after a restart.
-    if (!usesBrowser(spec)) {
+    if (!isUnrecorded(spec)) {
       const starts = (this.#records.get(job.id)?.starts ?? 0) + 1
       await this.#records.save({ ...job, starts, isRepeatable: spec.kind === "build" })
     }
     const log = new LogFile(
       logPath(this.#parts.dir, job.id),
-      spec.kind === "explore" ? [] : secretValues(spec),
+      spec.kind === "explore" || isDataJob(spec) ? [] : secretValues(spec),
     )
     const workspace = join(this.#work, job.id)
     this.#parts.log?.info(
@@ -254,7 +260,8 @@ export class Jobs {
     log.close()
     if (this.#stop.signal.aborted) return
     await discard(workspace)
-    const isCancelled = cancellation.signal.aborted && outcome.kind !== "built"
+    const isCancelled =
+      cancellation.signal.aborted && outcome.kind !== "built" && outcome.kind !== "snapshots"
     await this.#finish(
       active,
       isCancelled ? { kind: "failed", because: String(cancellation.signal.reason) } : outcome,
@@ -308,13 +315,9 @@ export class Jobs {
     signal: AbortSignal,
   ): Promise<JobOutcome | BrowserOutcome> {
     try {
-      if (spec.kind === "explore")
-        return await this.explorations.run(
-          app,
-          spec,
-          (text) => log.write(Buffer.from(`immunity: ${text}\n`)),
-          signal,
-        )
+      const report = (text: string): void => log.write(Buffer.from(`immunity: ${text}\n`))
+      if (spec.kind === "explore") return await this.explorations.run(app, spec, report, signal)
+      if (isDataJob(spec)) return await this.#data.run(app, spec, report, signal)
       await createJobFolder(workspace)
       if ("browser" in spec) {
         const { sandbox, path } = this.#parts
@@ -441,17 +444,23 @@ export class Jobs {
 }
 
 const priorityOf = (spec: ConfinedJob): Priority =>
-  spec.kind === "build" && spec.hotfix ? "hotfix" : spec.kind === "test" ? "test" : "build"
+  (spec.kind === "build" && spec.hotfix) || spec.kind === "restore-snapshot"
+    ? "hotfix"
+    : spec.kind === "test" || isDataJob(spec)
+      ? "test"
+      : "build"
 
-const usesBrowser = (
+/** These need no source, and are safe to run again. */
+const isUnrecorded = (
   spec: ConfinedJob,
-): spec is Extract<ConfinedJob, { browser: unknown } | { kind: "explore" }> =>
-  "browser" in spec || spec.kind === "explore"
+): spec is DataJob | Extract<ConfinedJob, { browser: unknown } | { kind: "explore" }> =>
+  "browser" in spec || spec.kind === "explore" || isDataJob(spec)
 
-const nameOf = ({ kind }: ConfinedJob): string => (kind === "explore" ? "exploration" : kind)
+const nameOf = ({ kind }: ConfinedJob): string =>
+  kind === "explore" ? "exploration" : kind.replace("-", " ")
 
 const logFieldsOf = ({ job, spec }: ActiveJob) => ({
-  release: spec.kind === "build" ? spec.commit : spec.release,
+  release: spec.kind === "build" ? spec.commit : isDataJob(spec) ? spec.instance.release : spec.release,
   app: job.app,
   ...(spec.kind === "test" ? { region: spec.region } : {}),
   job: job.id,

@@ -104,6 +104,7 @@ export function printRollout(
     const { sentence, job } = view.exploration
     line(`  browser  ${sentence}${job === undefined ? "" : `; its output: immunity logs ${job}`}`)
   }
+  if (view.migrationTrial) line(`  data     the release command was ${view.migrationTrial.sentence}`)
   if (view.releaseCommand) {
     const { job, passed } = view.releaseCommand
     line(

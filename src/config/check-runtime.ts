@@ -13,9 +13,19 @@ export function checkRuntime(yaml: Yaml, file: File): void {
   checkFolders(yaml, file)
   checkBuildVariables(yaml, file)
   checkAutoscale(yaml, file)
-  const timeout = typeof file.release === "object" ? file.release.timeout : undefined
-  if (timeout !== undefined && (durationOf(timeout) < 1_000 || durationOf(timeout) > durationOf("24h")))
-    yaml.problem("C208", ["release", "timeout"], `release.timeout is ${timeout}; use a value from 1s to 24h`)
+  checkReleaseTimes(yaml, file)
+}
+
+function checkReleaseTimes(yaml: Yaml, { release }: File): void {
+  if (typeof release !== "object") return
+  const { maxLock, keepFor } = typeof release.copy === "object" ? release.copy : {}
+  for (const [key, value, min, max] of [
+    ["release.timeout", release.timeout, "1s", "24h"],
+    ["release.copy.maxLock", maxLock, "100ms", "24h"],
+    ["release.copy.keepFor", keepFor, "1h", "90d"],
+  ] as const)
+    if (value !== undefined && (durationOf(value) < durationOf(min) || durationOf(value) > durationOf(max)))
+      yaml.problem("C208", key.split("."), `${key} is ${value}; use a value from ${min} to ${max}`)
 }
 
 function checkStart(yaml: Yaml, { start, static: site, build }: File): void {

@@ -86,6 +86,27 @@ release.interruptible:
   default: true
   see: deploy/database-changes.md#stop-a-running-migration
   example: false
+release.copy:
+  about: Runs the command on a copy of the SQLite and PostgreSQL databases first, and keeps a snapshot from before each migration. `init` enables it.
+  default: false
+  see: deploy/migration-trials.md
+  example: true
+release.copy.maxSize:
+  about: Of a larger database, only the schema and the small tables are tried, and no snapshot is kept.
+  default: 2GB
+  example: 10GB
+release.copy.maxLock:
+  about: A migration that blocks writes for longer is halted, from `100ms` to `24h`.
+  default: 5s
+  example: 30s
+release.copy.snapshots:
+  about: The number of snapshots that are kept of each region.
+  default: 5
+  example: 2
+release.copy.keepFor:
+  about: The age at which a snapshot is deleted, from `1h` to `90d`.
+  default: 7d
+  example: 30d
 
 processes:
   about: Up to 20 process types, which run from the same artifact as the web server. A command is short for `start`.

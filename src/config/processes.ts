@@ -4,11 +4,6 @@ import type { Policy, ProcessPolicy } from "../core/model/policy.ts"
 import { bytesOf, durationOf } from "./units.ts"
 import { command, duration, maybe, memory, named, strict } from "./values.ts"
 
-export const ReleaseSchema = Type.Union([
-  command,
-  Type.Object({ run: command, timeout: maybe(duration), interruptible: maybe(Type.Boolean()) }, strict),
-])
-
 const ProcessSchema = Type.Object(
   {
     start: command,
@@ -34,20 +29,6 @@ export const ProcessesSchema = named(
   Type.Union([command, ProcessSchema]),
   { maxProperties: 20 },
 )
-
-export function releaseCommandPolicy(
-  release: Static<typeof ReleaseSchema> | undefined,
-): Pick<Policy, "releaseCommand"> {
-  if (release === undefined) return {}
-  const { run, timeout = "30m", interruptible } = typeof release === "string" ? { run: release } : release
-  return {
-    releaseCommand: {
-      command: run,
-      timeout: durationOf(timeout),
-      ...(interruptible === false && { interruptible }),
-    },
-  }
-}
 
 export function processesPolicy(declared: Static<typeof ProcessesSchema> = {}): Pick<Policy, "processes"> {
   const processes = Object.entries(declared).flatMap(([name, written]): ProcessPolicy | readonly [] => {

@@ -26,7 +26,8 @@ import { judgePolicy } from "./judge.ts"
 import { metricsPolicy } from "./metrics.ts"
 import { notifyPolicy } from "./notify.ts"
 import { previewsPolicy } from "./previews.ts"
-import { processesPolicy, releaseCommandPolicy } from "./processes.ts"
+import { processesPolicy } from "./processes.ts"
+import { releaseCommandPolicy } from "./release-command.ts"
 import { rehearsalPolicy } from "./responses.ts"
 import { schedulesPolicy } from "./schedules.ts"
 import type { File, RegionFile } from "./schema.ts"
@@ -51,7 +52,7 @@ function policyOf(file: File): Policy {
     router: file.router ?? (usesAws(file) ? "alb" : "embedded"),
     build: buildOf(file),
     run: runOf(file),
-    ...releaseCommandPolicy(file.release),
+    ...releaseCommandPolicy(file.release, file.responses?.accept),
     ...processesPolicy(file.processes),
     ...schedulesPolicy(file, regions),
     ...(file.run?.keepFor === undefined ? {} : { keepFor: durationOf(file.run.keepFor) }),

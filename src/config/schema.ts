@@ -13,7 +13,8 @@ import { MetricSchema } from "./metric-schema.ts"
 import { SourceSchema } from "./metric-sources.ts"
 import { NotifySchema } from "./notify.ts"
 import { PreviewsSchema } from "./previews.ts"
-import { ProcessesSchema, ReleaseSchema } from "./processes.ts"
+import { ProcessesSchema } from "./processes.ts"
+import { ReleaseSchema } from "./release-command.ts"
 import { StaticSchema } from "./static-site.ts"
 import {
   action,

@@ -15,12 +15,14 @@ import { endMaintenance, startMaintenance } from "./operations/maintenance.ts"
 import { releaseImage } from "./operations/release-image.ts"
 import { notYetGone, refusedAsRemoved, removeApp, removeRegion } from "./operations/remove.ts"
 import { rollbackApp, rollbackRollout } from "./operations/restore.ts"
+import { requestSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { approve, haltRollout, reject, resume, retry, withRollout } from "./operations/rollout-commands.ts"
 import { startRun } from "./operations/runs.ts"
 import { scale } from "./operations/scale.ts"
 import { refusedAsBehind } from "./operations/stale-journal.ts"
 import { closeOlderPools, currentCommits } from "./rollout/reachable-pools.ts"
 import { type Source, sameSource } from "./state/application.ts"
+import { isReplacingData } from "./state/data-jobs.ts"
 import type { Command } from "./state/input.ts"
 
 /** Executes an operator's command, or returns a refusal and changes nothing. */
@@ -59,6 +61,8 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
       return withRollout(draft, command.rollout, (rollout) => rollbackRollout(draft, rollout, command.reason))
     case "rollback-app":
       return rollbackApp(draft, command)
+    case "restore-snapshot":
+      return requestSnapshotRestore(draft, command)
     case "run":
       return startRun(draft, command)
     case "scale":
@@ -115,12 +119,26 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
   }
 }
 
+const disturbRestore: readonly Command["type"][] = [
+  "run",
+  "drill",
+  "rollback-app",
+  "end-maintenance",
+  "remove-app",
+  "remove-region",
+]
+
 /** A stale journal accepts only the command that resumes it, and a removed application only a new registration. */
 function refusalByState(draft: Draft, command: Command): Refusal | undefined {
   const { state } = draft
   if (state.ahead)
     return command.type === "resume" && command.rollout === undefined ? undefined : refusedAsBehind(state)
   if (command.type === "add-app" || command.type === "protect") return undefined
+  if (isReplacingData(state) && disturbRestore.includes(command.type))
+    return refuse(
+      "wrong-phase",
+      `a snapshot is being restored; wait for that, and see immunity status ${state.app}`,
+    )
   const requestsRollout = ["deploy", "release-image", "approve", "retry"].includes(command.type)
   const blocker = requestsRollout ? blockerOf(draft, "request") : undefined
   return refusedAsRemoved(state) ?? (blocker && refuse("no-room", blocker.because))

@@ -5,6 +5,7 @@ import { evolveExploration } from "./evolve/evolve-exploration.ts"
 import { evolveExternal } from "./evolve/evolve-external.ts"
 import { evolveGroups } from "./evolve/evolve-groups.ts"
 import { evolveHooks } from "./evolve/evolve-hooks.ts"
+import { evolveMigrationTrial, evolveSnapshotRestore } from "./evolve/evolve-migration-trial.ts"
 import { becameReady, crashed, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
 import {
   built,
@@ -60,6 +61,18 @@ function happened(app: Application, recorded: Recorded): Application {
     case "exploration-halted":
     case "exploration-passed":
       return evolveExploration(app, event, at)
+    case "migration-trial-started":
+    case "migration-trial-ended":
+    case "migration-halted":
+    case "migration-accepted":
+    case "snapshot-started":
+    case "snapshot-ended":
+      return evolveMigrationTrial(app, event, at)
+    case "snapshot-restore-requested":
+    case "writers-stopped":
+    case "snapshot-restore-ended":
+    case "writers-restarted":
+      return evolveSnapshotRestore(app, event)
     case "app-removed":
       return removed(app, { at, by, reason: event.reason })
     case "app-cleared":

@@ -14,6 +14,7 @@ import { endPreview } from "./operations/preview.ts"
 import { chooseCommit, queueRollouts } from "./operations/promotion.ts"
 import { finishRemoval } from "./operations/remove.ts"
 import { beginRestore } from "./operations/restore.ts"
+import { followSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { mayContract, reportContractWait } from "./releases/migrations.ts"
 import { progress, startProvisioning } from "./rollout/advance.ts"
 import { awaitsExploration } from "./rollout/explore.ts"
@@ -21,8 +22,10 @@ import { followMaintenance } from "./rollout/maintenance.ts"
 import { followOutage } from "./rollout/outage-hold.ts"
 import { cancelBlockedRecreate, mayRecreate } from "./rollout/recreate.ts"
 import { leaveWithdrawn } from "./rollout/supersede.ts"
+import { awaitsMigrationTrial, mayMigrate } from "./rollout/try-migration.ts"
 import { watchWorkers } from "./rollout/workers.ts"
 import type { Region } from "./state/application.ts"
+import { isReplacingData } from "./state/data-jobs.ts"
 import { activeIn } from "./state/places.ts"
 import { type Rollout, regionPolicy } from "./state/rollout.ts"
 import { blockOf } from "./state/soundness.ts"
@@ -67,6 +70,7 @@ export function settle(draft: Draft): void {
         const region = draft.region(name)
         if (region) rule(draft, region)
       }
+    followSnapshotRestore(draft)
     hooksAfter(draft)
     bisect(draft)
     if (draft.events.length === before) rehearse(draft)
@@ -84,7 +88,7 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
     const because = "its configuration was reverted"
     return draft.conclude({ type: "rollout-cancelled", rollout: rollout.number, because }, because)
   }
-  if (awaitsExploration(draft, rollout, region)) return
+  if (awaitsExploration(draft, rollout, region) || awaitsMigrationTrial(draft, rollout)) return
   const contract = reportContractWait(draft, rollout)
   if (gate && !rollout.approval) {
     if (draft.at >= gate.expiresAt) {
@@ -96,6 +100,7 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
     return
   }
   if (blockerOf(draft, "start", rollout)) return
+  if (rollout.purpose !== "restore" && isReplacingData(draft.state)) return
   const release = draft.state.releases[rollout.release]
   if (release && rollout.purpose !== "restore" && blockOf(draft.state, release)) {
     draft.conclude(
@@ -107,6 +112,7 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
   if (!mayContract(draft, contract)) return
   if (!(rollout.strategy === "recreate" ? mayRecreate(draft, rollout) : hasCapacity(draft, rollout, region)))
     return
+  if (!mayMigrate(draft, rollout)) return
   draft.conclude(
     {
       type: "rollout-started",

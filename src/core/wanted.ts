@@ -32,6 +32,7 @@ import { enabledSignals } from "./model/signals.ts"
 import type { Instant } from "./model/time.ts"
 import { maintenanceOptions } from "./operations/maintenance-page.ts"
 import { previewEnd } from "./operations/preview.ts"
+import { snapshotRestoreEffects } from "./operations/restore-snapshot.ts"
 import { runEffects } from "./operations/runs.ts"
 import { scheduleTimes } from "./operations/scheduled-commands.ts"
 import { buildVariables, testVariables } from "./releases/job-variables.ts"
@@ -40,7 +41,9 @@ import { explorationEffects, runningExplorations } from "./rollout/explore.ts"
 import { cookieKeyOf, reachablePools } from "./rollout/reachable-pools.ts"
 import { isRehearsed } from "./rollout/rehearsal.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
+import { copyJobEffects } from "./rollout/try-migration.ts"
 import type { Application, Instance, Region, Release } from "./state/application.ts"
+import { dataJobs } from "./state/data-jobs.ts"
 import type {
   Effect,
   InstanceSpec,
@@ -82,6 +85,8 @@ const effectsOfAll = (app: Application): readonly Effect[] => [
   ...releaseCommandEffects(app),
   ...runEffects(app),
   ...explorationEffects(app),
+  ...copyJobEffects(app),
+  ...snapshotRestoreEffects(app),
   ...active(app).flatMap((rollout) => [
     ...tests(app, rollout),
     ...rehearsals(app, rollout),
@@ -543,6 +548,9 @@ function testAction(
 function wakeTimes(app: Application, now: Instant): readonly Instant[] {
   const times: Instant[] = [...hookTimes(app), ...scheduleTimes(app, now)]
   times.push(...runningExplorations(app).map(({ job }) => job.deadline))
+  times.push(...dataJobs(app).map(({ deadline }) => deadline))
+  if (app.snapshotRestore && app.snapshotRestore.step !== "ended")
+    times.push(app.snapshotRestore.job.deadline)
   const end = previewEnd(app)
   if (end !== undefined) times.push(end)
   if (app.drill && !app.drill.result) times.push(drillDeadline(app, app.drill))

@@ -31,6 +31,7 @@ const isUnderWay = (state: Application): boolean =>
     lockedAnalysis(state)?.rollback?.state === "calling" ||
     state.drill !== undefined ||
     state.releaseJob !== undefined ||
+    (state.snapshotRestore?.step ?? "ended") !== "ended" ||
     state.regions.some(
       (region) =>
         (region.active !== undefined && !awaitsOperator(state, region.active)) ||

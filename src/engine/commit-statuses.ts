@@ -4,7 +4,7 @@ import type { RolloutNumber } from "../core/model/ids.ts"
 import { explorationClause } from "../core/releases/exploration.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Recorded } from "../core/state/events.ts"
-import { type Rollout, regionPolicy, terminal } from "../core/state/rollout.ts"
+import { queueHaltOf, type Rollout, regionPolicy, terminal } from "../core/state/rollout.ts"
 import type { CommitStatus, DeploymentStatus } from "../ports/commit-status.ts"
 import { wordFor } from "./describe-pipeline.ts"
 
@@ -85,7 +85,6 @@ function stateOf({ phase }: Rollout): CommitStatus["state"] {
 }
 
 function waitingOf({ phase }: Rollout): Pick<CommitStatus, "waiting"> {
-  if (phase.name === "queued")
-    return { waiting: phase.exploration?.for === "acceptance" ? "halted" : "queued" }
+  if (phase.name === "queued") return { waiting: queueHaltOf({ phase }) === undefined ? "queued" : "halted" }
   return phase.name === "holding" && phase.hold.why === "halted" ? { waiting: "halted" } : {}
 }

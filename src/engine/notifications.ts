@@ -85,7 +85,8 @@ function detailsOf(app: Application, event: Event, said: string): string | undef
     (event.type === "abort-started" && event.automatic) ||
     (event.type === "held" && event.hold.why === "halted")
   const hasPassed = event.type === "rollout-succeeded"
-  if (!rollout || !(isStopped || hasPassed || event.type === "exploration-halted")) return undefined
+  const isHaltedInQueue = event.type === "exploration-halted" || event.type === "migration-halted"
+  if (!rollout || !(isStopped || hasPassed || isHaltedInQueue)) return undefined
   const explored = hasPassed && explorationClause(app, rollout)
   const others = summarize(accountOf(app, rollout), said, hasPassed)
   return explored ? joinSentences([`It was ${explored}`, others]) : others
@@ -154,7 +155,10 @@ function topicOf(event: Event): Topic | undefined {
     case "exploration-passed":
       return event.gate === "opened" ? "gate" : undefined
     case "exploration-halted":
+    case "migration-halted":
       return "halt"
+    case "snapshot-restore-ended":
+      return "hold"
     case "analysis-ended":
       return (
         {
@@ -261,6 +265,7 @@ const labels: Partial<Record<Event["type"], string>> = {
   "exploration-halted": "halted",
   "exploration-passed": "waiting for approval",
   "hook-responded": "hook failed",
+  "migration-halted": "halted",
   "capacity-lacking": "waiting for capacity",
   "servers-ahead": "journal out of date",
   "strength-missing": "capacity not restored",

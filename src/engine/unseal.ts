@@ -1,5 +1,5 @@
 import { secretKeys } from "../core/model/configuration.ts"
-import type { InstanceSpec, JobSpec } from "../core/state/effects.ts"
+import { type InstanceSpec, isDataJob, type JobSpec } from "../core/state/effects.ts"
 import { configPurpose, type Sealer } from "../ports/sealer.ts"
 
 /** Decrypts secrets. Call it only just before the spec is sent to an agent. */
@@ -19,6 +19,7 @@ export function unsealed<T extends Pick<InstanceSpec, "configuration">>(
 
 export function unsealedJob(sealer: Sealer, app: string, job: JobSpec): JobSpec {
   if (job.kind === "explore") return job
+  if (isDataJob(job)) return { ...job, instance: unsealed(sealer, app, job.instance) }
   if (job.kind !== "task") return unsealed(sealer, app, job)
   const secrets = secretKeys(job.instance.configuration?.values ?? {})
   return { ...job, instance: unsealed(sealer, app, job.instance), secrets }

@@ -12,12 +12,12 @@ import { containerProviders } from "../installation/container-providers.ts"
 import { agentFolderMode, keyIn, makeFolder, ownArgv, toolPath } from "../installation/folders.ts"
 import { engineSocket, localProviders } from "../installation/local-providers.ts"
 import { recordPlatform } from "../installation/platform-record.ts"
+import type { ServerAccess } from "../installation/throwaway/lend-artifact.ts"
 import { dataDir } from "../lib/api-client.ts"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
 import { program } from "../lib/version.ts"
 import type { Builder } from "../ports/builder.ts"
-import type { Explorer } from "../ports/explorer.ts"
 import type { RouterConnection } from "../ports/router.ts"
 import type { JobPriority } from "../ports/sandbox.ts"
 import { machineImageBuilder, processBuilder } from "../providers/builder/index.ts"
@@ -118,7 +118,7 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
     log: logTo(process.stdout.fd),
     sandbox: processSandbox,
     ...providers,
-    explorer: explorerFor(options),
+    ...throwawayUsers(options),
     routing:
       identity || routerDir === undefined
         ? replicaIn(routerDir ?? join(dir, "router"), options, pod)
@@ -130,15 +130,28 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
   process.exit(0)
 }
 
-/** It is loaded only when a release is explored. */
-function explorerFor({ dir, compute, jobPriority = "low" }: AgentOptions): Explorer | undefined {
-  if (compute.kind !== "process" && compute.kind !== "docker") return undefined
-  return async (spec, options) => {
-    const { explore } = await import("../installation/exploration/explore.ts")
+/** Each is loaded only when a job needs it. */
+function throwawayUsers({
+  dir,
+  compute,
+  jobPriority = "low",
+}: AgentOptions): Pick<RunAgent, "explorer" | "dataJobRunner"> {
+  if (compute.kind !== "process" && compute.kind !== "docker") return {}
+  const access = async (): Promise<ServerAccess> => ({
+    artifactsIn: resolve(dir),
+    engine: await engineSocket(compute.socket),
     // The data folder lies above that of a local agent.
-    const hidden = [dataDir(), basename(resolve(dir)) === "agent" ? dirname(resolve(dir)) : resolve(dir)]
-    const engine = await engineSocket(compute.socket)
-    return explore(spec, { ...options, artifactsIn: resolve(dir), engine, hidden, priority: jobPriority })
+    hidden: [dataDir(), basename(resolve(dir)) === "agent" ? dirname(resolve(dir)) : resolve(dir)],
+  })
+  return {
+    async explorer(spec, options) {
+      const { explore } = await import("../installation/exploration/explore.ts")
+      return explore(spec, { ...options, ...(await access()), priority: jobPriority })
+    },
+    async dataJobRunner(job, context) {
+      const { runDataJob } = await import("../installation/databases/run-data-job.ts")
+      return runDataJob(job, { ...context, ...(await access()) })
+    },
   }
 }
 

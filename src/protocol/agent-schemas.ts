@@ -3,6 +3,7 @@ import { Type } from "typebox"
 import { dataFolder } from "../core/model/data-folder.ts"
 import type { Digest } from "../core/model/ids.ts"
 import { maxima } from "../core/model/maxima.ts"
+import { snapshotIdPattern } from "../core/model/migration-trial.ts"
 import type { SessionResponse } from "../core/model/session.ts"
 import type { JobSpec, RouteSpec } from "../core/state/effects.ts"
 import type { AgentChanges } from "../ports/agent.ts"
@@ -159,6 +160,23 @@ const files = Type.Record(Type.String({ pattern: "^[\\w-][\\w.-]{0,252}$" }), Ty
 
 const ExploredRelease = Type.Object({ digest, run: Run, prepare: Type.Array(command, { maxItems: 2 }) }, only)
 
+const exploration = { candidate: ExploredRelease, baseline: ExploredRelease, settings: ExploreSettings }
+
+const dataJob = {
+  id,
+  server: text,
+  timeout: whole,
+  instance: Type.Object({ ...Instance.properties, id }, only),
+}
+
+const snapshotSettings = {
+  origin: Type.Object(
+    { before: Type.Enum(["migration", "restore"]), rollout: whole, release: Type.Optional(release) },
+    only,
+  ),
+  keepFor: whole,
+}
+
 const Job = Type.Union([
   Type.Object({
     kind: Type.Literal("build"),
@@ -192,9 +210,30 @@ const Job = Type.Union([
     server: text,
     timeout: whole,
     release,
-    candidate: ExploredRelease,
-    baseline: ExploredRelease,
-    settings: ExploreSettings,
+    ...exploration,
+  }),
+  Type.Object({
+    ...dataJob,
+    kind: Type.Literal("migration-trial"),
+    maxSize: whole,
+    maxLock: duration,
+    reference: Type.Optional(Type.Object({ digest, run: Run }, only)),
+    replay: Type.Optional(Type.Object(exploration, only)),
+  }),
+  Type.Object({
+    ...dataJob,
+    ...snapshotSettings,
+    kind: Type.Literal("snapshot"),
+    except: Type.Array(text),
+    maxSize: whole,
+    keep: Type.Integer({ minimum: 1 }),
+  }),
+  Type.Object({
+    ...dataJob,
+    ...snapshotSettings,
+    kind: Type.Literal("restore-snapshot"),
+    snapshot: Type.String({ pattern: snapshotIdPattern }),
+    inPlace: Type.Boolean(),
   }),
   Type.Object({ ...testJob, command: text, browser: Type.Optional(Type.Never()) }),
   Type.Object({

@@ -7,6 +7,7 @@ import { isRepeated } from "../core/model/test-jobs.ts"
 import type { Verdict, VerdictKind } from "../core/model/verdict.ts"
 import type { Application, Instance, Region, Source } from "../core/state/application.ts"
 import type { Effect, MeasureSpec, RouteSpec } from "../core/state/effects.ts"
+import { isDataJob } from "../core/state/effects.ts"
 import { emptyApplication } from "../core/state/empty-application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
 import type { Command, Fact, InstanceFacts } from "../core/state/input.ts"
@@ -251,7 +252,7 @@ export class CoreWorld {
       case "run-job": {
         const { job } = effect
         const { failingTests, flakyTests, slowTasks } = this.faults
-        if ((job.kind === "task" && slowTasks) || job.kind === "explore") return
+        if ((job.kind === "task" && slowTasks) || job.kind === "explore" || isDataJob(job)) return
         const fails =
           job.kind === "test" &&
           (failingTests?.has(job.release) || (flakyTests?.has(job.release) && !isRepeated(job.id)))

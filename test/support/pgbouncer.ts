@@ -18,6 +18,7 @@ export const pgbouncer: string | undefined = (() => {
 export async function poolerOf(
   server: PostgresServer,
   url: string,
+  mode: "session" | "transaction" = "session",
 ): Promise<{ readonly url: string; readonly close: () => Promise<void> }> {
   const dir = temporaryFolder("immunity-pgbouncer")
   const database = new URL(url).pathname.slice(1)
@@ -28,6 +29,7 @@ unix_socket_dir = ${dir}
 unix_socket_mode = 0777
 listen_port = 6432
 auth_type = any
+pool_mode = ${mode}
 logfile = ${join(dir, "log")}
 `
   writeFileSync(join(dir, "pgbouncer.ini"), settings)

@@ -9,7 +9,7 @@ import { subjectsOf } from "../subjects.ts"
 import { formatDuration } from "../words.ts"
 import { Coverage, Findings } from "./rollout/account.tsx"
 import { ChangeList, ErrorList } from "./rollout/causes.tsx"
-import { Checks, Details, Migration } from "./rollout/details.tsx"
+import { Checks, Details, Migration, MigrationTrial } from "./rollout/details.tsx"
 import { Exploration } from "./rollout/exploration.tsx"
 import { Funnel } from "./rollout/funnel.tsx"
 import { Incident } from "./rollout/incident.tsx"
@@ -44,6 +44,7 @@ export function RolloutPage(props: PageProps<"rollout">): VNode {
       <Status {...props} />
       <Findings {...props} />
       <Exploration {...props} />
+      <MigrationTrial {...props} />
       {isRunning && <Progress {...props} />}
       <Coverage {...props} />
       {hasFailed && <Incident {...props} />}

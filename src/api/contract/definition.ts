@@ -8,7 +8,7 @@ export type PathParameters = {
   readonly app: string
   /** The number of a rollout. */
   readonly n: string
-  /** The id of a lock or an instance. */
+  /** The id of a lock, an instance or a snapshot. */
   readonly id: string
   readonly region: string
   readonly server: string

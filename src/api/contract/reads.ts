@@ -13,6 +13,7 @@ import {
   RouteView,
   ScheduleHistory,
   ServerView,
+  SnapshotsView,
   TimelineEntry,
 } from "./views.ts"
 
@@ -70,6 +71,12 @@ export const reads = {
     path: "/v1/apps/{app}/schedules",
     summary: "List an application's scheduled commands with their latest runs",
     response: Type.Array(ScheduleHistory),
+  },
+  snapshots: {
+    method: "get",
+    path: "/v1/apps/{app}/snapshots",
+    summary: "List the snapshots of an application's databases, newest first, and the latest restore",
+    response: SnapshotsView,
   },
   timeline: {
     method: "get",

@@ -69,6 +69,12 @@ function sourcesIn(events: readonly Recorded[]): readonly LogSource[] {
         return event.tests.map(({ job, name }) => inRollout(event.rollout, "test", job, name))
       case "exploration-started":
         return event.job ? inRollout(event.rollout, "test", event.job.id, "Exploration") : []
+      case "migration-trial-started":
+        return inRollout(event.rollout, "release", event.job.id, "Migration trial")
+      case "snapshot-started":
+        return inRollout(event.rollout, "release", event.job.id, "Snapshot")
+      case "snapshot-restore-requested":
+        return inRollout(event.pool, "release", event.job.id, "Restore of a snapshot")
       case "test-repeated":
         return inRollout(event.rollout, "test", event.again, `${testOf(event.job)} (retry)`)
       case "release-command-started":

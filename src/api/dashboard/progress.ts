@@ -3,6 +3,7 @@ import { comparedPool } from "../../core/instances/experiment-traffic.ts"
 import { lastWeight } from "../../core/instances/schedule.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Application, Region } from "../../core/state/application.ts"
+import { copyJobOf } from "../../core/state/data-jobs.ts"
 import type { Event, Recorded } from "../../core/state/events.ts"
 import { endsEarly, type Rollout, regionPolicy, requiredTime, underway } from "../../core/state/rollout.ts"
 import { percent } from "../../core/status/text.ts"
@@ -45,9 +46,10 @@ function stepsOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean):
   })
 }
 
-function stateOf({ phase }: Rollout): TrackerStep["state"] {
+function stateOf(rollout: Rollout): TrackerStep["state"] {
+  const { phase } = rollout
   if (phase.name === "succeeded") return "done"
-  if (phase.name === "queued" && phase.exploration?.for === "result") return "current"
+  if (phase.name === "queued" && (phase.exploration?.for === "result" || copyJobOf(rollout))) return "current"
   if (phase.name === "queued" || phase.name === "holding") return "waiting"
   return underway(phase) ? "current" : "stopped"
 }
@@ -86,7 +88,11 @@ function planOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean): 
   return [
     ...(has("exploration-started") || isExploring ? [step("Explore", true)] : []),
     ...(hasGate ? [step("Approval", !isExploring)] : []),
-    step("Start, test", has("rollout-started") || (rollout.approval !== undefined && !isExploring)),
+    ...(has("migration-trial-started") ? [step("Try migration", true)] : []),
+    step(
+      "Start, test",
+      has("rollout-started") || (rollout.approval !== undefined && !isExploring && !rollout.migrationTrial),
+    ),
     ...(mirrors ? [step("Mirror", has("mirroring-started"), analysis)] : []),
     ...rollout.schedule.map((one, i) =>
       step(`${percent(one.weight)} traffic`, began(i), one.analysis ? lengthOf("shifting", analysis) : 0),

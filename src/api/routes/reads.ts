@@ -32,6 +32,7 @@ import { appSummary, appView } from "../views/app-view.ts"
 import { configurationView } from "../views/configuration-view.ts"
 import { rollbackPlan } from "../views/rollback-plan.ts"
 import { entryOf, rolloutView } from "../views/rollout-view.ts"
+import { snapshotsView } from "../views/snapshots.ts"
 import { statusView } from "../views/status-view.ts"
 import { warningsIn } from "../views/warnings.ts"
 import { readAccessLog } from "./access-log.ts"
@@ -96,6 +97,10 @@ export function readRoutes(api: Api, parts: ApiParts, lists: Lists): void {
   api.route({
     ...routeOf(reads.schedules),
     handler: async ({ params }) => readSchedules(parts, presentState(parts, params.app)),
+  })
+  api.route({
+    ...routeOf(reads.snapshots),
+    handler: async ({ params }) => snapshotsView(presentState(parts, params.app), parts.clock.now()),
   })
   api.route({
     ...routeOf(reads.timeline),

@@ -1,9 +1,10 @@
 import { formatDuration } from "../../core/model/durations.ts"
 import { shortCommit } from "../../core/model/ids.ts"
+import { migrationClause } from "../../core/releases/migration-trial.ts"
 import { contractWait, rollbackBarrier } from "../../core/releases/migrations.ts"
 import type { Application } from "../../core/state/application.ts"
 import { type Rollout, terminal } from "../../core/state/rollout.ts"
-import type { MigrationView, RolloutSummary } from "../contract/views.ts"
+import type { MigrationView, RolloutSummary, RolloutView } from "../contract/views.ts"
 
 export const kindOf = ({ migrations }: Rollout): MigrationView["kind"] | undefined =>
   migrations && (migrations.contract.length > 0 ? "contract" : "expand")
@@ -38,6 +39,14 @@ function windowOf(app: Application, rollout: Rollout): string {
       ? `${old} is on standby for instant rollback: shared data must stay compatible with both releases until that pool is released`
       : `${old} is on standby for instant rollback: shared data must stay compatible with both releases for ${formatDuration(window)} after the rollout`
   return `${old} no longer runs here`
+}
+
+export function migrationTrialView(rollout: Rollout): RolloutView["migrationTrial"] {
+  const { job, result } = rollout.migrationTrial ?? {}
+  const sentence = migrationClause(rollout)
+  if (sentence === undefined) return undefined
+  const compatibility = result?.kind === "tried" ? result.compatibility : undefined
+  return { sentence, job: job?.id, compatibility, snapshot: rollout.snapshot?.taken }
 }
 
 /** The wait of a queued rollout whose contract step would break releases that may still serve. */

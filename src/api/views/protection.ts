@@ -25,6 +25,9 @@ export function lostProtection(before: Policy, after: Policy): readonly string[]
       : []),
     ...(before.rehearsal && !after.rehearsal ? ["Releases are no longer rehearsed."] : []),
     ...(before.explore && !after.explore ? ["Releases are no longer explored."] : []),
+    ...(before.releaseCommand?.copy && after.releaseCommand && !after.releaseCommand.copy
+      ? ["Migrations are no longer tried on a copy, and no snapshot is taken."]
+      : []),
     ...(before.skewProtection !== undefined && after.skewProtection === undefined
       ? ["Version-skew protection is turned off."]
       : []),

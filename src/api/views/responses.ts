@@ -19,7 +19,7 @@ export function responsesOf(app: Application, rollout: Rollout): ResponsesView |
   if (
     !metric &&
     !paths.length &&
-    !((regionPolicy(rollout).compare || rollout.policy.explore) && accept.length)
+    !((regionPolicy(rollout).compare || rollout.policy.explore || rollout.migrationTrial) && accept.length)
   )
     return undefined
   return {

@@ -5,7 +5,7 @@ import { changedKeys, changesBetween, commitOf } from "../../core/model/configur
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { commitsSince } from "../../core/releases/data-barrier.ts"
-import type { Application, Release } from "../../core/state/application.ts"
+import type { Application, Region, Release } from "../../core/state/application.ts"
 import type { Event } from "../../core/state/events.ts"
 import type { Command } from "../../core/state/input.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
@@ -61,6 +61,7 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
         ? releaseCommandConsequences(app, migrating, migrating.releaseCommand?.stoppedBy !== undefined, at)
         : []),
       ...(replaced.some(({ policy }) => policy.releaseCommand) ? ["migrations are not undone"] : []),
+      ...incompatibilities(app, regions, target),
       ...(replaced.some(({ irreversible, id }) => irreversible && id !== target?.id)
         ? ["CAREFUL: a change that is marked as irreversible stays in the data"]
         : []),
@@ -68,6 +69,27 @@ export function rollbackPlan(app: Application, command: Rollback, at: Instant): 
       ...events.flatMap(safeguardOf),
     ],
   }
+}
+
+/** The migrations since the target that their trial found to break the release before them. */
+function incompatibilities(
+  app: Application,
+  regions: readonly Region[],
+  target: Release | undefined,
+): readonly string[] {
+  return Object.values(app.rollouts).flatMap(({ release, region, migrationTrial, releaseCommand }) => {
+    const { builtAt = 0, migratedIn = [] } = app.releases[release] ?? {}
+    const isInData =
+      releaseCommand && migratedIn.includes(region) && regions.some(({ name }) => name === region)
+    const result = migrationTrial?.result
+    return isInData &&
+      target &&
+      builtAt > target.builtAt &&
+      result?.kind === "tried" &&
+      result.compatibility === "incompatible"
+      ? `CAREFUL: the migration of ${shortCommit(release)} breaks older releases; to return with the data, see immunity snapshot list ${app.app}`
+      : []
+  })
 }
 
 type Destination = { readonly region: string; readonly release: Release }

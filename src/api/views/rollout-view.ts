@@ -31,7 +31,7 @@ import { resultView } from "./drills.ts"
 import { explorationView } from "./exploration.ts"
 import { foresightOf } from "./foresight.ts"
 import { hooksOf } from "./hooks.ts"
-import { contractWaitOf, kindOf, migrationOf } from "./migration.ts"
+import { contractWaitOf, kindOf, migrationOf, migrationTrialView } from "./migration.ts"
 import { responsesOf } from "./responses.ts"
 import { seriesOf } from "./series.ts"
 import { statusView } from "./status-view.ts"
@@ -111,6 +111,7 @@ export function rolloutView(
     ...facts,
     account: accountView(app, rollout, facts),
     exploration: explorationView(app, rollout),
+    migrationTrial: migrationTrialView(rollout),
     failedInstance: failedInstanceOf(rollout, mine),
     hooks: hooksOf(app, rollout.number),
     look: rollout.lastEvaluation && {

@@ -98,6 +98,26 @@ export function titleOf(event: Event): string {
       return "Halted by its exploration"
     case "exploration-passed":
       return event.gate === "opened" ? "Waiting for approval" : "No finding of the exploration is open"
+    case "migration-trial-started":
+      return "Migration trial started"
+    case "migration-trial-ended":
+      return event.result.kind === "tried" ? "Migration tried on a copy" : "Migration not tried"
+    case "migration-halted":
+      return "Halted by its migration trial"
+    case "migration-accepted":
+      return "No finding of the migration trial is open"
+    case "snapshot-started":
+      return "Taking a snapshot of the data"
+    case "snapshot-ended":
+      return event.taken === undefined ? "No snapshot taken" : `Snapshot ${event.taken} taken`
+    case "snapshot-restore-requested":
+      return `Restore of snapshot ${event.snapshot.id} requested, ${event.inPlace ? "in place of" : "beside"} the data in ${event.region}`
+    case "writers-stopped":
+      return `All instances in ${event.region} stopped`
+    case "snapshot-restore-ended":
+      return event.failure === undefined ? "Snapshot restored" : "Restore of a snapshot failed"
+    case "writers-restarted":
+      return `Instances in ${event.region} started again`
     case "rollout-queued":
       return event.gate && !event.explores
         ? `Waiting for approval in ${event.region}`

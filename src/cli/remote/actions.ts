@@ -25,6 +25,7 @@ import { accept, withdraw } from "./responses.ts"
 import { followRestore, type RollbackOptions, rollbackApp } from "./rollback.ts"
 import { rolloutTarget } from "./rollout-target.ts"
 import { scale } from "./scale.ts"
+import { restoreSnapshot } from "./snapshots.ts"
 import { client, split } from "./target.ts"
 
 /** Commands that read the state before sending, or wait for the result. */
@@ -39,6 +40,7 @@ const own: Partial<Readonly<Record<CommandName, Run>>> = {
   deploy,
   "release-image": releaseImage,
   "rollback-app": rollback,
+  "restore-snapshot": restoreSnapshot,
   scale,
   "start-maintenance": (app: string, options: ActionOptions) => setMaintenance("on", app, options),
   "end-maintenance": (app: string, options: ActionOptions) => setMaintenance("off", app, options),

@@ -9,6 +9,7 @@ import { addRecord } from "./record.ts"
 import { addResponses } from "./responses.ts"
 import { addRun } from "./run.ts"
 import { addServers } from "./servers.ts"
+import { addSnapshots } from "./snapshots.ts"
 
 /** Commands that manage a running server through its API. */
 export function addRemoteCommands(program: Command): void {
@@ -21,5 +22,6 @@ export function addRemoteCommands(program: Command): void {
   addLocks(program)
   addRecord(program)
   addRun(program)
+  addSnapshots(program)
   addActions(program)
 }

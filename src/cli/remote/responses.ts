@@ -53,7 +53,7 @@ async function change(
   const view = await viewOf(options, target)
   const { app, summary } = view
   const { number, commit } = summary
-  const what = `${name === "accept-answers" ? "accept" : "withdraw accepted"} response changes of ${commit}`
+  const what = `${name === "accept-answers" ? "accept" : "withdraw accepted"} changes of ${commit}`
   await consent(options, what, commands[name].consequences?.({ paths, commit }) ?? [])
   const done = await send(options, name, { app, n: String(number), paths, reason: options.reason })
   if (options.json || name === "withdraw-answers") return print(options, done, () => line("withdrawn"))

@@ -34,6 +34,7 @@ function keptRollouts(app: Application): ReadonlySet<RolloutNumber> {
     ...placesOf(app).flatMap((place) => [...poolsIn(place), ...Object.keys(place.weights).map(Number)]),
     app.drill?.pool,
     app.releaseJob?.rollout,
+    app.snapshotRestore?.step === "ended" ? undefined : app.snapshotRestore?.pool,
     ...app.regions.map(({ restore }) => restore?.origin),
     ...app.locks.map(({ rollout }) => rollout),
   ])

@@ -2,6 +2,7 @@ import type { Draft } from "../evolve/draft.ts"
 import type { InstanceId } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import type { Group, Instance, Region } from "../state/application.ts"
+import { isReplacingData } from "../state/data-jobs.ts"
 import { groupsIn, originalOf, poolsIn, runningIn } from "../state/places.ts"
 import { isSingleton, typeOf, typesOf, web } from "../state/process-types.ts"
 import { cannotStart, isBackingOff } from "../state/restarts.ts"
@@ -47,16 +48,18 @@ function keepGroup(draft: Draft, name: Region["name"], rollout: Rollout, type: s
     ? live.find((member) => member.condemned)?.condemned
     : undefined
   if (group && (wanted === 0 || condemned))
-    return retireGroup(draft, name, group, condemned ?? whyUnneeded(rollout))
+    return retireGroup(draft, name, group, condemned ?? whyUnneeded(draft, rollout))
   if (wanted === 0 || (!group && singletonCapacity(draft, region, rollout, type, wanted) < wanted)) return
   releaseCondemned(draft, region, live, wanted)
   sizeGroup(draft, region, rollout, type, wanted)
 }
 
-const whyUnneeded = (rollout: Rollout): string =>
-  isShutDown(rollout)
+function whyUnneeded({ state }: Draft, rollout: Rollout): string {
+  if (isReplacingData(state, rollout.region)) return "a snapshot is being restored"
+  return isShutDown(rollout)
     ? "an experiment tests whether the region recovers without it"
     : "another instance takes over its work"
+}
 
 function retireGroup(draft: Draft, name: Region["name"], group: Group, because: string): void {
   const region = draft.region(name)
@@ -107,7 +110,8 @@ function keepPool(draft: Draft, region: Region, rollout: Rollout, type: string):
     ({ condemned, server }) =>
       wanted === 0 || (singleton && (condemned || draft.state.left?.[server]?.drained)),
   )
-  for (const instance of outgoing) retire(draft, region, instance, instance.condemned ?? whyUnneeded(rollout))
+  for (const instance of outgoing)
+    retire(draft, region, instance, instance.condemned ?? whyUnneeded(draft, rollout))
   if (wanted === 0 || outgoing.length > 0) return
   const good = live.filter(
     (instance) =>

@@ -1,4 +1,5 @@
 import type { Application, Instance, Region } from "../state/application.ts"
+import { isReplacingData } from "../state/data-jobs.ts"
 import { activeIn, awaitsReleaseCommand } from "../state/places.ts"
 import { isSingleton, processOf, sizeOf, typeOf, web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -20,7 +21,18 @@ export const wantedCount = (
   rollout: Rollout,
   type: string,
 ): number | undefined =>
-  type === web ? wantedWeb(app, region, rollout) : wantedWorkers(app, region, rollout, type)
+  isStoppedForRestore(app, region, rollout)
+    ? 0
+    : type === web
+      ? wantedWeb(app, region, rollout)
+      : wantedWorkers(app, region, rollout, type)
+
+/** Nothing runs while a snapshot replaces the data, and afterwards only the release that the region returns to. */
+function isStoppedForRestore(app: Application, region: Region, { number }: Rollout): boolean {
+  if (!isReplacingData(app, region.name)) return false
+  const isReturning = region.restore !== undefined || activeIn(app, region)?.purpose === "restore"
+  return app.snapshotRestore?.step !== "restarting" || (isReturning && number !== region.active)
+}
 
 function wantedWeb(app: Application, region: Region, rollout: Rollout): number | undefined {
   const size = sizeOf(rollout, web)

@@ -7,6 +7,8 @@ export type ExploredRelease = {
   readonly run: RunPolicy
   /** The release command and the seed command. */
   readonly prepare: readonly string[]
+  /** Another release, whose release command then changes the data. */
+  readonly migratedBy?: Pick<ExploredRelease, "digest" | "run" | "prepare"> | undefined
 }
 
 export type ExplorationSpec = {

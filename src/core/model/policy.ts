@@ -17,6 +17,8 @@ export type Policy = {
         readonly timeout: Duration
         /** A rollback stops it only while an override is active. */
         readonly interruptible?: false | undefined
+        /** Absent: it is not tried on a copy, and no snapshot is taken. */
+        readonly copy?: CopyPolicy | undefined
       }
     | undefined
   /** Process types besides the one that receives traffic. */
@@ -60,6 +62,17 @@ export type Policy = {
   readonly skewCookie?: "rollouts" | "always" | undefined
   readonly freeze: readonly FreezeWindow[]
   readonly notify: readonly NotifyPolicy[]
+}
+
+/** The key `release.copy` of immunity.yaml. */
+export type CopyPolicy = {
+  /** In bytes, for each database. */
+  readonly maxSize: number
+  readonly maxLock: Duration
+  readonly snapshots: number
+  readonly keepFor: Duration
+  /** Intended changes, in the syntax of `responses.accept`. */
+  readonly accept: readonly string[]
 }
 
 /** Safe requests that are sent to a new release and to the previous one before the first user. */

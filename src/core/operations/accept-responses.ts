@@ -21,6 +21,7 @@ export function acceptResponses(
     !rollout.policy.signals &&
     !rollout.policy.rehearsal &&
     !rollout.policy.explore &&
+    !rollout.policy.releaseCommand?.copy &&
     !release.policy.metrics.some(({ kind }) => kind === "answers")
   )
     return {

@@ -9,6 +9,7 @@ import { interruptReleaseCommand } from "../rollout/release-command.ts"
 import { fallbackPool } from "../rollout/rollback.ts"
 import { supersede } from "../rollout/supersede.ts"
 import type { Application, Region, Release } from "../state/application.ts"
+import { isReplacingData } from "../state/data-jobs.ts"
 import type { Command } from "../state/input.ts"
 import { activeIn, productionRegions, stableIn } from "../state/places.ts"
 import { scaleForRollback } from "../state/process-types.ts"
@@ -62,6 +63,8 @@ function rollbackProduction(draft: Draft, request: Request): Refusal | undefined
 export function rollbackRollout(draft: Draft, rollout: Rollout, reason: string): Refusal | undefined {
   const { state } = draft
   const own = draft.region(rollout.region)
+  if (isReplacingData(state) && rollout.phase.name === "succeeded")
+    return refuse("wrong-phase", "a snapshot is being restored; try again when that has finished")
   const needsArtifact =
     own?.stable === rollout.number && own.active === undefined && fallbackPool(state, rollout) === undefined
   if (!needsArtifact || !productionRegions(state).includes(own)) {
@@ -82,11 +85,17 @@ function restorePrevious(draft: Draft, regions: readonly Region[], request: Requ
   return refuse("not-allowed", `there is no older release to roll back to. ${availableTargets(draft.state)}`)
 }
 
+/** Returns a region to the release that served the data of a snapshot. The secrets that are serving stay. */
+export function restoreWithData(draft: Draft, target: Rollout, region: Region, reason: string): void {
+  restore(draft, target, [region], { keepConfig: true, reason }, "with-data")
+}
+
 function restore(
   draft: Draft,
   target: Rollout,
   candidates: readonly Region[],
   { keepConfig = false, reason }: Request,
+  withData?: "with-data",
 ): Refusal | undefined {
   const { state } = draft
   const stored = state.releases[target.release]
@@ -104,7 +113,7 @@ function restore(
     )
   // Production regions share their data, including those that stay as they are.
   const barrier = dataBarrier(state, selected.id, productionRegions(state), draft.at, "unjudged")
-  if (barrier) return barrier
+  if (barrier && !withData) return barrier
   const because = `rollback to ${shortCommit(stored.id)}: ${reason}`
   const restored = new Set(destinations.map(({ release }) => release.id))
   for (const region of candidates) {

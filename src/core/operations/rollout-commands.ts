@@ -3,6 +3,7 @@ import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
 import { explorationAdvice, isHaltedByExploration } from "../releases/exploration.ts"
+import { migrationAdvice } from "../releases/migration-trial.ts"
 import { rollbackBarrier } from "../releases/migrations.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { pendingRollback } from "../releases/rollback-target.ts"
@@ -54,6 +55,11 @@ export function approve(
     return refuse(
       "wrong-phase",
       `an approval does not accept the findings of an exploration. ${explorationAdvice(draft.state, rollout)}`,
+    )
+  if (phase.name === "queued" && phase.migrationHalt !== undefined)
+    return refuse(
+      "wrong-phase",
+      `an approval does not accept the findings of a migration trial. ${migrationAdvice(draft.state, rollout)}`,
     )
   if (phase.name !== "queued" || !phase.gate)
     return refuse("wrong-phase", `rollout ${rollout.number} is not waiting for approval; it is ${phase.name}`)

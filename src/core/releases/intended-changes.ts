@@ -18,7 +18,7 @@ export function signalsOf(app: Application, rollout: Rollout): SignalsPolicy | u
 
 /** The changes that the commit declares, and those that operators accepted. */
 export const acceptedChanges = (app: Application, { policy, release }: Rollout): readonly string[] => [
-  ...((policy.signals ?? policy.rehearsal ?? policy.explore)?.accept ?? []),
+  ...((policy.signals ?? policy.rehearsal ?? policy.explore ?? policy.releaseCommand?.copy)?.accept ?? []),
   ...(app.releases[release]?.accepted ?? []),
 ]
 

@@ -1,5 +1,6 @@
 import { commitOf, replacedSecrets } from "../model/configuration.ts"
 import { type ReleaseId, shortCommit } from "../model/ids.ts"
+import type { Compatibility } from "../model/migration-trial.ts"
 import type { Application, Closure } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { isIrreversible, lastingChange } from "./data-barrier.ts"
@@ -69,17 +70,40 @@ const checks: Readonly<Record<ObstacleKind, Check>> = {
     if (app.regions.some(({ stable, weights }) => stable === older.number && weights[stable]))
       return undefined
     const migration = [newer, ...rolloutsSince(app, older)].find(
-      ({ release, releaseCommand, policy }) =>
-        releaseCommand !== undefined &&
-        commitOf(release) !== commitOf(older.release) &&
-        policy.migrations === undefined &&
-        policy.rollback.irreversible.length === 0,
+      (rollout) =>
+        rollout.releaseCommand !== undefined &&
+        commitOf(rollout.release) !== commitOf(older.release) &&
+        rollout.policy.migrations === undefined &&
+        rollout.policy.rollback.irreversible.length === 0 &&
+        !isShownToFit(app, rollout, older),
     )
+    const evidence = migration?.migrationTrial
+      ? "its trial has not shown that it does"
+      : "immunity.yaml declares no migrations"
     return (
       migration &&
-      `${shortCommit(older.release)} may not fit the data after the release command of ${shortCommit(migration.release)} (immunity.yaml declares no migrations)`
+      `${shortCommit(older.release)} may not fit the data after the release command of ${shortCommit(migration.release)} (${evidence})`
     )
   },
+}
+
+/** Whether the trial of a rollout's migration has shown that an older release works with its data. */
+function isShownToFit(app: Application, rollout: Rollout, older: Rollout): boolean {
+  const compatibilityOf = ({ migrationTrial }: Rollout): Compatibility =>
+    migrationTrial?.result?.kind === "tried" ? migrationTrial.result.compatibility : "unknown"
+  // A trial speaks only for the release that was serving at the time.
+  const fits = (one: Rollout): boolean =>
+    compatibilityOf(one) === "unchanged" ||
+    (compatibilityOf(one) === "compatible" &&
+      one.releaseCommand?.passed === true &&
+      commitOf(app.rollouts[one.from ?? 0]?.release ?? "") === commitOf(older.release))
+  if (compatibilityOf(rollout) !== "unchanged") return fits(rollout)
+  // Nothing is left to migrate if another region with the same database has done it.
+  const builtAt = ({ release }: Rollout): number => app.releases[release]?.builtAt ?? 0
+  return Object.values(app.rollouts)
+    .filter((one) => one.region !== rollout.region && one.releaseCommand && one.number < rollout.number)
+    .filter((one) => builtAt(one) > builtAt(older) && commitOf(one.release) !== commitOf(older.release))
+    .every(fits)
 }
 
 /** The state keeps only the newest commits, so the time decides between two that it has forgotten. */

@@ -1,6 +1,7 @@
 import { explorationRules } from "../model/exploration.ts"
 import type { Change } from "../model/finding.ts"
 import { resourceNames } from "../model/history.ts"
+import { migrationRules, untriedEntry } from "../model/migration-trial.ts"
 import type { Rule } from "../model/rule.ts"
 import { signalNames, signalTable } from "../model/signal-table.ts"
 import { endpointOf } from "./endpoint-name.ts"
@@ -109,8 +110,10 @@ const [perEndpoint, others] = [namesOf(true), namesOf(false)]
 
 const ofExploration = `explore (${Object.keys(explorationRules).join("|")}) /\\S{0,300}`
 
+const ofMigration = `migration (${migrationRules.join("|")})( .{1,300})?|${untriedEntry}`
+
 const validEntry = new RegExp(
-  `^(([A-Z-]+ /\\S* )?(${patternOf(perEndpoint)})(=[\\w@$ -]{1,80})?|${patternOf(others)}|${ofExploration})$`,
+  `^(([A-Z-]+ /\\S* )?(${patternOf(perEndpoint)})(=[\\w@$ -]{1,80})?|${patternOf(others)}|${ofExploration}|${ofMigration})$`,
 )
 
 /** Why a path cannot be accepted; undefined for a valid one. */
@@ -118,6 +121,6 @@ export function pathProblem(path: string): string | undefined {
   if (validEntry.test(path)) return undefined
   return (
     `"${path}" is not a change that can be accepted. Use ${perEndpoint.join(", ")}, optionally after an endpoint ` +
-    `and with a variant ("GET /items/:id status=404"); or ${others.join(", ")}; or the entry of an exploration's finding ("explore unsaved /notes/new")`
+    `and with a variant ("GET /items/:id status=404"); or ${others.join(", ")}; or the entry of a finding of an exploration ("explore unsaved /notes/new") or a migration trial ("migration data orders.note")`
   )
 }

@@ -103,7 +103,7 @@ function advanceExploration(draft: Draft, rollout: Rollout, region: Region, expl
 const isAbout = (exploration: Exploration, baseline: Release | undefined): boolean =>
   commitOf(exploration.baseline ?? "") === commitOf(baseline?.id ?? "")
 
-function reasonToHurry(app: Application, { release }: Rollout, reference: Region): string | undefined {
+export function reasonToHurry(app: Application, { release }: Rollout, reference: Region): string | undefined {
   if (isHotfix(app, commitOf(release))) return "it is a hotfix"
   return unhealthySince(reference, reference.stable) === undefined ? undefined : `${reference.name} is down`
 }

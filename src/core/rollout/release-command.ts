@@ -6,6 +6,7 @@ import { commitOf } from "../model/configuration.ts"
 import type { JobId, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
+import { dataJobs } from "../state/data-jobs.ts"
 import type { Effect } from "../state/effects.ts"
 import type { JobOutcome, ServerFacts } from "../state/input.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
@@ -16,13 +17,9 @@ const inTransit: Duration = 60_000
 /** Regions may share a database, so an application runs one release command at a time. */
 export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
   const { state } = draft
-  const builtAt = state.releases[rollout.release]?.builtAt ?? 0
-  const isOvertaken = Object.values(state.releases).some(
-    (other) => other.builtAt > builtAt && other.migratedIn,
-  )
-  if (isOvertaken && isBehindTheData(state, rollout))
+  if (skipsReleaseCommand(state, rollout))
     return skipReleaseCommand(draft, rollout, "a newer commit has migrated the data since")
-  if (state.releaseJob || blockerOf(draft, "prepare", rollout)) return
+  if (state.releaseJob || dataJobs(state).length > 0 || blockerOf(draft, "prepare", rollout)) return
   const server = regionPolicy(rollout).servers.find((name) => !isLeft(state, name))
   if (server === undefined) return
   // Job and server are stored first and never change, so a repeated request finds the job that is running.
@@ -31,6 +28,12 @@ export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
     { type: "release-command-started", rollout: rollout.number, job, server },
     "it runs before any instance starts",
   )
+}
+
+export function skipsReleaseCommand(app: Application, rollout: Rollout): boolean {
+  const builtAt = app.releases[rollout.release]?.builtAt ?? 0
+  const isOvertaken = Object.values(app.releases).some((other) => other.builtAt > builtAt && other.migratedIn)
+  return isOvertaken && isBehindTheData(app, rollout)
 }
 
 /**

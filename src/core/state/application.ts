@@ -20,6 +20,7 @@ import type { Duration, Instant } from "../model/time.ts"
 import type { Alert } from "./alerts.ts"
 import type { Exploration } from "./exploration.ts"
 import type { External } from "./external.ts"
+import type { KeptSnapshot, SnapshotRestore } from "./migration-trial.ts"
 import type { Rollout, TestRun } from "./rollout.ts"
 import type { ScheduleState } from "./schedules.ts"
 
@@ -52,6 +53,9 @@ export type Application = {
   readonly releaseJob?: ReleaseJob | undefined
   /** The build time of the newest commit whose release command has ever started. */
   readonly migratedUpTo?: Instant | undefined
+  /** As their servers last reported them, so some may have expired. */
+  readonly snapshots?: readonly KeptSnapshot[] | undefined
+  readonly snapshotRestore?: SnapshotRestore | undefined
   /** One-off commands that are running or finished recently. */
   readonly runs?: readonly Run[] | undefined
   readonly schedules?: readonly ScheduleState[] | undefined

@@ -12,6 +12,7 @@ import type {
   RolloutNumber,
   ServerName,
 } from "../model/ids.ts"
+import type { SnapshotOrigin } from "../model/migration-trial.ts"
 import type { Origin } from "../model/origin.ts"
 import type {
   AutoscalePolicy,
@@ -115,6 +116,7 @@ export type JobSpec = {
     } & Pick<JobVariables, "secrets">)
   /** It gets neither configuration nor secrets. Older agents reject it. */
   | ({ readonly kind: "explore"; readonly release: ReleaseId } & ExplorationSpec)
+  | DataJobSpec
   | (TestAction &
       JobVariables & {
         readonly kind: "test"
@@ -126,6 +128,41 @@ export type JobSpec = {
         readonly region: RegionName
       })
 )
+
+/** A job on the databases that `instance` would use, whose `run.start` is the release command. Older agents reject it. */
+export type DataJobSpec = { readonly instance: InstanceSpec } & (
+  | {
+      readonly kind: "migration-trial"
+      readonly maxSize: number
+      readonly maxLock: Duration
+      /** A release command that has succeeded on the real data. */
+      readonly reference?: Pick<InstanceSpec, "digest" | "run"> | undefined
+      /** The exploration of both releases, to repeat on the previous one after the migration. */
+      readonly replay?: ExplorationSpec | undefined
+    }
+  | {
+      readonly kind: "snapshot"
+      readonly origin: SnapshotOrigin
+      /** The names of databases to leave out. */
+      readonly except: readonly string[]
+      readonly maxSize: number
+      readonly keep: number
+      readonly keepFor: Duration
+    }
+  /** `origin` and `keepFor` are those of the snapshot that precedes a restore in place. */
+  | {
+      readonly kind: "restore-snapshot"
+      readonly snapshot: string
+      readonly inPlace: boolean
+      readonly origin: SnapshotOrigin
+      readonly keepFor: Duration
+    }
+)
+
+export type JobOfKind<Kind extends JobSpec["kind"]> = Extract<JobSpec, { kind: Kind }>
+
+export const isDataJob = (job: JobSpec): job is JobOfKind<DataJobSpec["kind"]> =>
+  job.kind === "migration-trial" || job.kind === "snapshot" || job.kind === "restore-snapshot"
 
 /** The environment of a build, test or hook. `configuration` overrides `env`; both yield to Immunity's own variables. */
 export type JobVariables = {

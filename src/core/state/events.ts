@@ -20,6 +20,7 @@ import type { DrillResult, Lock, Restore, RunSpec, Source } from "../state/appli
 import type { AlertEvent } from "./alerts.ts"
 import type { ExplorationEvent } from "./exploration.ts"
 import type { ExternalEvent } from "./external.ts"
+import type { MigrationTrialEvent, SnapshotRestoreEvent } from "./migration-trial.ts"
 import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "./rollout.ts"
 import type { ScheduleFailure, ScheduleState } from "./schedules.ts"
 import type { SuspicionEvent } from "./suspicion.ts"
@@ -56,6 +57,8 @@ export type Event =
   | SuspicionEvent
   | AlertEvent
   | ExplorationEvent
+  | MigrationTrialEvent
+  | SnapshotRestoreEvent
   | { readonly type: "app-added"; readonly source: Source }
   /** Its routes are removed and its instances ended; the journal stays. */
   | { readonly type: "app-removed"; readonly reason: string }

@@ -14,6 +14,7 @@ import type {
   ServerName,
 } from "../model/ids.ts"
 import type { LockOutcome } from "../model/lock-outcome.ts"
+import type { MigrationSummary, SnapshotResult } from "../model/migration-trial.ts"
 import type { EarnedAction, Policy } from "../model/policy.ts"
 import type { Bound, Proof } from "../model/proof.ts"
 import type { SessionSpec } from "../model/session.ts"
@@ -91,6 +92,12 @@ export type Command =
       readonly reason: string
     }
   | { readonly type: "end-maintenance"; readonly region?: RegionName | undefined; readonly reason: string }
+  | {
+      readonly type: "restore-snapshot"
+      readonly snapshot: string
+      readonly inPlace: boolean
+      readonly reason: string
+    }
   | {
       readonly type: "run"
       readonly runId: string
@@ -235,6 +242,8 @@ export type JobOutcome =
   | { readonly kind: "built"; readonly digest: Digest; readonly bytes: number; readonly node?: string }
   | { readonly kind: "passed" }
   | ({ readonly kind: "explored" } & ExplorationSummary)
+  | ({ readonly kind: "tried" } & MigrationSummary)
+  | ({ readonly kind: "snapshots" } & SnapshotResult)
   | { readonly kind: "failed"; readonly because: string }
 
 export type ServerStatus = {

@@ -6,6 +6,7 @@ import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
 import type { ExplorationWait } from "./exploration.ts"
+import type { MigrationTrial, SnapshotAttempt } from "./migration-trial.ts"
 import type { Watched } from "./suspicion.ts"
 
 /** One numbered attempt to bring a release into a region. */
@@ -23,6 +24,8 @@ type Deployment = Change & {
         readonly endedAt?: Instant | undefined
       })
     | undefined
+  readonly migrationTrial?: MigrationTrial | undefined
+  readonly snapshot?: SnapshotAttempt | undefined
   /** Its remaining steps were merged into one, because the baseline was failing. */
   readonly expedited?: true | undefined
   /** It serves only until a newer release can, and is not promoted to other regions. */
@@ -156,6 +159,8 @@ export type Phase =
       readonly since: Instant
       readonly gate: Gate | undefined
       readonly exploration?: ExplorationWait | undefined
+      /** The open findings of its migration trial. */
+      readonly migrationHalt?: string | undefined
       /** The resource that is missing for its pool. */
       readonly lacks?: { readonly of: string; readonly because: string; readonly since: Instant } | undefined
     }
@@ -345,6 +350,12 @@ export function regionPolicy(rollout: Rollout): RegionPolicy {
 /** Whether it may still succeed: it has not ended and is not being rolled back. */
 export const isOpen = ({ phase }: Rollout): boolean =>
   !terminal(phase) && phase.name !== "aborting" && phase.name !== "rolling-back"
+
+/** The findings of an exploration or a migration trial that keep a rollout in the queue. */
+export function queueHaltOf({ phase }: Pick<Rollout, "phase">): string | undefined {
+  if (phase.name !== "queued") return undefined
+  return phase.exploration?.for === "acceptance" ? phase.exploration.because : phase.migrationHalt
+}
 
 export const isHeldForOutage = ({ phase }: Rollout): boolean =>
   phase.name === "holding" && phase.hold.why === "outage"

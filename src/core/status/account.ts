@@ -5,6 +5,7 @@ import { thresholds } from "../model/thresholds.ts"
 import type { DifferingPath } from "../model/verdict.ts"
 import { explorationFindings } from "../releases/exploration.ts"
 import { acceptedChanges, describePath, widespreadEntries } from "../releases/intended-changes.ts"
+import { migrationFindings, migrationGaps } from "../releases/migration-trial.ts"
 import { acceptEntry, isAccepted } from "../responses/accepted.ts"
 import { mayExposeData } from "../responses/trait-rules.ts"
 import type { Application } from "../state/application.ts"
@@ -24,7 +25,7 @@ export type Account = {
 }
 
 export type Found = {
-  readonly stage: Stage | "exploring"
+  readonly stage: Stage | "exploring" | "migrating"
   /** The name of a signal or a metric. */
   readonly signal: string
   readonly state: DifferingPath["state"]
@@ -44,6 +45,7 @@ export function accountOf(app: Application, rollout: Rollout): Account {
   const accept = acceptedChanges(app, rollout)
   const all = [
     ...foundByExploration(app, rollout),
+    ...foundByMigrationTrial(app, rollout),
     ...stages.flatMap(({ stage, verdicts }) => verdicts.flatMap((one) => foundIn(stage, one, accept))),
   ]
   // A later stage has the last word on a change.
@@ -52,11 +54,15 @@ export function accountOf(app: Application, rollout: Rollout): Account {
   const open = lastEvaluation?.verdicts.flatMap(({ paths = [] }) =>
     paths.filter((path) => !isAccepted(accept, path)),
   )
+  const gaps: readonly Omit<Gap, "coverage">[] = [
+    ...migrationGaps(rollout).map((because) => ({ signal: "migration", because })),
+    ...gapsIn(rollout, stages),
+  ]
   return {
     found: found.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state)),
     widespread: widespreadEntries(open ?? []),
     hints: [...new Set(hints)].filter((hint) => !found.some(({ because }) => hint === because)),
-    unchecked: [...Map.groupBy(gapsIn(rollout, stages), ({ because }) => because)].map(([because, same]) => ({
+    unchecked: [...Map.groupBy(gaps, ({ because }) => because)].map(([because, same]) => ({
       names: same.map(({ signal, subject }) => subject ?? signal),
       because,
     })),
@@ -72,6 +78,15 @@ const foundByExploration = (app: Application, rollout: Rollout): readonly Found[
     because,
     entry,
     mayExposeData: rule === "exposed",
+  }))
+
+const foundByMigrationTrial = (app: Application, rollout: Rollout): readonly Found[] =>
+  migrationFindings(app, rollout).map(({ entry, because, isAccepted }) => ({
+    stage: "migrating",
+    signal: "migration",
+    state: isAccepted ? "accepted" : "proven",
+    because: `its migration ${because}`,
+    entry,
   }))
 
 /** A signal with a hint has not passed. The logs of an instance that crashed are gone before they are compared. */

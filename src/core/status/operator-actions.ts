@@ -3,12 +3,12 @@ import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
 import type { Limits } from "../state/limits.ts"
-import type { Hold, Rollout } from "../state/rollout.ts"
+import { type Hold, queueHaltOf, type Rollout } from "../state/rollout.ts"
 
 /** Whether a rollout is waiting for an operator's decision. */
 export const needsOperator = ({ phase, approval }: Rollout): boolean =>
-  (phase.name === "queued" &&
-    (phase.exploration ? phase.exploration.for === "acceptance" : phase.gate !== undefined && !approval)) ||
+  queueHaltOf({ phase }) !== undefined ||
+  (phase.name === "queued" && !phase.exploration && phase.gate !== undefined && !approval) ||
   (phase.name === "holding" &&
     (phase.hold.proposal !== undefined || phase.hold.why === "halted" || hasTimedOut(phase.hold))) ||
   phase.name === "rollback-failed"
@@ -67,7 +67,8 @@ export function waitsFor(app: Application): readonly Standstill[] {
 /** The commands that continue or roll back a waiting rollout. */
 export function decisionsAbout({ number, phase }: Rollout): readonly Command[] {
   const about = { rollout: number, reason: "reviewed" }
-  if (phase.name === "queued" && phase.exploration) return [{ type: "halt", ...about }]
+  if (phase.name === "queued" && (phase.exploration || phase.migrationHalt))
+    return [{ type: "halt", ...about }]
   const goesOn: Command =
     phase.name === "holding" && phase.hold.proposal === undefined
       ? { type: "resume", ...about }

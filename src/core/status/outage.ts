@@ -6,6 +6,7 @@ import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import type { Duration } from "../model/time.ts"
 import type { Instance, Region } from "../state/application.ts"
+import { isReplacingData } from "../state/data-jobs.ts"
 import { activeIn, stableIn, webInstances } from "../state/places.ts"
 import { crashLoopOf, webSize } from "./crash-loops.ts"
 import { clause, type Description, type Situation } from "./description.ts"
@@ -28,6 +29,7 @@ export const downRegions = ({ app, conditions }: Pick<Situation, "app" | "condit
   app.regions.filter(
     (region) =>
       lacksHealthyInstance(region) &&
+      !isReplacingData(app, region.name) &&
       !ofKind(conditions, "requests-succeeding").some((one) => one.region === region.name),
   )
 

@@ -9,8 +9,9 @@ import { contractWait } from "../releases/migrations.ts"
 import { describeEvidence } from "../rollout/evidence-summary.ts"
 import { isRehearsing } from "../rollout/rehearsal.ts"
 import type { Application } from "../state/application.ts"
+import { copyJobOf } from "../state/data-jobs.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
-import { type Hold, type Rollout, requiredTime, type Window } from "../state/rollout.ts"
+import { type Hold, queueHaltOf, type Rollout, requiredTime, type Window } from "../state/rollout.ts"
 import { isExperimenting } from "../state/suspicion.ts"
 import type { StateName } from "./description.ts"
 import { needsOperator } from "./operator-actions.ts"
@@ -21,10 +22,9 @@ export function rolloutState(rollout: Rollout): StateName {
   const { phase } = rollout
   switch (phase.name) {
     case "queued":
-      if (phase.exploration)
-        return phase.exploration.for === "result"
-          ? { name: "Exploring", tone: "busy" }
-          : { name: "Halted", tone: "bad" }
+      if (queueHaltOf(rollout) !== undefined) return { name: "Halted", tone: "bad" }
+      if (phase.exploration) return { name: "Exploring", tone: "busy" }
+      if (copyJobOf(rollout)) return { name: "Deploying", tone: "busy" }
       if (needsOperator(rollout)) return { name: "Needs a decision", tone: "wait" }
       return phase.lacks
         ? { name: "Held", tone: "wait" }
@@ -80,7 +80,7 @@ export function describeRollout(
 ): string {
   const [slowed] = ofKind(conditions, "analysis-slowed")
   return (
-    explorationSentence(app, rollout) ??
+    queueSentence(app, rollout) ??
     contractSentence(app, rollout) ??
     releaseCommandSentence(app, rollout) ??
     rehearsalSentence(app, rollout) ??
@@ -88,14 +88,18 @@ export function describeRollout(
   )
 }
 
-function explorationSentence(app: Application, rollout: Rollout): string | undefined {
+function queueSentence(app: Application, rollout: Rollout): string | undefined {
   const { phase, region } = rollout
   if (phase.name !== "queued") return undefined
   const release = shortCommit(rollout.release)
   if (phase.exploration?.for === "result")
     return `${release} is being explored in a browser, beside the previous release, before it is deployed to ${region}.`
-  if (phase.exploration)
-    return `${release} is halted before it is deployed to ${region}: ${phase.exploration.because}.`
+  const [halt, copy] = [queueHaltOf(rollout), copyJobOf(rollout)]
+  if (halt !== undefined) return `${release} is halted before it is deployed to ${region}: ${halt}.`
+  if (copy?.kind === "snapshot")
+    return `${release} is waiting for a snapshot of the data in ${region}, before it is migrated.`
+  if (copy)
+    return `${release} is trying its release command on a copy of the data in ${region} (immunity logs ${copy.id}).`
   const clause = needsOperator(rollout) && explorationClause(app, rollout)
   return clause ? `${phaseSentence(rollout, undefined)} It was ${clause}.` : undefined
 }

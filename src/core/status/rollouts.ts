@@ -4,10 +4,18 @@ import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import { explorationAdvice, isHaltedByExploration } from "../releases/exploration.ts"
 import { acceptAdvice } from "../releases/intended-changes.ts"
+import { migrationAdvice } from "../releases/migration-trial.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
-import { awaitsRecovery, type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
+import {
+  awaitsRecovery,
+  queueHaltOf,
+  type Rollout,
+  terminal,
+  type Underway,
+  underway,
+} from "../state/rollout.ts"
 import { isSound } from "../state/soundness.ts"
 import { accountOf } from "./account.ts"
 import { blockingHook } from "./commits.ts"
@@ -52,10 +60,10 @@ export function awaitingDecision(situation: Situation): readonly RolloutDescript
   return activeRollouts(app)
     .filter(needsOperator)
     .map((rollout) => {
-      if (isHaltedByExploration(rollout))
+      if (queueHaltOf(rollout) !== undefined)
         return {
           ...describe(situation, rollout),
-          action: explorationAdvice(app, rollout),
+          action: (isHaltedByExploration(rollout) ? explorationAdvice : migrationAdvice)(app, rollout),
           announcement: stoppedRelease,
         }
       const commands = acceptable(app, decisionsAbout(rollout), at).map((one) => commandLine(app.app, one))

@@ -16,6 +16,7 @@ import * as problems from "./problems.ts"
 import * as restrictions from "./restrictions.ts"
 import * as rollouts from "./rollouts.ts"
 import { failedSchedules } from "./schedules.ts"
+import { replacingData } from "./snapshots.ts"
 import { suspicions } from "./suspicions.ts"
 import * as traffic from "./traffic.ts"
 
@@ -43,6 +44,7 @@ const exclusive: readonly Rule[] = [
 
 /** All other states, most urgent first. The last one always applies. */
 const ranking: readonly Rule[] = [
+  named("Restoring data", "wait", replacingData, "none"),
   named("Down", "bad", outage, "total-outage"),
   rollouts.restoring,
   named("Crash loop", "bad", traffic.productionCrashLoop, "outage"),

@@ -140,9 +140,8 @@ async function runJob(execution: Execution, job: JobSpec): Sent {
   const isExpedited = job.kind === "build" && job.hotfix && known?.queued?.isHotfix === false
   if (known) return isExpedited ? startJob(execution, agent, job) : undefined
   if (job.kind === "build") return startWithSource(execution, agent, job, job.commit)
-  if (job.kind === "task" || job.kind === "explore") {
-    for (const { digest } of job.kind === "task" ? [job.instance] : [job.baseline, job.candidate])
-      await execution.transfer(digest, agent)
+  if (job.kind !== "test") {
+    for (const { digest } of releasesOf(job)) await execution.transfer(digest, agent)
     return startJob(execution, agent, job)
   }
   const listener = seen.router?.listeners[job.route]
@@ -155,6 +154,14 @@ async function runJob(execution: Execution, job: JobSpec): Sent {
   const result = await startJob(execution, agent, job, url)
   const needsSource = result?.kind === "refused" && result.code === "no-source"
   return needsSource ? startWithSource(execution, agent, job, commitOf(job.release), url) : result
+}
+
+/** The releases whose artifacts a job runs. */
+function releasesOf(job: JobSpec): readonly { readonly digest: Digest }[] {
+  if (job.kind === "explore") return [job.baseline, job.candidate]
+  if (job.kind === "migration-trial")
+    return [job.instance, job.reference ?? [], job.replay?.baseline ?? []].flat()
+  return job.kind === "task" ? [job.instance] : []
 }
 
 async function startJob(

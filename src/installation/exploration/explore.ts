@@ -24,7 +24,7 @@ export async function explore(
   if ("problem" in browser) throw new Error(`${browser.problem}; ${installBrowser}`)
   const { report, recordingsIn } = options
   const baseline = { ...spec.baseline, name: "the previous release" }
-  const candidate = { ...spec.candidate, name: "the new release" }
+  const candidate = { ...spec.candidate, name: spec.candidate.migratedBy ? baseline.name : "the new release" }
   await using before = new Stage(spec.settings, options)
   await using after = new Stage(spec.settings, options)
   const recordings = recordingsIn === undefined ? undefined : new Recordings(recordingsIn, spec.settings)

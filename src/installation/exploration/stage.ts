@@ -1,31 +1,22 @@
 import { once } from "node:events"
-import { existsSync, globSync } from "node:fs"
-import { copyFile, mkdir, realpath, symlink } from "node:fs/promises"
+import { mkdir } from "node:fs/promises"
 import { type AddressInfo, connect } from "node:net"
-import { basename, join } from "node:path"
+import { join } from "node:path"
 import { createServer } from "node:tls"
-import { artifactFolder } from "../../agent/artifacts.ts"
 import { type BrowserEnvironment, runBrowser } from "../../agent/browser/run-browser.ts"
 import type { RecordRequest, ReplayRequest, Site } from "../../agent/browser/runner/protocol.ts"
 import { processSandbox } from "../../agent/confine.ts"
 import type { Recording, Run } from "../../core/exploration/run.ts"
 import { recordingTime } from "../../core/exploration/spec.ts"
 import type { ExplorationSpec, ExploredRelease } from "../../core/model/exploration.ts"
-import { provenancesIn } from "../../providers/builder/index.ts"
 import { toolPath } from "../folders.ts"
 import { throwawayFolder } from "../throwaway/folder.ts"
 import { splice } from "../throwaway/gateway.ts"
+import { lendArtifact, type ServerAccess } from "../throwaway/lend-artifact.ts"
 import { openThrowaway, selfSigned } from "../throwaway/throwaway.ts"
 import { startRelease } from "./start-release.ts"
 
-export type StageOptions = Pick<BrowserEnvironment, "priority" | "signal"> & {
-  /** An agent's folder, or one like it, that has the artifacts. */
-  readonly artifactsIn: string
-  /** The socket of a container engine, if there is one. */
-  readonly engine: string | undefined
-  /** Folders with real data. */
-  readonly hidden: readonly string[]
-}
+export type StageOptions = Pick<BrowserEnvironment, "priority" | "signal"> & ServerAccess
 
 /** `name`: "the new release" or "the previous release", for messages. */
 export type NamedRelease = ExploredRelease & { readonly name: string }
@@ -65,14 +56,17 @@ export class Stage implements AsyncDisposable {
     requestFor: (site: Site) => Request,
   ): ReturnType<typeof runBrowser<Request>> {
     const { dir } = this.#folder
-    const { engine, hidden, priority, signal } = this.#options
+    const { artifactsIn, engine, hidden, priority, signal } = this.#options
     const { services, account, paths, allow } = this.#settings
     signal.throwIfAborted()
+    const lent = [await lendArtifact(release.digest, artifactsIn, dir)]
+    if (release.migratedBy) lent.push(await lendArtifact(release.migratedBy.digest, artifactsIn, dir))
     await using throwaway = await openThrowaway({
       dir,
       engine,
       hidden,
-      ...(await this.#lend(release)),
+      isImage: lent.some(({ isImage }) => isImage),
+      readable: lent.flatMap(({ readable }) => readable),
       services: services.map((name) => ({ name })),
     })
     const started = await startRelease(throwaway.compute, release, { dir, url: this.#settings.url, signal })
@@ -100,30 +94,6 @@ export class Stage implements AsyncDisposable {
       log: () => undefined,
       signal,
     })
-  }
-
-  /** Makes the artifact and its Node available in this folder, without a copy. */
-  async #lend({
-    digest,
-  }: ExploredRelease): Promise<{ readonly isImage: boolean; readonly readable: readonly string[] }> {
-    const [from, to] = [this.#options.artifactsIn, this.#folder.dir]
-    const provenance = await provenancesIn(join(from, "images")).of(digest)
-    if (provenance) {
-      await provenancesIn(join(to, "images")).remember(provenance)
-      return { isImage: true, readable: [] }
-    }
-    const tree = await realpath(await artifactFolder(join(from, "artifacts")).at(digest))
-    const link = join(to, "artifacts", basename(tree))
-    if (!existsSync(link)) {
-      await mkdir(join(to, "artifacts"), { recursive: true })
-      await symlink(tree, link)
-      await copyFile(`${tree}.json`, `${link}.json`)
-    }
-    // An agent without root fetches Nodes into its own folder.
-    const nodes = globSync(join(await realpath(from), ".node.v*"))
-    for (const node of nodes)
-      if (!existsSync(join(to, basename(node)))) await symlink(node, join(to, basename(node)))
-    return { isImage: false, readable: [tree, ...nodes] }
   }
 
   [Symbol.asyncDispose](): PromiseLike<void> {

@@ -18,11 +18,12 @@ const warmUpMs = 20_000
  */
 export async function startRelease(
   compute: Compute,
-  { name, digest, run, prepare }: ExploredRelease & { readonly name: string },
+  release: ExploredRelease & { readonly name: string },
   { dir, url, signal }: Options,
 ): Promise<{ readonly address: string; readonly url: string }> {
+  const { name, run } = release
   // Both releases get the same names, which a page may show.
-  const launch = (id: string, start: string, task?: true): Promise<void> =>
+  const launch = (id: string, { digest, run }: ExploredRelease, start: string, task?: true): Promise<void> =>
     compute.start(
       {
         id,
@@ -50,16 +51,16 @@ export async function startRelease(
     }
     return undefined
   }
-  if (prepare.length > 0) {
-    await launch("prepare", prepare.map((command) => `(\n${command}\n)`).join(" && "), true)
-    const exit = await poll("prepare", async (task) => task.exit)
-    if (exit?.code !== 0)
-      throw await failure(
-        "prepare",
-        `the release or seed command of ${name} ${exit ? "failed" : "did not finish"}`,
-      )
+  for (const [id, owner, commands] of [
+    ["prepare", release, `the release or seed command of ${name}`],
+    ["migrate", release.migratedBy, "the new release command"],
+  ] as const) {
+    if (!owner?.prepare.length) continue
+    await launch(id, owner, owner.prepare.map((command) => `(\n${command}\n)`).join(" && "), true)
+    const exit = await poll(id, async (task) => task.exit)
+    if (exit?.code !== 0) throw await failure(id, `${commands} ${exit ? "failed" : "did not finish"}`)
   }
-  await launch("web", run.start)
+  await launch("web", release, run.start)
   let respondedAt: number | undefined
   const address = await poll("web", async ({ state, address = "" }) => {
     if (state === "ended") throw await failure("web", `${name} exited`)

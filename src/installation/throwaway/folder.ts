@@ -13,8 +13,8 @@ export type ThrowawayFolder = AsyncDisposable & { readonly dir: string }
  * A temporary folder with the layout of an agent's, for the artifacts that environments run. Another process removes
  * it, with its containers and images, as soon as this one disposes of it or dies.
  */
-export function throwawayFolder(): ThrowawayFolder {
-  const dir = realpathSync(mkdtempSync(join(tmpdir(), folderPrefix)))
+export function throwawayFolder(parent: string = tmpdir()): ThrowawayFolder {
+  const dir = realpathSync(mkdtempSync(join(parent, folderPrefix)))
   // Builds and instances run as other users.
   chmodSync(dir, 0o711)
   const [file, ...args] = commandOf("cleaner-main")

@@ -90,9 +90,9 @@ function mountScript({ root, readOnly, hidden, writable, shared }: View): string
   // Users that cannot enter a folder in a deployment must not find its programs here.
   const parents = (path: string): readonly string[] =>
     dirname(path) === "/" ? [] : [...parents(dirname(path)), dirname(path)]
-  const bind = (option: string, from: string, to = from): readonly string[] => [
+  const bind = (option: string, from: string, to = from, isAsOutside = from === to): readonly string[] => [
     ...parents(to).map(
-      (parent) => `[ -d ${inside(parent)} ] || mkdir -m ${modeOf(parent, from === to)} ${inside(parent)}`,
+      (parent) => `[ -d ${inside(parent)} ] || mkdir -m ${modeOf(parent, isAsOutside)} ${inside(parent)}`,
     ),
     `[ -e ${inside(to)} ] || ${statSync(from).isDirectory() ? "mkdir" : "touch"} ${inside(to)}`,
     `mount -n ${option} ${shellQuoted(from)} ${inside(to)}`,
@@ -120,7 +120,7 @@ function mountScript({ root, readOnly, hidden, writable, shared }: View): string
     ...[...Object.entries(links), ...streams].map(([path = "", target]) => `ln -s ${target} ${inside(path)}`),
     ...["/proc", "/sys", ...devices].filter(existsSync).flatMap((path) => bind("--rbind", path)),
     ...layers.flatMap(({ lines }) => lines),
-    ...bind("--bind", writable),
+    ...bind("--bind", writable, writable, false),
     ...bind("--bind", shared, sharedInside),
     `cd ${inside("")}; mkdir .old; pivot_root . .old; cd /; umount -n -l /.old; mount -n -o remount,bind,ro /`,
     // The shell stays as the first process, which reaps orphans.

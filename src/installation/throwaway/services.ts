@@ -44,7 +44,7 @@ export const services: Readonly<Record<ServiceName, Service>> = {
     package: "postgresql",
     image: "docker.io/library/postgres:17",
     server:
-      'initdb -D data -A trust -U postgres -E UTF8 --no-locale --no-sync && postgres -D data -F -h "" -k "$SOCKETS"',
+      'initdb -D data -A trust -U postgres -E UTF8 --no-locale --no-sync && postgres -D data -F -h "" -k "$SOCKETS" -c autovacuum=off -c wal_level=minimal -c max_wal_senders=0 -c full_page_writes=off -c max_wal_size=256MB',
     socket: ".s.PGSQL.5432",
     usualSockets: ["/run/postgresql/.s.PGSQL.5432", "/tmp/.s.PGSQL.5432"],
     sql: {

@@ -4,6 +4,16 @@ import { type ServiceName, services } from "./services.ts"
 /** The part of a connection that a variable holds. */
 export type ConnectionPart = "url" | "host" | "port" | "user" | "password" | "database"
 
+/** The ends of names, and the keys of drivers' options. The first match decides. */
+export const connectionParts: readonly (readonly [RegExp, ConnectionPart])[] = [
+  [/(URL|URI|DSN|CONNECT(ION)?_?STR(ING)?|CONN_?STR|DB_(STRING|CONNECT|LINK))$/, "url"],
+  [/(HOST(NAME)?|SERVER|ADDR(ESS)?)$/, "host"],
+  [/PORT$/, "port"],
+  [/USER(_?NAME)?$/, "user"],
+  [/(PASS(WORD|WD)?|PWD|PW)$/, "password"],
+  [/(NAME|DATABASE|DB)$/, "database"],
+]
+
 /** The address of the disposable servers. It is not 127.0.0.1, so a connection shows whether a variable led to it. */
 export const serviceHost = "127.77.0.1"
 

@@ -88,9 +88,14 @@ export function openUnisolated({ dir, isImage, engine }: ThrowawayOptions): Thro
   }
 }
 
+const sharedFolder = (dir: string): string => join(dir, "environment", "shared")
+
+/** The folder with the socket of a disposable server. */
+export const serviceFolder = (dir: string, service: ServiceName): string => join(sharedFolder(dir), service)
+
 /** Every user inside may write to it. Outside, only its owner can enter the folder above. */
 async function createSharedFolder({ dir, isImage, services: requests }: ThrowawayOptions): Promise<string> {
-  const shared = join(dir, "environment", "shared")
+  const shared = sharedFolder(dir)
   await mkdir(shared, { recursive: true, mode: 0o700 })
   await chmod(shared, 0o777)
   const settings: GatewaySettings = {

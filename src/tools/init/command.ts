@@ -2,9 +2,11 @@ import { existsSync, writeFileSync } from "node:fs"
 import type { Command } from "commander"
 import { findBrowser, installBrowser } from "../../agent/browser/find-browser.ts"
 import { publishedSchema } from "../../config/published-schema.ts"
+import { services } from "../../installation/throwaway/services.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { safe } from "../../lib/terminal.ts"
 import { describeProject, type InitOptions } from "./describe-project.ts"
+import type { Found } from "./found.ts"
 import { nextSteps } from "./next-steps.ts"
 import { catalogOf } from "./variables/catalog.ts"
 import { checklist } from "./variables/checklist.ts"
@@ -54,9 +56,21 @@ async function init(options: InitOptions & { readonly explore: boolean }): Promi
   const lines = [
     `Created immunity.yaml${found.by === "" ? "" : ` from ${found.by}`}.`,
     ...verdict,
+    ...(found.release === undefined ? [] : [whatIsCopied(found)]),
     ...notes.map((note) => `! ${note}`),
     ...checklist(found, catalogOf(scopeOf(project, found)), works),
     nextSteps(own, app, found),
   ]
   process.stdout.write(`${safe(lines.join("\n"))}\n`)
+}
+
+function whatIsCopied({ data = [], services: uses = [] }: Found): string {
+  const copied = [
+    ...(uses.some(({ name }) => name === "postgresql") ? ["the PostgreSQL database"] : []),
+    ...(data.length > 0 ? [`the SQLite files in ${data.join(", ")}`] : []),
+  ]
+  const other = uses.find(({ name }) => name === "mysql" || name === "mongodb")
+  if (copied.length === 0)
+    return `Migrations are tried on a copy only with SQLite or PostgreSQL${other ? `, so those of ${services[other.name].title} are not` : ""}.`
+  return `Each migration is first tried on a copy of ${copied.join(" and ")}, and a snapshot from before it stays on the server for 7 days. To turn that off, remove release.copy.`
 }

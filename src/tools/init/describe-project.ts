@@ -50,6 +50,7 @@ export async function describeProject(
     test: options.test,
     config: "env",
     keepFor: "1h",
+    copiesData: true,
     ports: await freePair(app),
   } as const
   const hasBrowser = "executable" in findBrowser()

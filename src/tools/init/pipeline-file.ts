@@ -9,6 +9,7 @@ export type Settings = {
   readonly test: string | undefined
   readonly browser?: boolean | undefined
   readonly config?: "env" | undefined
+  readonly copiesData?: boolean | undefined
   readonly keepFor?: string | undefined
   /** The listen ports of the sandbox and of production. */
   readonly ports: readonly [number, number]
@@ -39,7 +40,12 @@ export function pipelineFile(described: Described): string {
     typeof start === "string"
       ? `start: ${command(start)}${worker ? "" : "   # gets PORT"}`
       : "static" in start && `static: ${quoted(start.static)}`,
-    release !== undefined && `release: ${command(release)}   # runs once per region before instances start`,
+    ...section("release", [
+      release !== undefined && `run: ${command(release)}   # runs once per region before instances start`,
+      release !== undefined &&
+        described.copiesData &&
+        "copy: true   # tries it on a copy of the data first, and keeps a snapshot from before each migration",
+    ]),
     ...section(
       "processes",
       processes.map((type) => processLine({ ...type, start: withExports(described, type.start) })),

@@ -25,6 +25,16 @@ export function Migration({
   )
 }
 
+export function MigrationTrial({ rollout: { app, migrationTrial } }: PageProps<"rollout">): VNode | null {
+  if (!migrationTrial) return null
+  const { sentence, job } = migrationTrial
+  return (
+    <Card title="Migration trial" aside={job && <a href={logUrl(app, job)}>View log</a>}>
+      <p>The release command was {sentence}.</p>
+    </Card>
+  )
+}
+
 export function Checks({
   rollout: { app, tests, releaseCommand, hooks },
 }: PageProps<"rollout">): VNode | null {

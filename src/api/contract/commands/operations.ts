@@ -45,6 +45,38 @@ export const operationCommands = {
     },
     label: "Roll back to",
   }),
+  "restore-snapshot": define({
+    method: "post",
+    role: "administer",
+    path: "/v1/apps/{app}/snapshots/{id}/restore",
+    summary: "Restore a snapshot of the databases, by default beside the live ones",
+    body: Type.Object(
+      {
+        reason,
+        inPlace: Type.Optional(
+          Type.Boolean({ description: "replace the live databases, and lose the writes since the snapshot" }),
+        ),
+      },
+      strict,
+    ),
+    response: Done,
+    toCommand: ({ id }, { reason, inPlace = false }) => ({
+      type: "restore-snapshot",
+      snapshot: id,
+      inPlace,
+      reason,
+    }),
+    cli: {
+      usage: "snapshot restore <app> <id>",
+      options: { inPlace: ["--in-place"] },
+      defaults: { reason: "requested by an operator" },
+      waits: true,
+    },
+    consequences: () => [
+      "the live databases do not change",
+      "a copy of each is created beside it, and stays until you delete it",
+    ],
+  }),
   scale: define({
     method: "post",
     role: "release",

@@ -108,12 +108,13 @@ export const rolloutCommands = {
     consequences: ({ paths, commit }) => [
       ...[paths ?? []]
         .flat()
-        .map(
-          (path) =>
-            `${path}${/(^| )body\b[^=]*$/.test(String(path)) ? " and everything nested in it" : ""} may differ in ${commit}`,
+        .map((path) =>
+          String(path).startsWith("migration ")
+            ? `the release command of ${commit} runs on the real data in spite of "${path}"`
+            : `${path}${/(^| )body\b[^=]*$/.test(String(path)) ? " and everything nested in it" : ""} may differ in ${commit}`,
         ),
       `this applies to ${commit} in every region, and to no other commit`,
-      "if default signals, a rehearsal or an exploration halted the rollout for these changes alone, it is unlocked and resumes",
+      "if default signals, a rehearsal, an exploration or a migration trial halted the rollout for these changes alone, it is unlocked and resumes",
     ],
   }),
   "withdraw-answers": define({

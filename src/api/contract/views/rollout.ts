@@ -142,6 +142,17 @@ export const RolloutView = Type.Object({
   account: maybe(AccountView),
   /** Absent if the release is not explored. */
   exploration: maybe(ExplorationView),
+  /** Absent until the trial of its release command has ended. `job` names its log. */
+  migrationTrial: maybe(
+    Type.Object({
+      sentence: Type.String(),
+      job: maybe(Type.String()),
+      /** Whether the previous release works with the migrated data; absent if the command was not tried. */
+      compatibility: maybe(Type.Enum(["unchanged", "compatible", "incompatible", "unknown"])),
+      /** The ID of the snapshot from before the migration. */
+      snapshot: maybe(Type.String()),
+    }),
+  ),
   /** The latest evaluation. */
   look: maybe(EvaluationView),
   /** The bound on failures that the ramp promises, in one sentence. */

@@ -1,5 +1,5 @@
 import { type ServiceName, serviceNames, services } from "../../../installation/throwaway/services.ts"
-import type { ConnectionPart } from "../../../installation/throwaway/stand-ins.ts"
+import { type ConnectionPart, connectionParts } from "../../../installation/throwaway/stand-ins.ts"
 import type { ConnectionVariable, ServiceUse } from "../found.ts"
 import type { Project } from "../project.ts"
 import { isTest } from "../source.ts"
@@ -36,16 +36,6 @@ const anyDatabase = /(^|_)(DB|DATABASE|SQL|RDS|TYPEORM|DATASOURCE|CONNECTION|CON
 const isSwitch = /^(CAN|SHOULD|AUTO|ENABLE|DISABLE|USE|SKIP|ALLOW|CREATE|DROP|RESET|SEED|INIT|SYNC)_/
 const otherEnvironment = /(^|_)(TEST|TESTING|DEV|DEVELOPMENT|LOCAL|SHADOW|STAGING|CI|REST)(_|$)/
 
-/** The ends of names, and the keys of drivers' options. The first match decides. */
-const parts: readonly (readonly [RegExp, ConnectionPart])[] = [
-  [/(URL|URI|DSN|CONNECT(ION)?_?STR(ING)?|CONN_?STR|DB_(STRING|CONNECT|LINK))$/, "url"],
-  [/(HOST(NAME)?|SERVER|ADDR(ESS)?)$/, "host"],
-  [/PORT$/, "port"],
-  [/USER(_?NAME)?$/, "user"],
-  [/(PASS(WORD|WD)?|PWD|PW)$/, "password"],
-  [/(NAME|DATABASE|DB)$/, "database"],
-]
-
 const schemeOf = ({ example = "" }: Variable): string | undefined => /^([\w+:]+):\/\//.exec(example)?.[1]
 
 export const namesFile = ({ example = "" }: Variable): boolean =>
@@ -73,7 +63,8 @@ export function connectionOf(variable: Variable): Candidate | undefined {
   )
   if (isConnected && !/NAME$/.test(upper) && !reads.some(({ around }) => around.includes("Sequelize(")))
     return { name, part: "url", service }
-  const partOf = (text: string): ConnectionPart | undefined => parts.find(([end]) => end.test(text))?.[1]
+  const partOf = (text: string): ConnectionPart | undefined =>
+    connectionParts.find(([end]) => end.test(text))?.[1]
   const part = partOf(upper.replace(/_?(PROD|PRODUCTION)$/, ""))
   if (service !== undefined || anyDatabase.test(upper))
     return part && !/POOL|TABLE|COLLECTION|FILE|ROOT_|PRIVATE/.test(upper)

@@ -1,0 +1,89 @@
+import { mkdir, readdir } from "node:fs/promises"
+import { join, resolve } from "node:path"
+import { describeTrial } from "../core/migration/summarize.ts"
+import type { ExplorationSpec, ExplorationSummary } from "../core/model/exploration.ts"
+import type { AppName } from "../core/model/ids.ts"
+import type { DataJobSpec, JobOfKind } from "../core/state/effects.ts"
+import type { JobOutcome } from "../core/state/input.ts"
+import { discard } from "../lib/file-trees.ts"
+import type { Clock } from "../ports/clock.ts"
+import type { Explorations } from "./explorations.ts"
+import { SnapshotStore } from "./snapshot-store.ts"
+
+export type DataJob = JobOfKind<DataJobSpec["kind"]>
+
+export type DataJobContext = {
+  readonly app: AppName
+  /** The folder for temporary copies. It is on the file system of the snapshots, and closed to other users. */
+  readonly copiesIn: string
+  readonly snapshots: SnapshotStore
+  readonly replay: (spec: ExplorationSpec) => Promise<ExplorationSummary>
+  /** Adds a line to the job's log, which everyone with access to the application can read. */
+  readonly report: (progress: string) => void
+  readonly signal: AbortSignal
+}
+
+export type DataJobRunner = (job: DataJob, context: DataJobContext) => Promise<JobOutcome>
+
+type Parts = {
+  readonly dir: string
+  readonly clock: Clock
+  /** Absent where instances run on another platform. */
+  readonly dataJobRunner?: DataJobRunner | undefined
+}
+
+const expiryIntervalMs = 600_000
+
+/** Runs a server's migration trials, snapshots and restores, and removes its copies of data in time. */
+export class DataJobs {
+  readonly #runner: DataJobRunner | undefined
+  readonly #explorations: Explorations
+  readonly #copiesIn: string
+  readonly #snapshots: SnapshotStore
+  #expiry: NodeJS.Timeout | undefined
+
+  constructor({ dir, clock, dataJobRunner }: Parts, explorations: Explorations) {
+    this.#runner = dataJobRunner
+    this.#explorations = explorations
+    this.#copiesIn = resolve(dir, "copies")
+    this.#snapshots = new SnapshotStore(resolve(dir), clock)
+  }
+
+  /** Removes the copies that a crash of the whole machine has left. */
+  async open(): Promise<void> {
+    for (const name of await readdir(this.#copiesIn).catch(() => []))
+      await discard(join(this.#copiesIn, name)).catch(() => undefined)
+    const expire = (): Promise<void> => this.#snapshots.removeExpired().catch(() => undefined)
+    await expire()
+    this.#expiry = setInterval(expire, expiryIntervalMs).unref()
+  }
+
+  close(): void {
+    clearInterval(this.#expiry)
+  }
+
+  /** Rejects with the reason if the job has done nothing. */
+  async run(
+    app: AppName,
+    job: DataJob,
+    report: (progress: string) => void,
+    signal: AbortSignal,
+  ): Promise<JobOutcome> {
+    if (!this.#runner)
+      throw new Error("this server runs its instances on another platform, whose data it cannot copy")
+    await mkdir(this.#copiesIn, { recursive: true, mode: 0o700 })
+    const outcome = await this.#runner(job, {
+      ...{ app, copiesIn: this.#copiesIn, snapshots: this.#snapshots, report, signal },
+      replay: (spec) => this.#explorations.replay(app, spec, signal),
+    })
+    if (outcome.kind === "tried")
+      for (const text of [
+        describeTrial(outcome),
+        ...outcome.findings.map(({ because }) => because),
+        ...outcome.changes,
+        ...outcome.gaps,
+      ])
+        report(text)
+    return outcome
+  }
+}

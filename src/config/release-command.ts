@@ -1,0 +1,65 @@
+import { type Static, Type } from "typebox"
+import type { CopyPolicy, Policy } from "../core/model/policy.ts"
+import { bytesOf, durationOf } from "./units.ts"
+import { command, duration, maybe, memory, strict } from "./values.ts"
+
+const CopySchema = Type.Union([
+  Type.Boolean(),
+  Type.Object(
+    {
+      maxSize: maybe({ ...memory, description: "a size such as 2GB" }),
+      maxLock: maybe(duration),
+      snapshots: maybe(Type.Integer({ minimum: 1, maximum: 20 })),
+      keepFor: maybe(duration),
+    },
+    strict,
+  ),
+])
+
+export const ReleaseSchema = Type.Union([
+  command,
+  Type.Object(
+    { run: command, timeout: maybe(duration), interruptible: maybe(Type.Boolean()), copy: maybe(CopySchema) },
+    strict,
+  ),
+])
+
+/** `accept`: the entries of `responses.accept`. */
+export function releaseCommandPolicy(
+  release: Static<typeof ReleaseSchema> | undefined,
+  accept: readonly string[] = [],
+): Pick<Policy, "releaseCommand"> {
+  if (release === undefined) return {}
+  const {
+    run,
+    timeout = "30m",
+    interruptible,
+    copy,
+  } = typeof release === "string" ? { run: release } : release
+  return {
+    releaseCommand: {
+      command: run,
+      timeout: durationOf(timeout),
+      ...(interruptible === false && { interruptible }),
+      ...(copy && { copy: copyPolicy(copy === true ? {} : copy, accept) }),
+    },
+  }
+}
+
+function copyPolicy(
+  {
+    maxSize = "2GB",
+    maxLock = "5s",
+    snapshots = 5,
+    keepFor = "7d",
+  }: Exclude<Static<typeof CopySchema>, boolean>,
+  accept: readonly string[],
+): CopyPolicy {
+  return {
+    maxSize: bytesOf(maxSize),
+    maxLock: durationOf(maxLock),
+    snapshots,
+    keepFor: durationOf(keepFor),
+    accept,
+  }
+}

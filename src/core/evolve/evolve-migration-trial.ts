@@ -1,0 +1,100 @@
+import type { ServerName } from "../model/ids.ts"
+import type { Snapshot } from "../model/migration-trial.ts"
+import type { Instant } from "../model/time.ts"
+import type { Application } from "../state/application.ts"
+import type {
+  KeptSnapshot,
+  MigrationTrialEvent,
+  SnapshotRestore,
+  SnapshotRestoreEvent,
+} from "../state/migration-trial.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { inPool, inRelease } from "./update.ts"
+
+export function evolveMigrationTrial(app: Application, event: MigrationTrialEvent, at: Instant): Application {
+  const changed = inPool(app, event.rollout, (rollout) => evolved(rollout, event, at))
+  const server = app.rollouts[event.rollout]?.snapshot?.job.server
+  return event.type === "snapshot-ended" ? withSnapshots(changed, server, event.snapshots) : changed
+}
+
+function evolved(rollout: Rollout, event: MigrationTrialEvent, at: Instant): Rollout {
+  if (rollout.purpose !== "deploy" || rollout.phase.name !== "queued") return rollout
+  const { migrationHalt: _, ...phase } = rollout.phase
+  switch (event.type) {
+    case "migration-trial-started":
+      return { ...rollout, migrationTrial: { job: event.job } }
+    case "migration-trial-ended":
+      return { ...rollout, migrationTrial: { ...rollout.migrationTrial, result: event.result } }
+    case "migration-halted":
+      return { ...rollout, phase: { ...phase, migrationHalt: event.because } }
+    case "migration-accepted":
+      return { ...rollout, phase }
+    case "snapshot-started":
+      return { ...rollout, snapshot: { job: event.job, attempt: event.attempt } }
+    case "snapshot-ended": {
+      const { taken, failure } = event
+      return {
+        ...rollout,
+        snapshot: rollout.snapshot && { ...rollout.snapshot, taken, failure, endedAt: at },
+      }
+    }
+  }
+}
+
+export function evolveSnapshotRestore(app: Application, event: SnapshotRestoreEvent): Application {
+  if (event.type === "snapshot-restore-requested") {
+    const { type: _, ...restore } = event
+    return { ...app, snapshotRestore: { ...restore, step: event.inPlace ? "stopping" : "writing" } }
+  }
+  const restore = app.snapshotRestore
+  if (!restore) return app
+  const withRestore = (change: Partial<SnapshotRestore>): Application => ({
+    ...app,
+    snapshotRestore: { ...restore, ...change },
+  })
+  switch (event.type) {
+    case "writers-stopped":
+      return withRestore({ step: "writing" })
+    case "snapshot-restore-ended": {
+      const { type: _, snapshots, deadline, ...result } = event
+      const step = restore.inPlace ? "restarting" : "ended"
+      const ended = withRestore({ step, result, job: { ...restore.job, deadline } })
+      const listed = withSnapshots(ended, restore.job.server, snapshots)
+      return restore.inPlace && result.restored?.length
+        ? withoutMigrationsSince(listed, restore.snapshot)
+        : listed
+    }
+    case "writers-restarted":
+      return withRestore({ step: "ended" })
+  }
+}
+
+function withSnapshots(
+  app: Application,
+  server: ServerName | undefined,
+  snapshots: readonly Snapshot[] | undefined,
+): Application {
+  if (!snapshots || server === undefined) return app
+  const elsewhere = app.snapshots?.filter((one) => one.server !== server) ?? []
+  return { ...app, snapshots: [...elsewhere, ...snapshots.map((one) => ({ ...one, server }))] }
+}
+
+/** The restored data lacks these migrations, so their release commands must be tried and run again. */
+function withoutMigrationsSince(app: Application, { region, rollout: first }: KeptSnapshot): Application {
+  const undone = Object.values(app.rollouts).filter((one) => one.number >= first && one.region === region)
+  const unmigrated = undone.reduce(
+    (state, { release }) =>
+      inRelease(state, release, ({ migratedIn = [], ...rest }) => {
+        const others = migratedIn.filter((name) => name !== region)
+        return others.length > 0 ? { ...rest, migratedIn: others } : rest
+      }),
+    app,
+  )
+  return app.regions.reduce(
+    (state, { active = 0 }) =>
+      inPool(state, active, (rollout) =>
+        rollout.phase.name === "queued" ? { ...rollout, migrationTrial: undefined } : rollout,
+      ),
+    unmigrated,
+  )
+}

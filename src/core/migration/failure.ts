@@ -1,0 +1,46 @@
+import { listOf } from "../model/format-numbers.ts"
+import type { Schema } from "./observation.ts"
+
+/** The errors of SQLite and PostgreSQL that are caused by the rows, and never by the throwaway environment. */
+const rowErrors: readonly (readonly [RegExp, string])[] = [
+  [/UNIQUE constraint failed|could not create unique index|violates unique constraint/, "duplicate values"],
+  [
+    /NOT NULL constraint failed|contains null values|violates not-null constraint|add a NOT NULL column/,
+    "missing values",
+  ],
+  [/FOREIGN KEY constraint failed|violates foreign key constraint|invalid foreign key/, "a foreign key"],
+  [/CHECK constraint failed|violates check constraint|is violated by some row/, "a check constraint"],
+  [
+    /invalid input (syntax|value) for|value too long for type|out of range for type|field overflow/,
+    "values of another type",
+  ],
+]
+
+const exceptionName = /\b[A-Z][a-z]+(?:[A-Z][a-z]+)*(?:Error|Exception)\b/g
+
+/** `clause` has only names that the schema has too. */
+export type FailureCause = { readonly isCausedByRows: boolean; readonly clause: string | undefined }
+
+/** Explains a command's failure without quoting its output, which may contain values. */
+export function causeOfFailure(output: string, schemas: readonly Schema[]): FailureCause {
+  const lines = output.split("\n")
+  for (const [pattern, cause] of rowErrors) {
+    const at = lines.findLastIndex((line) => pattern.test(line))
+    if (at < 0) continue
+    const names = namesIn(lines.slice(at, at + 2).join("\n"), schemas)
+    return { isCausedByRows: true, clause: names.length > 0 ? `${cause} in ${listOf(names)}` : cause }
+  }
+  return { isCausedByRows: false, clause: output.match(exceptionName)?.at(-1) }
+}
+
+/** Names of indexes and of temporary tables contain those of the table and the column, between underscores. */
+function namesIn(text: string, schemas: readonly Schema[]): readonly string[] {
+  const words = (name: string): string => ` ${name.replaceAll(/[^\p{L}\p{N}]+/gu, " ")} `
+  const has = (name: string): boolean => words(text).includes(words(name))
+  return schemas
+    .flatMap(({ tables }) => tables.filter(({ name }) => has(name)))
+    .flatMap(({ name, columns }) => {
+      const named = columns.filter((column) => has(column.name) && !words(name).includes(words(column.name)))
+      return named.length > 0 ? named.map((column) => `${name}.${column.name}`) : name
+    })
+}

@@ -1,0 +1,95 @@
+import { formatDuration } from "../model/durations.ts"
+import type { ExplorationSummary } from "../model/exploration.ts"
+import { countOfNoun, listOf } from "../model/format-numbers.ts"
+import type {
+  Compatibility,
+  MigrationFinding,
+  MigrationSummary,
+  MigrationTrialResult,
+} from "../model/migration-trial.ts"
+import type { Duration } from "../model/time.ts"
+import { effectsOn, migrationFinding } from "./effects-on-data.ts"
+import { type DatabaseChange, isUnchanged, type LockTimes } from "./observation.ts"
+
+/** One run of the release command on copies. `failure` continues "fails on a copy of the data". */
+export type TrialEvidence = {
+  readonly databases: readonly DatabaseChange[]
+  readonly locks: LockTimes
+  readonly failure?: string | undefined
+  /** The command has run to its end. */
+  readonly hasFinished: boolean
+  /** Stores and parts of the command that the run did not cover. */
+  readonly gaps: readonly string[]
+  /** The exploration of the previous release on the migrated schema, or why it broke off. */
+  readonly replay?: ExplorationSummary | { readonly failure: string } | undefined
+}
+
+const [maxFindingsOfRule, maxChanges] = [10, 20]
+
+export function summarizeTrial(evidence: TrialEvidence, maxLock: Duration): MigrationSummary {
+  const { databases, locks, failure, replay } = evidence
+  const effects = databases.flatMap(effectsOn)
+  const findings = [
+    ...(failure === undefined
+      ? []
+      : [migrationFinding("failure", "", `fails on a copy of the data ${failure}`)]),
+    ...effects.flatMap((effect) => ("rule" in effect ? effect : [])),
+    ...Object.entries(locks).flatMap(([name, time]) =>
+      time > maxLock
+        ? migrationFinding("lock", name, `would block writes to ${name} for ${formatDuration(time)}`)
+        : [],
+    ),
+    ...(replay && "findings" in replay ? replay.findings : []).map(({ entry, because }) =>
+      migrationFinding("replay", entry.replace(/^explore /, ""), `breaks the previous release: ${because}`),
+    ),
+  ]
+  const doubts = effects.flatMap((effect) => ("doubt" in effect ? effect.doubt : []))
+  const gaps = [
+    ...evidence.gaps,
+    ...(replay && "failure" in replay ? [`the previous release was not replayed: ${replay.failure}`] : []),
+  ]
+  const untouched = databases.filter(isUnchanged).map(({ name }) => name)
+  const isBroken = findings.some(({ rule }) => rule === "breaks" || rule === "replay")
+  const isCertain = doubts.length + gaps.length === 0 && findings.every(({ rule }) => rule === "lock")
+  const whenCertain = untouched.length === databases.length ? "unchanged" : "compatible"
+  return {
+    findings: bounded(findings),
+    compatibility: isBroken ? "incompatible" : isCertain ? whenCertain : "unknown",
+    changes: [...doubts, ...effects.flatMap((one) => ("change" in one ? one.change : []))].slice(
+      0,
+      maxChanges,
+    ),
+    gaps,
+    untouched: evidence.hasFinished ? untouched : [],
+  }
+}
+
+/** The findings past the limit become one, so that they too must be accepted. */
+const bounded = (findings: readonly MigrationFinding[]): readonly MigrationFinding[] =>
+  [...Map.groupBy(findings, ({ rule }) => rule)].flatMap(([rule, all]) => {
+    const rest = all.slice(maxFindingsOfRule).map(({ entry }) => entry.split(" ").slice(2).join(" "))
+    const because = `has ${countOfNoun(rest.length, "further finding")} of this kind: ${listOf(rest, 10)}`
+    return [
+      ...all.slice(0, maxFindingsOfRule),
+      ...(rest.length > 0 ? [migrationFinding(rule, "others", because)] : []),
+    ]
+  })
+
+const compatibilityClauses: Readonly<Record<Compatibility, string>> = {
+  unchanged: "there is nothing to migrate",
+  compatible: "the previous release is compatible",
+  incompatible: "the previous release is not compatible",
+  unknown: "the previous release is not known to be compatible",
+}
+
+/** A trial's result as a clause, such as "tried on a copy: adds orders.total; the previous release is compatible". */
+export function describeTrial(result: MigrationTrialResult): string {
+  if (result.kind === "skipped") return `not tried, because ${result.because}`
+  const { findings, changes, compatibility } = result
+  const parts = [
+    ...(findings.length > 0 ? [countOfNoun(findings.length, "finding")] : []),
+    ...(changes.length > 0 ? [listOf(changes)] : []),
+    compatibilityClauses[compatibility],
+  ]
+  return `tried on a copy: ${parts.join("; ")}`
+}

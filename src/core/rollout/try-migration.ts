@@ -1,0 +1,183 @@
+import { autonomyOf } from "../decision/autonomy.ts"
+import type { Draft } from "../evolve/draft.ts"
+import { explorationSpec } from "../exploration/spec.ts"
+import { instanceSpec } from "../instances/instance-spec.ts"
+import { isLeft, isLost } from "../instances/servers.ts"
+import { describeTrial } from "../migration/summarize.ts"
+import { commitOf } from "../model/configuration.ts"
+import type { ExplorationSpec } from "../model/exploration.ts"
+import type { JobId } from "../model/ids.ts"
+import { untriedEntry } from "../model/migration-trial.ts"
+import type { Duration } from "../model/time.ts"
+import { artifactGone } from "../releases/artifact-retention.ts"
+import { acceptedChanges } from "../releases/intended-changes.ts"
+import { migrationFindings } from "../releases/migration-trial.ts"
+import type { Application, Region, Release } from "../state/application.ts"
+import { copyJobOf, dataJobs } from "../state/data-jobs.ts"
+import type { Effect, JobOfKind, JobSpec } from "../state/effects.ts"
+import type { JobOutcome } from "../state/input.ts"
+import type { DataJob } from "../state/migration-trial.ts"
+import { newestRelease } from "../state/newest-release.ts"
+import { activeIn, awaitsReleaseCommand, stableIn } from "../state/places.ts"
+import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import { reasonToHurry } from "./explore.ts"
+import { skipsReleaseCommand } from "./release-command.ts"
+
+/** The time for copying and comparing, besides that of the release command. */
+const copyTime: Duration = 3_600_000
+/** A rollout that could not start within this time of its snapshot takes another. */
+const maxSnapshotAge: Duration = 60_000
+
+const isWaived = (app: Application, rollout: Rollout): boolean =>
+  acceptedChanges(app, rollout).includes(untriedEntry)
+
+/**
+ * Follows the migration trial of a queued rollout, and returns whether the rollout must wait. It has not touched any
+ * data yet, so a finding needs no lock, and a newer release replaces it.
+ */
+export function awaitsMigrationTrial(draft: Draft, rollout: Rollout): boolean {
+  const { phase, number } = rollout
+  if (phase.name !== "queued") return false
+  const job = copyJobOf(rollout)
+  if (job) {
+    const because = reasonToAbandon(draft, rollout, job)
+    if (because !== undefined) endCopyJob(draft, job.id, { kind: "failed", because })
+    return true
+  }
+  const open = migrationFindings(draft.state, rollout).filter(({ isAccepted }) => !isAccepted)
+  if (open[0] && autonomyOf(draft, rollout, "halt") !== "dry-run") {
+    const because = `its migration ${open[0].because}${open.length > 1 ? `; and ${open.length - 1} more` : ""}`
+    if (phase.migrationHalt !== because)
+      draft.conclude({ type: "migration-halted", rollout: number, because }, because)
+    return true
+  }
+  if (phase.migrationHalt === undefined) return false
+  draft.conclude({ type: "migration-accepted", rollout: number }, "no finding is open")
+  return true
+}
+
+function reasonToAbandon({ state, at }: Draft, rollout: Rollout, job: DataJob): string | undefined {
+  if (isWaived(state, rollout)) return `"${untriedEntry}" was accepted`
+  if (isLost(state, job.server)) return `server ${job.server} is unreachable`
+  return at >= job.deadline ? "the copy did not finish in time" : undefined
+}
+
+/** Starts the trial and then the snapshot of a rollout that is free to start. Returns whether both are behind it. */
+export function mayMigrate(draft: Draft, rollout: Rollout): boolean {
+  const { state, at } = draft
+  const { number, migrationTrial, snapshot, policy } = rollout
+  const command = policy.releaseCommand
+  if (!command?.copy || !awaitsReleaseCommand(state, rollout) || skipsReleaseCommand(state, rollout))
+    return true
+  const result = migrationTrial?.result
+  if (isWaived(state, rollout)) {
+    if (!result) endTrial(draft, rollout, { kind: "failed", because: `"${untriedEntry}" was accepted` })
+    return true
+  }
+  // Regions may share a database, and a migration that waits for a copy's locks blocks every query behind it.
+  if (state.releaseJob || dataJobs(state).length > 0) return false
+  if (result?.kind === "tried" && result.compatibility === "unchanged") return true
+  if (result && snapshot?.endedAt !== undefined && at - snapshot.endedAt <= maxSnapshotAge) return true
+  const server = regionPolicy(rollout).servers.find((name) => !isLeft(state, name))
+  if (server === undefined) return false
+  if (result) {
+    const attempt = (snapshot?.attempt ?? 0) + 1
+    const job = { id: `${state.app}-snapshot-r${number}-${attempt}`, server, deadline: at + copyTime }
+    draft.conclude(
+      { type: "snapshot-started", rollout: number, job, attempt },
+      "the release command runs next",
+    )
+    return false
+  }
+  // A restore discards the result, so the rollout may need a second trial.
+  const id = `${state.app}-trial-r${number}-${at.toString(36)}`
+  const job = { id, server, deadline: at + copyTime + 2 * command.timeout }
+  draft.conclude(
+    { type: "migration-trial-started", rollout: number, job },
+    "the release command runs on a copy of the data first",
+  )
+  return false
+}
+
+/** A job that failed says nothing about the release, which continues without it. */
+export function endCopyJob(draft: Draft, id: JobId, outcome: JobOutcome): void {
+  for (const rollout of draft.state.regions.flatMap((region) => activeIn(draft.state, region) ?? [])) {
+    const job = copyJobOf(rollout)
+    if (job?.id !== id) continue
+    if (job.kind === "migration-trial") return endTrial(draft, rollout, outcome)
+    const { kind: _, ...result } = snapshotResultOf(outcome)
+    draft.conclude(
+      { type: "snapshot-ended", rollout: rollout.number, ...result },
+      result.failure ??
+        ("taken" in result && result.taken ? "the release command runs next" : "no database needs one"),
+    )
+  }
+}
+
+const failureOf = (outcome: JobOutcome): string =>
+  outcome.kind === "failed" ? outcome.because : "its job had no result"
+
+export const snapshotResultOf = (outcome: JobOutcome) =>
+  outcome.kind === "snapshots" ? outcome : { kind: outcome.kind, failure: failureOf(outcome) }
+
+function endTrial(draft: Draft, { number }: Rollout, outcome: JobOutcome): void {
+  const result =
+    outcome.kind === "tried" ? outcome : ({ kind: "skipped", because: failureOf(outcome) } as const)
+  draft.conclude({ type: "migration-trial-ended", rollout: number, result }, describeTrial(result))
+}
+
+export const copyJobEffects = (app: Application): readonly Effect[] =>
+  app.regions.flatMap((region): readonly Effect[] => {
+    const rollout = activeIn(app, region)
+    const job = rollout && specOf(app, region, rollout)
+    return job ? [{ kind: "run-job", job }] : []
+  })
+
+function specOf(app: Application, region: Region, rollout: Rollout): JobSpec | undefined {
+  const [job, release] = [copyJobOf(rollout), app.releases[rollout.release]]
+  const { releaseCommand: command, run } = rollout.policy
+  if (!job || !release || !command?.copy) return undefined
+  const { id, server } = job
+  const { maxSize, maxLock, snapshots: keep, keepFor } = command.copy
+  const instance = instanceSpec(release, region.name, job, { ...run, start: command.command })
+  if (job.kind === "migration-trial")
+    return {
+      ...{ kind: job.kind, id, server, timeout: command.timeout, instance, maxSize, maxLock },
+      reference: referenceFor(app, rollout, job),
+      replay: replayFor(app, region, rollout, release),
+    }
+  const result = rollout.migrationTrial?.result
+  return {
+    ...{ kind: job.kind, id, server, timeout: copyTime, instance, maxSize, keep, keepFor },
+    origin: { before: "migration", rollout: rollout.number, release: stableIn(app, region)?.release },
+    except: result?.kind === "tried" ? result.untouched : [],
+  }
+}
+
+/** The newest release command that has succeeded on the real data. If it fails on a copy, the copy is at fault. */
+function referenceFor(
+  app: Application,
+  { region }: Rollout,
+  job: DataJob,
+): JobOfKind<"migration-trial">["reference"] {
+  const release = newestRelease(
+    app,
+    (one) => one.migratedIn?.includes(region) === true && !artifactGone(app, one),
+  )
+  const start = release?.policy.releaseCommand?.command
+  if (!release || start === undefined) return undefined
+  const { digest, run } = instanceSpec(release, region, job, { ...release.policy.run, start })
+  return { digest, run }
+}
+
+function replayFor(
+  app: Application,
+  region: Region,
+  rollout: Rollout,
+  release: Release,
+): ExplorationSpec | undefined {
+  const { explore } = rollout.policy
+  const previous = app.releases[stableIn(app, region)?.release ?? ""]
+  if (!explore || !previous || commitOf(previous.id) === commitOf(release.id)) return undefined
+  return reasonToHurry(app, rollout, region) ? undefined : explorationSpec(release, previous, explore)
+}

@@ -1,0 +1,29 @@
+import type { RegionName } from "../model/ids.ts"
+import type { Application } from "./application.ts"
+import type { DataJob } from "./migration-trial.ts"
+import { activeIn } from "./places.ts"
+import type { Rollout } from "./rollout.ts"
+
+/** The job that is copying data for a queued rollout. */
+export function copyJobOf({
+  phase,
+  migrationTrial,
+  snapshot,
+}: Rollout): (DataJob & { readonly kind: "migration-trial" | "snapshot" }) | undefined {
+  if (phase.name !== "queued") return undefined
+  if (migrationTrial?.job && !migrationTrial.result) return { ...migrationTrial.job, kind: "migration-trial" }
+  return snapshot && snapshot.endedAt === undefined ? { ...snapshot.job, kind: "snapshot" } : undefined
+}
+
+/** The application's jobs that read or write its databases. */
+export const dataJobs = (app: Application): readonly DataJob[] => [
+  ...app.regions.flatMap((region) => {
+    const rollout = activeIn(app, region)
+    return (rollout && copyJobOf(rollout)) ?? []
+  }),
+  ...(app.snapshotRestore?.step === "writing" ? [app.snapshotRestore.job] : []),
+]
+
+/** Whether a snapshot is replacing the data of this region, or of any. It includes the restart of the instances. */
+export const isReplacingData = ({ snapshotRestore: restore }: Application, region?: RegionName): boolean =>
+  restore?.inPlace === true && restore.step !== "ended" && restore.region === (region ?? restore.region)

@@ -1,0 +1,54 @@
+import type { JobId, RegionName, RolloutNumber, ServerName } from "../model/ids.ts"
+import type { MigrationTrialResult, Snapshot, SnapshotResult } from "../model/migration-trial.ts"
+import type { Instant } from "../model/time.ts"
+
+/** A job that reads or writes a region's databases. */
+export type DataJob = { readonly id: JobId; readonly server: ServerName; readonly deadline: Instant }
+
+/** The run of a rollout's release command on a copy of the data. `result` is absent while it runs. */
+export type MigrationTrial = {
+  readonly job?: DataJob | undefined
+  readonly result?: MigrationTrialResult | undefined
+}
+
+/** A rollout's latest attempt to take a snapshot. It has ended with either `taken` or `failure`. */
+export type SnapshotAttempt = Pick<SnapshotResult, "taken" | "failure"> & {
+  readonly job: DataJob
+  readonly attempt: number
+  readonly endedAt?: Instant | undefined
+}
+
+export type KeptSnapshot = Snapshot & { readonly server: ServerName }
+
+/** An administrator's latest request to restore a snapshot. */
+export type SnapshotRestore = {
+  readonly job: DataJob
+  readonly snapshot: KeptSnapshot
+  readonly region: RegionName
+  /** The rollout whose configuration leads to the databases. */
+  readonly pool: RolloutNumber
+  readonly inPlace: boolean
+  /** The region was not in maintenance mode before. */
+  readonly endsMaintenance: boolean
+  readonly step: "stopping" | "writing" | "restarting" | "ended"
+  readonly result?: Omit<SnapshotResult, "snapshots"> | undefined
+}
+
+/** `snapshots` is absent if the server did not report them. */
+type Reported = Omit<SnapshotResult, "snapshots"> & { readonly snapshots?: readonly Snapshot[] | undefined }
+
+export type MigrationTrialEvent = { readonly rollout: RolloutNumber } & (
+  | { readonly type: "migration-trial-started"; readonly job: DataJob }
+  | { readonly type: "migration-trial-ended"; readonly result: MigrationTrialResult }
+  | { readonly type: "migration-halted"; readonly because: string }
+  | { readonly type: "migration-accepted" }
+  | { readonly type: "snapshot-started"; readonly job: DataJob; readonly attempt: number }
+  | ({ readonly type: "snapshot-ended" } & Reported)
+)
+
+export type SnapshotRestoreEvent =
+  | ({ readonly type: "snapshot-restore-requested" } & Omit<SnapshotRestore, "step" | "result">)
+  | { readonly type: "writers-stopped"; readonly region: RegionName }
+  /** `deadline`: for the region's instances to start again. */
+  | ({ readonly type: "snapshot-restore-ended"; readonly deadline: Instant } & Reported)
+  | { readonly type: "writers-restarted"; readonly region: RegionName }

@@ -1,0 +1,179 @@
+import {
+  type ColumnChange,
+  columnNamed,
+  type Schema,
+  successorOf,
+  type Table,
+  type TableChange,
+} from "../../core/migration/observation.ts"
+
+/** The SQL for a table in one of its two states. `alias` is its name in the query. */
+export type Relation = {
+  readonly from: string
+  /** An expression that is equal for equal values, and NULL for an empty one. */
+  readonly value: (alias: string, column: string) => string
+  /** An expression on which rows can be joined efficiently. */
+  readonly key: (alias: string, column: string) => string
+}
+
+/** Both states of a database, which one query can read. */
+export type States = {
+  readonly before: (table: Table) => Promise<Relation>
+  readonly after: (table: Table) => Relation
+  /** The only row of a query. */
+  readonly counts: (sql: string) => Promise<readonly number[]>
+  /** The columns that were NULL in the newest row before the command. */
+  readonly nullInNewest: (table: Table) => Promise<readonly string[]>
+}
+
+/** Counts what has become of the rows of each table. The database does the work, so no value leaves it. */
+export async function compareRows(
+  before: Schema,
+  after: Schema,
+  omitted: readonly string[],
+  states: States,
+): Promise<readonly TableChange[]> {
+  const changes: TableChange[] = []
+  for (const table of before.tables.filter(({ name, isView }) => !isView && !omitted.includes(name)))
+    changes.push(await compareTable(table, successorOf(table, before, after), states))
+  return changes
+}
+
+/** `old` has the alias b, and `now` the alias a. */
+type Pair = {
+  readonly old: Relation
+  readonly now: Relation
+  readonly states: States
+  readonly rows: number
+  readonly rowsAfter: number
+  /** The columns that both states have. */
+  readonly kept: readonly string[]
+}
+
+type RowChanges = Pick<TableChange, "deleted" | "replaced" | "columns">
+
+const untouched = { emptied: 0, changed: 0, backfilled: 0, isFlattened: false } as const
+const countWhere = (condition: string): string => `count(*) FILTER (WHERE ${condition})`
+
+async function compareTable(
+  table: Table,
+  successor: Table | undefined,
+  states: States,
+): Promise<TableChange> {
+  const { name } = table
+  const old = await states.before(table)
+  const [rows = 0] = await states.counts(`SELECT count(*) FROM ${old.from} b`)
+  if (!successor) return { name, rows, rowsAfter: 0, deleted: rows, replaced: 0, columns: [] }
+  const now = states.after(successor)
+  const [rowsAfter = 0] = await states.counts(`SELECT count(*) FROM ${now.from} a`)
+  const kept = table.columns.flatMap((column) => columnNamed(successor, column.name)?.name ?? [])
+  const keys = table.columns.flatMap((column) => (column.isKey ? column.name : []))
+  const pair = { old, now, states, rows, rowsAfter, kept }
+  const hasKey = keys.length > 0 && keys.every((key) => kept.includes(key))
+  const changes = await (hasKey ? compareByKey(pair, table, successor, keys) : compareWithoutKey(pair, table))
+  const isTightened = table.columns.some(
+    (one) => !one.isRequired && columnNamed(successor, one.name)?.isRequired,
+  )
+  const nulls = isTightened ? await states.nullInNewest(table) : []
+  const columns = changes.columns.map((column) => ({ ...column, wasOmitted: nulls.includes(column.name) }))
+  return { name, rows, rowsAfter, ...changes, columns }
+}
+
+async function compareByKey(
+  pair: Pair,
+  table: Table,
+  successor: Table,
+  keys: readonly string[],
+): Promise<RowChanges> {
+  const { old, now, states, rows, rowsAfter, kept } = pair
+  const joined = `${old.from} b LEFT JOIN ${now.from} a ON ${keys.map((key) => `${now.key("a", key)} = ${old.key("b", key)}`).join(" AND ")}`
+  // SQLite allows NULL in a key, and such a row matches no other.
+  const isGone = `${now.key("a", keys[0] ?? "")} IS NULL AND ${old.key("b", keys[0] ?? "")} IS NOT NULL`
+  const isMatched = `${now.key("a", keys[0] ?? "")} IS NOT NULL`
+  const added = successor.columns.flatMap(({ name }) => (kept.includes(name) ? [] : name))
+  const expressions = table.columns.map(({ name }) => {
+    const [b, a] = [old.value("b", name), now.value("a", name)]
+    const conditions = kept.includes(name)
+      ? [
+          `${b} IS NOT NULL AND ${a} IS NULL AND ${isMatched}`,
+          `${b} <> ${a}`,
+          `${b} IS NULL AND ${a} IS NOT NULL`,
+        ]
+      : added.map((other) => `${b} = ${now.value("a", other)}`)
+    return [`count(${b})`, ...conditions.map(countWhere)]
+  })
+  const [gone = 0, ...counts] = await states.counts(
+    `SELECT ${[countWhere(isGone), ...expressions.flat()].join(", ")} FROM ${joined}`,
+  )
+  const columns: ColumnChange[] = []
+  for (const [at, { name }] of table.columns.entries()) {
+    const [filled = 0, ...own] = counts.splice(0, expressions[at]?.length)
+    const [emptied = 0, changed = 0, backfilled = 0] = own
+    columns.push(
+      kept.includes(name)
+        ? {
+            name,
+            filled,
+            emptied,
+            changed,
+            backfilled,
+            isFlattened: changed > 0 && (await isFlattened(pair, joined, name)),
+          }
+        : { name, filled, ...untouched, renamedTo: filled > 0 ? added[own.indexOf(filled)] : undefined },
+    )
+  }
+  const content = kept.filter((name) => !keys.includes(name))
+  // A row that has only received another key is not lost, and a table with one row often holds a version.
+  const lost = gone > 0 && rows > 1 ? await countMissing(pair, content, `${joined} WHERE ${isGone}`) : 0
+  const deleted = Math.max(lost, Math.min(gone, rows - rowsAfter))
+  return { deleted, replaced: gone - deleted, columns }
+}
+
+/** A conversion, such as to lowercase or to cents, keeps most values apart. An UPDATE without its WHERE does not. */
+async function isFlattened({ old, now, states }: Pair, joined: string, column: string): Promise<boolean> {
+  const [b, a] = [old.value("b", column), now.value("a", column)]
+  const both = `${joined} WHERE ${b} IS NOT NULL AND ${a} IS NOT NULL`
+  const [before = 0, after = 0] = await states.counts(
+    `SELECT count(DISTINCT ${b}), count(DISTINCT ${a}) FROM ${both} AND ${b} <> ${a}`,
+  )
+  if (after * 2 <= before) return true
+  const [wasVaried, isUniform] = await states.counts(
+    `SELECT CAST(min(${b}) <> max(${b}) AS INTEGER), CAST(min(${a}) = max(${a}) AS INTEGER) FROM ${both}`,
+  )
+  return wasVaried === 1 && isUniform === 1
+}
+
+/** Without a key, only the totals of the two states can be compared. */
+async function compareWithoutKey(pair: Pair, table: Table): Promise<RowChanges> {
+  const { old, now, states, rows, rowsAfter, kept } = pair
+  const deleted = Math.max(0, rows - rowsAfter)
+  const replaced = deleted > 0 ? 0 : await countMissing(pair, kept, `${old.from} b`)
+  const totals = ({ from, value }: Relation, column: string): Promise<readonly number[]> =>
+    states.counts(`SELECT count(${value("t", column)}), count(DISTINCT ${value("t", column)}) FROM ${from} t`)
+  const columns: ColumnChange[] = []
+  for (const { name } of table.columns.filter((one) => replaced > 0 || !kept.includes(one.name))) {
+    const [filled = 0, distinct = 0] = await totals(old, name)
+    const [filledAfter = 0, distinctAfter = 0] = kept.includes(name)
+      ? await totals(now, name)
+      : [filled, distinct]
+    const isFlattened = distinct > 1 && distinctAfter * 2 <= distinct
+    const emptied = Math.max(0, filled - filledAfter)
+    columns.push({ name, filled, ...untouched, emptied, changed: isFlattened ? filled : 0, isFlattened })
+  }
+  return { deleted, replaced, columns }
+}
+
+/** The number of different old rows whose values in these columns no new row has. */
+async function countMissing(
+  { old, now, states }: Pair,
+  columns: readonly string[],
+  oldRows: string,
+): Promise<number> {
+  if (columns.length === 0) return 0
+  const values = ({ value }: Relation, alias: string): string =>
+    columns.map((name) => value(alias, name)).join(", ")
+  const [count = 0] = await states.counts(
+    `SELECT count(*) FROM (SELECT ${values(old, "b")} FROM ${oldRows} EXCEPT SELECT ${values(now, "a")} FROM ${now.from} a) missing`,
+  )
+  return count
+}

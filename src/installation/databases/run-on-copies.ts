@@ -1,0 +1,134 @@
+import { join } from "node:path"
+import { setTimeout } from "node:timers/promises"
+import { logPath } from "../../agent/job-records.ts"
+import { readLogEnd } from "../../agent/log-file.ts"
+import type { DatabaseChange, LockTimes } from "../../core/migration/observation.ts"
+import { formatDuration } from "../../core/model/durations.ts"
+import type { AppName } from "../../core/model/ids.ts"
+import type { Duration } from "../../core/model/time.ts"
+import type { InstanceSpec } from "../../core/state/effects.ts"
+import type { Compute } from "../../ports/compute.ts"
+import { lendArtifact, type ServerAccess } from "../throwaway/lend-artifact.ts"
+import { pathOf } from "../throwaway/service-script.ts"
+import { type ServiceName, services } from "../throwaway/services.ts"
+import { openThrowaway } from "../throwaway/throwaway.ts"
+import { addressesIn } from "./addresses.ts"
+import { copySmallFiles, hasOtherChanges, listDataFiles } from "./data-files.ts"
+import type { Database, DatabaseCopy, Extent } from "./database.ts"
+import { dataHomeOf, type Stores, variablesOf } from "./find-databases.ts"
+
+export type RunOptions = ServerAccess & {
+  readonly app: AppName
+  /** A throwaway folder. */
+  readonly dir: string
+  readonly stores: Stores
+  readonly extentOf: (database: Database) => Extent
+  readonly timeout: Duration
+  readonly signal: AbortSignal
+}
+
+export type Run = {
+  readonly databases: readonly DatabaseChange[]
+  readonly locks: LockTimes
+  /** How the command ended, unless it succeeded. */
+  readonly failure: string | undefined
+  /** The end of its log, which may contain values. */
+  readonly output: string
+  /** The stores besides the copies that it used. */
+  readonly gaps: readonly string[]
+}
+
+const sampleIntervalMs = 50
+const outputBytes = 64 * 1024
+/** A command that waits for a host on the network would otherwise use up its whole timeout. */
+const maxIdle: Duration = 120_000
+
+/** Runs `instance.run.start` in a throwaway environment, on copies of the databases and with the real secrets. */
+export async function runOnCopies(instance: InstanceSpec, options: RunOptions): Promise<Run> {
+  const { app, dir, engine, hidden, stores, extentOf, signal } = options
+  const hasPostgres = stores.databases.some((one) => one.engine === "postgresql")
+  const hasRedis = stores.otherServices.includes("redis") && pathOf("redis") !== undefined
+  const started: readonly ServiceName[] = [
+    ...(hasPostgres ? ["postgresql" as const] : []),
+    ...(hasRedis ? ["redis" as const] : []),
+  ]
+  await using cleanup = new AsyncDisposableStack()
+  const throwaway = cleanup.use(
+    await openThrowaway({
+      ...{ dir, engine, hidden, services: started.map((name) => ({ name })) },
+      ...(await lendArtifact(instance.digest, options.artifactsIn, dir)),
+    }),
+  )
+  const home = join(dir, dataHomeOf(app, instance))
+  await copySmallFiles(stores.files, home)
+  const copies: DatabaseCopy[] = []
+  for (const database of stores.databases)
+    copies.push(cleanup.use(await database.copy(dir, extentOf(database), signal)))
+  const files = await listDataFiles(home)
+
+  const { configuration: _, ...spec } = instance
+  const { redirected } = addressesIn(variablesOf(instance))
+  // An application that reads its configuration from the agent cannot reach it from here.
+  const isGiven = ([name]: readonly [string, string]): boolean =>
+    spec.run.config === "env" || name in spec.run.env
+  const secretEnv = Object.fromEntries(Object.entries(redirected).filter(isGiven))
+  const env = Object.fromEntries(Object.entries(spec.run.env).filter(([name]) => name in secretEnv))
+  const task = {
+    ...spec,
+    id: "release",
+    task: true,
+    secretEnv,
+    run: { ...spec.run, env: { ...env, IMMUNITY_CACHE_NAMESPACE: spec.release } },
+  } as const
+  await throwaway.compute.start(task, { app, epoch: 1, generation: 1 }, signal)
+  const { failure, locks } = await watch(throwaway.compute, task.id, copies, options)
+  await throwaway.compute.stop(task.id, 0, signal)
+
+  const databases: DatabaseChange[] = []
+  for (const copy of copies) databases.push(await copy.compare())
+  const used = new Set(throwaway.connections().map(({ service }) => service))
+  if (hasPostgres) used.delete("postgresql")
+  const gaps = [
+    ...[...used].map((service) => `its effect on ${services[service].title} was not tried`),
+    ...(hasOtherChanges(files, await listDataFiles(home))
+      ? ["it changes other files in the data folders, which were not examined"]
+      : []),
+  ]
+  return {
+    databases,
+    locks,
+    failure,
+    gaps,
+    output: await readLogEnd(logPath(dir, task.id), undefined, outputBytes),
+  }
+}
+
+/** Samples the locks until the command ends. */
+async function watch(
+  compute: Compute,
+  id: string,
+  copies: readonly DatabaseCopy[],
+  { timeout, signal }: RunOptions,
+): Promise<Pick<Run, "failure" | "locks">> {
+  const startedAt = performance.now()
+  const longest = new Map<string, number>()
+  let [heldSince, activeAt] = [new Map<string, number>(), startedAt]
+  for (; ; await setTimeout(sampleIntervalMs, undefined, { signal })) {
+    const activities = await Promise.all(copies.map((copy) => copy.activity()))
+    const now = performance.now()
+    const held = new Map<string, number>()
+    for (const { name, holder } of activities.flatMap(({ locks }) => locks)) {
+      const since = heldSince.get(`${holder} ${name}`) ?? now
+      held.set(`${holder} ${name}`, since)
+      longest.set(name, Math.max(longest.get(name) ?? 0, Math.round(now - since)))
+    }
+    heldSince = held
+    if (activities.some(({ isActive }) => isActive)) activeAt = now
+    const exit = (await compute.list(signal)).find((one) => one.id === id)?.exit
+    const locks = Object.fromEntries(longest)
+    if (exit) return { locks, failure: exit.code === 0 ? undefined : exit.because }
+    if (now - startedAt > timeout) return { locks, failure: `timed out after ${formatDuration(timeout)}` }
+    if (now - activeAt > maxIdle)
+      return { locks, failure: `did not use a database for ${formatDuration(maxIdle)}` }
+  }
+}

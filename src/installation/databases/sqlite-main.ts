@@ -1,0 +1,18 @@
+// Runs one operation on SQLite files. Its arguments and its result are JSON.
+
+import { errorText } from "../../lib/error-text.ts"
+import { compare } from "./sqlite-compare.ts"
+import { copy, duplicate, replace } from "./sqlite-copy.ts"
+
+const operations = { copy, duplicate, replace, compare }
+export type SqliteOperations = typeof operations
+
+const [name = "", args = "[]"] = process.argv.slice(2)
+process.umask(0o077)
+try {
+  const operation = operations[name as keyof SqliteOperations] as (...args: readonly unknown[]) => unknown
+  process.stdout.write(JSON.stringify((await operation(...JSON.parse(args))) ?? null))
+} catch (error) {
+  process.stderr.write(errorText(error))
+  process.exitCode = 1
+}

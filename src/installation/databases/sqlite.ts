@@ -1,0 +1,125 @@
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fchmodSync,
+  fchownSync,
+  fstatSync,
+  openSync,
+  statSync,
+} from "node:fs"
+import { mkdir, readFile, rename, rm } from "node:fs/promises"
+import { basename, dirname, extname, join } from "node:path"
+import { openExactly, realPathIn, restoredName } from "./data-files.ts"
+import type { Activity, Database } from "./database.ts"
+import { requireRoom } from "./disk.ts"
+import type { SqliteOperations } from "./sqlite-main.ts"
+import { outputOf } from "./tool.ts"
+
+/** SQLite blocks its caller, so each operation has a process of its own. */
+async function run<Name extends keyof SqliteOperations>(
+  name: Name,
+  signal: AbortSignal,
+  ...args: Parameters<SqliteOperations[Name]>
+): Promise<Awaited<ReturnType<SqliteOperations[Name]>>> {
+  const main = join(import.meta.dirname, `sqlite-main${extname(import.meta.filename)}`)
+  const argv = [process.execPath, "--no-warnings", main, name, JSON.stringify(args)]
+  return JSON.parse(await outputOf(argv, { signal, isUrgent: name !== "compare" }))
+}
+
+const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
+
+/** `home`: the folder of the region's data folders, which is `homeInside` in a throwaway folder. The file may be missing. */
+export function sqliteDatabase(home: string, homeInside: string, name: string): Database {
+  const path = realPathIn(home, name)
+  return {
+    engine: "sqlite",
+    name,
+    bytes: sizeOf(path) + sizeOf(`${path}-wal`),
+    isEmpty: !existsSync(path),
+    async copy(dir, extent, signal) {
+      const [pristine, copy] = [join(dir, "environment", "pristine", name), join(dir, homeInside, name)]
+      for (const file of [pristine, copy]) await mkdir(dirname(file), { recursive: true })
+      const omitted = await run("copy", signal, path, pristine, extent)
+      await run("duplicate", signal, pristine, copy)
+      return {
+        activity: () => activityOf(name, copy),
+        compare: async () => ({
+          name,
+          omitted,
+          usesOmitted: extent === "schema" && omitted.length > 0,
+          ...(await run("compare", signal, pristine, copy, omitted)),
+        }),
+        [Symbol.asyncDispose]: async () => undefined,
+      }
+    },
+    save: async (file, signal) => void (await run("copy", signal, path, file, "whole")),
+    async restoreBeside(file, snapshot, signal) {
+      await placeBeside(file, path, restoredName(basename(path), snapshot), signal)
+      return restoredName(path, snapshot)
+    },
+    // Only the region's own instances can reach the file, and they have stopped.
+    beginReplacement: async (signal) => ({
+      async commit(file) {
+        requireRoom(dirname(path), 2 * sizeOf(file))
+        await (existsSync(path)
+          ? run("replace", signal, file, path)
+          : placeBeside(file, path, basename(path), signal))
+      },
+      [Symbol.asyncDispose]: async () => undefined,
+    }),
+  }
+}
+
+/** Creates a file in the folder of `neighbour`, for that folder's owner, completely or not at all. */
+async function placeBeside(
+  file: string,
+  neighbour: string,
+  name: string,
+  signal: AbortSignal,
+): Promise<void> {
+  requireRoom(dirname(neighbour), sizeOf(file))
+  const folder = openExactly(dirname(neighbour), constants.O_DIRECTORY)
+  const target = `/proc/${process.pid}/fd/${folder}/${name}`
+  const partial = `${target}.partial`
+  try {
+    if (existsSync(target))
+      throw new Error(`${join(dirname(neighbour), name)} exists; use that file, or delete it first`)
+    await rm(partial, { force: true })
+    const created = openSync(partial, "wx", 0o600)
+    try {
+      await run("duplicate", signal, file, `/proc/${process.pid}/fd/${created}`)
+      const { uid, gid, mode } = fstatSync(folder)
+      fchmodSync(created, mode & 0o666)
+      if (process.getuid?.() === 0) fchownSync(created, uid, gid)
+    } finally {
+      closeSync(created)
+    }
+    await rename(partial, target)
+  } finally {
+    await rm(partial, { force: true })
+    closeSync(folder)
+  }
+}
+
+/** The byte of the -shm file that a writer locks in WAL mode. */
+const walWriteLock = 120
+
+/** Reads the kernel's table of locks, because taking a lock in order to test it could make the command fail. */
+async function activityOf(name: string, path: string): Promise<Activity> {
+  const shared = statSync(`${path}-shm`, { throwIfNoEntry: false })
+  const inode = (shared ?? statSync(path, { throwIfNoEntry: false }))?.ino
+  const held = [
+    ...(await readFile("/proc/locks", "utf8")).matchAll(/ (READ|WRITE) \S+ \w+:\w+:(\d+) (\d+) (\w+)/g),
+  ]
+    .filter((lock) => Number(lock[2]) === inode)
+    .map(([, kind, , start, end]) => ({ isWrite: kind === "WRITE", start: Number(start), end: Number(end) }))
+  const isWriting = held.some(
+    ({ isWrite, start, end }) => isWrite && (!shared || (start <= walWriteLock && walWriteLock <= end)),
+  )
+  // In WAL mode, an idle connection holds one lock.
+  return {
+    isActive: isWriting || held.length > (shared ? 1 : 0),
+    locks: isWriting ? [{ name, holder: "" }] : [],
+  }
+}

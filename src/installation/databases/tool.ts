@@ -1,0 +1,58 @@
+import { type ChildProcessByStdio, spawn } from "node:child_process"
+import { existsSync } from "node:fs"
+import type { Readable, Writable } from "node:stream"
+import { lowerSessionPriority, lowPriority } from "../../agent/low-priority.ts"
+
+export type ToolOptions = {
+  readonly env?: Readonly<Record<string, string | undefined>>
+  /** Set it for a program that holds a lock, which it must not keep while it waits for the CPU. */
+  readonly isUrgent?: boolean
+  readonly signal: AbortSignal
+}
+
+/** `done` rejects with the first line of its errors. Later lines may quote rows. */
+export type Tool = {
+  readonly child: ChildProcessByStdio<Writable, Readable, Readable>
+  readonly done: Promise<void>
+}
+
+const setpriv = ["/usr/bin/setpriv", "/bin/setpriv"].find(existsSync)
+const endsWithParent = setpriv === undefined ? [] : [setpriv, "--pdeathsig", "KILL"]
+
+/** Starts a program at a low priority. It is killed when the signal is aborted or this process dies. */
+export function startTool(argv: readonly string[], { env = {}, isUrgent, signal }: ToolOptions): Tool {
+  signal.throwIfAborted()
+  const [file = "", ...args] = [...endsWithParent, ...(isUrgent ? [] : lowPriority), ...argv]
+  const child = spawn(file, args, { cwd: "/", env, detached: true, signal, killSignal: "SIGKILL" })
+  if (!isUrgent) lowerSessionPriority(child)
+  child.stdin.on("error", () => undefined)
+  let errors = ""
+  child.stderr.on("data", (chunk: Buffer) => {
+    errors = `${errors}${chunk}`.slice(0, 10_000)
+  })
+  const done = new Promise<void>((resolve, reject) => {
+    child.on("error", (error) => signal.aborted || reject(error))
+    child.on("close", (code, killedBy) => {
+      const lines = errors.split("\n")
+      const line = lines.find((one) => /\berror:/i.test(one)) ?? lines[0]
+      if (code === 0) resolve()
+      else
+        reject(
+          signal.aborted
+            ? signal.reason
+            : new Error(line?.slice(0, 300) || `${argv[0]} ended with ${killedBy ?? code}`),
+        )
+    })
+  })
+  // The caller may await something else first.
+  done.catch(() => undefined)
+  return { child, done }
+}
+
+/** Runs a program to its end, and returns its output. */
+export async function outputOf(argv: readonly string[], options: ToolOptions): Promise<string> {
+  const { child, done } = startTool(argv, options)
+  child.stdin.end()
+  const [chunks] = await Promise.all([child.stdout.toArray(), done])
+  return Buffer.concat(chunks).toString()
+}

@@ -75,6 +75,24 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite", "postgresql"])("a migratio
     ])
   })
 
+  it("does not take values that move to another column for lost", async () => {
+    const summary = await trial(
+      "ALTER TABLE orders ADD COLUMN comment text; UPDATE orders SET comment = note, note = NULL",
+    )
+    expect(summary).toMatchObject({ findings: [], compatibility: "unknown" })
+  })
+
+  it("finds a column that becomes required while the previous release leaves it out", async () => {
+    const required =
+      engine === "postgresql"
+        ? "UPDATE users SET phone = '0' WHERE phone IS NULL; ALTER TABLE users ALTER phone SET NOT NULL"
+        : `PRAGMA foreign_keys = OFF; CREATE TABLE new (id integer PRIMARY KEY, email text NOT NULL, is_admin integer NOT NULL DEFAULT 0, phone text NOT NULL);
+        INSERT INTO new SELECT id, email, is_admin, coalesce(phone, '0') FROM users; DROP TABLE users; ALTER TABLE new RENAME TO users`
+    expect(reasons(await trial(required))).toEqual([
+      "migration breaks users.phone: makes users.phone required, although the newest row has no value in it",
+    ])
+  })
+
   it("counts the values that an UPDATE without WHERE destroys", async () => {
     expect(
       reasons(

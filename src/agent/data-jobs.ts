@@ -5,6 +5,7 @@ import type { ExplorationSpec, ExplorationSummary } from "../core/model/explorat
 import type { AppName } from "../core/model/ids.ts"
 import type { DataJobSpec, JobOfKind } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
+import { errorText } from "../lib/error-text.ts"
 import { discard } from "../lib/file-trees.ts"
 import type { Clock } from "../ports/clock.ts"
 import type { Explorations } from "./explorations.ts"
@@ -75,6 +76,9 @@ export class DataJobs {
     const outcome = await this.#runner(job, {
       ...{ app, copiesIn: this.#copiesIn, snapshots: this.#snapshots, report, signal },
       replay: (spec) => this.#explorations.replay(app, spec, signal),
+    }).catch((error: unknown) => {
+      report(errorText(error))
+      throw error
     })
     if (outcome.kind === "tried")
       for (const text of [

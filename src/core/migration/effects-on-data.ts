@@ -53,7 +53,8 @@ function effectsOnTable(
       migrationFinding("breaks", name, `drops ${name}, ${mayBeUsed}`),
     ]
   }
-  const renamed = counts?.columns.map(({ renamedTo }) => renamedTo) ?? []
+  const renamed =
+    counts?.columns.flatMap((one) => (columnNamed(successor, one.name) ? [] : one.movedTo)) ?? []
   const added = successor.columns.filter(
     (one) => !columnNamed(table, one.name) && !renamed.includes(one.name),
   )
@@ -94,8 +95,8 @@ function effectsOfDrop(
   counts: TableChange | undefined,
   values: ColumnChange | undefined,
 ): readonly Observed[] {
-  if (values?.renamedTo !== undefined)
-    return [migrationFinding("breaks", subject, `renames ${subject}, ${mayBeUsed}, to ${values.renamedTo}`)]
+  if (values?.movedTo !== undefined)
+    return [migrationFinding("breaks", subject, `renames ${subject}, ${mayBeUsed}, to ${values.movedTo}`)]
   const lost = isOmitted
     ? "whose values were not copied"
     : counts && values?.filled && `which has a value in ${outOf(values.filled, counts)}`
@@ -106,11 +107,12 @@ function effectsOfDrop(
 }
 
 function effectsOnValues(subject: string, counts: TableChange, values: ColumnChange): readonly Observed[] {
-  const { emptied, changed, backfilled, isFlattened } = values
-  if (emptied > 0)
+  const { emptied, changed, backfilled, isFlattened, movedTo } = values
+  if (emptied > 0 && movedTo === undefined)
     return [migrationFinding("data", subject, `would empty ${subject} in ${outOf(emptied, counts)}`)]
   if (isFlattened)
     return [migrationFinding("data", subject, `would overwrite ${subject} in ${outOf(changed, counts)}`)]
+  if (movedTo !== undefined) return [{ doubt: `moves ${subject} to ${movedTo} in ${outOf(emptied, counts)}` }]
   if (changed > 0 && holdsData(counts)) return [{ doubt: `rewrites ${subject} in ${outOf(changed, counts)}` }]
   return backfilled > 0 ? [{ change: `fills ${subject} in ${outOf(backfilled, counts)}` }] : []
 }
@@ -123,7 +125,8 @@ function effectsOnDefinition(
   now: Column,
   values: ColumnChange | undefined,
 ): readonly Observed[] {
-  if (now.isRequired && !old.isRequired && values?.wasOmitted) {
+  const isTightened = now.isRequired && !old.isRequired
+  if (isTightened && values?.wasOmitted) {
     // A release that knows the column sends its NULL explicitly, and the default does not apply to that.
     const because = `makes ${subject} required, although the newest row has no value in it`
     return [now.hasDefault ? { doubt: because } : migrationFinding("breaks", subject, because)]
@@ -131,7 +134,9 @@ function effectsOnDefinition(
   if (mustBeWritten(now) && old.hasDefault)
     return [{ doubt: `leaves ${subject} required, without a default` }]
   if (now.kind !== old.kind) return [{ doubt: `changes the type of ${subject}` }]
-  return now.isRequired && !old.isRequired ? [{ change: `makes ${subject} required` }] : []
+  if (!isTightened) return []
+  const change = `makes ${subject} required`
+  return [values?.backfilled === 0 ? { change } : { doubt: change }]
 }
 
 function effectOfAddition(subject: string, column: Column, { hasInsertTrigger }: Table): Observed {

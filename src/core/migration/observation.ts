@@ -37,8 +37,8 @@ export type ColumnChange = {
   readonly backfilled: number
   /** The changed values can no longer be told apart. */
   readonly isFlattened: boolean
-  /** The new column that has all values of a dropped one. */
-  readonly renamedTo?: string | undefined
+  /** The column that now has all values which this one has lost. */
+  readonly movedTo?: string | undefined
   /** The newest row had NULL here. Known only for a column that becomes required. */
   readonly wasOmitted?: boolean | undefined
 }

@@ -90,37 +90,39 @@ async function compareByKey(
   // SQLite allows NULL in a key, and such a row matches no other.
   const isGone = `${now.key("a", keys[0] ?? "")} IS NULL AND ${old.key("b", keys[0] ?? "")} IS NOT NULL`
   const isMatched = `${now.key("a", keys[0] ?? "")} IS NOT NULL`
-  const added = successor.columns.flatMap(({ name }) => (kept.includes(name) ? [] : name))
-  const expressions = table.columns.map(({ name }) => {
+  const conditionsOf = (name: string): readonly string[] => {
     const [b, a] = [old.value("b", name), now.value("a", name)]
-    const conditions = kept.includes(name)
-      ? [
-          `${b} IS NOT NULL AND ${a} IS NULL AND ${isMatched}`,
-          `${b} <> ${a}`,
-          `${b} IS NULL AND ${a} IS NOT NULL`,
-        ]
-      : added.map((other) => `${b} = ${now.value("a", other)}`)
-    return [`count(${b})`, ...conditions.map(countWhere)]
+    // A dropped column has lost all of its values.
+    if (!kept.includes(name))
+      return [`${b} IS NOT NULL`, `${b} IS NOT NULL AND ${isMatched}`, "1 = 0", "1 = 0"]
+    return [
+      `${b} IS NOT NULL`,
+      `${b} IS NOT NULL AND ${a} IS NULL AND ${isMatched}`,
+      `${b} <> ${a}`,
+      `${b} IS NULL AND ${a} IS NOT NULL`,
+    ]
+  }
+  const conditions = [isGone, ...table.columns.flatMap(({ name }) => conditionsOf(name))]
+  const [gone = 0, ...counts] = await states.counts(`SELECT ${conditions.map(countWhere)} FROM ${joined}`)
+  const counted = table.columns.map(({ name }) => {
+    const [filled = 0, emptied = 0, changed = 0, backfilled = 0] = counts.splice(0, 4)
+    return { name, filled, emptied, changed, backfilled }
   })
-  const [gone = 0, ...counts] = await states.counts(
-    `SELECT ${[countWhere(isGone), ...expressions.flat()].join(", ")} FROM ${joined}`,
-  )
+  const added = successor.columns.flatMap(({ name }) => (kept.includes(name) ? [] : name))
   const columns: ColumnChange[] = []
-  for (const [at, { name }] of table.columns.entries()) {
-    const [filled = 0, ...own] = counts.splice(0, expressions[at]?.length)
-    const [emptied = 0, changed = 0, backfilled = 0] = own
-    columns.push(
-      kept.includes(name)
-        ? {
-            name,
-            filled,
-            emptied,
-            changed,
-            backfilled,
-            isFlattened: changed > 0 && (await isFlattened(pair, joined, name)),
-          }
-        : { name, filled, ...untouched, renamedTo: filled > 0 ? added[own.indexOf(filled)] : undefined },
-    )
+  for (const column of counted) {
+    const { name, emptied, changed } = column
+    const targets = [
+      ...added,
+      ...counted.flatMap((one) => (kept.includes(name) && one.backfilled > 0 ? one.name : [])),
+    ]
+    const hasValues = targets.map((other) => countWhere(`${old.value("b", name)} = ${now.value("a", other)}`))
+    const matches =
+      emptied > 0 && targets.length > 0
+        ? await states.counts(`SELECT ${hasValues} FROM ${joined} WHERE ${conditionsOf(name)[1]}`)
+        : []
+    const movedTo = targets[matches.indexOf(emptied)]
+    columns.push({ ...column, movedTo, isFlattened: changed > 0 && (await isFlattened(pair, joined, name)) })
   }
   const content = kept.filter((name) => !keys.includes(name))
   // A row that has only received another key is not lost, and a table with one row often holds a version.

@@ -1,0 +1,159 @@
+import { execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
+import { mkdirSync, readdirSync, rmSync, statfsSync, statSync, truncateSync } from "node:fs"
+import { dirname, join, resolve } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import { setTimeout } from "node:timers/promises"
+import { describe, expect, it, onTestFinished } from "vitest"
+import { SnapshotStore } from "../src/agent/snapshot-store.ts"
+import { sharedFolder } from "../src/testing/folders.ts"
+import { postgresBin } from "./support/postgres.ts"
+import { engines, manyEvents, type Shop, shopsForTests } from "./support/shop-databases.ts"
+
+const shops = shopsForTests()
+const folder = sharedFolder()
+let folders = 0
+const newFolder = () => join(folder, String(folders++))
+
+const migration = `UPDATE orders SET note = ''; DELETE FROM users WHERE id < 3; ALTER TABLE users DROP COLUMN phone;
+  CREATE TABLE coupons (user_id integer REFERENCES users); CREATE VIEW everyone AS SELECT * FROM users`
+
+/** Runs a method of the shop's server in another process, and kills that a while after it has reported a step. */
+async function killDuring({ server }: Shop, call: string, step: string, delayMs: number): Promise<void> {
+  const script = `const { DataServer } = await import(${JSON.stringify(resolve("test/support/data-server.ts"))})
+    const server = Object.assign(new DataServer(${JSON.stringify(server.dir)}), { variables: ${JSON.stringify(server.variables)} })
+    server.progress.push = (text) => text.startsWith("${step}") && setTimeout(() => process.kill(process.pid, "SIGKILL"), ${delayMs})
+    await server.${call}`
+  const child = spawn(process.execPath, ["--input-type=module", "-e", script], { stdio: "inherit" })
+  expect(await once(child, "exit")).toEqual([null, "SIGKILL"])
+  await expect.poll(() => server.copies).toEqual([])
+}
+
+describe.skipIf(!postgresBin).each(engines)("a snapshot of %s", (engine) => {
+  it("is restored row for row, beside the database and in its place, and that can be undone", async () => {
+    const { server, sql, dump } = await shops.open(engine, newFolder())
+    if (engine === "postgresql")
+      sql(`CREATE EXTENSION citext; CREATE TYPE mood AS ENUM ('good'); CREATE SCHEMA audit; GRANT SELECT ON users TO PUBLIC;
+        CREATE TABLE audit."Log" (id serial, mood mood, who citext); INSERT INTO audit."Log" VALUES (DEFAULT, 'good', E'\\\\.\\n')`)
+    const original = dump()
+    const { taken = "" } = await server.snapshot()
+    expect(statSync(join(server.dir, "snapshots")).mode & 0o777).toBe(0o700)
+    sql(migration)
+    const migrated = dump()
+
+    const beside = await server.restore(taken, false)
+    expect([beside.failure, dump(beside.restored?.[0]), dump()]).toEqual([undefined, original, migrated])
+    expect((await server.restore(taken, false)).failure).toContain("exists")
+
+    const inPlace = await server.restore(taken, true)
+    expect([inPlace.failure, dump()]).toEqual([undefined, original])
+    expect(inPlace.snapshots.map(({ before, databases }) => [before, databases.length])).toEqual([
+      ["restore", 1],
+      ["migration", 1],
+    ])
+    await server.restore(inPlace.taken ?? "", true)
+    expect(dump()).toBe(migrated)
+  })
+
+  it("leaves the database whole, and no copy behind, when the agent is killed", async () => {
+    const shop = await shops.open(engine, newFolder())
+    const { server, sql, dump } = shop
+    sql(manyEvents)
+    const original = dump()
+    for (const delayMs of [0, 250]) await killDuring(shop, "snapshot()", "Saving", delayMs)
+    await killDuring(shop, 'trial("DELETE FROM events")', "Trying it on all rows", 2_000)
+    const { taken = "", snapshots } = await server.snapshot()
+    sql(migration)
+    const migrated = dump()
+    for (const delayMs of [0, 150, 300, 450]) {
+      await killDuring(shop, `restore("${taken}", true)`, "Restoring", delayMs)
+      expect([original, migrated].includes(dump())).toBe(true)
+    }
+    for (const { id } of snapshots) {
+      await server.restore(id, true)
+      expect(dump() === original).toBe(true)
+    }
+  })
+
+  it("changes nothing if its file is damaged", async () => {
+    const { server, sql, dump } = await shops.open(engine, newFolder())
+    sql(manyEvents)
+    const { taken = "" } = await server.snapshot()
+    sql(migration)
+    const [file, migrated] = [join(server.dir, "snapshots/shop", taken, "0"), dump()]
+    truncateSync(file, statSync(file).size >> 1)
+    expect(await server.restore(taken, true)).toMatchObject({ restored: [], failure: expect.any(String) })
+    expect(dump() === migrated).toBe(true)
+  })
+
+  it.skipIf(process.getuid?.() !== 0)(
+    "is abandoned, like a trial and a restore, when the disk fills up",
+    async () => {
+      const disk = newFolder()
+      mkdirSync(disk)
+      execFileSync("mount", ["-t", "tmpfs", "-o", "size=800m", "tmpfs", disk])
+      onTestFinished(() => void execFileSync("umount", ["-l", disk]))
+      const { server, sql, dump } = await shops.open(engine, disk)
+      sql(manyEvents)
+      const original = dump()
+      const { taken = "" } = await server.snapshot()
+      const filler = join(disk, "filler")
+      const fillAt = (step: string) => {
+        rmSync(filler, { force: true })
+        server.progress.push = (text) => {
+          const { bavail, bsize } = statfsSync(disk)
+          if (text.startsWith(step))
+            execFileSync("fallocate", ["-l", String(bavail * bsize - 2 ** 16), filler])
+          return 0
+        }
+      }
+      fillAt("Saving")
+      await expect(server.snapshot()).rejects.toThrow(/space|full/)
+      await expect(server.trial("DELETE FROM events")).rejects.toThrow("free some space")
+      fillAt("Trying it on all rows")
+      await expect(server.trial("DELETE FROM events")).rejects.toThrow(/space|full/)
+      fillAt("Saving")
+      expect(await server.restore(taken, true)).toMatchObject({ restored: [], snapshots: [{ id: taken }] })
+      if (engine !== "postgresql") {
+        fillAt("Restoring")
+        expect(await server.restore(taken, true)).toMatchObject({ restored: [], taken: expect.any(String) })
+      }
+      rmSync(filler)
+      expect([server.copies, dump() === original]).toEqual([[], true])
+    },
+  )
+})
+
+it.each(["sqlite", "sqlite with a WAL"] as const)(
+  "takes a consistent snapshot of %s while it is written to",
+  async (engine) => {
+    const { server, sql } = await shops.open(engine, newFolder())
+    using db = new DatabaseSync(server.file, { timeout: 60_000 })
+    let isOver = false
+    const taking = server.snapshot().finally(() => {
+      isOver = true
+    })
+    for (; !isOver; await setTimeout(1))
+      db.exec("BEGIN; UPDATE orders SET price = price + 1; UPDATE version SET number = number + 1; COMMIT")
+    const { restored = [] } = await server.restore((await taking).taken ?? "", false)
+    expect(sql("SELECT DISTINCT price - id - number FROM orders, version", restored[0])).toBe("-1")
+  },
+)
+
+it("recreates a SQLite file that has been deleted", async () => {
+  const { server, dump } = await shops.open("sqlite", newFolder())
+  const original = dump()
+  const { taken = "" } = await server.snapshot()
+  rmSync(server.file)
+  await server.restore(taken, true)
+  expect([dump(), readdirSync(dirname(server.file))]).toEqual([original, ["app.db"]])
+})
+
+it("keeps a bounded number of snapshots for a bounded time", async () => {
+  const { server } = await shops.open("sqlite", newFolder())
+  await server.snapshot()
+  const [brief, lasting] = [await server.snapshot({ keepFor: 3_600_000 }), await server.snapshot({ keep: 2 })]
+  expect(lasting.snapshots.map(({ id }) => id)).toEqual([lasting.taken, brief.taken])
+  await new SnapshotStore(server.dir, { now: () => Date.now() + 2 * 3_600_000 }).removeExpired()
+  expect(readdirSync(join(server.dir, "snapshots/shop"))).toEqual([lasting.taken])
+})

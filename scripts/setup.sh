@@ -12,6 +12,7 @@
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
 #   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for test:analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of test:apps, Chromium and Podman
+#   scripts/setup.sh migrations  also Django, Rails, Knex and PostgreSQL, for test:migrations
 #   scripts/setup.sh aws      also moto, an emulator of AWS, and systemd, for test:aws
 #   scripts/setup.sh browsers  also Chromium and nginx, for test:frontends
 #   scripts/setup.sh jvm      also Java and Tomcat, for test:cold-start
@@ -41,7 +42,7 @@ fi
 scripts/record-commit.sh
 
 what=${1:-}
-case $what in tests | analyze | apps | aws | browsers | jvm | routers | containers | faults | docker | kubernetes | incidents | image | release) ;; *) exit 0 ;; esac
+case $what in tests | analyze | apps | migrations | aws | browsers | jvm | routers | containers | faults | docker | kubernetes | incidents | image | release) ;; *) exit 0 ;; esac
 missing=
 if [ "$what" = tests ] || [ "$what" = routers ] || [ "$what" = faults ]; then
   [ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || missing="$missing haproxy"
@@ -65,11 +66,18 @@ fi
 if [ "$what" = tests ] || [ "$what" = faults ] || [ "$what" = apps ] || [ "$what" = kubernetes ]; then
   [ -d /usr/lib/postgresql ] || missing="$missing postgresql"
 fi
-if [ "$what" = incidents ] || [ "$what" = image ] || [ "$what" = release ]; then
+if [ "$what" = incidents ] || [ "$what" = image ] || [ "$what" = release ] || [ "$what" = migrations ]; then
   [ -d /usr/lib/postgresql ] || missing="$missing postgresql"
 fi
 if [ "$what" = tests ] || [ "$what" = incidents ]; then
   command -v redis-server >/dev/null 2>&1 || missing="$missing redis-server"
+fi
+if [ "$what" = migrations ]; then
+  [ -x /usr/bin/python3 ] || missing="$missing python3"
+  [ -x /usr/bin/rails ] && [ -x /usr/bin/puma ] || missing="$missing ruby-rails puma"
+  for gem in sqlite3 pg; do
+    /usr/bin/ruby -r$gem -e '' 2>/dev/null || missing="$missing ruby-$gem"
+  done
 fi
 if [ "$what" = apps ]; then
   /usr/bin/python3 -c "import pip" 2>/dev/null || missing="$missing python3-pip"
@@ -147,9 +155,12 @@ fetch_program() { # folder, a program that must be in it, packages
 [ "$what" != tests ] || command -v mongod >/dev/null 2>&1 || fetch_program "$PWD/node_modules/.cache/mongodb" mongod mongodb
 [ "$what" != image ] || fetch_program "${IMMUNITY_COMPOSE:-$cache/compose}" docker-compose docker-compose
 [ "$what" != aws ] || fetch_program "${IMMUNITY_MOTO:-$cache/moto}" moto_server moto=5.1 flask flask-cors
-[ "$what" != apps ] ||
+[ "$what" != apps ] && [ "$what" != migrations ] ||
   fetch_program "${IMMUNITY_DJANGO:-$cache/django}" django-admin \
     python=3.12 django=5.2 gunicorn psycopg whitenoise dj-database-url
+[ "$what" != migrations ] || [ -d "${IMMUNITY_KNEX:-$cache/knex}/node_modules/knex" ] ||
+  npm install --prefix "${IMMUNITY_KNEX:-$cache/knex}" --ignore-scripts --no-audit --no-fund --loglevel=error \
+    knex@3.3.0 pg@8.23.1 better-sqlite3@13.2.0 >&2
 # The packages with compiled code must match Debian's Python, which runs the application.
 [ "$what" != apps ] ||
   fetch_program "${IMMUNITY_FASTAPI:-$cache/fastapi}" uvicorn \

@@ -93,6 +93,12 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite", "postgresql"])("a migratio
     ])
   })
 
+  it("does not take a renamed key for lost data", async () => {
+    expect(reasons(await trial("ALTER TABLE orders RENAME COLUMN id TO number"))).toEqual([
+      "migration breaks orders.id: renames orders.id, which the previous release may use, to number",
+    ])
+  })
+
   it("counts the values that an UPDATE without WHERE destroys", async () => {
     expect(
       reasons(
@@ -219,6 +225,14 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite with a WAL", "postgresql"])(
   },
 )
 
+it.skipIf(!postgresBin)("does not vouch for the previous release once a column accepts less", async () => {
+  const { server } = await shops.open("postgresql", newFolder())
+  expect(await server.trial("ALTER TABLE orders ALTER note TYPE varchar(50)")).toMatchObject({
+    compatibility: "unknown",
+    changes: ["limits orders.note to 50 characters"],
+  })
+})
+
 it("says that another kind of store was not tried", async () => {
   const server = new DataServer(newFolder())
   server.variables = { DATABASE_URL: "mysql://shop:secret@127.0.0.1:1/shop" }
@@ -242,7 +256,7 @@ it("does not follow a link from a data folder to another database", async () => 
   renameSync(server.file, join(outside, "app.db"))
   symlinkSync(join(outside, "app.db"), server.file)
   symlinkSync(outside, join(server.file, "../folder"))
-  await expect(server.trial("")).rejects.toThrow("it has no SQLite file")
+  await expect(server.trial("")).rejects.toThrow("no SQLite file")
 })
 
 it.skipIf(!postgresBin || !pgbouncer)("does not run pg_dump through a pooler of transactions", async () => {

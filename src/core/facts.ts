@@ -19,7 +19,7 @@ import { repeatedJob } from "./model/test-jobs.ts"
 import { unreachable } from "./model/unreachable.ts"
 import { followCertificates } from "./operations/certificates.ts"
 import { followSchedules } from "./operations/follow-schedules.ts"
-import { endSnapshotRestore } from "./operations/restore-snapshot.ts"
+import { awaitWriters, endSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
 import { detectStaleJournal } from "./operations/stale-journal.ts"
 import { touchesDependencies } from "./releases/major.ts"
@@ -72,6 +72,7 @@ export function handleFact(draft: Draft, fact: Fact): undefined {
       // Handled after the instances: one that was lost with its server has not failed.
       if (fact.standings && followServers(draft, fact.standings).length > 0) trimAfterReturn(draft)
       followSchedules(draft, fact.servers)
+      awaitWriters(draft, fact.servers)
       return undefined
     case "evaluated":
       if (fact.stage === "watching") handleComparison(draft, fact)

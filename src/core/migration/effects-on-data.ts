@@ -134,6 +134,8 @@ function effectsOnDefinition(
   if (mustBeWritten(now) && old.hasDefault)
     return [{ doubt: `leaves ${subject} required, without a default` }]
   if (now.kind !== old.kind) return [{ doubt: `changes the type of ${subject}` }]
+  if (now.maxLength !== undefined && now.maxLength < (old.maxLength ?? Number.POSITIVE_INFINITY))
+    return [{ doubt: `limits ${subject} to ${now.maxLength} characters` }]
   if (!isTightened) return []
   const change = `makes ${subject} required`
   return [values?.backfilled === 0 ? { change } : { doubt: change }]

@@ -4,6 +4,8 @@ export type Column = {
   readonly name: string
   /** The family of its type, such as numbers or text. */
   readonly kind: string
+  /** The most characters that it accepts, where the database enforces that. */
+  readonly maxLength?: number | undefined
   readonly isRequired: boolean
   /** The database provides a value if a statement omits it. */
   readonly hasDefault: boolean

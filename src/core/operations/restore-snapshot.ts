@@ -16,9 +16,11 @@ import type { KeptSnapshot, SnapshotRestore } from "../state/migration-trial.ts"
 import { activeIn, productionRegions, stableIn } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { seriesOf } from "../state/schedules.ts"
 import { endMaintenance, startMaintenance } from "./maintenance.ts"
 import { restoreWithData } from "./restore.ts"
 import { activeRuns } from "./runs.ts"
+import { runsOf, scheduledCommands, type TaskReports } from "./scheduled-commands.ts"
 
 const timeLimit: Duration = 6 * 3_600_000
 /** The state from before a restore is kept at least as long as a snapshot is by default. */
@@ -107,7 +109,7 @@ export function releaseFor(
   return retainedRollouts(app, [region]).find((one) => commitOf(one.release) === commitOf(release))
 }
 
-/** Advances a restore as far as the state allows. */
+/** Ends a restore whose instances are back, or whose time is up. */
 export function followSnapshotRestore(draft: Draft): void {
   const restore = draft.state.snapshotRestore
   const region = restore && draft.region(restore.region)
@@ -117,9 +119,22 @@ export function followSnapshotRestore(draft: Draft): void {
     const because = `server ${restore.job.server} reported no result in time; check the data`
     return endSnapshotRestore(draft, restore.job.id, { kind: "failed", because })
   }
-  const isRunning = Object.values(region.instances).some(({ server }) => !isLost(draft.state, server))
-  if (restore.step === "stopping" && !isRunning)
-    draft.conclude({ type: "writers-stopped", region: region.name }, "no instance is running")
+}
+
+/** Lets a restore in place begin once the servers report that nothing of the region runs. */
+export function awaitWriters(draft: Draft, reports: TaskReports): void {
+  const { state } = draft
+  const region = state.snapshotRestore?.step === "stopping" && draft.region(state.snapshotRestore.region)
+  if (!region) return
+  const runs = scheduledCommands(state)
+    .filter((command) => command.region === region.name)
+    .flatMap((command) => runsOf(seriesOf(state.app, command), reports))
+  const hasInstances = Object.values(region.instances).some(({ server }) => !isLost(state, server))
+  if (!hasInstances && runs.every(({ outcome }) => outcome))
+    draft.conclude(
+      { type: "writers-stopped", region: region.name },
+      "no instance or scheduled command is running",
+    )
 }
 
 export function endSnapshotRestore(draft: Draft, id: JobId, outcome: JobOutcome): void {

@@ -102,7 +102,7 @@ it("halts without a lock until each finding is accepted, and takes the snapshot 
   expect(status()).toMatchObject({
     name: "Halted",
     sentence: expect.stringContaining(
-      "its migration would empty orders.note in 4,210 of 4,210 rows; and 1 more",
+      "its migration would empty orders.note in 4,210 of 4,210 rows, and has 1 other finding",
     ),
     action: expect.stringContaining(
       "accept papi#2 'migration data orders.note' 'migration breaks orders.note'",
@@ -165,6 +165,17 @@ it("skips a running trial on request", () => {
   const { accept, live } = trying()
   accept("migration untried")
   expect(live()).toBe("b2")
+})
+
+it("is stalled while its server does not accept the trial", () => {
+  const { world, jobs } = trying()
+  const conditions = [
+    { kind: "job-blocked", job: jobs()[0]?.id ?? "", message: "unknown kind of job", since: 0 },
+  ] as const
+  expect(statusOf({ app: world.state, conditions, at: world.now })).toMatchObject({
+    name: "Stalled",
+    action: expect.stringContaining("'migration untried'"),
+  })
 })
 
 it("takes another snapshot if the rollout could not start right after the first", () => {

@@ -6,6 +6,7 @@ import { isLeft, isLost } from "../instances/servers.ts"
 import { describeTrial } from "../migration/summarize.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { ExplorationSpec } from "../model/exploration.ts"
+import { countOfNoun } from "../model/format-numbers.ts"
 import type { JobId } from "../model/ids.ts"
 import { untriedEntry } from "../model/migration-trial.ts"
 import type { Duration } from "../model/time.ts"
@@ -46,7 +47,7 @@ export function awaitsMigrationTrial(draft: Draft, rollout: Rollout): boolean {
   }
   const open = migrationFindings(draft.state, rollout).filter(({ isAccepted }) => !isAccepted)
   if (open[0] && autonomyOf(draft, rollout, "halt") !== "dry-run") {
-    const because = `its migration ${open[0].because}${open.length > 1 ? `; and ${open.length - 1} more` : ""}`
+    const because = `its migration ${open[0].because}${open.length > 1 ? `, and has ${countOfNoun(open.length - 1, "other finding")}` : ""}`
     if (phase.migrationHalt !== because)
       draft.conclude({ type: "migration-halted", rollout: number, because }, because)
     return true

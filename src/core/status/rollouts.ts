@@ -2,10 +2,12 @@ import { blockerOf } from "../conditions/blockers.ts"
 import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
 import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
+import { untriedEntry } from "../model/migration-trial.ts"
 import { explorationAdvice, isHaltedByExploration } from "../releases/exploration.ts"
 import { acceptAdvice } from "../releases/intended-changes.ts"
 import { migrationAdvice } from "../releases/migration-trial.ts"
 import type { Application } from "../state/application.ts"
+import { copyJobOf } from "../state/data-jobs.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
 import {
@@ -182,9 +184,22 @@ function obstacleOf(situation: Situation, rollout: Rollout): Description | undef
   const phase = underway(rollout.phase)
   const found =
     blockingHook(app, rollout.number) ??
+    blockedCopy(situation, rollout) ??
     (phase?.name === "verifying" ? blockedTest(situation, rollout, phase) : undefined) ??
     (phase?.name === "provisioning" ? blockedStart(situation, rollout, phase) : undefined)
   return found && { ...found, rollout: rollout.number }
+}
+
+function blockedCopy({ app, conditions }: Situation, rollout: Rollout): Description | undefined {
+  const job = copyJobOf(rollout)
+  const blocked = ofKind(conditions, "job-blocked").find((one) => isProblem(one) && one.job === job?.id)
+  return (
+    blocked && {
+      sentence: `${shortCommit(rollout.release)} is waiting for a copy of the data in ${rollout.region}: ${clause(blocked.message)}.`,
+      action: `Check that the agent is up to date. To migrate without a trial and a snapshot, run: immunity responses accept ${app.app}#${rollout.number} '${untriedEntry}' --reason WHY`,
+      explains: blocked,
+    }
+  )
 }
 
 function blockedTest(

@@ -70,7 +70,9 @@ async function compareTable(
   const keys = table.columns.flatMap((column) => (column.isKey ? column.name : []))
   const pair = { old, now, states, rows, rowsAfter, kept }
   const hasKey = keys.length > 0 && keys.every((key) => kept.includes(key))
-  const changes = await (hasKey ? compareByKey(pair, table, successor, keys) : compareWithoutKey(pair, table))
+  const changes = await (hasKey
+    ? compareByKey(pair, table, successor, keys)
+    : compareWithoutKey(pair, table, successor))
   const isTightened = table.columns.some(
     (one) => !one.isRequired && columnNamed(successor, one.name)?.isRequired,
   )
@@ -146,7 +148,7 @@ async function isFlattened({ old, now, states }: Pair, joined: string, column: s
 }
 
 /** Without a key, only the totals of the two states can be compared. */
-async function compareWithoutKey(pair: Pair, table: Table): Promise<RowChanges> {
+async function compareWithoutKey(pair: Pair, table: Table, successor: Table): Promise<RowChanges> {
   const { old, now, states, rows, rowsAfter, kept } = pair
   const deleted = Math.max(0, rows - rowsAfter)
   const replaced = deleted > 0 ? 0 : await countMissing(pair, kept, `${old.from} b`)
@@ -158,11 +160,36 @@ async function compareWithoutKey(pair: Pair, table: Table): Promise<RowChanges> 
     const [filledAfter = 0, distinctAfter = 0] = kept.includes(name)
       ? await totals(now, name)
       : [filled, distinct]
+    const movedTo =
+      filled > 0 && !kept.includes(name) ? await newColumnWith(pair, name, successor) : undefined
     const isFlattened = distinct > 1 && distinctAfter * 2 <= distinct
     const emptied = Math.max(0, filled - filledAfter)
-    columns.push({ name, filled, ...untouched, emptied, changed: isFlattened ? filled : 0, isFlattened })
+    columns.push({
+      name,
+      filled,
+      ...untouched,
+      emptied,
+      changed: isFlattened ? filled : 0,
+      isFlattened,
+      movedTo,
+    })
   }
   return { deleted, replaced, columns }
+}
+
+/** The first new column that has every value of a dropped one. */
+async function newColumnWith(
+  { old, now, states, kept }: Pair,
+  dropped: string,
+  successor: Table,
+): Promise<string | undefined> {
+  for (const { name } of successor.columns.filter((column) => !kept.includes(column.name))) {
+    const [missing] = await states.counts(
+      `SELECT count(v) FROM (SELECT ${old.value("b", dropped)} AS v FROM ${old.from} b EXCEPT SELECT ${now.value("a", name)} FROM ${now.from} a) missing`,
+    )
+    if (missing === 0) return name
+  }
+  return undefined
 }
 
 /** The number of different old rows whose values in these columns no new row has. */

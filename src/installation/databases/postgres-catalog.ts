@@ -54,11 +54,12 @@ export async function schemaIn(
   const tables = await session.rows<PostgresTable>(`
     SELECT ${nameOf} AS name, ${sqlNameOf} AS "sqlName", c.relkind IN ('v', 'm') AS "isView",
       EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal AND tgtype & 7 = 7) AS "hasInsertTrigger",
-      (SELECT coalesce(json_agg(json_build_object(
+      (SELECT coalesce(json_strip_nulls(json_agg(json_build_object(
          'name', attname, 'kind', typcategory, 'type', format_type(atttypid, atttypmod), 'isRequired', attnotnull,
+         'maxLength', CASE WHEN typcategory = 'S' AND atttypmod > 0 THEN atttypmod - 4 END,
          'hasDefault', atthasdef OR attidentity <> '' OR typdefault IS NOT NULL,
          'isKey', EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND attnum = ANY (indkey))
-       ) ORDER BY attnum), '[]')
+       ) ORDER BY attnum)), '[]')
        FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS columns
     FROM ${relations} WHERE c.relkind IN ('r', 'p', 'v', 'm') AND NOT c.relispartition AND ${isOwnRelation} ORDER BY 1`)
   const routines = await session.rows<{ readonly hash: string }>(`

@@ -10,6 +10,7 @@ import { errorText } from "../../lib/error-text.ts"
 import { throwawayFolder } from "../throwaway/folder.ts"
 import type { ServerAccess } from "../throwaway/lend-artifact.ts"
 import { services } from "../throwaway/services.ts"
+import { addressesIn } from "./addresses.ts"
 import type { Database, Extent } from "./database.ts"
 import { formatSize, lackOfRoom, requireRoom, withinFreeSpace } from "./disk.ts"
 import { findStores, type Stores } from "./find-databases.ts"
@@ -30,6 +31,13 @@ export async function tryMigration(job: Job, context: Context): Promise<Migratio
   const { app, artifactsIn, copiesIn, report, signal } = context
   const stores = await findStores(artifactsIn, app, job.instance, signal)
   if (stores.databases.every(({ isEmpty }) => isEmpty)) throw new Error(whyNothingToCopy(stores))
+  const { config, env } = job.instance.run
+  if (
+    config !== "env" &&
+    stores.databases.some(({ engine }) => engine === "postgresql") &&
+    addressesIn(env).postgresql.length === 0
+  )
+    throw new Error("the address of its database is not in an environment variable; set run.config: env")
   requireRoom(copiesIn, roomFactor * smallBytes)
   await using folder = throwawayFolder(copiesIn)
   const run = (instance: InstanceSpec, extentOf: (database: Database) => Extent): Promise<Run> =>
@@ -71,7 +79,7 @@ function whyNothingToCopy({ databases, problems, otherServices }: Stores): strin
   if (problems.length > 0) return problems.join("; ")
   if (databases.length > 0) return "the database has no tables yet"
   const others = otherServices.map((name) => services[name].title)
-  return `it has no SQLite file in a data folder and no PostgreSQL address in a variable${others.length > 0 ? `, and ${listOf(others)} cannot be copied` : ""}`
+  return `no SQLite file is in a data folder yet, and no variable names a PostgreSQL database${others.length > 0 ? `, and ${listOf(others)} cannot be copied` : ""}`
 }
 
 /** Most releases have nothing to migrate, which a copy of the small tables shows in seconds. */

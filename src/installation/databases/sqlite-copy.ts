@@ -19,9 +19,9 @@ import { type Extent, quoted, smallTableBytes, withReferrers } from "./database.
 import { pauseAfter } from "./disk.ts"
 
 const stepBytes = 4 * 1024 ** 2
-/** In the mode without a WAL, a reader makes writers wait. This is no longer than an ordinary query may take. */
-const maxReadLockMs = 250
-const maxWaitForQuietMs = 60_000
+/** Without a WAL, a reader makes writers wait. Reading this much takes no longer than an ordinary query may. */
+const maxLockedBytes = 20 * 1024 ** 2
+const [quietMs, maxWaitForQuietMs] = [1_000, 60_000]
 const maxSmallRows = 20_000
 
 export const uriOf = (path: string, parameters: string): string => `${pathToFileURL(path).href}?${parameters}`
@@ -81,27 +81,42 @@ async function backUp(db: DatabaseSync, to: string): Promise<void> {
 }
 
 /**
- * Without a WAL, the backup API holds its lock while it flushes the copy. This holds none, and repeats the copy until
- * nothing was written during it.
+ * Without a WAL, the backup API holds its lock while it flushes the copy. This holds none for a large file, and
+ * starts again in the next quiet moment if something is written meanwhile.
  */
 function copyBetweenWrites(db: DatabaseSync, live: string, to: string): void {
   const file = openExactly(live)
+  if (fstatSync(file).size <= maxLockedBytes) {
+    db.exec("BEGIN; SELECT count(*) FROM live.sqlite_master")
+    return copyFileSync(`/proc/self/fd/${file}`, to)
+  }
   const stateNow = (): string =>
     `${scalarOf(db, "PRAGMA live.data_version")} ${fstatSync(file, { bigint: true }).mtimeNs}`
   for (const deadline = performance.now() + maxWaitForQuietMs; performance.now() < deadline; ) {
-    const [before, since] = [stateNow(), performance.now()]
-    copyFileSync(`/proc/self/fd/${file}`, to)
-    const took = performance.now() - since
-    if (stateNow() === before) return
-    if (took <= maxReadLockMs) {
-      db.exec("BEGIN; SELECT count(*) FROM live.sqlite_master")
-      return copyFileSync(`/proc/self/fd/${file}`, to)
-    }
-    sleep(4 * took)
+    const before = stateNow()
+    sleep(quietMs)
+    if (copyWhile(file, to, () => stateNow() === before)) return
   }
   throw new Error(
     `${basename(live)} is written too often to be copied without blocking its writers; set PRAGMA journal_mode=WAL`,
   )
+}
+
+/** Returns whether the copy is complete. It is flushed in steps, so that no later flush takes long. */
+function copyWhile(source: number, to: string, isValid: () => boolean): boolean {
+  const [target, buffer] = [openSync(to, "w"), Buffer.alloc(stepBytes)]
+  try {
+    for (let position = 0; isValid(); ) {
+      const length = readSync(source, buffer, 0, stepBytes, position)
+      if (length === 0) return true
+      writeFileSync(target, buffer.subarray(0, length))
+      fdatasyncSync(target)
+      position += length
+    }
+    return false
+  } finally {
+    closeSync(target)
+  }
 }
 
 type Definition = {
@@ -187,13 +202,9 @@ function largeTables(db: DatabaseSync, tables: readonly Definition[]): readonly 
   return withReferrers(filled.filter(isLarge), references)
 }
 
-/** Copies a file that nothing writes to. It is flushed in steps, so that no later flush takes long. */
+/** Copies a file that nothing writes to. */
 export function duplicate(from: string, to: string): void {
-  const [source, target, buffer] = [openSync(from, "r"), openSync(to, "w"), Buffer.alloc(stepBytes)]
-  for (let length = readSync(source, buffer); length > 0; length = readSync(source, buffer)) {
-    writeFileSync(target, buffer.subarray(0, length))
-    fdatasyncSync(target)
-  }
+  copyWhile(openSync(from, "r"), to, () => true)
 }
 
 /** Replaces the content of a live database in one transaction, which SQLite undoes after a crash. */

@@ -6,7 +6,7 @@ const reservedBytes = 500 * 1024 ** 2
 const checkIntervalMs = 50
 
 /** The most that is read from a live database in a second. */
-export const bytesPerSecond = 50 * 1024 ** 2
+const bytesPerSecond = 50 * 1024 ** 2
 
 /** The time to pause, for a copy that began at `since` and has read so many bytes. */
 export const pauseAfter = (bytes: number, since: number): number =>

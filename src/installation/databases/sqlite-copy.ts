@@ -26,8 +26,7 @@ const maxSmallRows = 20_000
 
 export const uriOf = (path: string, parameters: string): string => `${pathToFileURL(path).href}?${parameters}`
 
-export const scalarOf = (db: DatabaseSync, sql: string): unknown =>
-  Object.values(db.prepare(sql).get() ?? {})[0]
+const scalarOf = (db: DatabaseSync, sql: string): unknown => Object.values(db.prepare(sql).get() ?? {})[0]
 
 const sleep = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 

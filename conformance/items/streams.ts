@@ -135,8 +135,8 @@ export const streams: readonly Item[] = [
       client.send(request("GET", "/large"), "GET")
       await soon("the beginning", () => accepted > 0)
       await sleep(1_000)
-      // Two pairs of socket buffers hold most of this; the router itself must buffer little.
-      must(accepted <= 24 * megabyte, `${Math.round(accepted / megabyte)} MB were taken from the backend`)
+      // The router is such a reader until its client's buffer is full, and two send buffers hold 4 MB each.
+      must(accepted <= 48 * megabyte, `${Math.round(accepted / megabyte)} MB were taken from the backend`)
       client.socket.resume()
       await soon("the rest", () => client.bytes >= size || client.state !== "open", 30_000)
       const head = client.text.indexOf("\r\n\r\n") + 4

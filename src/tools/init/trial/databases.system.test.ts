@@ -28,7 +28,7 @@ describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with Postg
     )
     expect(stdout).not.toContain("DB_HOST")
     expect(file).toMatchObject({
-      release: "npm run migrate",
+      release: { run: "npm run migrate", copy: true },
       regions: [{ name: "sandbox" }, { name: "production" }],
     })
   })

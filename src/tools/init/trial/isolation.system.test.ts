@@ -45,7 +45,10 @@ function application(
   isImage: boolean,
   usesRedis = true,
 ) {
-  const hosts = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address))
+  // A container engine's bridges come and go, and a connection to an address that is gone would hang.
+  const hosts = Object.entries(networkInterfaces())
+    .filter(([name]) => !/^(podman|cni|docker|br-|veth)/.test(name))
+    .flatMap(([, all = []]) => all.map(({ address }) => address))
   return {
     ...(isImage
       ? {
@@ -57,7 +60,7 @@ CMD ["node", "server.js"]`,
         }
       : { Procfile: "web: node server.js\nrelease: node server.js migrate" }),
     "server.js": `const [fs, net] = [require("fs"), require("net")]
-const bridge = require("os").networkInterfaces().eth0?.[0].address.replace(/\\d+$/, "1") ?? []
+const bridge = (${isImage} && require("os").networkInterfaces().eth0?.[0].address.replace(/\\d+$/, "1")) || []
 const targets = [...${JSON.stringify(hosts)}.concat(bridge).map((host) => ({ host, port: ${port} })), { path: ${JSON.stringify(path)} }]
 const calls = targets.map((target) => new Promise((done) => net.connect(target).resume().on("error", () => {}).on("close", done)))
 fs.appendFile(${JSON.stringify(file)}, " changed", () => {})

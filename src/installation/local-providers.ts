@@ -20,7 +20,7 @@ import { type ContainerOptions, type ContainerProviders, containerProviders } fr
 import { serverNodes } from "./server-nodes.ts"
 
 /** Without `socket`, the engine is looked for when the first image needs it. */
-export type LocalOptions = Omit<ContainerOptions, "socket" | "artifacts"> & {
+export type LocalOptions = Omit<ContainerOptions, "socket" | "artifacts" | "networkOf"> & {
   readonly socket?: string | undefined
   /** For builds without a Dockerfile; absent: that of an agent. */
   readonly sandbox?: Sandbox | undefined

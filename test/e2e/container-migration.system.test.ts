@@ -5,17 +5,17 @@ import { Cluster } from "../support/cluster.ts"
 import { realEngine } from "../support/engine.ts"
 import { commandLineOf } from "../support/for-tests.ts"
 
-const pipeline = ([production]: readonly number[]) => `version: 1
+const pipeline = (start: string, production?: number) => `version: 1
 app: papi
-build: { dockerfile: Dockerfile }
+${start}
 release: { run: node server.js migrate, copy: true }
-run: { health: { path: /, every: 200ms, healthy: 1 }, drain: 1s }
+run: { health: { path: /, every: 200ms, healthy: 1 }, drain: 1s, data: data }
 regions:
   - { name: production, listen: ${production}, compare: none, bake: 0s }
 `
 
 const guestbook = (migration: string) => `
-const db = new (require("node:sqlite").DatabaseSync)("/data/app.db", { timeout: 60000 })
+const db = new (require("node:sqlite").DatabaseSync)("data/app.db", { timeout: 60000 })
 process.on("SIGTERM", () => process.exit(0))
 if (process.argv[2]) db.exec(${JSON.stringify(`PRAGMA journal_mode = WAL; ${migration}`)})
 else require("node:http").createServer((request, response) => {
@@ -27,12 +27,15 @@ else require("node:http").createServer((request, response) => {
 const engine = await realEngine()
 afterAll(() => engine?.close())
 
-describe.skipIf(!engine)("a destructive migration of an image with its own user and a volume", () => {
+describe.skipIf(!engine).for([
+  { compute: "process", start: "build: { dockerfile: Dockerfile }", more: "USER app\nVOLUME /app/data" },
+  { compute: "docker", start: "start: node server.js", more: "" },
+])("a destructive migration of an image, with --compute $compute", ({ compute, start, more }) => {
   if (!engine) return
 
   it("is halted, runs once it is accepted, and can be undone", { timeout: 12 * slowMinute }, async () => {
-    const cluster = await Cluster.open(1, pipeline, {
-      args: ["--compute", "docker", "--engine", engine.socket],
+    const cluster = await Cluster.open(1, ([port]) => pipeline(start, port), {
+      args: ["--compute", compute, "--engine", engine.socket],
     })
     onTestFinished(async () => void (await cluster.close()))
     const immunity = commandLineOf(cluster)
@@ -43,7 +46,7 @@ describe.skipIf(!engine)("a destructive migration of an image with its own user 
       cluster.commit(subject, "none", {
         "server.js": guestbook(migration),
         "package.json": "{}",
-        Dockerfile: `FROM ${engine.base.slice(7)}\nCOPY server.js ./\nUSER app\nVOLUME /data\nCMD ["node", "server.js"]\n`,
+        Dockerfile: `FROM ${engine.base.slice(7)}\nCOPY server.js ./\n${more}\nCMD ["node", "server.js"]\n`,
       })
 
     cluster.serve()
@@ -53,7 +56,7 @@ describe.skipIf(!engine)("a destructive migration of an image with its own user 
     for (const note of ["one", "two"]) await sign(note)
 
     const second = commit("Tidy the notes", "UPDATE entries SET note = ''")
-    const { summary } = await cluster.until(
+    const { summary, migrationTrial } = await cluster.until(
       "the end of the trial",
       async () => {
         const view = await cluster.rollout(2)
@@ -61,7 +64,9 @@ describe.skipIf(!engine)("a destructive migration of an image with its own user 
       },
       4 * slowMinute,
     )
-    expect(summary.sentence).toContain("its migration would empty entries.note in 2 of 2 rows")
+    expect(summary.sentence, migrationTrial?.sentence).toContain(
+      "its migration would empty entries.note in 2 of 2 rows",
+    )
     expect(await notes()).toEqual(["one", "two"])
 
     await immunity("responses", "accept", "papi#2", "migration data entries.note", "--reason", "x", "--yes")

@@ -1,3 +1,4 @@
+import { chmod } from "node:fs/promises"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { logPath } from "../../agent/job-records.ts"
@@ -53,11 +54,9 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
     ...(hasRedis ? ["redis" as const] : []),
   ]
   await using cleanup = new AsyncDisposableStack()
+  const artifact = await lendArtifact(instance.digest, options.artifactsIn, dir)
   const throwaway = cleanup.use(
-    await openThrowaway({
-      ...{ dir, engine, hidden, services: started.map((name) => ({ name })) },
-      ...(await lendArtifact(instance.digest, options.artifactsIn, dir)),
-    }),
+    await openThrowaway({ dir, engine, hidden, services: started.map((name) => ({ name })), ...artifact }),
   )
   const home = join(dir, dataHomeOf(app, instance))
   await copySmallFiles(stores.files, home)
@@ -65,6 +64,8 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
   for (const database of stores.databases)
     copies.push(cleanup.use(await database.copy(dir, extentOf(database), signal)))
   const files = await listDataFiles(home)
+  // A container is refused a data folder that it cannot write to. The folders above keep other users out.
+  if (artifact.isImage) for (const { kind, path } of files) if (kind === "folder") await chmod(path, 0o777)
 
   const { configuration: _, ...spec } = instance
   const { redirected } = addressesIn(variablesOf(instance))

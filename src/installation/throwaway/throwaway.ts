@@ -3,11 +3,13 @@ import { existsSync, readFileSync, realpathSync } from "node:fs"
 import { chmod, mkdir, writeFile } from "node:fs/promises"
 import { basename, extname, join } from "node:path"
 import { setTimeout } from "node:timers/promises"
+import { artifactFolder } from "../../agent/artifacts.ts"
 import { issueCertificate } from "../../agent/trust/certificate.ts"
 import { errorText } from "../../lib/error-text.ts"
 import type { Compute } from "../../ports/compute.ts"
 import type { ContainerSpec } from "../../ports/containers.ts"
 import { Sidecars } from "../../providers/containers/index.ts"
+import { containerProviders } from "../container-providers.ts"
 import { keyIn, toolPath } from "../folders.ts"
 import { engineFile, localProviders } from "../local-providers.ts"
 import { Entrances } from "./entrances.ts"
@@ -158,7 +160,9 @@ class Environment {
       PATH !== undefined && "missing" in namespaces
         ? namespaces.missing
         : `it needs ${title}, but ${programs[0]} is not installed; install the package ${name}`
-    const sidecars = await this.#sidecars(`${missing}, or Docker or Podman`)
+    const { engine } = this.#options
+    if (engine === undefined) throw new ThrowawayUnavailable(`${missing}, or Docker or Podman`)
+    const sidecars = await this.#sidecars(engine)
     await sidecars
       .start({ image, user: "65534:65534", command: ["sh", "-c", script], mounts: [this.#sharedMount] })
       .catch((error: unknown) => {
@@ -177,7 +181,9 @@ class Environment {
 
   /** Each container shares the network of its own gateway, which has only loopback. */
   async forContainers(): Promise<Compute> {
-    const sidecars = await this.#sidecars("an image needs Docker or Podman")
+    const { dir, engine: socket } = this.#options
+    if (socket === undefined) throw new ThrowawayUnavailable("an image needs Docker or Podman")
+    const sidecars = await this.#sidecars(socket)
     const gateways = new Map<string, readonly [entrance: string, port: number]>()
     const source = join(import.meta.dirname, `gateway${extname(import.meta.filename)}`)
     const at = `/.gateway.m${basename(source).endsWith(".ts") ? "ts" : "js"}`
@@ -201,8 +207,8 @@ class Environment {
           )
       }
     }
-    const { dir, engine: socket } = this.#options
-    const { compute } = localProviders({ dir, path: toolPath(), socket, networkOf })
+    const artifacts = artifactFolder(join(dir, "artifacts"))
+    const { compute } = await containerProviders({ dir, artifacts, path: toolPath(), socket, networkOf })
     return this.#withEntrances(compute, (id) => gateways.get(id))
   }
 
@@ -212,7 +218,11 @@ class Environment {
   ): Compute {
     const entrances = this.#cleanup.use(new Entrances(this.#shared))
     return {
-      ...compute,
+      start: (spec, by, signal) => compute.start(spec, by, signal),
+      stop: (id, grace, signal) => compute.stop(id, grace, signal),
+      forget: (id) => compute.forget(id),
+      healthCommand: async (id) => compute.healthCommand?.(id),
+      listeners: async (id) => compute.listeners?.(id),
       list: async (signal) =>
         Promise.all(
           (await compute.list(signal)).map(async (instance) => {
@@ -239,9 +249,8 @@ class Environment {
     return this.#supervisor
   }
 
-  async #sidecars(missing: string): Promise<Sidecars> {
-    const { dir, engine } = this.#options
-    if (engine === undefined) throw new ThrowawayUnavailable(missing)
+  async #sidecars(engine: string): Promise<Sidecars> {
+    const { dir } = this.#options
     // The cleaner finds the containers by these two files.
     await writeFile(join(dir, engineFile), engine)
     return new Sidecars(engine, keyIn(dir))

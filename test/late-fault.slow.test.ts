@@ -1,17 +1,24 @@
 import { once } from "node:events"
-import { createServer } from "node:http"
+import { createServer, type Server } from "node:http"
 import type { AddressInfo } from "node:net"
 import { expect, it, onTestFinished } from "vitest"
 import { type Proof, verify } from "../src/engine/learning/verify.ts"
 import { sleep } from "../src/testing/wait.ts"
 import { Cluster } from "./support/cluster.ts"
 
-/** A release that needs a token fails once the service that issues it says that it has expired. */
-const server = (tokenUrl?: string) => `
+/**
+ * A release that needs a token fails once the service that issues it says that it has expired. Both releases
+ * do the same work, because a slower one would already be rolled back during its rollout.
+ */
+const server = (issuer: Server, needsToken: boolean) => `
 import { createServer } from "node:http"
-createServer(async (request, response) => {
-  const url = ${JSON.stringify(tokenUrl)}
-  const isValid = !url || request.url === "/healthz" || (await (await fetch(url)).text()) === "valid"
+const url = "http://127.0.0.1:${(issuer.address() as AddressInfo).port}/"
+let token = "valid"
+const refresh = async () => (token = await (await fetch(url)).text())
+await refresh()
+setInterval(refresh, 1000)
+createServer((request, response) => {
+  const isValid = !${needsToken} || token === "valid" || request.url === "/healthz"
   response.writeHead(isValid ? 200 : 500).end(isValid ? "ok" : "the token has expired")
 }).listen(process.env.PORT, "127.0.0.1")
 `
@@ -39,15 +46,13 @@ regions: [{ name: production, listen: ${port}, size: 2, bake: 0s, compare: { for
     await cluster.close()
     issuer.close().closeAllConnections()
   }, 120_000)
-  const first = cluster.commit("Open the shop", "none", { "token.mjs": server() })
+  const first = cluster.commit("Open the shop", "none", { "token.mjs": server(issuer, false) })
   cluster.serve()
   await cluster.add()
   await cluster.climb(first, "succeeded")
   // The reference needs a whole minute that was saved before the next rollout.
   await sleep(135_000)
-  const second = cluster.commit("Use a token", "none", {
-    "token.mjs": server(`http://127.0.0.1:${(issuer.address() as AddressInfo).port}/`),
-  })
+  const second = cluster.commit("Use a token", "none", { "token.mjs": server(issuer, true) })
   await cluster.climb(second, "succeeded")
 
   token = "expired"

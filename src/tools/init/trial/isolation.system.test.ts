@@ -45,10 +45,10 @@ function application(
   isImage: boolean,
   usesRedis = true,
 ) {
-  // A container engine's bridges come and go, and a connection to an address that is gone would hang.
+  // A call would leave this machine for another interface's link-local address, or for a test's bridge that is gone.
   const hosts = Object.entries(networkInterfaces())
-    .filter(([name]) => !/^(podman|cni|docker|br-|veth)/.test(name))
-    .flatMap(([, all = []]) => all.map(({ address }) => address))
+    .flatMap(([name, all = []]) => (name.startsWith("imm-") ? [] : all))
+    .flatMap(({ address, scopeid }) => (scopeid ? [] : address))
   return {
     ...(isImage
       ? {

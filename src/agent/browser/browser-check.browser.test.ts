@@ -89,6 +89,22 @@ describe.skipIf("problem" in findBrowser())("with Chromium", patience, () => {
     expect(loads).toBe(2)
   })
 
+  it("recognizes that a page without activity is idle", async () => {
+    let stalledLoads = 0
+    const page = `Shop<img src="/missing.png"><script>
+      const request = requestIdleCallback
+      let timeouts = 0
+      requestIdleCallback = (callback, options) => request((deadline) => {
+        timeouts = deadline.didTimeout ? timeouts + 1 : 0
+        if (timeouts === 10) fetch("/stalled")
+        callback(deadline)
+      }, options)</script>`
+    const site = await serve({ "/": () => page, "/stalled": () => String(++stalledLoads) })
+    await jobs.run("shop", job("idle", Array(6).fill("/"), site), site)
+    expect(await outcomeOf("idle")).toEqual({ kind: "passed" })
+    expect(stalledLoads).toBe(0)
+  })
+
   it("names the page and its new errors, including one thrown after the network is idle", async () => {
     const page = `Cart<script src="${await serve({})}/ads.js"></script>`
     const baseline = await serve({ "/cart": () => page })

@@ -6,8 +6,11 @@ const maxWaitMs = 20_000
 /** After this time, a data request counts as a stream or as polling. */
 const dataWaitMs = 5_000
 
-const whenIdle = `new Promise((resolve) =>
-  setTimeout(() => requestIdleCallback(({ didTimeout }) => resolve(!didTimeout), { timeout: 1000 }), 50))`
+/** Requests a frame, because Chromium may start no idle period on a page that draws nothing. */
+const whenIdle = `new Promise((resolve) => setTimeout(() => {
+  requestAnimationFrame(() => {})
+  requestIdleCallback(({ didTimeout }) => resolve(!didTimeout), { timeout: 1000 })
+}, 50))`
 
 /** Detects when a page has finished starting. An idle network is not enough: hydration can throw much later. */
 export class PageActivity {

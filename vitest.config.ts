@@ -32,6 +32,9 @@ const onlyNodeAndGit: Options = {
   setupFiles: ["test/support/restrict-path.ts"],
 }
 
+/** The limit only ends a test that hangs: beside three other workers, the longest ones take over four minutes. */
+const long: Options = { testTimeout: 900_000 }
+
 /** A suite has the machine to itself. Its steps have their own time limits. */
 const alone = (position: number, maxWorkers = 1): Options => ({
   sequence: { groupOrder: 2 + position },
@@ -62,8 +65,8 @@ export default defineConfig({
         include: [plain("{src,sim,conformance,test}")],
         exclude: [...stateless, anySuffix, staticChecks],
       }),
-      project("slow", { include: [suffixed("slow")] }),
-      project("browser", { include: [suffixed("browser")] }),
+      project("slow", { ...long, include: [suffixed("slow")] }),
+      project("browser", { ...long, include: [suffixed("browser")] }),
       // After the browsers: Chromium aborts its requests when a container adds a network interface.
       project("system", { include: [suffixed("system")], sequence: { groupOrder: 1 } }),
       project("cluster", { include: [suffixed("cluster")], ...alone(0) }),

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { groupExit, killGroup } from "../lib/process-group.ts"
 import type { Sandbox, SandboxOutcome, SandboxSpec } from "../ports/sandbox.ts"
-import { coverSockets } from "./cover-sockets.ts"
+import { coverSockets, socketVariables } from "./cover-sockets.ts"
 import { lowerSessionPriority, lowPriority } from "./low-priority.ts"
 
 /** The kinds of confinement, strongest first; the first one that works on this machine is used. */
@@ -158,9 +158,10 @@ export const processSandbox: Sandbox = {
         ),
       )
     const { env, restore } = deferred(request.env)
+    const possible: Request = hidesOtherJobs() ? request : { network: request.network }
     const [file, ...args] = [
       ...(request.priority === "low" ? lowPriority : []),
-      ...argv(hidesOtherJobs() ? request : { network: request.network }),
+      ...argv(possible),
       "sh",
       "-c",
       `${restore}exec sh -c "$1"`,
@@ -170,7 +171,7 @@ export const processSandbox: Sandbox = {
     if (file === undefined) throw new Error("no shell")
     const child = spawn(file, args, {
       cwd: request.cwd,
-      env,
+      env: { ...env, ...socketVariables(possible.coveredSockets ?? []) },
       detached: true,
       stdio: ["ignore", "pipe", "pipe"],
     })

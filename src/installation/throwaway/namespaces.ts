@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process"
 import { existsSync, lstatSync, readFileSync, readlinkSync, realpathSync, statSync } from "node:fs"
 import { dirname } from "node:path"
-import { coverSockets } from "../../agent/cover-sockets.ts"
+import { coverSockets, socketVariables } from "../../agent/cover-sockets.ts"
 import { shellQuoted } from "../../core/model/shell.ts"
 import { isWithin } from "../../lib/file-trees.ts"
 import { become } from "../../providers/compute/accounts.ts"
@@ -80,7 +80,9 @@ export function findNamespaces(): Namespaces | { readonly missing: string } {
  */
 export function isolated({ enter, restrict }: Namespaces, view: View): readonly string[] {
   const sockets = hostSockets().filter((path) => isWithin(path, view.readOnly))
-  return [...enter, ...coverSockets(sockets), "sh", "-ec", mountScript(view), "immunity", ...restrict]
+  const variables = Object.entries(socketVariables(sockets)).map((entry) => entry.join("="))
+  const covered = ["env", ...variables, ...enter, ...coverSockets(sockets)]
+  return [...covered, "sh", "-ec", mountScript(view), "immunity", ...restrict]
 }
 
 function mountScript({ root, readOnly, hidden, writable, shared }: View): string {

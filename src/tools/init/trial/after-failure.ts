@@ -53,6 +53,7 @@ export function afterFailure(
     found,
     problem: explained(problem, diagnosis, observation, found, context),
     log,
+    hasBuildFailed: outcome.kind === "build-failed",
     isPlausible: trial.isConfined
       ? typeof found.start === "string" ||
         (isImage(found) && (outcome.kind === "release-failed" || cause?.kind === "database-unreachable"))

@@ -72,7 +72,7 @@ export async function chooseByTrial(
   const withoutStart =
     result.found.build === undefined ? fallback : { ...result.found, start, notes, doubts: [] }
   const problem =
-    result.found.start === missingStart
+    result.found.start === missingStart || result.hasBuildFailed
       ? result.problem
       : `no file names the start command, and the guess "${result.found.start}" failed`
   return { found: guesses.find(isImage) ?? withoutStart, verdict: verdictOf({ ...result, problem }) }

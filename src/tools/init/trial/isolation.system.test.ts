@@ -8,6 +8,7 @@ import { realEngine } from "../../../../test/support/engine.ts"
 import { pathOf } from "../../../installation/throwaway/service-script.ts"
 import { closedAbove } from "../../../lib/closed-folders.ts"
 import { testFolder } from "../../../testing/folders.ts"
+import { processesOf } from "../../demo/leftovers.ts"
 import { canIsolate, init, server, start } from "./trial.fixture.ts"
 
 const engine = await realEngine()
@@ -162,4 +163,23 @@ it.skipIf(!canIsolate)("keeps the build from a database on a Unix socket", async
   )
   expect(connections).toBe(0)
   expect(stdout).toContain("ECONNREFUSED")
+})
+
+it.skipIf(!canIsolate)("does not make a build look like a process of a socket's owner", async () => {
+  const folder = testFolder()
+  const database = createServer().listen(join(folder, "database.sock"))
+  onTestFinished(() => void database.close())
+  await once(database, "listening")
+  const { running, temporary } = start(
+    { "server.js": server("") },
+    { args: ["--build", "env | grep -c SOCKET; sleep 600"] },
+  )
+  const build = () => processesOf(temporary).find(({ name }) => name.endsWith(": sleep 600"))
+  await expect.poll(build).toBeDefined()
+  const ofOwner = processesOf(folder)
+  process.kill(build()?.pid ?? Number.NaN, "SIGKILL")
+  const { stdout } = await running
+  expect(ofOwner).toEqual([])
+  expect(stdout).toContain("  | 0\n")
+  expect(stdout).toContain("This file does not work yet: the build was killed by SIGKILL")
 })

@@ -25,6 +25,8 @@ export type Stopped = {
   readonly log: string
   /** Whether the problem suggests that the guess is right, so that another guess would not help. */
   readonly isPlausible: boolean
+  /** The start command has not run, so the problem says nothing about it. */
+  readonly hasBuildFailed?: boolean
 }
 
 export type Works = {

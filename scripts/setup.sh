@@ -6,18 +6,18 @@
 #   scripts/setup.sh containers  also a container engine (Podman with what it runs on)
 #   scripts/setup.sh faults   also what the campaign of faults needs (PostgreSQL, HAProxy, Prometheus, libfaketime, a C
 #                             compiler, network tools)
-#   scripts/setup.sh tests    also what test:extended needs (Chromium, Prometheus, PostgreSQL, HAProxy, Helm,
+#   scripts/setup.sh tests    also what the suite extended needs (Chromium, Prometheus, PostgreSQL, HAProxy, Helm,
 #                             PgBouncer, nginx, Apache, Podman, a registry, a certificate authority, Git LFS, Gitea,
 #                             Redis, MariaDB, MongoDB, Docker, PHP)
 #   scripts/setup.sh kubernetes  also a container engine, a registry, a gateway, and the programs of a cluster
-#   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for test:analyze
-#   scripts/setup.sh apps     also the frameworks, applications and databases of test:apps, Chromium and Podman
-#   scripts/setup.sh migrations  also Django, Rails, Knex and PostgreSQL, for test:migrations
-#   scripts/setup.sh aws      also moto, an emulator of AWS, and systemd, for test:aws
-#   scripts/setup.sh browsers  also Chromium and nginx, for test:frontends
-#   scripts/setup.sh jvm      also Java and Tomcat, for test:cold-start
-#   scripts/setup.sh incidents  also PostgreSQL and Redis, for bench:incidents
-#   scripts/setup.sh image    also Podman, PostgreSQL and Docker Compose, for test:image
+#   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for the suite analyze
+#   scripts/setup.sh apps     also the frameworks, applications and databases of the suite apps, Chromium and Podman
+#   scripts/setup.sh migrations  also Django, Rails, Knex and PostgreSQL, for the suite migrations
+#   scripts/setup.sh aws      also moto, an emulator of AWS, and systemd, for the suite aws
+#   scripts/setup.sh browsers  also Chromium and nginx, for the suite frontends
+#   scripts/setup.sh jvm      also Java and Tomcat, for the suite cold-start
+#   scripts/setup.sh incidents  also PostgreSQL and Redis, for the benchmarks
+#   scripts/setup.sh image    also Podman, PostgreSQL and Docker Compose, for the suite image
 #   scripts/setup.sh release  also Podman, PostgreSQL and Helm, for the images and the chart of a release
 #   scripts/setup.sh docker   also Docker, to run the tests with containers on it (IMMUNITY_OWN_ENGINE=docker)
 set -eu

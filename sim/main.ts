@@ -9,12 +9,12 @@ import { type Outcome, run } from "./run.ts"
 import { type Reproduction, shrink } from "./shrink.ts"
 import { asDiagram, asText } from "./trace.ts"
 
-const usage = `npm run sim -- [--seeds 200] [--from 1] [--json]      many seeds; exit code 1 when a promise is broken
-npm run sim -- --seed 190 [--trace|--all|--diagram]   one seed, told step by step (--all: idle polling as well)
-npm run sim -- --seed 190 --shrink [--out FILE]       the same, as few faults as still break the promise
-npm run sim -- --replay FILE [--trace|--all|--diagram]
-npm run sim -- --history ...                          the seeds with shared harm, late faults and long outages
-npm run sim -- --defaults ...                         the seeds with the file that init writes`
+const usage = `npm run suite -- simulator [--seeds 200] [--from 1] [--json]      many seeds; exit code 1 when a promise is broken
+npm run suite -- simulator --seed 190 [--trace|--all|--diagram]   one seed, told step by step (--all: idle polling as well)
+npm run suite -- simulator --seed 190 --shrink [--out FILE]       the same, as few faults as still break the promise
+npm run suite -- simulator --replay FILE [--trace|--all|--diagram]
+npm run suite -- simulator --history ...                          the seeds with shared harm, late faults and long outages
+npm run suite -- simulator --defaults ...                         the seeds with the file that init writes`
 
 const { values: options } = parseArgs({
   options: {

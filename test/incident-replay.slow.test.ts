@@ -9,7 +9,7 @@ const taskOf = ({ name }: { readonly name: string }): Task => ({ name, settings:
 
 const remedy =
   "Compare a changed case over several seeds, as bench/incidents/README.md describes. " +
-  "If the change is intended, run `npm run bench:replay -- --update` and explain it in the commit"
+  "If the change is intended, run `npm run bench -- replay --update` and explain it in the commit"
 
 describe("the replay of the incident benchmark", { timeout: 30 * 60_000 }, () => {
   it.each(Object.entries(sets))("has the recorded outcomes for the set %s", async (_, { cases }) => {

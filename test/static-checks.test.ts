@@ -1,15 +1,21 @@
 import { spawnSync } from "node:child_process"
-import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
 
-const { scripts } = JSON.parse(readFileSync("package.json", "utf8")) as { readonly scripts: object }
+const checks = [
+  "tsc -p . --noEmit --incremental --tsBuildInfoFile node_modules/.cache/types.tsbuildinfo",
+  "tsc -p tsconfig.core.json",
+  "tsc -p src/agent/browser/runner",
+  "tsc -p web/live --noEmit",
+  "biome check --error-on-warnings .",
+  "depcruise --config .dependency-cruiser.cjs --output-type err src web sim conformance",
+  "knip --no-progress",
+]
 
 // The checks only compute, so a time limit would measure the load of the machine.
-it.each(Object.keys(scripts).filter((name) => name.startsWith("check:")))(
-  "%s finds no problem",
-  { timeout: 0 },
-  (script) => {
-    const { status, stdout, stderr } = spawnSync(process.execPath, ["--run", script], { encoding: "utf8" })
-    expect(status, stdout + stderr).toBe(0)
-  },
-)
+it.each(checks)("%s finds no problem", { timeout: 0 }, (command) => {
+  const { status, stdout, stderr } = spawnSync(`node_modules/.bin/${command}`, {
+    encoding: "utf8",
+    shell: true,
+  })
+  expect(status, stdout + stderr).toBe(0)
+})

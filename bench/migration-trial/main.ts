@@ -1,5 +1,5 @@
 // The time of a migration trial and of a snapshot, and their effect on a running application.
-// Usage: npm run bench:migration-trial -- [MEGABYTES...]
+// Usage: npm run bench -- migration-trial [MEGABYTES...]
 
 import { execFileSync, fork } from "node:child_process"
 import { once } from "node:events"

@@ -18,9 +18,9 @@ import { Tab } from "./tab.ts"
 /** The version that a new visitor saw, or the error. */
 type Load = { readonly version?: string; readonly error?: string }
 
-const options = { window: suiteOption("window"), skewProtection: suiteOption("skew-protection") }
-/** Enough to show version skew, which breaks most loads. The length of the split depends on the evidence. */
-const minLoads = 20
+/** The window is fixed, because one that ends with sufficient evidence leaves no time for 200 loads. */
+const options = { window: suiteOption("window") ?? "6m", skewProtection: suiteOption("skew-protection") }
+const minLoads = suiteOption("window") === undefined ? 200 : 20
 const cluster = await clusterForTests(0, () => "")
 let browser: Browser
 

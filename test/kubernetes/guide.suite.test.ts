@@ -31,7 +31,7 @@ const here = ({ dir, engine, registry }: Place): Readonly<Record<string, string>
 })
 
 /** These install and start this very test. */
-const isThisTest = (commands: string): boolean => commands.startsWith("npm run setup:kubernetes")
+const isThisTest = (commands: string): boolean => commands.startsWith("scripts/setup.sh kubernetes")
 
 /** Objects of a reader's cluster before a step: a Deployment, and the remains of a lost agent. */
 function preparations({ dir, cluster }: Place): Readonly<Record<string, () => Promise<void>>> {

@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs"
 import type { Command } from "commander"
 import { expect, it } from "vitest"
+import { benchmarks } from "../../scripts/benchmarks.ts"
+import { suites } from "../../scripts/suites.ts"
 import { createProgram } from "../../src/cli/program.ts"
 import { blocks, pages, proseOf } from "./pages.ts"
 
@@ -81,14 +83,18 @@ it("no block of commands escapes the check for lack of a language", () => {
   expect(unmarked).toEqual([])
 })
 
-it("every npm script of Immunity that the pages name exists", () => {
+it("every npm script, suite and benchmark that the pages name exists", () => {
   const { scripts } = JSON.parse(readFileSync("package.json", "utf8"))
+  const menus = { suite: [...Object.keys(suites), "all"], bench: Object.keys(benchmarks) }
   const named = [...shellLines, ...mentions].flatMap(({ file, line }) =>
-    [...line.matchAll(/\bnpm run (?:--silent )?([a-z:-]+)(?![\w:-])/g)].map(([, script = ""]) => ({
-      file,
-      script,
-    })),
+    [...line.matchAll(/\bnpm run (?:--silent )?([a-z:-]+)(?![\w:-])(?: -- ([a-z-]+))?/g)].map(
+      ([, script = "", entry]) => ({ file, script, entry }),
+    ),
   )
   expect(named.length).toBeGreaterThan(40)
   expect(named.filter(({ script }) => !(script in scripts))).toEqual([])
+  for (const [script, entries] of Object.entries(menus))
+    expect(named.filter((one) => one.script === script && one.entry && !entries.includes(one.entry))).toEqual(
+      [],
+    )
 })

@@ -92,7 +92,7 @@ export type RealGateway = NonNullable<Awaited<ReturnType<typeof realGateway>>>
  */
 export async function realGateway(cluster: RealCluster) {
   if (!existsSync(program)) {
-    process.stderr.write(`SKIPPED, there is no ${program} (npm run setup:kubernetes fetches it)\n`)
+    process.stderr.write(`SKIPPED, there is no ${program} (scripts/setup.sh kubernetes fetches it)\n`)
     return undefined
   }
   // The official definitions are not part of this project: config/crd/standard of kubernetes-sigs/gateway-api.

@@ -20,7 +20,7 @@ const run = promisify(execFile)
 const token = "token-of-the-tests"
 const patience = () => AbortSignal.timeout(60_000)
 
-/** The folder that `npm run setup:kubernetes` fills. */
+/** The folder that `scripts/setup.sh kubernetes` fills. */
 export const programs = fetchedPrograms("kubernetes", "IMMUNITY_KUBERNETES")
 
 /** Why no cluster can run here; undefined when one can. */
@@ -40,7 +40,7 @@ export function clusterObstacle(): string | undefined {
     .map((name) => join(programs, name))
     .concat("/usr/bin/containerd", "/usr/lib/cni/bridge", "/usr/sbin/runc")
     .find((file) => !existsSync(file))
-  return missing && `there is no ${missing} (npm run setup:kubernetes fetches it)`
+  return missing && `there is no ${missing} (scripts/setup.sh kubernetes fetches it)`
 }
 
 export type RealCluster = NonNullable<Awaited<ReturnType<typeof realCluster>>>

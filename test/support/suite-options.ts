@@ -1,4 +1,4 @@
-/** The flags of suites, as in `npm run test:upgrade -- --from 73b371d`. Each suite describes those that it reads. */
+/** The flags of suites, as in `npm run suite -- upgrade --from 73b371d`. Each suite describes those that it reads. */
 export const suiteFlags = [
   "compute",
   "from",

@@ -77,7 +77,7 @@ async function replayGood(releases: number): Promise<readonly object[]> {
   for (const seed of seeds) {
     const chains = planChains(releases, seed).filter(({ number }) => number === (only ?? number))
     if (chains.length === 0) throw new Error(`--good ${releases} has no chain ${only}`)
-    const rerun = `npm run bench:few-users -- --good ${releases} --seed ${seed}${values.measure ? ` --measure ${values.measure}` : ""}`
+    const rerun = `npm run bench -- few-users --good ${releases} --seed ${seed}${values.measure ? ` --measure ${values.measure}` : ""}`
     const tasks = chains.map((chain): Task => ({ name: `chain ${chain.number}`, measureMs, ...chain }))
     const own = await runInWorkers<ChainReply>(worker, tasks, processes, ({ rows }) => {
       for (const line of rows.flatMap((row) => describeGood(row, rerun))) console.log(line)

@@ -19,7 +19,7 @@ async function partition(findings: Findings, scale: Scale): Promise<void> {
   await betweenRouterAndInstances(findings, scale)
   if (noPostgres() === undefined) await betweenHolderAndDatabase(findings, scale)
   else findings.figures.database = `SKIPPED: ${noPostgres()}`
-  findings.figures.notThere = "control plane and agents of other machines: npm run test:hosts cuts those"
+  findings.figures.notThere = "control plane and agents of other machines: npm run suite -- hosts cuts those"
 }
 
 async function betweenRouterAndInstances(findings: Findings, scale: Scale): Promise<void> {

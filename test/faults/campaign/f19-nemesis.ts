@@ -40,7 +40,7 @@ async function soak(findings: Findings, scale: Scale): Promise<void> {
     await trial.checkForStrays()
   })
   findings.figures.soakMinutes = scale.soakMinutes
-  findings.figures.scaledDown = "24 h in the specification; npm run faults -- --only F19 --soak 24"
+  findings.figures.scaledDown = "24 h in the specification; npm run suite -- faults --only F19 --soak 24"
 }
 
 const pidOf = (trial: Trial, what: string): number | undefined =>

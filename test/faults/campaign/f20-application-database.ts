@@ -2,10 +2,10 @@ import { once } from "node:events"
 import { createServer } from "node:http"
 import { join } from "node:path"
 import { json } from "node:stream/consumers"
-import { Users } from "../../../bench/live/users.ts"
 import { sleep, until } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { pipelineFile } from "../../../src/tools/init/pipeline-file.ts"
+import { Users } from "../../hosts/users.ts"
 import { Cluster } from "../../support/cluster.ts"
 import { PostgresServer, postgresBin } from "../../support/postgres.ts"
 import type { Fault, Findings, Scale } from "./stage/result.ts"
@@ -47,8 +47,8 @@ async function stopDatabase(findings: Findings, scale: Scale): Promise<void> {
     findings.leaks += (await cluster.close()).length
   })
   const services = apps.map((app, index) => new Service(cluster, app, index))
-  cleanup.defer(() => {
-    for (const { users } of services) users.leave()
+  cleanup.defer(async () => {
+    await Promise.all(services.map(({ users }) => users?.stop()))
   })
   cluster.serve()
   await Promise.all(services.map((service) => service.deploy(databasePort, webhookPort)))
@@ -81,7 +81,7 @@ async function stopDatabase(findings: Findings, scale: Scale): Promise<void> {
 
 class Service {
   readonly app: App
-  users = new Users(0, 0)
+  users: Users | undefined
   readonly #cluster: Cluster
   readonly #ports: readonly [sandbox: number, production: number]
 

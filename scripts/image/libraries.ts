@@ -48,8 +48,10 @@ if (import.meta.main) {
   const folders = runtimeLibraries()
   if (!target) throw new Error("Specify the target folder: node scripts/image/libraries.ts FOLDER")
   if (folders.length === 0) throw new Error("No libraries are installed. Run npm run setup first.")
+  // Type declarations and source maps are almost half of the libraries' size, and Node never loads them.
+  const filter = (path: string): boolean => !/\.(d\.[cm]?ts|[cm]?[jt]s\.map)$/.test(path)
   for (const folder of folders)
-    cpSync(join(root, folder), join(target, folder), { recursive: true, verbatimSymlinks: true })
+    cpSync(join(root, folder), join(target, folder), { recursive: true, verbatimSymlinks: true, filter })
   writeFileSync(join(target, "THIRD-PARTY-NOTICES.txt"), folders.map(licenceNotice).join("\n\n"))
   writeFileSync(join(target, "sbom.cdx.json"), JSON.stringify(sbom(folders), undefined, 2))
 }

@@ -44,8 +44,10 @@ const findingRow = (signal: string, { finds, severity, path }: Rule, margin = ""
   path === "" ? "" : `\`${path}\``,
 ]
 
+const day = 24 * 60 * 60_000
+
 function valueIn({ value, unit }: Threshold): string {
-  if (unit === "time") return formatDuration(value)
+  if (unit === "time") return value % day === 0 ? `${value / day}d` : formatDuration(value)
   if (unit === "share") return formatPercent(value)
   return unit === "count" ? formatCount(value) : `${formatCount(value)} ${unit}`
 }

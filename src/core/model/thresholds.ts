@@ -143,7 +143,7 @@ export const thresholdTable = {
       200,
       "count",
       "Growth of open files that is always tolerated",
-      "Every client connection is an open file.",
+      "Uploads, logs and temporary files are opened on demand. Sockets are not counted.",
     ),
     connections: threshold(
       20,

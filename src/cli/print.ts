@@ -42,6 +42,8 @@ export function printApp(app: AppView): void {
       line(
         `  runtime: Node ${node}${runtimes.size > 1 ? ` in ${regions.map(({ name }) => name).join(", ")}` : ""}`,
       )
+  for (const { name, unverified } of app.regions)
+    if (unverified) line(`  - ${name}: not verified yet: ${unverified.join(", ")}`)
   for (const { name, reachable = [] } of app.regions)
     for (const { commit, until } of reachable)
       line(`  - ${name}: open tabs can still reach ${commit}${untilWhen(until)}`)

@@ -1,4 +1,4 @@
-import { type Condition, isProblem, labelOf } from "../../core/conditions/condition.ts"
+import { type Condition, isProblem, labelOf, ofKind } from "../../core/conditions/condition.ts"
 import { nextDrillAt } from "../../core/drills/drill.ts"
 import { keptUntil } from "../../core/instances/kept-pools.ts"
 import { shortCommit } from "../../core/model/ids.ts"
@@ -101,6 +101,7 @@ function regionView(
   const last = Object.values(app.rollouts)
     .filter((rollout) => rollout.region === region.name && terminal(rollout.phase))
     .sort((a, b) => (b.endedAt ?? 0) - (a.endedAt ?? 0))[0]
+  const unverified = ofKind(conditions, "awaiting-use").find((one) => one.region === region.name)?.unverified
   return {
     name: region.name,
     production: region.policy.production,
@@ -120,6 +121,7 @@ function regionView(
     ).length,
     size: webSize(app, region),
     processes: processViews(app, region),
+    unverified: unverified && [...unverified],
     restoring: restoring && shortCommit(restoring),
     crashLoop: crashLoopOf(app, [region], at)?.sentence,
     maintenance: region.maintenance && {

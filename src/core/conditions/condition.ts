@@ -45,7 +45,7 @@ export type Subject =
   | { readonly kind: "measurement-failed"; readonly rollout: RolloutNumber }
   | { readonly kind: "external-analysis-failed" }
   | { readonly kind: "history-unreadable" }
-  | { readonly kind: "awaiting-use"; readonly region: RegionName }
+  | { readonly kind: "awaiting-use"; readonly region: RegionName; readonly unverified?: readonly string[] }
   | { readonly kind: "sticky-address-shared" }
   // Traffic. `isIsolated`: only one client's requests fail, and they never worked.
   | { readonly kind: "requests-failing"; readonly region: RegionName; readonly isIsolated?: true }

@@ -78,7 +78,10 @@ export class UsageKeeper {
     const { record, assessment, progress, compared } = kept.latest
     kept.record = record
     this.#history.traffic.uses.setCompared(this.#ledger.app, region, compared)
-    this.#conditions.set({ kind: "awaiting-use", region }, progress)
+    this.#conditions.set(
+      { kind: "awaiting-use", region, unverified: progress?.unverified },
+      progress?.message,
+    )
     return assessment
   }
 

@@ -50,6 +50,9 @@ describe("a release that nobody has used", () => {
     expect(service.status).toMatch(
       /^Live\. .* 0 of 4 usual endpoints verified; not used yet: POST \/hooks\/pay, POST \/login, POST \/notes and 1 more\. No action/,
     )
+    expect(service.conditions).toMatchObject([
+      { unverified: ["POST /hooks/pay", "POST /login", "POST /notes", "GET /notes"] },
+    ])
     service.use(1, team, [save, list])
     service.use(1, [1], [signIn])
     expect(service.status).toContain(

@@ -1,7 +1,8 @@
 import { usageIn } from "../../core/analysis/verification.ts"
+import type { Condition } from "../../core/conditions/condition.ts"
 import { storable, withLoggedErrors, withReportedUse } from "../../core/judge/usage/update-record.ts"
 import { noUsage, type UsageRecord } from "../../core/judge/usage/usage-record.ts"
-import { verify } from "../../core/judge/usage/verify.ts"
+import { type Progress, verify } from "../../core/judge/usage/verify.ts"
 import type { Policy, RegionPolicy } from "../../core/model/policy.ts"
 import type { Duration } from "../../core/model/time.ts"
 import type { ReportedUse } from "../../core/responses/use.ts"
@@ -42,7 +43,7 @@ export class UsedService {
   respond: (commit: string, endpoint: string, client: number) => Outcome = () => 200
   /** The commit that gets all requests that are not diverted, while it has a weight. */
   canary: string | undefined
-  #progress: string | undefined
+  #progress: Progress | undefined
 
   get region(): Region {
     const region = this.world.region("prod")
@@ -50,11 +51,13 @@ export class UsedService {
     return region
   }
 
+  get conditions(): readonly Condition[] {
+    return this.#progress ? [{ kind: "awaiting-use", region: "prod", ...this.#progress }] : []
+  }
+
   get status(): string {
-    const message = this.#progress
-    const conditions =
-      message === undefined ? [] : [{ kind: "awaiting-use", region: "prod", message } as const]
-    const { name, sentence, action } = statusOf({ app: this.world.state, conditions, at: this.world.now })
+    const { conditions, world } = this
+    const { name, sentence, action } = statusOf({ app: world.state, conditions, at: world.now })
     return `${name}. ${sentence} ${action}`
   }
 

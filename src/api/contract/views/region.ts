@@ -117,6 +117,8 @@ export const RegionView = Type.Object({
   ),
   /** Describes a process that keeps crashing. */
   crashLoop: maybe(Type.String()),
+  /** The usual endpoints that the live release has not yet shown to work, writes first. */
+  unverified: maybe(Type.Array(Type.String())),
   /** The release that a rollback in progress returns to. */
   restoring: maybe(Type.String()),
   maintenance: maybe(

@@ -20,12 +20,15 @@ import { findingsIn, observedIn, type UsageFinding } from "./findings.ts"
 import { isComparedWith } from "./update-record.ts"
 import type { Trial, UsageRecord } from "./usage-record.ts"
 
+/** `message` names only the first few of the `unverified` endpoints. */
+export type Progress = { readonly message: string; readonly unverified: readonly string[] }
+
 export type Verified = {
   readonly record: UsageRecord
   /** Undefined unless a release is judged. */
   readonly assessment: UsageAssessment | undefined
-  /** Says which usual endpoints the judged release has yet to show to work; undefined if there is none. */
-  readonly progress: string | undefined
+  /** Undefined once the judged release has shown all usual endpoints to work. */
+  readonly progress: Progress | undefined
   /** The endpoints at which the judged release is still compared with the record. */
   readonly compared: readonly string[]
 }
@@ -146,7 +149,7 @@ function progressOf(
   compared: readonly string[],
   standings: ReadonlyMap<string, Standing>,
   now: Instant,
-): string | undefined {
+): Progress | undefined {
   const usual = Object.entries(endpoints)
     .filter(
       ([endpoint, known]) => isUsual(known) && (now - known.usedAt < usage.period || standings.has(endpoint)),
@@ -163,5 +166,6 @@ function progressOf(
     "not used yet": waiting.filter((endpoint) => !standings.has(endpoint)),
     "not used enough": waiting.filter((endpoint) => standings.has(endpoint)),
   }).flatMap(([label, names]) => (names.length > 0 ? `${label}: ${listOf(names)}` : []))
-  return [`${usual.length - waiting.length} of ${usual.length} usual endpoints verified`, ...lists].join("; ")
+  const verified = `${usual.length - waiting.length} of ${usual.length} usual endpoints verified`
+  return { message: [verified, ...lists].join("; "), unverified: waiting }
 }

@@ -119,6 +119,18 @@ it("halts without a lock until each finding is accepted, and takes the snapshot 
   expect(live()).toBe("b2")
 })
 
+it("says that a newer commit is on its way to a halted one", () => {
+  const { end, push, status } = trying({ regions: [regionOf("sandbox"), prod] })
+  end(tried("unchanged"))
+  end(tried("unknown", emptied))
+  expect(status().action).not.toContain("on its way")
+  push("c3")
+  expect(status()).toMatchObject({
+    name: "Halted",
+    action: expect.stringContaining("c300000 is on its way, and replaces this release"),
+  })
+})
+
 it("lets a newer commit replace a halted one", () => {
   const { end, push, live } = trying()
   end(tried("unknown", emptied))

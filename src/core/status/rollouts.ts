@@ -66,6 +66,7 @@ export function awaitingDecision(situation: Situation): readonly RolloutDescript
         return {
           ...describe(situation, rollout),
           action: (isHaltedByExploration(rollout) ? explorationAdvice : migrationAdvice)(app, rollout),
+          hint: replacementOf(app, rollout),
           announcement: stoppedRelease,
         }
       const commands = acceptable(app, decisionsAbout(rollout), at).map((one) => commandLine(app.app, one))
@@ -249,6 +250,16 @@ const startConditions = ({ conditions }: Situation, { number }: Rollout) =>
   ofKind(conditions, "start-failed", "instance-unhealthy", "instance-starting").filter(
     ({ rollout }) => rollout === number,
   )
+
+/** Building and exploring a fix takes minutes, in which its author must not think that it was overlooked. */
+function replacementOf(app: Application, { release }: Rollout): string | undefined {
+  const orderOf = (commit: string): number => app.releases[commit]?.order ?? 0
+  const newer =
+    app.commits.findLast(({ state }) => state.name === "building")?.id ??
+    unfinished(app).find((other) => !needsOperator(other) && orderOf(other.release) > orderOf(release))
+      ?.release
+  return newer && `${shortCommit(newer)} is on its way, and replaces this release if it passes.`
+}
 
 /** A release that waits behind one that is not becoming healthy is often its fix. */
 function waitingRelease(situation: Situation, rollout: Rollout): string | undefined {

@@ -14,7 +14,11 @@ const folder = (name: string, about: string, ...needs: readonly string[]): Menu 
 /** Everything that checks the product and is not a part of `npm test`. */
 export const suites: Menu = {
   extended: projects(["slow", "browser", "system"], "The slow, browser and system tests", "tests"),
-  ...folder("install", "Installation from a tarball and from git without root, then the demo and compare"),
+  ...folder(
+    "install",
+    "The demo and compare, installed from a tarball and from git without root",
+    "browsers",
+  ),
   ...folder("upgrade", "Two servers go from each released commit to this one and back, under traffic"),
   ...folder("guide", "Every command and output of the tutorial", "browsers"),
   ...folder("apps", "Ordinary applications, from init to a rollback", "apps"),

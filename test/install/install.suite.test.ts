@@ -43,35 +43,49 @@ async function committed(): Promise<string> {
   return `git+file://${repository}#${commit}`
 }
 
-it.each([
+/** Commits the tutorial's application from the package, breaks its form, and compares the two commits. */
+const comparison = `cp -R node_modules/immunity/examples/notes . && cd notes
+commit() { git add . && git -c user.name=Tester -c user.email=tester@example.com commit --quiet -m "$1"; }
+git init --quiet && commit "Add the application"
+sed -i 's/name="body"/name="text"/' pages.js && commit "Rename a field"
+../node_modules/.bin/immunity compare 2>&1; echo "exit code $?"`
+
+it.for([
   ["tarball", packed],
   ["git", committed],
-])("installs from %s into an empty folder without root, and runs the demo there", async (name, source) => {
-  const cwd = join(home, name)
-  mkdirSync(cwd)
-  const from = await source()
-  if (nobody) await run("chown", ["-R", `${nobody.uid}:${nobody.gid}`, home])
-  const output = async (file: string, ...args: readonly string[]): Promise<string> =>
-    (await run(file, args, { cwd, env, maxBuffer: 2 ** 26, ...nobody })).stdout
-  await output("npm", "install", "--no-audit", "--no-fund", from)
-  const program = join(cwd, "node_modules/.bin/immunity")
-  expect(realpathSync(program).startsWith(realpathSync(cwd) + sep), "the program is in its folder").toBe(true)
+] as const)(
+  "installs from %s without root, and runs the demo and compare",
+  async ([name, source], { skip }) => {
+    const cwd = join(home, name)
+    mkdirSync(cwd)
+    const from = await source()
+    if (nobody) await run("chown", ["-R", `${nobody.uid}:${nobody.gid}`, home])
+    const output = async (file: string, ...args: readonly string[]): Promise<string> =>
+      (await run(file, args, { cwd, env, maxBuffer: 2 ** 26, ...nobody })).stdout
+    await output("npm", "install", "--no-audit", "--no-fund", from)
+    const program = join(cwd, "node_modules/.bin/immunity")
+    expect(realpathSync(program).startsWith(realpathSync(cwd) + sep), "the program is in its folder").toBe(
+      true,
+    )
 
-  const { version, dependencies } = JSON.parse(readFileSync("package.json", "utf8"))
-  const tree = await output("npm", "ls", "--all")
-  for (const [library, wanted] of Object.entries(dependencies))
-    expect(tree).toContain(` ${library}@${wanted}`)
-  expect(tree).not.toContain(" vitest@")
-  expect(await output(program, "--version")).toContain(`${version}+${commit.slice(0, 7)}`)
-  expect(JSON.parse(await output(program, "schema")).properties.app.examples).toEqual(["shop"])
-  if ("executable" in findBrowser(env))
+    const { version, dependencies } = JSON.parse(readFileSync("package.json", "utf8"))
+    const tree = await output("npm", "ls", "--all")
+    for (const [library, wanted] of Object.entries(dependencies))
+      expect(tree).toContain(` ${library}@${wanted}`)
+    expect(tree).not.toContain(" vitest@")
+    expect(await output(program, "--version")).toContain(`${version}+${commit.slice(0, 7)}`)
+    expect(JSON.parse(await output(program, "schema")).properties.app.examples).toEqual(["shop"])
+
+    const demo = JSON.parse(await output(program, "demo", "--yes", "--json", "--port", "0"))
+    expect(demo).toMatchObject({
+      bad: { outcome: "rolled-back" },
+      traffic: { failedBySwitching: 0 },
+      leftovers: 0,
+    })
+    progress(`${name}: the demo served ${demo.traffic.requests} requests`)
+
+    skip("problem" in findBrowser(env), "there is no Chromium")
     expect(await output(program, "doctor", "--server", "http://127.0.0.1:0")).toMatch(/^healthy +browser/m)
-
-  const demo = JSON.parse(await output(program, "demo", "--yes", "--json", "--port", "0"))
-  expect(demo).toMatchObject({
-    bad: { outcome: "rolled-back" },
-    traffic: { failedBySwitching: 0 },
-    leftovers: 0,
-  })
-  progress(`${name}: the demo served ${demo.traffic.requests} requests`)
-})
+    expect(await output("sh", "-c", comparison)).toMatch(/^Value not saved: on \/notes.*exit code 5\n$/ms)
+  },
+)

@@ -79,7 +79,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The database disk is full: new builds and rollouts are paused"
-          description: "Free some space, then restart the control plane"
+          description: "Free some space; builds and rollouts then continue by themselves"
       - alert: ImmunityServerDiskFull
         expr: min by (server) (immunity_server_disk_free_bytes) < 1073741824
         for: 10m

@@ -281,7 +281,7 @@ tests.NAME.timeout:
 tests.NAME.in:
   about: Runs the test in the release's image, on Kubernetes or with `build.dockerfile`.
   otherwise: the test runs on the server, in the files of the build
-  see: platforms/containers.md#an-ordinary-dockerfile
+  see: platforms/containers.md#tests
   example: job
 
 browser:

@@ -30,9 +30,6 @@ const here = ({ dir, engine, registry }: Place): Readonly<Record<string, string>
   "/run/podman/podman.sock": engine.socket,
 })
 
-/** These install and start this very test. */
-const isThisTest = (commands: string): boolean => commands.startsWith("scripts/setup.sh kubernetes")
-
 /** Objects of a reader's cluster before a step: a Deployment, and the remains of a lost agent. */
 function preparations({ dir, cluster }: Place): Readonly<Record<string, () => Promise<void>>> {
   const apply = (object: object) =>
@@ -139,7 +136,7 @@ async function follow(place: Place): Promise<void> {
     },
   })
   try {
-    await shell.follow(stepsOf(readFileSync(page, "utf8")).filter(({ commands }) => !isThisTest(commands)))
+    await shell.follow(stepsOf(readFileSync(page, "utf8")))
   } finally {
     shell.end()
   }

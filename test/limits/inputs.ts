@@ -133,7 +133,7 @@ const commands: readonly Input[] = [
     },
   },
   {
-    name: "keys of a configuration in one order",
+    name: "keys of a configuration in one request",
     unit: "",
     usual: 5,
     max: maxima.changes,
@@ -223,7 +223,7 @@ const commands: readonly Input[] = [
       }),
   },
   {
-    name: "the body of a forge's webhook",
+    name: "the body of a Git host's webhook",
     unit: "bytes",
     usual: 10_000,
     max: maxima.webhookBytes,

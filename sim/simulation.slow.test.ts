@@ -12,6 +12,13 @@ describe("the simulation", () => {
     expect(found.faults).toBeGreaterThan(3_000)
   })
 
+  it.each([
+    ["shared harm, late faults and outages", "--history"],
+    ["the file that init writes", "--defaults"],
+  ])("breaks no promise in 10 seeds with %s", async (_, flag) => {
+    expect(await simulate(flag, "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
+  })
+
   it.each(readdirSync("sim/corpus"))("breaks no promise any more in the story of %s", async (story) => {
     const replay = ["sim/main.ts", "--replay", join("sim/corpus", story)]
     const { stdout } = await promisify(execFile)(process.execPath, replay)

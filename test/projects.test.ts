@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
+import { suites } from "../scripts/suites.ts"
 
 /** Ways to reach a system program or root that the restricted PATH of `npm test` does not block. */
 const signsOfSystemTest: Readonly<Record<string, RegExp>> = {
@@ -27,6 +28,11 @@ describe("the name of a test file", () => {
   it("ends in .browser.test.ts if it starts Chromium, which must not run beside containers", () => {
     const system = files.filter((file) => file.endsWith(".system.test.ts"))
     expect(system.filter((file) => /support\/browser\.ts|playwright-core/.test(read(file)))).toEqual([])
+  })
+
+  it("puts it in a suite that npm run suite lists", () => {
+    const folders = files.filter((file) => file.endsWith(".suite.test.ts")).map((file) => file.split("/")[1])
+    expect(Object.keys(suites)).toEqual(expect.arrayContaining(folders))
   })
 
   it.each([

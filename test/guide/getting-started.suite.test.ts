@@ -1,5 +1,4 @@
-import { execFileSync } from "node:child_process"
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { it, onTestFinished } from "vitest"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
@@ -9,29 +8,14 @@ import { stepsOf } from "./read-page.ts"
 it("the commands of docs/start/getting-started.md print what the page shows", async () => {
   const dir = temporaryFolder("immunity-guide")
   onTestFinished(() => removeFolder(dir))
-  const shell = new PageShell({ dir, env: readerEnvironment(dir) })
+  const here = { "~/immunity": resolve("."), "~/notes": join(dir, "notes") }
+  const shell = new PageShell({ dir, env: readerEnvironment(dir), here })
   onTestFinished(() => shell.end())
   await shell.follow(stepsOf(readFileSync("docs/start/getting-started.md", "utf8")))
 })
 
-/** Replaces the clone of the page by the published package, since not every machine can reach its Git host. */
-function mirrorOf(dir: string, name: string): string {
-  const folder = join(dir, "git-host", name)
-  mkdirSync(folder, { recursive: true })
-  const run = (program: string, ...args: readonly string[]) =>
-    execFileSync(program, args, { cwd: folder, encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).trim()
-  const packed = run("npm", "pack", `${name}@14.1.1`, "--silent")
-  run("tar", "-x", "-f", packed, "--strip-components=1")
-  rmSync(join(folder, packed))
-  run("git", "init", "--quiet", "--initial-branch=master")
-  run("git", "add", "--all")
-  run("git", "-c", "user.name=Ana", "-c", "user.email=ana@example.com", "commit", "--quiet", "-m", "Release")
-  return join(dir, "git-host/")
-}
-
 /** The environment of a reader, with `immunity` on the PATH and an identity for git. */
 function readerEnvironment(dir: string): NodeJS.ProcessEnv {
-  const gitHost = mirrorOf(dir, "http-server")
   const programs = join(dir, "bin")
   mkdirSync(programs)
   writeFileSync(join(programs, "immunity"), `#!/bin/sh\nexec '${resolve("bin/immunity")}' "$@"\n`, {
@@ -48,8 +32,5 @@ function readerEnvironment(dir: string): NodeJS.ProcessEnv {
         [`GIT_${role}_EMAIL`, `${name.toLowerCase()}@example.com`],
       ]),
     ),
-    GIT_CONFIG_COUNT: "1",
-    GIT_CONFIG_KEY_0: `url.${gitHost}.insteadOf`,
-    GIT_CONFIG_VALUE_0: "https://github.com/http-party/",
   }
 }

@@ -57,6 +57,8 @@ if (values.json)
     `${JSON.stringify({ set: values.set.split("/").at(-1), cases: labels.length, policies: scores })}\n`,
   )
 else process.stdout.write(`${tableOf(scores)}\n`)
+// A case that crashed or timed out counts as neither a false rollback nor a detection, so the scores are void.
+if (Object.values(scores).some(({ failed }) => failed > 0)) process.exitCode = 1
 
 function whole(text: string): number {
   const number = Number(text)

@@ -9,7 +9,7 @@ import { sleep } from "../../src/testing/wait.ts"
 import { type Cluster, git } from "../support/cluster.ts"
 import { progress } from "../support/steps.ts"
 
-const rolloutTimeoutMs = 30 * 60_000
+const rolloutTimeoutMs = 60 * 60_000
 
 /** A repository, and the commands that its developer runs in it. */
 export class Project {

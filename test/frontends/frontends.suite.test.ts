@@ -1,5 +1,5 @@
 // Releases Vite and Next.js applications and the shops of `shops/` while Chromium uses them; `--only vite-shop`
-// runs one. `--window 1m` shortens the first two. With `--skew-protection none`, the run must fail.
+// runs one. `--window 30s` shortens the first two. With `--skew-protection none`, the run must fail.
 
 import { deepEqual, equal, ok } from "node:assert/strict"
 import type { Browser } from "playwright-core"
@@ -18,8 +18,8 @@ import { Tab } from "./tab.ts"
 /** The version that a new visitor saw, or the error. */
 type Load = { readonly version?: string; readonly error?: string }
 
-/** The window is fixed, because one that ends with sufficient evidence leaves no time for 200 loads. */
-const options = { window: suiteOption("window") ?? "6m", skewProtection: suiteOption("skew-protection") }
+/** The window is fixed, so that it does not end as soon as the evidence suffices. */
+const options = { window: suiteOption("window") ?? "2m", skewProtection: suiteOption("skew-protection") }
 const minLoads = suiteOption("window") === undefined ? 200 : 20
 const cluster = await clusterForTests(0, () => "")
 let browser: Browser
@@ -95,6 +95,14 @@ async function releaseUnderLoad(site: Site, loads: Load[]): Promise<RolloutView>
       if (isSplit || load.error !== undefined) loads.push(load)
     }
   })
+  // A slow machine loads fewer pages within the window, so the rollout may not advance before there are enough.
+  const keepSplit = async (): Promise<void> => {
+    while (!isSplit && !isDone) await sleep(200)
+    await site.immunity("pause", site.name, "--reason", "too few page loads")
+    while (loads.length < minLoads && !isDone) await sleep(200)
+    await site.immunity("resume", site.name, "--reason", "enough page loads")
+  }
+  const helpers = Promise.all([...visitors, keepSplit()])
   try {
     const view = await site.follow(site.release({ version: "v2" }), (update) => {
       const { region, phase, weight } = update.summary
@@ -109,7 +117,7 @@ async function releaseUnderLoad(site: Site, loads: Load[]): Promise<RolloutView>
     return view
   } finally {
     isDone = true
-    await Promise.all(visitors)
+    await helpers
   }
 }
 

@@ -59,7 +59,8 @@ describe.skipIf(noBrowser !== undefined)("an on-call engineer in Chromium", () =
     await scenario.approve(bad)
     await scenario.rollout(bad, "rolled-back")
     scenario.stopLoad()
-    await withinClicks(2, findFailingEndpoint)
+    // One click names the endpoint. Its chart takes one more, or two if another finding is listed first.
+    await withinClicks(3, findFailingEndpoint)
   })
 
   it("copies the incident report", () => withinClicks(2, copyReport))

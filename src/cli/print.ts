@@ -135,7 +135,7 @@ export function printRollout(
   const actions = view.suggested ?? view.actions
   if (actions.length > 0)
     line(
-      `  next     ${actions.map((action) => `immunity ${action} ${view.app}#${summary.number}`).join("   |   ")}`,
+      `  possible ${actions.map((action) => `immunity ${action} ${view.app}#${summary.number}`).join("   |   ")}`,
     )
 }
 

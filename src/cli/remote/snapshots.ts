@@ -1,5 +1,6 @@
 import type { Command } from "commander"
 import type { AppView, SnapshotsView } from "../../api/contract/views.ts"
+import { joinSentences } from "../../core/status/description.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print } from "../../lib/terminal.ts"
 import { consent } from "../consent.ts"
@@ -18,7 +19,7 @@ export function addSnapshots(program: Command): void {
       const view = await read(options, appName(name))
       print(options, view, () => {
         for (const { id, region, occasion, databases, bytes, expiresAt } of view.snapshots) {
-          const size = `${(bytes / 1024 ** 2).toFixed(1)} MB`
+          const size = `${(Math.ceil((10 * bytes) / 1024 ** 2) / 10).toFixed(1)} MB`
           const expiry = new Date(expiresAt).toISOString().slice(0, 10)
           line(`${id}  ${region}  ${occasion}  ${databases.join(", ")}  ${size}  kept until ${expiry}`)
         }
@@ -58,7 +59,11 @@ export async function restoreSnapshot(
   const { state = "running", sentence = "" } = view.restore ?? {}
   print(options, view, () => {
     line(sentence, state === "failed" ? "bad" : "none")
-    if (status) line(`${status.sentence} ${status.todo}`)
+    if (status) line(joinSentences([status.sentence, status.todo]))
+    if (status && state === "succeeded")
+      line(
+        "If a migration did the damage, correct it before you unlock: the next release would run it again.",
+      )
   })
   process.exitCode = { running: exit.running, succeeded: exit.ok, failed: exit.badEnd }[state]
 }

@@ -98,9 +98,9 @@ async function releaseUnderLoad(site: Site, loads: Load[]): Promise<RolloutView>
   // A slow machine loads fewer pages within the window, so the rollout may not advance before there are enough.
   const keepSplit = async (): Promise<void> => {
     while (!isSplit && !isDone) await sleep(200)
-    await site.immunity("pause", site.name, "--reason", "too few page loads")
+    await site.immunity("pause", site.name, "--reason", "too few page loads", "--yes")
     while (loads.length < minLoads && !isDone) await sleep(200)
-    await site.immunity("resume", site.name, "--reason", "enough page loads")
+    await site.immunity("resume", site.name, "--reason", "enough page loads", "--yes")
   }
   const helpers = Promise.all([...visitors, keepSplit()])
   try {

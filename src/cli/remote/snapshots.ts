@@ -1,6 +1,5 @@
 import type { Command } from "commander"
 import type { AppView, SnapshotsView } from "../../api/contract/views.ts"
-import { joinSentences } from "../../core/status/description.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print } from "../../lib/terminal.ts"
 import { consent } from "../consent.ts"
@@ -59,7 +58,7 @@ export async function restoreSnapshot(
   const { state = "running", sentence = "" } = view.restore ?? {}
   print(options, view, () => {
     line(sentence, state === "failed" ? "bad" : "none")
-    if (status) line(joinSentences([status.sentence, status.todo]))
+    if (status) for (const text of [status.sentence, status.todo]) line(text)
     if (status && state === "succeeded")
       line(
         "If a migration did the damage, correct it before you unlock: the next release would run it again.",

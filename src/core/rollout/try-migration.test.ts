@@ -120,7 +120,7 @@ it("halts without a lock until each finding is accepted, and takes the snapshot 
 })
 
 it("says that a newer commit is on its way to a halted one", () => {
-  const { end, push, status } = trying({ regions: [regionOf("sandbox"), prod] })
+  const { end, push, status } = trying({ regions: [regionOf("sandbox", {}), prod] })
   end(tried("unchanged"))
   end(tried("unknown", emptied))
   expect(status().action).not.toContain("on its way")

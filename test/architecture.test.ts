@@ -4,7 +4,7 @@ import { dirname, join, resolve } from "node:path"
 import { expect, it } from "vitest"
 import { testFolder } from "../src/testing/folders.ts"
 
-// `check:layers` applies these rules to the real source.
+// `npm run check` applies these rules to the real source.
 it("the rules for layers find a forbidden import", () => {
   const folder = testFolder()
   const files = {

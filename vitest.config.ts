@@ -45,13 +45,18 @@ const alone = (position: number, maxWorkers = 1): Options => ({
   hookTimeout: 0,
 })
 
-/** Starts static checks and end-to-end tests first: a long one at the end would leave other cores idle. */
+/** Files that take many minutes, and then the other long ones. Without a cache, Vitest goes by size. */
+const longest = [
+  /\/(kill-control-plane|migration-trial|snapshots|late-fault|incident-replay|few-users|isolation)\./,
+  /\/(test\/(static-checks|e2e|faults)|sim|init\/trial)\b/,
+]
+
+/** A long file at the end would leave the other workers idle. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isLong = ({ moduleId }: TestSpecification) =>
-      /\/(test\/(static-checks|e2e|faults)|sim)\b/.test(moduleId)
-    const sorted = await super.sort(files)
-    return [...sorted.filter(isLong), ...sorted.filter((file) => !isLong(file))]
+    const rankOf = ({ moduleId }: TestSpecification): number =>
+      [...longest, /./].findIndex((pattern) => pattern.test(moduleId))
+    return (await super.sort(files)).toSorted((a, b) => rankOf(a) - rankOf(b))
   }
 }
 

@@ -36,6 +36,7 @@ export const suites: Menu = {
   ...folder("aws", "Rollouts and faults on an emulator of AWS that enforces the IAM policy", "aws"),
   ...folder("image", "The images, in one container and with Compose", "image"),
   ...folder("release", "The checksums and versions of the files that npm run release writes", "release"),
+  replay: { about: "Every incident case has its recorded outcome", run: ["bench/replay/main.ts"] },
   simulator: { about: "The engine on a virtual clock, with random faults", run: ["sim/main.ts"] },
   enumerate: { about: "The same, with a fault at every step of a few rollouts", run: ["sim/enumerate.ts"] },
   mutants: { about: "Bugs are planted in the engine, for the simulator to find", run: ["sim/mutants.ts"] },

@@ -11,9 +11,11 @@ const remedy =
   "Compare a changed case over several seeds, as bench/incidents/README.md describes. " +
   "If the change is intended, run `npm run bench -- replay --update` and explain it in the commit"
 
-describe("the replay of the incident benchmark", { timeout: 30 * 60_000 }, () => {
-  it.each(Object.entries(sets))("has the recorded outcomes for the set %s", async (_, { cases }) => {
-    const rows = await replayAll(cases.map(taskOf), availableParallelism())
+// All cases take half an hour of CPU time. The suite `replay` compares them.
+describe("the replay of the incident benchmark", () => {
+  it.each(Object.entries(sets))("has the recorded outcome for every fourth case of %s", async (_, set) => {
+    const sample = set.cases.filter((_, index) => index % 4 === 0)
+    const rows = await replayAll(sample.map(taskOf), availableParallelism())
     expect(changedOutcomes(rows), remedy).toEqual([])
   })
 

@@ -6,7 +6,7 @@ import { Findings, forTests } from "./campaign/stage/result.ts"
 vi.setConfig({ testTimeout: 10 * slowMinute })
 
 describe("the control plane is killed at every persisted step", () => {
-  it("of a good and a bad rollout: no request fails, the outcomes are unchanged, and nothing leaks", async () => {
+  it("of a bad rollout: no request fails, it is rolled back, and nothing leaks", async () => {
     const findings = new Findings()
     await killAtEveryStep(findings, forTests, { appends: 1, commands: 0 })
     const result = findings.result()

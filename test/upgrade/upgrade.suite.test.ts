@@ -8,13 +8,13 @@ import { progress, step } from "../support/steps.ts"
 import { suiteOption } from "../support/suite-options.ts"
 import { Installation } from "./installation.ts"
 
-// Flags: --from COMMIT, and --rate 50 in requests per second.
+// Flags: --from COMMIT,COMMIT, and --rate 50 in requests per second.
 
 /** Add the commit of every release. */
 const released = ["9769001", "73b371d", "a87d8e2", "42252ea"]
-const chosen = suiteOption("from")
+const chosen = suiteOption("from")?.split(",")
 
-it.for(chosen === undefined ? [...released, ...lastPublished()] : [chosen])(
+it.for(chosen ?? [...released, ...lastPublished()])(
   "upgrades two servers from %s part by part under load, and downgrades them again",
   async (from, { skip }) => {
     skip(

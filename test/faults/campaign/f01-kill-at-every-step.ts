@@ -28,7 +28,7 @@ const aroundCommands = (start: number): string | undefined => {
 
 /**
  * F1: kill -9 of the control plane at every persisted step of a good and a bad rollout, and around every
- * command to the agent. One pass kills twice at each step.
+ * command to the agent. One pass kills twice at each step. A quick run has only the bad rollout.
  */
 export async function killAtEveryStep(
   findings: Findings,
@@ -74,7 +74,8 @@ async function onePass(
     const watch = new RecoveryWatch(trial, cluster.plane)
     cluster.kill()
     try {
-      await cluster.climb(cluster.commit("good", "none"), "succeeded", cluster.plane, patience)
+      if (!scale.quick)
+        await cluster.climb(cluster.commit("good", "none"), "succeeded", cluster.plane, patience)
       await cluster.climb(cluster.commit("bad", "errors"), "rolled-back", cluster.plane, patience)
     } finally {
       cluster.serve()

@@ -89,6 +89,14 @@ describe("a fault that begins after the rollout", () => {
     expect(outcomeOf(service)).toEqual(rolledBack)
   })
 
+  it("does not count as over because the only user was moved to the kept release", () => {
+    const service = failIn(afterRollout())
+    Object.assign(service, { sticksTo: "a1", requestsPerSecond: 1 })
+    service.run(10 * minute, () => service.weightOf("a1") > 0)
+    service.run(10 * minute, () => service.weightOf("a1") === 0)
+    expect(statusText(service)).toMatch(/^Degraded\. .*To roll it back now, run: immunity rollback/)
+  })
+
   it("is left alone after the watch, and without one", () => {
     for (const watch of [minute, undefined]) {
       const service = failIn(afterRollout(watchedPolicy({}, { watch })))

@@ -58,6 +58,8 @@ export class WatchedService {
   /** By the first two characters of a release's commit. */
   behaviour: (commit: string) => Behaviour = () => ({})
   requestsPerSecond = 20
+  /** The commit that gets all requests while it has a weight, as it may with a single sticky client. */
+  sticksTo: string | undefined
   /** The usual latencies, as probabilities. */
   latency: Histogram = [
     [96, 0.5],
@@ -131,7 +133,11 @@ export class WatchedService {
   }
 
   #serve(from: Instant, to: Instant): Period {
-    const pools = Object.entries(this.region.weights).flatMap(([pool, weight]) => {
+    const weights = Object.entries(this.region.weights)
+    const sticky = weights.find(
+      ([pool, weight]) => weight > 0 && this.#commitOf(Number(pool)) === this.sticksTo,
+    )
+    const pools = (sticky ? [[sticky[0], 100] as const] : weights).flatMap(([pool, weight]) => {
       const { errors = 0, slowdown = 1 } = this.behaviour(this.#commitOf(Number(pool)))
       const expected = (this.requestsPerSecond * (to - from) * weight) / 100_000
       const shift = Math.round(bucketsPerOctave * Math.log2(slowdown))

@@ -47,7 +47,8 @@ export function assess(watch: Watch, history: RegionHistory, now: Instant): Asse
   const outage = servesDespiteProbes(watch, recent, expected) ? undefined : outageOf(watch, expected, now)
   const found = outage ?? firstOf(candidates, symptomOf) ?? leakIn(records, watch)
   const symptom = found && withOnset(found, history.stored ?? [])
-  const trend = trendIn(watch, recent, now)
+  // The trend of a release that is down shows whether the kept one serves well.
+  const trend = trendIn(watch, watch.isRollingOut || outage ? recent : withoutKeptPool(recent, watch), now)
   if (!watch.isRollingOut) return { symptom, trend }
   const hint = symptom ? undefined : firstOf(candidates, hintOf)
   return {
@@ -127,6 +128,15 @@ const outageOf = ({ outage }: Watch, expected: Level | undefined, now: Instant):
         rate: 1,
         window: shortestWindow,
       }
+
+/** An experiment may move every client to the kept release, whose requests do not show that this one has recovered. */
+function withoutKeptPool(recent: Recent, { rollout, previous }: Watch): Recent {
+  const periods = recent.periods.flatMap((period) => {
+    const all = period.pools[previous] ? period.pools[rollout] : period.all
+    return all ? [{ ...period, all }] : []
+  })
+  return { ...recent, periods }
+}
 
 /** A leak never counts as over, because a restart only hides it. */
 function trendIn(watch: Watch, recent: Recent, now: Instant): Trend | undefined {

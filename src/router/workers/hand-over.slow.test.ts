@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
+import { rmSync } from "node:fs"
 import { Agent, request } from "node:http"
 import { type AddressInfo, createServer, type Server } from "node:net"
 import { join } from "node:path"
@@ -31,7 +32,7 @@ async function supervised(isShared = false) {
   })
   const pid = () => until("the router", async () => (await state().catch(() => undefined))?.pid)
   await pid()
-  return { address, control, pid }
+  return { address, control, pid, supervisor: loop }
 }
 
 const descriptorOf = (server: Server): number =>
@@ -74,6 +75,25 @@ describe("a router that hands over", () => {
     await Promise.all(clients)
     keepAlive.destroy()
     expect(failures).toEqual([])
+  })
+
+  it("keeps serving while the socket of its dying main process still accepts connections", async () => {
+    const { address, control, pid, supervisor } = await supervised()
+    const routes = [routeTo([pool("r1", 100, await named("old"))], { listen: address })]
+    await call(control, "PUT", "/table", { app: "papi", epoch: 1, generation: 1, routes })
+    const main = await pid()
+    supervisor.kill("SIGSTOP")
+    rmSync(control)
+    let probes = 0
+    const dying = createServer((socket) => {
+      probes += 1
+      socket.destroy()
+    })
+    await once(dying.listen(control), "listening")
+    onTestFinished(() => void dying.close())
+    process.kill(main, "SIGKILL")
+    await expect.poll(() => probes).toBeGreaterThan(1)
+    expect((await fetchFrom(address)).status).toBe(200)
   })
 
   it("finishes a request that outlives it, and releases no instance meanwhile", async () => {

@@ -1,9 +1,9 @@
 /** One of several processes that carry a router's traffic, controlled by the main process. */
 
 import cluster from "node:cluster"
+import { get } from "node:http"
 import { setTimeout as sleep } from "node:timers/promises"
 import { errorText } from "../../lib/error-text.ts"
-import { isListening } from "../../lib/is-listening.ts"
 import { RpcError } from "../../protocol/errors.ts"
 import { logToStdout } from "../log.ts"
 import { createDataPlane } from "./create-data-plane.ts"
@@ -105,8 +105,17 @@ process.on("disconnect", () => {
 
 /** Serves the last table until a new router responds, because only that router can receive updates. */
 async function outlive(serving: LocalDataPlane, successor: string, maxMs: number): Promise<void> {
-  const deadline = performance.now() + maxMs
-  while (performance.now() < deadline && !(await isListening(successor))) await sleep(20)
+  const deadline = AbortSignal.timeout(maxMs)
+  while (!deadline.aborted && !(await responds(successor, deadline))) await sleep(20)
   // Half of the time is for idle clients, the rest for their last requests.
   await serving.drain(false, maxMs / 2)
 }
+
+/** A connection proves nothing: on a busy machine, a dying main process still accepts one after its channel has closed. */
+const responds = (socketPath: string, signal: AbortSignal): Promise<boolean> =>
+  new Promise((resolve) => {
+    get({ socketPath, signal, agent: false }, (response) => {
+      response.resume()
+      resolve(true)
+    }).on("error", () => resolve(false))
+  })

@@ -55,7 +55,8 @@ if (flaw === "goodbye") {
     let asked = 0
     socket.on("data", () => {
       asked += 1
-      if (asked > 1 && Math.random() < 0.2) socket.destroy()
+      // Well below the 20% of requests that the router retries at once, which a burst would otherwise exceed.
+      if (asked > 1 && Math.random() < 0.05) socket.destroy()
     })
   })
 } else server.keepAliveTimeout = 60_000

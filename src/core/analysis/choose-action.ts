@@ -3,6 +3,8 @@ import { actionFor } from "../decision/decide-action.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { errorVerdict, escapeFailingBaseline } from "../rollout/failing-baseline.ts"
 import { cannotRollBack } from "../rollout/hold.ts"
+import { web } from "../state/process-types.ts"
+import { stableAfter } from "../state/restarts.ts"
 import type { Decision } from "../state/rollout.ts"
 import { enoughEvidence } from "../state/rollout.ts"
 import { isExperimenting } from "../state/suspicion.ts"
@@ -79,13 +81,15 @@ const decisionOf = (
 
 /**
  * Evidence without monitoring: repeated crashes, or most instances failing probes or connections. If the old
- * pool fails equally, a machine may be lost, so the release is not flagged.
+ * pool fails too, a machine or the database may be lost, so the release is not flagged.
  */
 function describeFailingInstances(
   draft: Draft,
   { rollout, fact: { refusing = [] } }: Check,
 ): string | undefined {
-  if (rollout.crashes >= 2)
+  const baselineCrash = draft.rollout(rollout.from ?? 0)?.restarts?.[web]
+  const crashesAlone = !baselineCrash || draft.at - baselineCrash.at >= stableAfter
+  if (rollout.crashes >= 2 && crashesAlone)
     return `its instances crashed ${rollout.crashes} times${rollout.crashed === undefined ? "" : `: ${rollout.crashed}`}`
   const instances = Object.values(draft.region(rollout.region)?.instances ?? {}).filter(
     ({ retired, process }) => !retired && process === undefined,

@@ -59,3 +59,17 @@ describe.each([
     expect(world.instances("prod")).toContainEqual(expect.objectContaining({ release: fix, state: "ready" }))
   })
 })
+
+it.each([
+  ["held if the previous release has just crashed too", [1, 2], "holding"],
+  ["rolled back if it crashes alone", [2], "aborting"],
+])("a release without measurements that has crashed twice is %s", (_, pools, phase) => {
+  const world = served(policy)
+  world.push("b2", policy)
+  world.settle()
+  outage(world, crash, [2], 2)
+  outage(world, crash, pools, 1)
+  world.evaluate([verdict("nodata", true)])
+  expect(world.state.rollouts[2]?.crashes).toBeGreaterThanOrEqual(2)
+  expect(phaseOf(world)?.name).toBe(phase)
+})

@@ -4,9 +4,11 @@ import { rmSync } from "node:fs"
 import { Agent, request } from "node:http"
 import { type AddressInfo, createServer, type Server } from "node:net"
 import { join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { testFolder } from "../../testing/folders.ts"
 import { until } from "../../testing/wait.ts"
+import { defaultLimits } from "../proxy/limits.ts"
 import { call, fetchFrom, instance, named, pool, routeTo, type SeenState } from "../router.fixture.ts"
 
 /** Restarts the router whenever it ends, and keeps its listening socket meanwhile, as systemd does. */
@@ -93,6 +95,17 @@ describe("a router that hands over", () => {
     onTestFinished(() => void dying.close())
     process.kill(main, "SIGKILL")
     await expect.poll(() => probes).toBeGreaterThan(1)
+    expect((await fetchFrom(address)).status).toBe(200)
+  })
+
+  it("keeps serving while the next router takes longer to start than a drain may last", async () => {
+    const { address, control, pid, supervisor } = await supervised()
+    const routes = [routeTo([pool("r1", 100, await named("old"))], { listen: address })]
+    await call(control, "PUT", "/table", { app: "papi", epoch: 1, generation: 1, routes })
+    const main = await pid()
+    supervisor.kill("SIGSTOP")
+    process.kill(main, "SIGKILL")
+    await sleep(defaultLimits.drain + 2_000)
     expect((await fetchFrom(address)).status).toBe(200)
   })
 

@@ -103,12 +103,15 @@ process.on("disconnect", () => {
   void outlive(dataPlane, begun.successor, begun.limits.drain).then(() => process.exit(0))
 })
 
+/** A saturated machine needs tens of seconds to start a router. The limit ends the workers of one that was stopped. */
+const successorWaitMs = 60_000
+
 /** Serves the last table until a new router responds, because only that router can receive updates. */
-async function outlive(serving: LocalDataPlane, successor: string, maxMs: number): Promise<void> {
-  const deadline = AbortSignal.timeout(maxMs)
+async function outlive(serving: LocalDataPlane, successor: string, drainMs: number): Promise<void> {
+  const deadline = AbortSignal.timeout(successorWaitMs)
   while (!deadline.aborted && !(await responds(successor, deadline))) await sleep(20)
   // Half of the time is for idle clients, the rest for their last requests.
-  await serving.drain(false, maxMs / 2)
+  await serving.drain(false, drainMs / 2)
 }
 
 /** A connection proves nothing: on a busy machine, a dying main process still accepts one after its channel has closed. */

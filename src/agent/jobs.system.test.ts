@@ -218,7 +218,7 @@ describe("builds and tests", () => {
       timeout: 1_000,
     })
     expect(because(await end(id))).toContain(
-      "the build timed out after 1s; increase build.timeout if it needs longer",
+      "the build timed out after 1s; increase build.timeout if it needs longer, or start Immunity with --job-priority normal",
     )
     if (namespaces) expect(sleepers("4711")).toEqual([])
   })

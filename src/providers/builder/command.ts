@@ -10,6 +10,10 @@ type CommandResult = { readonly output: string } | { readonly failed: string }
 /** The earliest date that ZIP files, such as wheels and JARs, can store in every time zone. */
 const zipEpoch = Date.UTC(1980, 0, 2)
 
+export const describeTimeout = (step: string, { timeout, priority }: BuildSpec): string =>
+  `${step} timed out after ${timeout / 1_000}s; increase build.timeout if it needs longer` +
+  (priority === "low" ? ", or start Immunity with --job-priority normal if the server is busy" : "")
+
 /** Runs the build's command, confined; returns the real path of its output, or why there is none. */
 export async function runCommand(
   parts: CommandParts,
@@ -43,10 +47,7 @@ export async function runCommand(
       log,
       signal,
     )
-    if (outcome.kind === "timed-out")
-      return {
-        failed: `the build timed out after ${spec.timeout / 1_000}s; increase build.timeout if it needs longer`,
-      }
+    if (outcome.kind === "timed-out") return { failed: describeTimeout("the build", spec) }
     if (outcome.kind === "killed") return { failed: `the build was killed by ${outcome.signal}` }
     if (outcome.code !== 0) return { failed: `the build failed with exit code ${outcome.code}` }
   }

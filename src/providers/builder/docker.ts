@@ -9,7 +9,7 @@ import type { Clock } from "../../ports/clock.ts"
 import type { Images } from "../../ports/containers.ts"
 import type { Provenance, Provenances } from "../../ports/provenance.ts"
 import type { ImageRegistry } from "../../ports/registry.ts"
-import { type CommandParts, runCommand } from "./command.ts"
+import { type CommandParts, describeTimeout, runCommand } from "./command.ts"
 import { writeSiteDockerfile } from "./site-dockerfile.ts"
 
 export type DockerBuilderParts = CommandParts & {
@@ -33,11 +33,7 @@ export function dockerBuilder(parts: DockerBuilderParts): Builder {
       try {
         return await image(parts, spec, ran.output, log, AbortSignal.any([signal, timeout]))
       } catch (error) {
-        if (timeout.aborted)
-          return {
-            kind: "failed",
-            because: `the image build timed out after ${spec.timeout / 1_000}s; increase build.timeout if it needs longer`,
-          }
+        if (timeout.aborted) return { kind: "failed", because: describeTimeout("the image build", spec) }
         return { kind: "failed", because: errorText(error) }
       }
     },

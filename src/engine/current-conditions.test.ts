@@ -4,7 +4,7 @@ import type { Application } from "../core/state/application.ts"
 import { served } from "../testing/core-scenarios.ts"
 import { recordServerConditions } from "./cluster/cluster-conditions.ts"
 import { ConditionSet } from "./condition-set.ts"
-import { withoutConsequences } from "./current-conditions.ts"
+import { currentConditions, withoutConsequences } from "./current-conditions.ts"
 
 const agents = new Map([
   ["local", { instancesOnly: false }],
@@ -37,4 +37,22 @@ it("does not report a command that only the kill switch stopped", () => {
   expect(withoutConsequences([{ kind: "job-blocked", job: "j", message: "set", suspended: true }])).toEqual(
     [],
   )
+})
+
+it("unpacks nothing for an application without conditions, because lists ask about every application", () => {
+  const unpacked: string[] = []
+  const loop = {
+    conditions: new ConditionSet(),
+    isClusterUneventful: true,
+    ledger: { peek: () => unpacked.push("state") },
+    get cluster() {
+      unpacked.push("cluster")
+      return { servers: new Map(), problems: {} }
+    },
+  }
+  const parts = { clock: { now: () => 0 }, killed: () => false }
+  const shared = { parts, leases: {}, budget: { slower: () => undefined } }
+  const userErrors = { of: () => new Map() }
+  expect(currentConditions("papi", loop as never, shared as never, userErrors as never)).toEqual([])
+  expect(unpacked).toEqual([])
 })

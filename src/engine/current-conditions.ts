@@ -24,15 +24,15 @@ export function currentConditions(
   const now = shared.parts.clock.now()
   const controlPlane = controlPlaneConditions(shared, loop, now)
   if (!loop) return controlPlane
-  // Each access unpacks the view of an idle application.
-  const { cluster } = loop
   const recorded = withoutConsequences(loop.conditions.all)
   const routers = ofKind(recorded, "router-degraded", "routes-unknown")
+  const known = [...recorded, ...controlPlane, ...errorConditions(app, loop, userErrors)]
+  if (routers.length === 0 && loop.isClusterUneventful) return known
+  // Each access unpacks the view of an idle application.
+  const { cluster } = loop
   const probes = probeConditions(app, cluster, () => loop.ledger.peek(), now)
   return [
-    ...recorded,
-    ...controlPlane,
-    ...errorConditions(app, loop, userErrors),
+    ...known,
     ...(routers.length > 0 ? unreachableRegions(loop.ledger.peek(), cluster, routers) : []),
     ...certificateConditions(app, cluster, now),
     ...queueConditions(app, cluster),

@@ -15,7 +15,7 @@ import { type Activity, activityAt } from "./activity.ts"
 import { AlertReviewer } from "./alert-reviewer.ts"
 import { AnalysisRunner } from "./analysis/analysis-runner.ts"
 import type { UserErrors } from "./analysis/user-errors.ts"
-import { recordServerConditions } from "./cluster/cluster-conditions.ts"
+import { isUneventful, recordServerConditions } from "./cluster/cluster-conditions.ts"
 import { type ClusterView, capacityIn, factsFor, taskReportsIn } from "./cluster/cluster-view.ts"
 import { actWithin, type Holding, type LeaseManager } from "./cluster/lease-manager.ts"
 import { ServerLiveness } from "./cluster/server-liveness.ts"
@@ -77,6 +77,7 @@ export class ApplicationLoop implements Holding {
   readonly #reader: CommitReader
   readonly #hooks: HookCaller
   readonly #cluster: CacheSlot<ClusterView>
+  #isClusterUneventful = true
   #activity: Activity | undefined
   #finished: Promise<unknown> = Promise.resolve()
   #follows = false
@@ -129,6 +130,11 @@ export class ApplicationLoop implements Holding {
   /** The servers' last reports about the application. */
   get cluster(): ClusterView {
     return this.#cluster.peek()
+  }
+
+  /** Unlike `cluster`, this does not unpack the view of an idle application. */
+  get isClusterUneventful(): boolean {
+    return this.#isClusterUneventful
   }
 
   /** Called when the lease is held and all stored events are known. */
@@ -295,6 +301,7 @@ export class ApplicationLoop implements Holding {
     if (until.aborted) return false
     if (this.isActive) this.#cluster.set(cluster)
     else this.#cluster.lend(cluster)
+    this.#isClusterUneventful = isUneventful(this.ledger.state, cluster)
     recordServerConditions(this.conditions, this.ledger.state, cluster, agents)
 
     // An observation without changes is applied too: it lets the rules check the time.

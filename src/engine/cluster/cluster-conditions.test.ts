@@ -6,7 +6,7 @@ import { oneRegion, served } from "../../testing/core-scenarios.ts"
 import { CoreWorld } from "../../testing/core-world.ts"
 import { serverWith } from "../../testing/observed.ts"
 import { ConditionSet } from "../condition-set.ts"
-import { queueConditions, recordServerConditions } from "./cluster-conditions.ts"
+import { isUneventful, queueConditions, recordServerConditions } from "./cluster-conditions.ts"
 import type { ClusterView } from "./cluster-view.ts"
 
 const clusterWith = (more: Partial<Observed>): ClusterView => ({
@@ -38,4 +38,14 @@ it("shows that a build is waiting, and its position", () => {
   expect(statusOf({ app: world.state, at: world.now, conditions }).sentence).toMatch(
     /is waiting to be built .* number 2 in the queue of server local/,
   )
+})
+
+it("does not call a view uneventful if time alone would give it a condition", () => {
+  const { state } = served()
+  const viewOf = (phase: string) =>
+    clusterWith({
+      instances: [{ id: "new", app: "papi", state: phase, probe: "refused", startedAt: Date.now() }],
+    } as unknown as Partial<Observed>)
+  expect(isUneventful(state, viewOf("ready"))).toBe(true)
+  expect(isUneventful(state, viewOf("starting"))).toBe(false)
 })

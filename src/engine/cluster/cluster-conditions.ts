@@ -74,6 +74,14 @@ function unreadableResponses({ servers }: ClusterView): string | undefined {
   return undefined
 }
 
+/** Whether the view has no certificate, queue or probe condition, now or at any later time. */
+export const isUneventful = (state: Application, cluster: ClusterView): boolean =>
+  [
+    certificateConditions(state.app, cluster, Number.POSITIVE_INFINITY),
+    queueConditions(state.app, cluster),
+    probeConditions(state.app, cluster, () => state, Number.POSITIVE_INFINITY),
+  ].every(({ length }) => length === 0)
+
 export const certificateConditions = (
   app: AppName,
   cluster: ClusterView,

@@ -11,7 +11,7 @@ import { Installation } from "./installation.ts"
 // Flags: --from COMMIT,COMMIT, and --rate 50 in requests per second.
 
 /** Add the commit of every release. */
-const released = ["9769001", "73b371d", "a87d8e2", "42252ea"]
+const released = ["9769001", "73b371d", "a87d8e2", "42252ea", "ebfbc7d9"]
 const chosen = suiteOption("from")?.split(",")
 
 it.for(chosen ?? [...released, ...lastPublished()])(

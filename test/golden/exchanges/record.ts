@@ -8,6 +8,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFil
 import { request } from "node:http"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import type { SnapshotsView } from "../../../src/api/contract/views.ts"
 import { buildCommit } from "../../support/build-commit.ts"
 import { Cluster } from "../../support/cluster.ts"
 import { type Exchange, readExchanges, recordingFolder } from "./recordings.ts"
@@ -63,17 +64,33 @@ async function operate(): Promise<void> {
   await cli("logs", "papi")
   await cli("config", "set", "papi", "--secret", "TOKEN", "--reason", "add the token", "--yes")
   await new Promise((resolve) => setTimeout(resolve, 4_000))
+  if (await cli("snapshot", "list", "papi")) await migrateAndRestore()
+}
+
+/** Provokes a trial, a snapshot and a restore. */
+async function migrateAndRestore(): Promise<void> {
+  await cli("lock", "release", "papi", "--reason", "investigated", "--yes")
+  const file = `${pipeline(cluster.ports.slice(1))}run: { data: data }\nrelease: { run: node migrate.cjs, copy: true }\n`
+  for (const table of ["orders", "coupons"]) {
+    const script = `new (require("node:sqlite").DatabaseSync)("data/app.db").exec("CREATE TABLE IF NOT EXISTS ${table} (id)")`
+    const files = { "immunity.yaml": file, "migrate.cjs": script }
+    await cluster.climb(cluster.commit(`Add ${table}`, "none", files), "succeeded")
+  }
+  const { snapshots } = await cluster.call<SnapshotsView>("GET", "/v1/apps/papi/snapshots")
+  await cli("snapshot", "restore", "papi", snapshots[0]?.id ?? "", "--yes")
 }
 
 /** Older releases lack some of these commands, so a failure is only reported. */
-async function cli(...args: readonly string[]): Promise<void> {
+async function cli(...args: readonly string[]): Promise<boolean> {
   const child = spawn(program, args, {
     env: { ...process.env, IMMUNITY_SERVER: cluster.url, IMMUNITY_DIR: dir, IMMUNITY_ACTOR: "operator" },
     stdio: ["pipe", "ignore", "inherit"],
     timeout: 30_000,
   })
   child.stdin.on("error", () => undefined).end("fixture-secret")
-  console.log(args.join(" "), await once(child, "exit"))
+  const [code] = await once(child, "exit")
+  console.log(args.join(" "), code)
+  return code === 0
 }
 
 /** Sends what a single healthy control plane never does: stale fences, invalid bodies and rare methods. */

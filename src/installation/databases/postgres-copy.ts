@@ -5,28 +5,12 @@ import type { Table } from "../../core/migration/observation.ts"
 import { sharedInside } from "../throwaway/gateway.ts"
 import { standInName } from "../throwaway/stand-ins.ts"
 import { serviceFolder } from "../throwaway/throwaway.ts"
-import type { Address } from "./addresses.ts"
 import { compareRows, type Relation } from "./compare-rows.ts"
 import { type Activity, type DatabaseCopy, type Extent, quoted } from "./database.ts"
-import { largeTables, type PostgresTable, type Storage, schemaIn, storageIn } from "./postgres-catalog.ts"
-import { connect, dump, programOf, type Session, toolOptions } from "./postgres-client.ts"
-import { startTool } from "./tool.ts"
-
-type Source = {
-  readonly address: Address
-  readonly storage: readonly Storage[]
-  readonly roles: readonly string[]
-  readonly searchPath: string
-}
-
-/** Immunity's own work on the copy uses one core. */
-const ownSettings = {
-  max_parallel_maintenance_workers: "0",
-  max_parallel_workers_per_gather: "0",
-  jit: "off",
-  work_mem: "32MB",
-}
-const ownOptions = Object.entries(ownSettings).map(([name, value]) => `-c ${name}=${value}`)
+import { largeTables, storageIn } from "./postgres-catalog.ts"
+import { connect, type Session } from "./postgres-client.ts"
+import { type PostgresTable, schemaIn } from "./postgres-schema.ts"
+import { createDatabase, ownSettings, type Source, transfer } from "./postgres-transfer.ts"
 
 /** Copies a live database into the disposable server of a throwaway folder, under the same name. */
 export async function copyOf(
@@ -86,45 +70,6 @@ export async function copyOf(
     },
     [Symbol.asyncDispose]: () => opened.disposeAsync(),
   }
-}
-
-/** Creates the database and the roles that are missing. Policies and migrations may name any role. */
-async function createDatabase(observer: Session, { address, roles, searchPath }: Source): Promise<void> {
-  const [known] = (await observer.values("SELECT ARRAY(SELECT rolname::text FROM pg_roles)")) as readonly [
-    string[],
-  ]
-  for (const role of new Set([address.user, ...roles]))
-    if (!known.includes(role)) await observer.rows(`CREATE ROLE ${quoted(role)} SUPERUSER LOGIN`)
-  const existing = await observer.rows("SELECT FROM pg_database WHERE datname = $1", [address.database])
-  if (existing.length === 0) await observer.rows(`CREATE DATABASE ${quoted(address.database)}`)
-  await observer.rows("SELECT set_config('search_path', $1, false)", [searchPath])
-  await observer.rows(`ALTER DATABASE ${quoted(address.database)} SET search_path FROM CURRENT`)
-}
-
-/** `empty`: the tables whose rows a partial copy leaves out. */
-async function transfer(
-  from: Address,
-  to: Address,
-  empty: readonly string[] | undefined,
-  signal: AbortSignal,
-): Promise<void> {
-  const without = ["owner", "privileges", "tablespaces", "publications", "security-labels", "comments"]
-  const { env } = toolOptions(to, signal)
-  const restore = startTool(
-    [programOf("pg_restore"), "--dbname=", "--single-transaction", ...without.map((part) => `--no-${part}`)],
-    { env: { ...env, PGOPTIONS: ownOptions.join(" ") }, signal },
-  )
-  const partial = empty ? ["--no-blobs", ...empty.map((name) => `--exclude-table-data=${name}`)] : []
-  const [dumped, restored] = await Promise.allSettled([
-    dump(from, ["--compress=0", ...partial], restore.child.stdin, signal).finally(() =>
-      restore.child.stdin.end(),
-    ),
-    restore.done,
-  ])
-  // An error with a code is that of the pipe to a restore that has failed first.
-  if (dumped.status === "rejected" && !(restored.status === "rejected" && dumped.reason?.code))
-    throw dumped.reason
-  if (restored.status === "rejected") throw restored.reason
 }
 
 const fingerprint = (alias: string, column: string): string =>

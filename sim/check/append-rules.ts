@@ -1,6 +1,6 @@
 import { groupOf, outgoing } from "../../src/core/instances/groups.ts"
 import { lastWeight } from "../../src/core/instances/schedule.ts"
-import { commitOf } from "../../src/core/model/configuration.ts"
+import { commitOf, noConfiguration, sameValues } from "../../src/core/model/configuration.ts"
 import { isIrreversible } from "../../src/core/releases/data-barrier.ts"
 import { originalOf } from "../../src/core/state/places.ts"
 import { web } from "../../src/core/state/process-types.ts"
@@ -125,14 +125,19 @@ export class AppendRules {
         }
         const index = state?.regions.findIndex(({ name }) => name === event.region) ?? 0
         const below = index > 0 ? state?.regions[index - 1]?.name : undefined
+        const serving = log.past(stream, log.stable.get(`${stream}/${event.region}`) ?? 0)
+        const keepsCommit = commitOf(serving?.release ?? "") === commitOf(event.release)
+        const valuesOf = (release: string) => state?.releases[release]?.configuration ?? noConfiguration
         const proven = [...log.pasts.values()].some(
           (past) =>
             past.app === stream &&
             past.region === below &&
             // A retry takes the current configuration straight to the region where it failed.
-            (isCommanded
+            ((isCommanded
               ? commitOf(past.release) === commitOf(event.release)
-              : past.release === event.release) &&
+              : past.release === event.release) ||
+              // The region below may have tried the values with another commit.
+              (keepsCommit && sameValues(valuesOf(past.release), valuesOf(event.release)))) &&
             past.everSucceeded &&
             !past.removed,
         )

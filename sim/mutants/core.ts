@@ -263,7 +263,7 @@ export const coreMutants: readonly Mutant[] = [
       { needs: ['"secondRegion":true'], scenario: "a newer release comes while one is under way" },
     ],
     "a region does not wait for the one below": [
-      "const release = below ? stableRelease(app, below) : newestRelease(",
+      "const release = below ? servedIn(app, below) : newestRelease(",
       "const release = newestRelease(",
     ],
     "what failed is tried for ever": [

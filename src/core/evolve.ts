@@ -157,7 +157,7 @@ function happened(app: Application, recorded: Recorded): Application {
     case "configuration-changed":
       return configured(app, event, by)
     case "configuration-applied":
-      return released(app, event.release, by)
+      return released(app, event.release, by, event.keepsOrder)
     case "rollout-queued":
       return queued(app, event, at)
     case "locked":

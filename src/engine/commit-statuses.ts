@@ -5,6 +5,7 @@ import { explorationClause } from "../core/releases/exploration.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Recorded } from "../core/state/events.ts"
 import { queueHaltOf, type Rollout, regionPolicy, terminal } from "../core/state/rollout.ts"
+import { isPostponed } from "../core/state/soundness.ts"
 import type { CommitStatus, DeploymentStatus } from "../ports/commit-status.ts"
 import { wordFor } from "./describe-pipeline.ts"
 
@@ -54,7 +55,7 @@ function statusesOfRollouts(app: Application, events: readonly Recorded[]): read
     const status = {
       commit: commitOf(rollout.release),
       context: `immunity/${app.app}/${rollout.region}`,
-      state: stateOf(rollout),
+      state: isPostponed(after, rollout) ? "pending" : stateOf(rollout),
       ...waitingOf(rollout),
       description: `${wordFor(rollout)}: ${explored ? `${explored}; ` : ""}${recorded.because}`,
       ...(rollout.startedAt === undefined ? {} : { deployment: deploymentOf(after, rollout) }),

@@ -116,7 +116,7 @@ function endOfCommit(view: AppView, commit: string, rollouts: readonly RolloutSu
     return exit.ok
   // A configuration change replaces a release of the same commit, so only the latest rollout of a region counts.
   const latest = regions.flatMap(({ name }) => rollouts.find(({ region }) => region === name) ?? [])
-  const codes = latest.map((rollout) => ended(rollout, "deploy"))
+  const codes = latest.map((rollout) => (isPostponed(view, rollout) ? undefined : ended(rollout, "deploy")))
   const end = [exit.badEnd, exit.undecided].find((code) => codes.includes(code))
   const isIdle = state === "built" && regions.every(({ active }) => active === undefined)
   if (end !== undefined || !isIdle) return end
@@ -126,6 +126,14 @@ function endOfCommit(view: AppView, commit: string, rollouts: readonly RolloutSu
     latest.every(({ number }) => regions.some(({ serving }) => serving?.rollout === number))
   return isLive ? exit.ok : exit.refused
 }
+
+/** It returns to the queue after the configuration change that its region is rolling out. */
+const isPostponed = ({ regions }: AppView, { phase, region }: RolloutSummary): boolean =>
+  phase === "superseded" &&
+  regions.some(
+    ({ name, active, serving }) =>
+      name === region && active && serving && commitIn(active.commit) === commitIn(serving.commit),
+  )
 
 async function printFailedStart(options: Common, view: RolloutView): Promise<void> {
   process.stderr.write(await failedStartLog(view, options))

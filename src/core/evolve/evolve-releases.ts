@@ -121,6 +121,7 @@ export function released(
   app: Application,
   { of, order }: { readonly of: string; readonly order: number },
   by: string,
+  keepsOrder?: true,
 ): Application {
   const { configuration } = app
   const base = app.releases[of]
@@ -130,8 +131,9 @@ export function released(
   const explored = exploration?.result && { exploration }
   const id = configuredRelease(commitOfRelease(before.id), configuration.version)
   // Settings that move to another commit keep their authors, who may not approve them.
+  const since = keepsOrder ? base.configuration.version + 1 : configuration.version
   const authors = Object.values(app.releases).flatMap((known) =>
-    known.configuration.version === configuration.version ? known.configuredBy.slice(-1) : [],
+    known.configuration.version >= since ? known.configuredBy.slice(-1) : [],
   )
   return {
     ...app,
@@ -142,7 +144,7 @@ export function released(
         ...before,
         ...explored,
         id,
-        order,
+        order: keepsOrder ? base.order : order,
         configuration,
         configuredBy: [...before.configuredBy, ...authors, by],
       },

@@ -2,9 +2,9 @@ import { commitOf } from "../model/configuration.ts"
 import type { ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
-import { placesOf, poolsIn, releasesIn } from "../state/places.ts"
+import { placesOf, poolsIn, releasesIn, servedIn } from "../state/places.ts"
 import { terminal } from "../state/rollout.ts"
-import { reconfigurable } from "../state/soundness.ts"
+import { hasStopped, reconfigurable } from "../state/soundness.ts"
 
 /** Rollouts kept per region: the last ones, and the last that succeeded. */
 const keptOfRegion = 10
@@ -46,13 +46,16 @@ function keptRollouts(app: Application): ReadonlySet<RolloutNumber> {
     ...app.regions.map(({ stable }) => (stable === undefined ? undefined : app.rollouts[stable]?.release)),
   ])
   const ofRegion = new Map<string, { all: number; succeeded: number }>()
-  for (const { number, region, release, phase } of Object.values(app.rollouts).reverse()) {
+  const offered = app.regions.flatMap((region) => servedIn(app, region) ?? [])
+  for (const rollout of Object.values(app.rollouts).reverse()) {
+    const { number, region, release, phase } = rollout
     const count = ofRegion.get(region) ?? { all: 0, succeeded: 0 }
     ofRegion.set(region, count)
     const isNew = ++count.all <= keptOfRegion
     const isLastGood = phase.name === "succeeded" && ++count.succeeded <= keptSucceeded
     // A candidate's attempts are kept, because a release is tried automatically only once.
-    if (isNew || isLastGood || !terminal(phase) || candidates.has(release)) kept.add(number)
+    const isAttempt = candidates.has(release) || offered.some((one) => hasStopped(app, rollout, one))
+    if (isNew || isLastGood || !terminal(phase) || isAttempt) kept.add(number)
   }
   return new Set([...kept].filter((number) => number !== undefined))
 }

@@ -3,19 +3,22 @@ import type { Draft } from "../evolve/draft.ts"
 import { hooksPass } from "../hooks/hooks.ts"
 import { tooCostly } from "../instances/cost-budget.ts"
 import { scheduleFor } from "../instances/schedule.ts"
+import { sameValues } from "../model/configuration.ts"
 import type { AppName, CommitId, JobId, RolloutNumber } from "../model/ids.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
+import { type ConfigurationFirst, configurationFirst, hasGivenWay } from "../releases/configuration-first.ts"
 import { gateIn, needsApproval } from "../releases/gate.ts"
 import { majorReasons } from "../releases/major.ts"
 import { migrationsBetween } from "../releases/migrations.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
+import { needsExploration } from "../rollout/explore.ts"
 import { yieldToNewer } from "../rollout/supersede.ts"
 import type { Application, Commit, Region, Release } from "../state/application.ts"
 import { headRelease, newestRelease } from "../state/newest-release.ts"
-import { stableIn } from "../state/places.ts"
+import { activeIn, keepsCommit, servedIn, stableIn } from "../state/places.ts"
 import { inheritedScale } from "../state/process-types.ts"
-import { type Rollout, terminal } from "../state/rollout.ts"
-import { isSound } from "../state/soundness.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { hasStopped, isSound } from "../state/soundness.ts"
 
 /** Builds the newest waiting commit and supersedes the others; one build at a time, one per commit. */
 export function chooseCommit(draft: Draft): void {
@@ -56,13 +59,24 @@ export function queueRollouts(draft: Draft): void {
   for (let i = 0; i < draft.state.regions.length; i++) {
     const region = draft.state.regions[i]
     if (!region || region.restore) continue
-    const release = candidate(draft.state, i)
+    const active = activeIn(draft.state, region)
+    const next = nextFor(draft.state, region, i)
+    const release = next ?? lastGood(draft.state, region)
+    const first =
+      next || active || !release ? configurationFirst(draft.state, region, next, draft.at) : undefined
+    if (first && (!active || active.phase.name === "queued")) {
+      if (active?.release !== first.id) queueFirst(draft, region, first, i)
+      continue
+    }
+    // A commit that has left the queue for this rollout is no fix for it.
+    if (first && first.id === active?.release && (!next || hasGivenWay(draft.state, region, next, first.id)))
+      continue
+    if (first && active && !next) yieldToNewer(draft, active)
     if (!release) continue
-    const active = region.active === undefined ? undefined : draft.rollout(region.active)
     if (active) {
       if (active.release === release.id || (active.purpose === "restore" && active.phase.name === "queued"))
         continue
-      if ((draft.state.releases[active.release]?.order ?? 0) >= release.order) continue
+      if ((draft.state.releases[active.release]?.order ?? 0) > release.order) continue
       if (active.phase.name !== "queued") {
         yieldToNewer(draft, active)
         continue
@@ -76,6 +90,22 @@ export function queueRollouts(draft: Draft): void {
   }
 }
 
+/** The rollout that it supersedes is queued again afterwards, with the new values and all its checks. */
+function queueFirst(draft: Draft, region: Region, { id, base }: ConfigurationFirst, index: number): void {
+  const { configuration, nextRelease: order, releases } = draft.state
+  const because = "a configuration change does not wait for another commit"
+  const applied = {
+    version: configuration.version,
+    release: { of: base.id, order },
+    keepsOrder: true,
+  } as const
+  if (!releases[id]) draft.conclude({ type: "configuration-applied", ...applied }, because)
+  if (region.active !== undefined)
+    draft.conclude({ type: "rollout-superseded", rollout: region.active, supersededBy: id }, because)
+  const release = draft.state.releases[id]
+  if (release) queue(draft, region, release, index, "deploy", because)
+}
+
 /** Queues a rollout of a release into a region, with a gate if the policy has one. */
 export function queue(
   draft: Draft,
@@ -83,6 +113,7 @@ export function queue(
   release: Release,
   index: number,
   purpose: "deploy" | "bisect" = "deploy",
+  because = index === 0 ? "a new release was built" : `succeeded in ${draft.state.regions[index - 1]?.name}`,
 ): void {
   const bisects = purpose === "bisect"
   const policy = release.policy.regions.find((wanted) => wanted.name === region.name)
@@ -93,7 +124,9 @@ export function queue(
   const costly = tooCostly(draft.state, release.id, draft.at)
   // An older commit that has been put ahead of the newest must not escape the approvals added since.
   const head = headRelease(draft.state)
-  const policies = head && head.order < release.order ? [head.policy, release.policy] : [release.policy]
+  const change = { release: release.id, from: region.stable }
+  const isAhead = head && (head.order < release.order || keepsCommit(draft.state, change))
+  const policies = isAhead ? [head.policy, release.policy] : [release.policy]
   const gate = gateIn(policies, region.name)
   // A bisection trial gets no live traffic, but it runs with the region's secrets and data.
   const hasGate = bisects
@@ -128,12 +161,9 @@ export function queue(
       ...(scale ? { scale } : {}),
       ...(major.length > 0 ? { major } : {}),
       ...(migrations ? { migrations } : {}),
-      ...(bisects ? { bisects: true } : release.policy.explore && { explores: true }),
+      ...(bisects ? { bisects: true } : needsExploration(draft.state, region, release) && { explores: true }),
     },
-    bisects
-      ? "selected for bisection"
-      : (costly ??
-          (index === 0 ? "a new release was built" : `succeeded in ${draft.state.regions[index - 1]?.name}`)),
+    bisects ? "selected for bisection" : (costly ?? because),
   )
 }
 
@@ -143,28 +173,29 @@ export function nextAttempt({ rollouts }: Application, { name }: Region, { id }:
   return Math.max(0, ...earlier.map(({ attempt }) => attempt)) + 1
 }
 
-function candidate(app: Application, index: number): Release | undefined {
-  const region = app.regions[index]
-  return region && (nextFor(app, region, index) ?? lastGood(app, region))
-}
-
 function nextFor(app: Application, region: Region, index: number): Release | undefined {
   const below = app.regions[index - 1]
   if (below?.stable !== undefined && app.rollouts[below.stable]?.stopgap) return undefined
-  const release = below ? stableRelease(app, below) : newestRelease(app, ({ withdrawn }) => !withdrawn)
+  const release = below ? servedIn(app, below) : newestRelease(app, ({ withdrawn }) => !withdrawn)
   if (!release || !isSound(app, release)) return undefined
   if (!release.policy.regions.some((wanted) => wanted.name === region.name)) return undefined
   // An operator has chosen another release since this one was promoted.
   if (newestRelease(app, ({ selected, order }) => selected === true && order > release.order))
     return undefined
-  const serving = stableRelease(app, region)
-  if (serving && serving.order >= release.order) return undefined
+  const serving = servedIn(app, region)
+  if (serving && (serving.order >= release.order || hasOlderValues(release, serving))) return undefined
   return triedAfter(app, region, release, 0) ? undefined : release
 }
 
+/** Only an operator may bring back values that a region has replaced. */
+const hasOlderValues = ({ configuration, selected }: Release, serving: Release): boolean =>
+  !selected &&
+  configuration.version < serving.configuration.version &&
+  !sameValues(configuration, serving.configuration)
+
 /** Outside production, a quarantined or withdrawn release is replaced by the last good one. */
-function lastGood(app: Application, { stable, ...region }: Region): Release | undefined {
-  const serving = stableRelease(app, { stable })
+function lastGood(app: Application, region: Region): Release | undefined {
+  const [{ stable }, serving] = [region, servedIn(app, region)]
   if (stable === undefined || !serving || region.policy.production || isSound(app, serving)) return undefined
   const successes = Object.values(app.rollouts).filter(
     ({ region: name, phase }) => name === region.name && phase.name === "succeeded",
@@ -192,12 +223,6 @@ const triedAfter = (
       rollout.number > after &&
       !rollout.repeatable &&
       rollout.region === region.name &&
-      rollout.release === release.id &&
-      (terminal(rollout.phase) ? rollout.phase.name !== "superseded" : true),
+      rollout.phase.name !== "superseded" &&
+      (rollout.release === release.id || hasStopped(app, rollout, release)),
   )
-
-function stableRelease(app: Application, region: Pick<Region, "stable"> | undefined): Release | undefined {
-  if (region?.stable === undefined) return undefined
-  const rollout = app.rollouts[region.stable]
-  return rollout && app.releases[rollout.release]
-}

@@ -7,6 +7,7 @@ import type { MigrationPolicy, Policy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Region } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
+import { isPostponed } from "../state/soundness.ts"
 import { commitsSince } from "./data-barrier.ts"
 
 /** The effect of a commit's files on shared data; undefined: none. */
@@ -65,8 +66,15 @@ export function contractWait(app: Application, rollout: Rollout): ContractWait |
     }),
   )
   const [first] = older
-  if (!first) return undefined
-  const what = `its contract migration (${contract.join(", ")}) removes data that ${shortCommit(first.release)} may need`
+  const removes = `its contract migration (${contract.join(", ")}) removes data that`
+  if (!first) {
+    const kept = sharing.flatMap((region) => (region.kept.length > 0 ? region.name : []))
+    const because = `${removes} the releases before ${shortCommit(commitOf(running))} may need, and a configuration change does not shorten its wait`
+    return kept.length > 0 && hasWaitedBefore(app, rollout)
+      ? waitForStandby(app, rollout, kept, because)
+      : undefined
+  }
+  const what = `${removes} ${shortCommit(first.release)} may need`
   const serving = older.find(({ region, pool }) => region.stable === pool || region.active === pool)
   if (serving)
     return {
@@ -85,10 +93,29 @@ export function contractWait(app: Application, rollout: Rollout): ContractWait |
       then: "the rollout continues when they have stopped",
       kept,
     }
+  const because = `${what}, and that release is on standby in ${kept.join(", ")} for instant rollback`
+  return waitForStandby(app, rollout, kept, because)
+}
+
+/** The configuration change for which it was postponed has displaced the older release from standby. */
+const hasWaitedBefore = (app: Application, { region, release }: Rollout): boolean =>
+  Object.values(app.rollouts).some(
+    (earlier) =>
+      earlier.region === region &&
+      commitOf(earlier.release) === commitOf(release) &&
+      earlier.reportedContractWait !== undefined &&
+      isPostponed(app, earlier),
+  )
+
+function waitForStandby(
+  app: Application,
+  rollout: Rollout,
+  kept: readonly RegionName[],
+  because: string,
+): ContractWait {
   const until = givenUpAt(app, rollout.policy.migrations, kept)
-  const names = kept.join(", ")
   return {
-    because: `${what}, and that release is on standby in ${names} for instant rollback`,
+    because,
     until,
     then:
       until === undefined

@@ -48,6 +48,7 @@ export function revertConfiguration(draft: Draft, rollout: Rollout, isAutomatic 
   if (isProven) return
   const heirs = Object.values(state.releases)
     .filter((release) => release.order > stopped.order && isSound(state, release))
+    .filter(({ configuration }) => configuration.version >= stopped.configuration.version)
     .sort((a, b) => a.order - b.order)
   const newest = heirs.at(-1)
   draft.conclude(

@@ -16,7 +16,7 @@ import type { Effect } from "../state/effects.ts"
 import type { Exploration, ExplorationJob } from "../state/exploration.ts"
 import type { JobOutcome } from "../state/input.ts"
 import { headRelease } from "../state/newest-release.ts"
-import { activeIn, productionRegions, stableIn, unhealthySince } from "../state/places.ts"
+import { activeIn, keepsCommit, productionRegions, stableIn, unhealthySince } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { isHotfix } from "../state/soundness.ts"
 
@@ -56,6 +56,12 @@ export function awaitsExploration(draft: Draft, queued: Rollout, region: Region)
     `${describeExploration(result)}${isWaived ? ", so no approval is needed" : ""}`,
   )
   return true
+}
+
+/** A new configuration for the commit that a region serves does not wait while that commit is explored again. */
+export function needsExploration(app: Application, region: Region, { id, policy }: Release): boolean {
+  const isServedIn = ({ stable }: Region): boolean => keepsCommit(app, { release: id, from: stable })
+  return policy.explore !== undefined && (!isServedIn(region) || isServedIn(referenceOf(app, region)))
 }
 
 /** The region whose release is the baseline: production, because its users would meet the difference. */

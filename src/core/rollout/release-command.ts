@@ -9,6 +9,7 @@ import type { Application } from "../state/application.ts"
 import { dataJobs } from "../state/data-jobs.ts"
 import type { Effect } from "../state/effects.ts"
 import type { JobOutcome, ServerFacts } from "../state/input.ts"
+import { keepsCommit } from "../state/places.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 
 /** Longer than any request to an agent can be in transit. */
@@ -17,8 +18,8 @@ const inTransit: Duration = 60_000
 /** Regions may share a database, so an application runs one release command at a time. */
 export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
   const { state } = draft
-  if (skipsReleaseCommand(state, rollout))
-    return skipReleaseCommand(draft, rollout, "a newer commit has migrated the data since")
+  const because = reasonToSkip(state, rollout)
+  if (because !== undefined) return skipReleaseCommand(draft, rollout, because)
   if (state.releaseJob || dataJobs(state).length > 0 || blockerOf(draft, "prepare", rollout)) return
   const server = regionPolicy(rollout).servers.find((name) => !isLeft(state, name))
   if (server === undefined) return
@@ -30,20 +31,29 @@ export function startReleaseCommand(draft: Draft, rollout: Rollout): void {
   )
 }
 
-export function skipsReleaseCommand(app: Application, rollout: Rollout): boolean {
+export const skipsReleaseCommand = (app: Application, rollout: Rollout): boolean =>
+  reasonToSkip(app, rollout) !== undefined
+
+function reasonToSkip(app: Application, rollout: Rollout): string | undefined {
+  // A configuration change waits for no copy of the data, and a command that asks for one must not run without it.
+  if (keepsCommit(app, rollout) && (rollout.policy.releaseCommand?.copy || dataJobs(app).length > 0))
+    return "only its configuration has changed"
   const builtAt = app.releases[rollout.release]?.builtAt ?? 0
   const isOvertaken = Object.values(app.releases).some((other) => other.builtAt > builtAt && other.migratedIn)
   return isOvertaken && isBehindTheData(app, rollout)
+    ? "a newer commit has migrated the data since"
+    : undefined
 }
 
 /**
  * Whether the commit has nothing left to migrate, while the data may have migrations that it does not know. Many
  * tools fail on those. Any region counts for the newer migration, because regions may share a database.
  */
-export function isBehindTheData(app: Application, { release, region, from }: Rollout): boolean {
+export function isBehindTheData(app: Application, rollout: Rollout): boolean {
+  const { release, region } = rollout
   const isSameCommit = (id: ReleaseId): boolean => commitOf(id) === commitOf(release)
   const hasRunHere =
-    isSameCommit(app.rollouts[from ?? 0]?.release ?? "") ||
+    keepsCommit(app, rollout) ||
     Object.values(app.releases).some(({ id, migratedIn }) => isSameCommit(id) && migratedIn?.includes(region))
   return hasRunHere && (app.migratedUpTo ?? 0) > (app.releases[release]?.builtAt ?? 0)
 }

@@ -1,6 +1,7 @@
 import { blockerOf } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
+import { keepsCommit } from "../state/places.ts"
 import { isHeldForHarm, isHeldForOutage, isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { endTrial } from "./end-trial.ts"
 import { cannotRollBack } from "./hold.ts"
@@ -27,13 +28,15 @@ export function supersede(draft: Draft, rollout: Rollout, because: string, repea
 }
 
 /**
- * Cancels rollouts of withdrawn commits. A release that has all its traffic stays until another one arrives.
+ * Cancels rollouts of withdrawn commits. A release that has all its traffic stays until another one arrives, and its
+ * configuration can still be changed.
  */
 export function leaveWithdrawn(draft: Draft): void {
   for (const { active } of draft.state.regions) {
     const rollout = active === undefined ? undefined : draft.rollout(active)
     if (!rollout || rollout.purpose === "restore" || !draft.state.releases[rollout.release]?.withdrawn)
       continue
+    if (keepsCommit(draft.state, rollout)) continue
     const { phase } = rollout
     if (["aborting", "rolling-back", "baking"].includes(phase.name)) continue
     if (phase.name === "holding" && (phase.hold.why === "halted" || phase.during.name === "baking")) continue

@@ -215,7 +215,10 @@ export type CommitState =
 /** An artifact with its configuration and policy: the unit that is rolled out from region to region. */
 export type Release = {
   readonly id: ReleaseId
-  /** Rises with each build, configuration change and operator selection; automatic rollouts only go upwards. */
+  /**
+   * Rises with each build, configuration change and operator selection; automatic rollouts never go downwards. A release
+   * that brings a configuration ahead of a newer commit shares the order of the one that it replaces.
+   */
   readonly order: number
   /** An operator chose it, so releases of a lower order are no longer promoted. */
   readonly selected?: true | undefined

@@ -172,6 +172,8 @@ export type Event =
       readonly type: "configuration-applied"
       readonly version: number
       readonly release: { readonly of: ReleaseId; readonly order: number }
+      /** The release gets the order of `of`, so that it displaces no newer commit. */
+      readonly keepsOrder?: true
     }
   | {
       readonly type: "rollout-queued"

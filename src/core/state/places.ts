@@ -1,7 +1,8 @@
+import { commitOf } from "../model/configuration.ts"
 import type { RegionName, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { RegionPolicy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
-import type { Application, Group, Instance, Region } from "../state/application.ts"
+import type { Application, Group, Instance, Region, Release } from "../state/application.ts"
 import type { Rollout } from "./rollout.ts"
 
 /** Everything that has instances: the regions, and the place of a drill. */
@@ -62,6 +63,15 @@ export function originalOf({ instances }: Region, { replaces }: Instance): Insta
 
 export const stableIn = ({ rollouts }: Application, { stable }: Region): Rollout | undefined =>
   stable === undefined ? undefined : rollouts[stable]
+
+export const servedIn = (app: Application, region: Region): Release | undefined =>
+  app.releases[stableIn(app, region)?.release ?? ""]
+
+/** Whether its region already serves its commit, so that it changes only the configuration. */
+export const keepsCommit = (
+  { rollouts }: Application,
+  { release, from = 0 }: Pick<Rollout, "release" | "from">,
+): boolean => commitOf(rollouts[from]?.release ?? "") === commitOf(release)
 
 export const activeIn = ({ rollouts }: Application, { active }: Region): Rollout | undefined =>
   active === undefined ? undefined : rollouts[active]

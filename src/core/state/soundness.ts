@@ -3,6 +3,7 @@ import type { CommitId, ReleaseId } from "../model/ids.ts"
 import type { Application, Quarantine, Release } from "./application.ts"
 import { newestRelease } from "./newest-release.ts"
 import { activeIn, productionRegions, stableIn } from "./places.ts"
+import { type Rollout, terminal } from "./rollout.ts"
 
 /** Whether a release may be rolled out automatically: not quarantined, withdrawn or reverted. */
 export const isSound = (app: Application, release: Release): boolean =>
@@ -49,6 +50,17 @@ export function configurationBase(app: Application): Release | undefined {
     reconfigurable(app)
   )
 }
+
+/** Whether a rollout has ended without success for this release, or for the one whose order it shares. */
+export function hasStopped({ releases }: Application, rollout: Rollout, { id, order }: Release): boolean {
+  const { phase, release } = rollout
+  const isSame = releases[release]?.order === order && commitOf(release) === commitOf(id)
+  return isSame && terminal(phase) && phase.name !== "succeeded" && phase.name !== "superseded"
+}
+
+/** Whether a rollout has left the queue for a configuration change, and is queued again after that. */
+export const isPostponed = ({ releases }: Application, { phase, release }: Rollout): boolean =>
+  phase.name === "superseded" && (releases[phase.by]?.order ?? Infinity) < (releases[release]?.order ?? 0)
 
 /** Whether its latest rollout was cancelled or ran out of evidence. */
 function wasStopped({ rollouts }: Application, { id }: Release): boolean {

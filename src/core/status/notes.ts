@@ -5,7 +5,7 @@ import { shortCommit } from "../model/ids.ts"
 import { awaitsRollbackBudget } from "../rollout/hold.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
-import { stableIn } from "../state/places.ts"
+import { keepsCommit, stableIn } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import { configurationBase, isSound, newestCommit, releaseOf } from "../state/soundness.ts"
 import { clause, type Description, joinSentences, type Situation } from "./description.ts"
@@ -22,6 +22,7 @@ export function notesOn(situation: Situation, headline: Description): readonly s
     ...revertedSettings(app),
     ...failedHooks(app),
     ...undeployedCommit(app),
+    ...postponedCommit(app),
     ...idleAutoscalers(app),
     ...ofKind(conditions, "certificate-expiring", "sticky-address-shared").map(({ message }) => message),
   ].map((note) => `${clause(note)}.`)
@@ -71,6 +72,16 @@ function idleAutoscalers(app: Application): readonly string[] {
         ]
       : [],
   )
+}
+
+/** A commit that waits for a configuration change has no rollout that would show it. */
+function postponedCommit(app: Application): readonly string[] {
+  const newest = newestRelease(app)
+  const first = activeRollouts(app).find((one) => one.purpose === "deploy" && keepsCommit(app, one))
+  if (!newest || !first || commitOf(newest.id) === commitOf(first.release) || !isSound(app, newest)) return []
+  return [
+    `${shortCommit(newest.id)} follows in ${first.region} after the configuration change, with all its checks`,
+  ]
 }
 
 /** The head of the branch, if it could be deployed but an older commit has taken its place. */

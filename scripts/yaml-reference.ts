@@ -39,10 +39,9 @@ function sectionOf(path: string, keys: readonly SchemaKey[], described: KeyDescr
   ].join("\n\n")
 }
 
-/** Stated only for the outermost key of which everything can be pinned. */
-/** Only some keys of `build` and `run` can be pinned; all other keys are pinned as a whole. */
+/** Only some keys of `build`, `run` and `release` can be pinned; all other keys are pinned as a whole. */
 const canBePinned = (path: string): boolean =>
-  pinnable.has(path) && /^(build|run)\b/.test(path) === path.includes(".")
+  pinnable.has(path) && path.split(".").length === (/^(build|run|release)\b/.test(path) ? 2 : 1)
 
 /** Empty unless the value is one of a list of words. */
 function choicesOf({ anyOf, items }: Schema): readonly string[] {

@@ -13,10 +13,10 @@ export function checkRuntime(yaml: Yaml, file: File): void {
   checkFolders(yaml, file)
   checkBuildVariables(yaml, file)
   checkAutoscale(yaml, file)
-  checkReleaseTimes(yaml, file)
+  checkReleaseTimes(yaml, file.release)
 }
 
-function checkReleaseTimes(yaml: Yaml, { release }: File): void {
+export function checkReleaseTimes(yaml: Yaml, release: Partial<File["release"]>): void {
   if (typeof release !== "object") return
   const { maxLock, keepFor } = typeof release.copy === "object" ? release.copy : {}
   for (const [key, value, min, max] of [

@@ -8,8 +8,9 @@ import { pinnedIn, pinnedMode } from "./pin-guarantees.ts"
 import { actions } from "./pins.ts"
 import type { File, Pins } from "./schema.ts"
 import { testNames } from "./tests.ts"
-import { weakenings } from "./weakened-analysis.ts"
+import { type Weakening, weakenings } from "./weakened-analysis.ts"
 import { rolloutWeakenings } from "./weakened-rollout.ts"
+import { trialWeakenings } from "./weakened-trial.ts"
 
 type PinProblem = { readonly path: readonly (string | number)[]; readonly message: string }
 
@@ -54,17 +55,24 @@ export function bypassedPins(file: File, policy: Policy, pins: Pins): readonly P
     return [{ path: ["regions", i], message }]
   })
   if (bypasses.length > 0) return bypasses
-  const found = policy.regions.flatMap((region) =>
-    [
-      ...(pinnedIn(region, policy, pins) === "nothing" ? [] : weakenings(file, pins, policy)),
-      ...rolloutWeakenings(file, region, policy, pins),
-    ].map(({ path, setting, pin }) => ({
-      path,
-      message: `${setting} would weaken the safeguards that the server pins in region "${region.name}". Remove it, or ask an administrator to pin \`${pin}\` to this value with \`immunity app policy\``,
-    })),
-  )
+  const found = [
+    ...trialWeakenings(file, policy, pins).map(weakens("the migration trial that the server pins")),
+    ...policy.regions.flatMap((region) =>
+      [
+        ...(pinnedIn(region, policy, pins) === "nothing" ? [] : weakenings(file, pins, policy)),
+        ...rolloutWeakenings(file, region, policy, pins),
+      ].map(weakens(`the safeguards that the server pins in region "${region.name}"`)),
+    ),
+  ]
   return found.filter(({ path }, i) => found.findIndex((other) => other.path.join() === path.join()) === i)
 }
+
+const weakens =
+  (what: string) =>
+  ({ path, setting, pin }: Weakening): PinProblem => ({
+    path,
+    message: `${setting} would weaken ${what}. Remove it, or ask an administrator to pin \`${pin}\` to this value with \`immunity app policy\``,
+  })
 
 function bypassIn(region: RegionPolicy, policy: Policy, pins: Pins): string | undefined {
   const pin = pins.regions?.[region.name] ?? {}

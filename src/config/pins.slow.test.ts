@@ -7,7 +7,14 @@ import { FileSchema, PinsSchema } from "./schema.ts"
 
 const sandbox = { name: "sandbox", listen: 8100 }
 const live = { name: "live", listen: 8101 }
-const base = { version: 1, app: "shop", start: "node .", test: "true", regions: [sandbox, live] }
+const base = {
+  version: 1,
+  app: "shop",
+  start: "node .",
+  test: "true",
+  release: "migrate",
+  regions: [sandbox, live],
+}
 const withLive = (keys: object) => ({ regions: [sandbox, { ...live, ...keys }] })
 const read = (file: object, pins: object) =>
   readPolicy(JSON.stringify({ ...base, ...file }), { file: "immunity.yaml", pins: JSON.stringify(pins) })
@@ -26,6 +33,7 @@ type Values = Record<string, readonly unknown[]>
 const topLevel: Values = {
   build: [{ network: "none" }, { network: "allowed" }],
   run: [{ keep: 2, keepFor: "2h" }, { keep: 0 }, { keepFor: "1s" }],
+  release: [{ copy: { maxSize: "9GB" } }, "migrate", { run: "migrate", copy: { maxSize: "1MB" } }],
   router: ["embedded", "haproxy"],
   decisions: [table("rollback"), table("advance")],
   autonomy: [{ default: "manual" }, { advance: "auto", earned: "automatic" }, { rollback: "dry-run" }],
@@ -130,7 +138,6 @@ const unpinnable = {
     ),
     "start",
     "static",
-    "release",
     "processes",
     "timeouts",
     "skewProtection",
@@ -170,6 +177,7 @@ const effects: Record<string, (policy: Policy) => unknown> = {
     metrics.filter(({ kind }) => kind !== "answers").map(({ name, tolerateRatio }) => [name, tolerateRatio]),
   signals: ({ signals }) => signals?.enabled.filter((name) => name !== "endpoints"),
   responses: ({ signals }) => signals?.accept,
+  release: ({ releaseCommand }) => releaseCommand?.copy?.maxSize,
   run: ({ run, keepFor }) => [run.keep, keepFor],
   gateway: ({ regions }) => regions[1]?.platform,
 }
@@ -192,7 +200,11 @@ it.each(Object.keys(regional))("no file changes the effect of a region's pinned 
 it("no file changes the effect of a region's pinned aws", () => {
   const aws = { region: "eu-west-1", launchTemplate: "shop", subnets: ["subnet-0a1b2c3d"] }
   const own = { ...aws, launchTemplate: "admin", instanceType: "p5.48xlarge" }
-  const workers = (region: object) => ({ run: { health: "none" }, regions: [{ name: "live", ...region }] })
+  const workers = (region: object) => ({
+    run: { health: "none" },
+    release: undefined,
+    regions: [{ name: "live", ...region }],
+  })
   const pinned = resolved(workers({ aws: own }), { regions: { live: { aws } } })
   expect(pinned.regions[0]?.platform).toEqual(resolved(workers({ aws }), {}).regions[0]?.platform)
 })

@@ -1,4 +1,5 @@
 import type { Policy } from "../core/model/policy.ts"
+import type { CopyOptions } from "./release-command.ts"
 import type { File, Pins, RegionFile } from "./schema.ts"
 
 export const actions = ["advance", "halt", "rollback"] as const
@@ -22,6 +23,7 @@ export function applyPins(file: File, pins: Pins): File {
     ...(surge && { surge }),
     ...(build && { build: { ...file.build, ...build } }),
     ...(run && { run: { ...file.run, ...run } }),
+    ...(file.release !== undefined && { release: pinRelease(file.release, pins) }),
     ...(rollback && { rollback: { ...file.rollback, ...rollback } }),
     // The defaults of `on` and `scope` are their strictest values, so the file could only weaken them.
     ...(lock && { lock: { preventiveAction: file.lock?.preventiveAction ?? false, ...lock } }),
@@ -37,9 +39,31 @@ export function applyPins(file: File, pins: Pins): File {
 export const requiresAnalysis = ({ compare, canary, ramp, mirror }: Partial<RegionFile>): boolean =>
   compare !== "none" && (compare ?? canary ?? ramp ?? mirror) !== undefined
 
-/** Marks the regions whose steps or windows are pinned, so that no automatic shortcut weakens them. */
-export const markPinnedSteps = (policy: Policy, pins: Pins): Policy => ({
+/**
+ * The pinned options of the migration trial; undefined unless the trial is pinned. A pinned `responses.accept` pins it
+ * too, because a commit that turns the trial off would accept every finding.
+ */
+export function pinnedCopy({ release, responses }: Pins): CopyOptions | undefined {
+  const { copy = responses?.accept !== undefined } = release ?? {}
+  return copy === true ? {} : copy || undefined
+}
+
+type ReleaseFile = NonNullable<File["release"]>
+
+function pinRelease(release: ReleaseFile, pins: Pins): ReleaseFile {
+  const own = typeof release === "string" ? { run: release } : release
+  const pin = pinnedCopy(pins)
+  if (!pin) return { ...own, ...pins.release }
+  return { ...own, copy: { ...(typeof own.copy === "object" && own.copy), ...pin } }
+}
+
+/** Marks a pinned trial, and the regions whose steps or windows are pinned, so that no shortcut weakens them. */
+export const markPinned = (policy: Policy, pins: Pins): Policy => ({
   ...policy,
+  ...(policy.releaseCommand?.copy &&
+    pinnedCopy(pins) && {
+      releaseCommand: { ...policy.releaseCommand, copy: { ...policy.releaseCommand.copy, pinned: true } },
+    }),
   regions: policy.regions.map((region) => {
     const { strategy, canary, ramp, compare, pause, bake } = pins.regions?.[region.name] ?? {}
     return (strategy ?? canary ?? ramp ?? compare ?? pause ?? bake) === undefined

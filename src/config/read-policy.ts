@@ -5,7 +5,7 @@ import { checkAws } from "./check-aws.ts"
 import { checkDecisions } from "./check-decisions.ts"
 import { checkImage } from "./check-image.ts"
 import { checkIngress } from "./check-ingress.ts"
-import { checkBuildRoot, checkRecreate, checkRuntime } from "./check-runtime.ts"
+import { checkBuildRoot, checkRecreate, checkReleaseTimes, checkRuntime } from "./check-runtime.ts"
 import { Yaml } from "./document.ts"
 import { endpointMetricProblem, uncountedVisitors } from "./endpoint-metrics.ts"
 import { checkExplore } from "./explore.ts"
@@ -19,7 +19,7 @@ import { delayWarnings } from "./metrics.ts"
 import { migrationWarnings } from "./migrations.ts"
 import { notifyProblem } from "./notify.ts"
 import { bypassedPins, missingPinTargets } from "./pin-problems.ts"
-import { applyPins, longForm, markPinnedSteps } from "./pins.ts"
+import { applyPins, longForm, markPinned } from "./pins.ts"
 import { podProblem, podWarnings } from "./pod.ts"
 import { didYouMean, type Problem } from "./problem.ts"
 import { resolvePolicy } from "./resolve.ts"
@@ -80,7 +80,7 @@ export function readPolicy(
   for (const { path, message } of missingPinTargets(file, pinned))
     pins.problem("C206", path, message, "error", true)
   if (yaml.hasErrors || pins.hasErrors) return { problems: [...yaml.problems, ...pins.problems] }
-  const policy = markPinnedSteps(resolvePolicy(effective), pinned)
+  const policy = markPinned(resolvePolicy(effective), pinned)
   for (const { path, message } of bypassedPins(file, policy, pinned))
     yaml.problem("C206", path, message, "error", true)
   checkRecreate(yaml, effective, policy)
@@ -113,7 +113,11 @@ export function pinsProblem(text: string): string | undefined {
   const pins = new Yaml(text, "policy")
   applyAliases(pins)
   pins.checkWith(PinsSchema)
-  if (!pins.hasErrors) metricReferences(pins, (pins.value ?? {}) as Pins)
+  if (!pins.hasErrors) {
+    const pinned = (pins.value ?? {}) as Pins
+    metricReferences(pins, pinned)
+    checkReleaseTimes(pins, pinned.release)
+  }
   const [first] = pins.problems
   return first && `line ${first.line}, column ${first.column}: ${first.message}`
 }

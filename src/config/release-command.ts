@@ -3,7 +3,7 @@ import type { CopyPolicy, Policy } from "../core/model/policy.ts"
 import { bytesOf, durationOf } from "./units.ts"
 import { command, duration, maybe, memory, strict } from "./values.ts"
 
-const CopySchema = Type.Union([
+export const CopySchema = Type.Union([
   Type.Boolean(),
   Type.Object(
     {
@@ -15,6 +15,8 @@ const CopySchema = Type.Union([
     strict,
   ),
 ])
+
+export type CopyOptions = Exclude<Static<typeof CopySchema>, boolean>
 
 export const ReleaseSchema = Type.Union([
   command,
@@ -46,13 +48,8 @@ export function releaseCommandPolicy(
   }
 }
 
-function copyPolicy(
-  {
-    maxSize = "2GB",
-    maxLock = "5s",
-    snapshots = 5,
-    keepFor = "7d",
-  }: Exclude<Static<typeof CopySchema>, boolean>,
+export function copyPolicy(
+  { maxSize = "2GB", maxLock = "5s", snapshots = 5, keepFor = "7d" }: CopyOptions,
   accept: readonly string[],
 ): CopyPolicy {
   return {

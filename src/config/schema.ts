@@ -14,7 +14,7 @@ import { SourceSchema } from "./metric-sources.ts"
 import { NotifySchema } from "./notify.ts"
 import { PreviewsSchema } from "./previews.ts"
 import { ProcessesSchema } from "./processes.ts"
-import { ReleaseSchema } from "./release-command.ts"
+import { CopySchema, ReleaseSchema } from "./release-command.ts"
 import { StaticSchema } from "./static-site.ts"
 import {
   action,
@@ -519,6 +519,7 @@ export const PinsSchema = Type.Object(
   {
     build: maybe(Type.Object({ network: maybe(network) }, strict)),
     run: maybe(Type.Object(keptPools, strict)),
+    release: maybe(Type.Object({ copy: maybe(CopySchema) }, strict)),
     router: maybe(router),
     regions: maybe(Type.Record(Type.String(), Type.Partial(RegionSchema, strict))),
     gateway: maybe(GatewaySchema),

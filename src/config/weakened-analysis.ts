@@ -14,6 +14,10 @@ export type Weakening = {
   readonly pin: string
 }
 
+/** A pinned value is the administrator's own choice. */
+export const inFile = (pin: string, pinned: unknown, setting: string | false): readonly Weakening[] =>
+  setting && pinned === undefined ? [{ path: pin.split("."), setting, pin }] : []
+
 /** The settings of a file that make the analysis less strict than the default one, unless the server pins them. */
 export const weakenings = (file: File, pins: Pins, policy: Policy): readonly Weakening[] => [
   ...(pins.signals === undefined ? ofSignals(file) : []),

@@ -5,7 +5,7 @@ import type { Duration } from "../core/model/time.ts"
 import { pinnedIn, pinnedMode, pinsWatch } from "./pin-guarantees.ts"
 import { resolvePolicy } from "./resolve.ts"
 import type { File, Pins, RegionFile } from "./schema.ts"
-import type { Weakening } from "./weakened-analysis.ts"
+import { inFile, type Weakening } from "./weakened-analysis.ts"
 
 /** `usual`: a production region with the default settings. */
 type Context = {
@@ -146,7 +146,3 @@ const inRegion = (
     ...found,
     path: ["regions", policy.regions.indexOf(region), key],
   }))
-
-/** A pinned value is the administrator's own choice. */
-const inFile = (pin: string, pinned: unknown, setting: string | false): readonly Weakening[] =>
-  setting && pinned === undefined ? [{ path: pin.split("."), setting, pin }] : []

@@ -66,6 +66,8 @@ export type Policy = {
 
 /** The key `release.copy` of immunity.yaml. */
 export type CopyPolicy = {
+  /** The server pins the trial, so a commit cannot accept its findings by declaring a kind of change. */
+  readonly pinned?: true
   /** In bytes, for each database. */
   readonly maxSize: number
   readonly maxLock: Duration

@@ -112,6 +112,8 @@ const ofExploration = `explore (${Object.keys(explorationRules).join("|")}) /\\S
 
 const ofMigration = `migration (${migrationRules.join("|")})( .{1,300})?|${untriedEntry}`
 
+export const isMigrationEntry = (entry: string): boolean => new RegExp(`^(${ofMigration})$`).test(entry)
+
 const validEntry = new RegExp(
   `^(([A-Z-]+ /\\S* )?(${patternOf(perEndpoint)})(=[\\w@$ -]{1,80})?|${patternOf(others)}|${ofExploration}|${ofMigration})$`,
 )

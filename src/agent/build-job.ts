@@ -16,7 +16,6 @@ import { failingLine, type LogFile } from "./log-file.ts"
 import type { ManagerStore } from "./node/manager-store.ts"
 import { installManagers, type PackageManagers, packageManagersFor } from "./node/package-managers.ts"
 import type { PackageCache } from "./package-cache.ts"
-import { SecretMask } from "./secret-mask.ts"
 import { packageSite } from "./static-site/package-site.ts"
 import { chownToConfinedUser } from "./workspace-owner.ts"
 
@@ -126,9 +125,7 @@ export async function runBuild(
     if (packages) await cache.save(app, packages, built.digest)
     return runtime && !isImage ? { ...built, node: runtime.version } : built
   }
-  // An engine's error may quote the build's output, which has not passed through the log.
-  const reason = new SecretMask(Object.values(secrets)).replace(built.because)
-  const because = `${reason}: ${await failingLine(logFile, app)}`
+  const because = `${built.because}: ${await failingLine(logFile, app)}`
   return { kind: "failed", because: `${because}${offline(spec, because)}${unfetched(managers, because)}` }
 }
 

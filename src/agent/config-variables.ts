@@ -1,5 +1,5 @@
 import { isReservedVariable } from "../core/releases/job-variables.ts"
-import type { InstanceSpec, JobVariables } from "../core/state/effects.ts"
+import type { InstanceSpec } from "../core/state/effects.ts"
 
 const variableName = /^[A-Za-z_][A-Za-z0-9_]{0,200}$/
 
@@ -18,10 +18,3 @@ export function configVariables(
   })
   return Object.fromEntries(variables)
 }
-
-/** The values to mask in a job's log. */
-export const secretValues = ({ configuration, secrets = [] }: JobVariables): readonly string[] =>
-  secrets.flatMap((key) => {
-    const value = configuration?.values[key]
-    return value && "plain" in value ? [value.plain] : []
-  })

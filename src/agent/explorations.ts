@@ -10,6 +10,13 @@ import { discardOldest } from "../lib/discard-oldest.ts"
 import { discard } from "../lib/file-trees.ts"
 import { SerialQueue } from "../lib/serial-queue.ts"
 import { type Explorer, reportFile } from "../ports/explorer.ts"
+import type { JobMask } from "./job-mask.ts"
+
+type RunContext = {
+  readonly report: (progress: string) => void
+  readonly mask: JobMask
+  readonly signal: AbortSignal
+}
 
 const retainedReports = 20
 
@@ -29,8 +36,7 @@ export class Explorations {
   run(
     app: AppName,
     spec: Extract<JobSpec, { kind: "explore" }>,
-    report: (progress: string) => void,
-    signal: AbortSignal,
+    { report, mask, signal }: RunContext,
   ): Promise<JobOutcome> {
     const explorer = this.#available()
     return this.#queue.run(async () => {
@@ -41,7 +47,7 @@ export class Explorations {
       await discardOldest(reports, retainedReports)
       const recordingsIn = join(this.#dir, app, "recordings")
       const result = await explorer(spec, { screenshotsIn: folder, recordingsIn, report, signal })
-      await writeAtomically(join(folder, reportFile), JSON.stringify(result))
+      await writeAtomically(join(folder, reportFile), JSON.stringify(mask.apply(result)))
       return { kind: "explored", ...result.summary }
     })
   }

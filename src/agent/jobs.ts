@@ -25,9 +25,10 @@ import { discard } from "./artifacts.ts"
 import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts"
 import { findBrowser, installBrowser } from "./browser/find-browser.ts"
 import { runBuild, untar } from "./build-job.ts"
-import { configVariables, secretValues } from "./config-variables.ts"
+import { configVariables } from "./config-variables.ts"
 import { type DataJob, type DataJobRunner, DataJobs } from "./data-jobs.ts"
 import { Explorations } from "./explorations.ts"
+import { JobMask, secretsOf } from "./job-mask.ts"
 import { JobQueue, type Priority } from "./job-queue.ts"
 import { JobRecords, logPath } from "./job-records.ts"
 import { failingLine, LogFile } from "./log-file.ts"
@@ -69,6 +70,7 @@ type ActiveJob = {
   readonly job: AgentJob
   readonly spec: ConfinedJob
   readonly url: string | undefined
+  readonly mask: JobMask
   /** Aborted with the reason when the job is cancelled. */
   readonly cancellation: AbortController
 }
@@ -220,10 +222,16 @@ export class Jobs {
       startedAt: this.#parts.clock.now(),
       outcome: undefined,
     }
-    const active = { job, spec, url, cancellation: new AbortController() }
+    const active = {
+      job,
+      spec,
+      url,
+      mask: new JobMask(app, secretsOf(spec)),
+      cancellation: new AbortController(),
+    }
     this.#active.set(id, active)
     if (this.#records.get(id)) note(logFile, "starting again, because the agent was restarted")
-    this.#queue.add(id, priority, () => this.#carryOut(active).catch((error) => this.#abandon(job, error)))
+    this.#queue.add(id, priority, () => this.#carryOut(active).catch((error) => this.#abandon(active, error)))
     if (this.#queue.positionOf(id)) note(logFile, "waiting for a free job slot on this server")
     return undefined
   }
@@ -240,23 +248,20 @@ export class Jobs {
   }
 
   async #carryOut(active: ActiveJob): Promise<void> {
-    const { job, spec, url, cancellation } = active
+    const { job, spec, mask, cancellation } = active
     // A job without a record, such as a browser check or a queued one, is requested again after a restart.
     if (!isUnrecorded(spec)) {
       const starts = (this.#records.get(job.id)?.starts ?? 0) + 1
       await this.#records.save({ ...job, starts, isRepeatable: spec.kind === "build" })
     }
-    const log = new LogFile(
-      logPath(this.#parts.dir, job.id),
-      spec.kind === "explore" || isDataJob(spec) ? [] : secretValues(spec),
-    )
+    const log = new LogFile(logPath(this.#parts.dir, job.id), mask.text)
     const workspace = join(this.#work, job.id)
     this.#parts.log?.info(
       logFieldsOf(active),
       `${spec.kind === "explore" ? "an" : "a"} ${nameOf(spec)} started`,
     )
     const signal = AbortSignal.any([this.#stop.signal, cancellation.signal])
-    const outcome = await this.#outcomeOf(job.app, spec, workspace, url, log, signal)
+    const outcome = await this.#outcomeOf(active, workspace, log, signal)
     log.close()
     if (this.#stop.signal.aborted) return
     await discard(workspace)
@@ -268,8 +273,9 @@ export class Jobs {
     )
   }
 
-  async #finish(active: ActiveJob, outcome: JobOutcome | BrowserOutcome): Promise<void> {
-    const { job, spec } = active
+  async #finish(active: ActiveJob, result: JobOutcome | BrowserOutcome): Promise<void> {
+    const { job, spec, mask } = active
+    const outcome = mask.apply(result)
     const fields = logFieldsOf(active)
     // Removed before the result is visible, since a control plane may send the same source again at once.
     if (spec.kind === "build" && !this.#sharesSource(job, spec.commit))
@@ -296,27 +302,25 @@ export class Jobs {
   }
 
   /** The job could not be recorded, as on a full disk. It fails, so that it is not requested in a loop. */
-  #abandon(job: AgentJob, error: unknown): void {
+  #abandon({ job, mask }: ActiveJob, error: unknown): void {
     this.#records.setUnsaved({
       ...job,
       state: "ended",
-      outcome: { kind: "failed", because: errorText(error) },
+      outcome: mask.apply({ kind: "failed", because: errorText(error) }),
     })
     this.#active.delete(job.id)
     this.#ended()
   }
 
   async #outcomeOf(
-    app: AppName,
-    spec: ConfinedJob,
+    { job: { app }, spec, url, mask }: ActiveJob,
     workspace: string,
-    url: string | undefined,
     log: LogFile,
     signal: AbortSignal,
   ): Promise<JobOutcome | BrowserOutcome> {
     try {
       const report = (text: string): void => log.write(Buffer.from(`immunity: ${text}\n`))
-      if (spec.kind === "explore") return await this.explorations.run(app, spec, report, signal)
+      if (spec.kind === "explore") return await this.explorations.run(app, spec, { report, mask, signal })
       if (isDataJob(spec)) return await this.#data.run(app, spec, report, signal)
       await createJobFolder(workspace)
       if ("browser" in spec) {

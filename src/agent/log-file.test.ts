@@ -3,6 +3,7 @@ import { join } from "node:path"
 import { beforeEach, expect, it } from "vitest"
 import { testFolder } from "../testing/folders.ts"
 import { failingLine, LogFile } from "./log-file.ts"
+import { SecretMask } from "./secret-mask.ts"
 
 let folder: string
 beforeEach(() => {
@@ -50,7 +51,7 @@ it.each([
   const bytes = Buffer.from(output)
   for (let size = 1; size <= bytes.length; size++) {
     const path = join(folder, `${size}.log`)
-    const log = new LogFile(path, secrets)
+    const log = new LogFile(path, new SecretMask(secrets))
     for (let at = 0; at < bytes.length; at += size) log.write(bytes.subarray(at, at + size))
     log.close()
     expect(readFileSync(path, "utf8")).toBe(masked)

@@ -16,8 +16,8 @@ export class LogFile {
   #written = 0
   #cut = false
 
-  constructor(path: string, secretValues: readonly string[] = []) {
-    this.#mask = new SecretMask(secretValues)
+  constructor(path: string, mask: SecretMask = new SecretMask([])) {
+    this.#mask = mask
     this.#file = openSync(path, "a", 0o600)
   }
 

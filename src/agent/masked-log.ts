@@ -1,7 +1,8 @@
 import { rm } from "node:fs/promises"
 import { join } from "node:path"
-import type { JobId } from "../core/model/ids.ts"
+import type { AppName, JobId } from "../core/model/ids.ts"
 import { readJson, writeAtomically } from "../lib/atomic-file.ts"
+import { JobMask } from "./job-mask.ts"
 import { logPath } from "./job-records.ts"
 import { LogFile } from "./log-file.ts"
 import { LogTail } from "./log-tail.ts"
@@ -10,12 +11,14 @@ export const maskedLogPath = (dir: string, id: JobId): string => join(dir, "task
 
 /** A copy of a task's log with secrets masked. The provider writes the original, even while no agent runs. */
 export class MaskedLog {
+  readonly #app: AppName
   readonly #path: string
   readonly #original: string
   readonly #secretsFile: string
   #copy: { readonly from: LogTail; readonly to: LogFile } | undefined
 
-  constructor(dir: string, id: JobId) {
+  constructor(dir: string, app: AppName, id: JobId) {
+    this.#app = app
     this.#original = logPath(dir, id)
     this.#path = maskedLogPath(dir, id)
     this.#secretsFile = join(dir, "tasks", `${id}.secrets`)
@@ -30,12 +33,18 @@ export class MaskedLog {
     return rm(this.#secretsFile, { force: true })
   }
 
+  /** Undefined once the secrets are removed. */
+  async mask(): Promise<JobMask | undefined> {
+    const secrets = (await readJson(this.#secretsFile)) as readonly string[] | undefined
+    return secrets && new JobMask(this.#app, secrets)
+  }
+
   async update(): Promise<void> {
     if (!this.#copy) {
-      const secrets = (await readJson(this.#secretsFile)) as readonly string[] | undefined
-      if (!secrets) return
+      const mask = await this.mask()
+      if (!mask) return
       await rm(this.#path, { force: true })
-      this.#copy = { from: new LogTail(this.#original), to: new LogFile(this.#path, secrets) }
+      this.#copy = { from: new LogTail(this.#original), to: new LogFile(this.#path, mask.text) }
     }
     for await (const bytes of this.#copy.from.read()) this.#copy.to.write(bytes)
   }

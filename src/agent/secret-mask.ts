@@ -13,10 +13,12 @@ export class SecretMask {
   /** The number of leading bytes of `#pending` that the last `***` already covers. */
   #covered = 0
 
-  constructor(values: readonly string[]) {
+  /** `isCommon`: the value is masked only in the place of a password, because it also occurs as an ordinary word. */
+  constructor(values: readonly string[], isCommon: (value: string) => boolean = () => false) {
     const lines = values
       .flatMap((value) => [value, ...value.split(/[\r\n]+/), ...passwordsIn(value)])
       .map((line) => line.trim())
+      .flatMap((line) => (line !== "" && isCommon(line) ? [`:${line}@`, `password=${line}`] : line))
     const forms = lines
       .filter((line) => !trivial.test(line))
       .flatMap((line) => [line, JSON.stringify(line).slice(1, -1), encodeURIComponent(line.toWellFormed())])
@@ -77,16 +79,27 @@ export class SecretMask {
 
 /** In `scheme://user:PASSWORD@host`, `scheme://TOKEN@host`, and `password=PASSWORD` of a connection string. */
 const embeddedPasswords = [
-  /:\/\/[^\s:/@]*:([^\s/]+)@/g,
-  /:\/\/([^\s:/@]{16,})[:@]/g,
-  /\b(?:password|pwd)=([^\s&;]+)/gi,
+  // Clients disagree on where a password with a bare `/`, `@` or `;` ends.
+  /:\/\/[^\s:/]*:([^\s/]+)@/g,
+  /:\/\/[^\s:/]*:(?!\d+[/?])([^\s@]+)@/g,
+  /:\/\/([^\s:/@]{16,})(?::[^\s/]*)?@/g,
+  /(?:password|\bpwd)=([^\s&;]+)/gi,
+  /password=([^\s&]+)/gi,
+  /password\s*=\s*'([^']+)'/gi,
 ]
 
 /** Clients print these on their own, often decoded. */
-const passwordsIn = (value: string): readonly string[] =>
+export const passwordsIn = (value: string): readonly string[] =>
   embeddedPasswords
     .flatMap((pattern) => [...value.matchAll(pattern)])
-    .flatMap(([, password = ""]) => [password, percentDecoded(password)])
+    .flatMap(([, password = ""]) => decodings(password))
+
+/** A query may also write a space as `+`. */
+export const decodings = (text: string): readonly string[] => [
+  text,
+  percentDecoded(text),
+  percentDecoded(text.replaceAll("+", " ")),
+]
 
 function rangesOf(text: string, secret: string): readonly (readonly [number, number])[] {
   const ranges: [number, number][] = []

@@ -12,7 +12,7 @@ import type { Clock } from "../ports/clock.ts"
 import { type Compute, type ComputeSpec, InsufficientCapacity } from "../ports/compute.ts"
 import type { Log } from "../ports/log.ts"
 import type { Fence } from "../ports/router.ts"
-import { secretValues } from "./config-variables.ts"
+import { JobMask, secretsOf } from "./job-mask.ts"
 import { JobRecords, logPath, removeLog } from "./job-records.ts"
 import { failingLine, noOutput } from "./log-file.ts"
 import { LogTail } from "./log-tail.ts"
@@ -56,7 +56,7 @@ type TaskRecord = AgentJob & {
 
 /** The state of an unfinished task that is not stored; its request holds secrets. */
 type Progress = {
-  request?: { readonly fence: Fence; readonly spec: ComputeSpec }
+  request?: { readonly fence: Fence; readonly spec: ComputeSpec; readonly mask: JobMask }
   /** `started`: the provider's list may lag behind. `listed`: a task that is missing from it is lost. */
   phase: "pending" | "started" | "listed"
   waitingFor?: string
@@ -81,11 +81,11 @@ export class Tasks {
   static async open(parts: TaskParts): Promise<Tasks> {
     const tasks = new Tasks(parts)
     await tasks.#records.load()
-    for (const { id, removed, output } of tasks.#records.list())
+    for (const { id, app, removed, output } of tasks.#records.list())
       if (!removed)
         tasks.#activate(id, {
           phase: parts.wasStarted(id) ? "listed" : "pending",
-          maskedLog: output === "masked-log" ? new MaskedLog(parts.dir, id) : undefined,
+          maskedLog: output === "masked-log" ? new MaskedLog(parts.dir, app, id) : undefined,
         })
     return tasks
   }
@@ -120,12 +120,15 @@ export class Tasks {
   }
 
   /** Resolves once the task is recorded, or with the reason to refuse it. Calls for one id or series must not overlap. */
-  async run(
-    fence: Fence,
-    { id, instance, timeout, secrets, series }: Extract<JobSpec, { kind: "task" }>,
-  ): Promise<string | undefined> {
+  async run(fence: Fence, job: Extract<JobSpec, { kind: "task" }>): Promise<string | undefined> {
+    const { id, instance, timeout, series } = job
     if (instance.id !== id) return `instance.id is ${instance.id}; it must equal the task's id, ${id}`
-    const request = { fence, spec: { ...instance, task: true } } as const
+    const secrets = secretsOf(job)
+    const request = {
+      fence,
+      spec: { ...instance, task: true },
+      mask: new JobMask(fence.app, secrets),
+    } as const
     const known = this.#records.get(id)
     if (known) {
       if (known.app !== fence.app) return `${id} belongs to another application`
@@ -139,10 +142,9 @@ export class Tasks {
       .find((task) => series && task.series === series && task.state === "running")
     if (previous) return this.#refuseOverlap(previous.id)
     const { dir, clock, compute } = this.#parts
-    const { session, configuration } = instance
-    const values = session ? [] : secretValues({ configuration, secrets })
-    const maskedLog = values.length > 0 ? new MaskedLog(dir, id) : undefined
-    await maskedLog?.saveSecrets(values)
+    const { session } = instance
+    const maskedLog = secrets.length > 0 && !session ? new MaskedLog(dir, fence.app, id) : undefined
+    await maskedLog?.saveSecrets(secrets)
     await this.#records.save({
       id,
       app: fence.app,
@@ -221,7 +223,10 @@ export class Tasks {
         await this.#advance(task, progress, AbortSignal.any([closing, AbortSignal.timeout(providerTimeout)]))
       } catch (error) {
         if (!closing.aborted && lastError !== String(error))
-          log?.warn({ app: task.app, job: id }, `the task could not be checked, retrying: ${error}`)
+          log?.warn(
+            { app: task.app, job: id },
+            await masked(progress, `the task could not be checked, retrying: ${error}`),
+          )
         lastError = String(error)
         await clock.sleep(retryInterval, closing)
       }
@@ -292,11 +297,12 @@ export class Tasks {
   /** The outcome becomes visible only after every process has exited, so a retry cannot overlap this run. */
   async #finish(
     task: TaskRecord,
-    { maskedLog }: Progress,
+    progress: Progress,
     exit: Exit | undefined,
     signal: AbortSignal,
   ): Promise<void> {
     const { compute, log } = this.#parts
+    const { maskedLog } = progress
     const session = this.#sessions.get(task.id)
     const stop = (): Promise<void> => compute.stop(task.id, stopGrace, signal)
     await (session ? session.drain(stop) : stop())
@@ -305,7 +311,7 @@ export class Tasks {
     const exitCode = exit?.lost ? undefined : (exit?.code ?? (session && signalExitCode(exit?.signal)))
     const path = this.readableLog(task.id)
     const line = path === undefined ? noOutput : await failingLine(path, task.app)
-    const reason = task.failure ?? exit?.because ?? "exited with an unknown exit code"
+    const reason = await masked(progress, task.failure ?? exit?.because ?? "exited with an unknown exit code")
     const because = line === noOutput ? reason : `${reason}: ${line}`
     const outcome: JobOutcome = exitCode === 0 ? { kind: "passed" } : { kind: "failed", because }
     await this.#records.save({ ...task, state: "ended", endedAt: this.#parts.clock.now(), outcome, exitCode })
@@ -315,6 +321,12 @@ export class Tasks {
     else log?.warn(fields, `the task failed: ${reason}`)
     this.#parts.ended()
   }
+}
+
+/** After a restart of the agent, only the log of a task knows its secrets. */
+async function masked({ request, maskedLog }: Progress, text: string): Promise<string> {
+  const mask = request?.mask ?? (await maskedLog?.mask().catch(() => undefined))
+  return mask?.apply(text) ?? text
 }
 
 const resultOf = ({ outcome, exitCode }: Pick<AgentJob, "outcome" | "exitCode">): RunResult =>

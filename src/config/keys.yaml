@@ -87,7 +87,7 @@ release.interruptible:
   see: deploy/database-changes.md#stop-a-running-migration
   example: false
 release.copy:
-  about: Runs the command on a copy of the SQLite and PostgreSQL databases first, and keeps a snapshot from before each migration. `init` enables it.
+  about: Runs the command on a copy of the SQLite and PostgreSQL databases first, and keeps a snapshot from before each migration. `init` enables it where it finds one of them.
   default: false
   see: deploy/migration-trials.md
   example: true

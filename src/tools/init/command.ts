@@ -2,9 +2,9 @@ import { existsSync, writeFileSync } from "node:fs"
 import type { Command } from "commander"
 import { findBrowser, installBrowser } from "../../agent/browser/find-browser.ts"
 import { publishedSchema } from "../../config/published-schema.ts"
-import { services } from "../../installation/throwaway/services.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { safe } from "../../lib/terminal.ts"
+import { copiedData } from "./copied-data.ts"
 import { describeProject, type InitOptions } from "./describe-project.ts"
 import type { Found } from "./found.ts"
 import { nextSteps } from "./next-steps.ts"
@@ -64,13 +64,9 @@ async function init(options: InitOptions & { readonly explore: boolean }): Promi
   process.stdout.write(`${safe(lines.join("\n"))}\n`)
 }
 
-function whatIsCopied({ data = [], services: uses = [] }: Found): string {
-  const copied = [
-    ...(uses.some(({ name }) => name === "postgresql") ? ["the PostgreSQL database"] : []),
-    ...(data.length > 0 ? [`the SQLite files in ${data.join(", ")}`] : []),
-  ]
-  const other = uses.find(({ name }) => name === "mysql" || name === "mongodb")
-  if (copied.length === 0)
-    return `Migrations are tried on a copy only with SQLite or PostgreSQL${other ? `, so those of ${services[other.name].title} are not` : ""}.`
-  return `Each migration is first tried on a copy of ${copied.join(" and ")}, and a snapshot from before it stays on the server for 7 days. To turn that off, remove release.copy.`
+function whatIsCopied(found: Found): string {
+  const copied = copiedData(found)
+  return "what" in copied
+    ? `Each migration is first tried on a copy of ${copied.what}, and a snapshot from before it stays on the server for 7 days. To turn that off, remove release.copy.`
+    : `Migrations get no trial and no snapshot, because ${copied.notCopiedBecause}. If that changes, set release.copy to true.`
 }

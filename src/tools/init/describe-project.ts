@@ -5,6 +5,7 @@ import { readPolicy } from "../../config/read-policy.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { buildRootOf } from "./build-root.ts"
+import { copiedData } from "./copied-data.ts"
 import { guessesFor, withoutGuess } from "./detect.ts"
 import type { Found } from "./found.ts"
 import { freePair } from "./free-addresses.ts"
@@ -50,12 +51,19 @@ export async function describeProject(
     test: options.test,
     config: "env",
     keepFor: "1h",
-    copiesData: true,
     ports: await freePair(app),
   } as const
   const hasBrowser = "executable" in findBrowser()
-  const fileOf = (found: Found): string =>
-    pipelineFile({ ...found, ...settings, browser: found.isFrontend && hasBrowser && !found.explore })
+  const fileOf = (found: Found): string => {
+    const copied = copiedData(found)
+    const browser = found.isFrontend && hasBrowser && !found.explore
+    return pipelineFile({
+      ...found,
+      ...settings,
+      browser,
+      ...("what" in copied ? { copiesData: true } : copied),
+    })
+  }
   const policyOf = (found: Found): Policy | string => {
     const read = readPolicy(fileOf(found), { file: "immunity.yaml" })
     return "problems" in read ? (read.problems[0]?.message ?? "") : read.policy

@@ -65,7 +65,7 @@ export function withDjango(project: Project, found: Found): Found {
   }
   return database === undefined
     ? withFolders
-    : withLinkedFile(withFolders, "data", databaseFolder, posix.join(base, database))
+    : withLinkedFile({ ...withFolders, hasSqlite: true }, "data", databaseFolder, posix.join(base, database))
 }
 
 export const codeOf = (project: Project, pattern: RegExp): string =>

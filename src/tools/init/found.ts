@@ -44,6 +44,8 @@ export type Found = {
   /** Why a second instance must not run in its region, or on its whole server. */
   readonly singleton?: { readonly scope: "region" | "server"; readonly because: string } | undefined
   readonly data?: readonly string[] | undefined
+  /** Set if one of the `data` folders is known to hold a SQLite database. */
+  readonly hasSqlite?: boolean | undefined
   readonly writable?: readonly string[] | undefined
   /** Set if its normal operation counts as drift. */
   readonly drift?: "report" | undefined

@@ -10,6 +10,7 @@ export type Settings = {
   readonly browser?: boolean | undefined
   readonly config?: "env" | undefined
   readonly copiesData?: boolean | undefined
+  readonly notCopiedBecause?: string | undefined
   readonly keepFor?: string | undefined
   /** The listen ports of the sandbox and of production. */
   readonly ports: readonly [number, number]
@@ -45,6 +46,9 @@ export function pipelineFile(described: Described): string {
       release !== undefined &&
         described.copiesData &&
         "copy: true   # tries it on a copy of the data first, and keeps a snapshot from before each migration",
+      release !== undefined &&
+        described.notCopiedBecause &&
+        `# No copy: true, because ${described.notCopiedBecause}.`,
     ]),
     ...section(
       "processes",

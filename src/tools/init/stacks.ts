@@ -135,6 +135,11 @@ function withRailsJobs(found: Found, project: Project): Found {
   return { ...found, processes: processes.slice(0, 1) }
 }
 
+function railsDatabase(project: Project): Pick<Found, "hasSqlite"> {
+  const [, production = ""] = (project.read("config/database.yml") ?? "").split(/^production:/m)
+  return /^\s*database:\s*["']?storage\/.*\.sqlite3?\b/m.test(production) ? { hasSqlite: true } : {}
+}
+
 /** These take precedence over a start script in package.json, which often starts a development server. */
 export const frameworks: readonly Stack[] = [
   {
@@ -153,7 +158,7 @@ export const frameworks: readonly Stack[] = [
     variables: ["SECRET_KEY_BASE"],
     data: ["storage"],
     writable: ["tmp", "log"],
-    adjust: withRailsJobs,
+    adjust: (found, project) => ({ ...withRailsJobs(found, project), ...railsDatabase(project) }),
   },
   {
     name: "Laravel",

@@ -1,5 +1,5 @@
 import { existsSync, lstatSync } from "node:fs"
-import { dirname, relative } from "node:path"
+import { dirname, join, relative } from "node:path"
 import { visitTree } from "../../../lib/file-trees.ts"
 import { headOf } from "../project.ts"
 import { databaseName, type Write } from "./observation.ts"
@@ -30,10 +30,12 @@ export async function changedFiles(
     .map(([path, isFolder]) => ({
       path: relative(root, path),
       isFolder,
-      isDatabase:
-        !isFolder &&
-        (databaseName.test(path) ||
-          (lstatSync(path, { throwIfNoEntry: false })?.isFile() === true &&
-            headOf(path, 15) === "SQLite format 3")),
+      isDatabase: !isFolder && (databaseName.test(path) || isSqlite(path)),
     }))
 }
+
+export const hasSqliteFile = async (root: string): Promise<boolean> =>
+  (await changedFiles(root, 0)).some(({ path }) => isSqlite(join(root, path)))
+
+const isSqlite = (path: string): boolean =>
+  lstatSync(path, { throwIfNoEntry: false })?.isFile() === true && headOf(path, 15) === "SQLite format 3"

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest"
 import { pathOf } from "../../../installation/throwaway/service-script.ts"
-import { canIsolate, init } from "./trial.fixture.ts"
+import { canIsolate, init, server } from "./trial.fixture.ts"
 
 /** A shop whose first page reads a table. `address` is the code for psql's first argument. */
 const shop = (address: string, scripts: object = {}) => ({
@@ -17,6 +17,17 @@ const shop = (address: string, scripts: object = {}) => ({
 
 const migration = (sql: string) => ({ "up.js": `require("./db.js")(${JSON.stringify(sql)})` })
 const migrated = migration("create table if not exists orders ()")
+
+it.skipIf(!canIsolate)("asks for no copy of a data folder without a SQLite file", async () => {
+  const { file, stdout } = await init({
+    "package.json": { scripts: { start: "node server.js", migrate: "node up.js" } },
+    "server.js": server(""),
+    "up.js":
+      'fs = require("fs"); fs.mkdirSync("data", { recursive: true }); fs.writeFileSync("data/shop.db", "{}")',
+  })
+  expect([file.run.data, file.release]).toEqual([["data"], { run: "npm run migrate" }])
+  expect(stdout).toContain("Migrations get no trial and no snapshot")
+})
 
 describe.skipIf(!canIsolate || !pathOf("postgresql"))("an application with PostgreSQL", () => {
   it("is migrated, and needs only the URL although it also accepts its parts", async () => {

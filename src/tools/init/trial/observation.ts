@@ -79,6 +79,8 @@ export type Observation = {
   readonly connections: readonly Connection[]
   /** The tables in its SQL server after it has served; absent if it has none. */
   readonly tableCount?: number | undefined
+  /** Whether a data folder holds a SQLite database afterwards. */
+  readonly hasSqlite?: boolean | undefined
   /** The output while the other pages were loaded, if one of them failed. */
   readonly pagesLog?: string | undefined
   /** The output of the start command with `--help`, if it did not serve. */

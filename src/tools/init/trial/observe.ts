@@ -6,7 +6,7 @@ import type { RunPolicy } from "../../../core/model/policy.ts"
 import { type Throwaway, ThrowawayUnavailable } from "../../../installation/throwaway/throwaway.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { runsScript } from "../listening.ts"
-import { changedFiles } from "./changed-files.ts"
+import { changedFiles, hasSqliteFile } from "./changed-files.ts"
 import type { Coexistence, Failure, Observation, RunRequest, Site, Write } from "./observation.ts"
 import { isBroken } from "./observation.ts"
 import { SiteClient } from "./site.ts"
@@ -29,13 +29,20 @@ export async function observe(throwaway: Throwaway, request: RunRequest): Promis
       sqlService && observed.outcome.kind === "running"
         ? await throwaway.query(sqlService, countTables)
         : undefined
-    return { ...observed, connections: throwaway.connections(), tableCount: rows ? Number(rows) : undefined }
+    return {
+      ...observed,
+      connections: throwaway.connections(),
+      tableCount: rows ? Number(rows) : undefined,
+      hasSqlite: await hasSqliteFile(dataFolderOf(request)),
+    }
   } catch (error) {
     if (error instanceof ThrowawayUnavailable) throw error
     const outcome = { kind: "exited", because: `could not be started: ${errorText(error)}` } as const
     return { outcome, log: "", writes: [], connections: [] }
   }
 }
+
+const dataFolderOf = ({ dir, app }: RunRequest): string => join(dir, "data", app, region)
 
 async function observeRun(
   instances: TrialInstances,
@@ -147,9 +154,10 @@ async function helpOf(instances: TrialInstances, run: RunPolicy): Promise<string
 /** A rollout starts an instance beside the previous one, and later on the data that it left. */
 async function observeCoexistence(
   instances: TrialInstances,
-  { dir, app, release }: RunRequest,
+  request: RunRequest,
   run: RunPolicy,
 ): Promise<Coexistence> {
+  const { release } = request
   const failureOf = async (id: string): Promise<string | undefined> => {
     await instances.start(id, run)
     if (await instances.awaitStart(id, run)) return instances.log(id)
@@ -157,9 +165,7 @@ async function observeCoexistence(
     return (await instances.probe(id, run)) === undefined ? undefined : instances.log(id)
   }
   const { startedAt, differences } = await instances.describe("first")
-  const dataFiles = (await changedFiles(join(dir, "data", app, region), startedAt)).filter(
-    ({ isFolder }) => !isFolder,
-  )
+  const dataFiles = (await changedFiles(dataFolderOf(request), startedAt)).filter(({ isFolder }) => !isFolder)
   const secondFailed = await failureOf("second")
   await instances.removeAll()
   const repeated =

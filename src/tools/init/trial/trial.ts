@@ -135,6 +135,7 @@ class GuessTrial {
           return { kind: "untried", found: valid, because: error.message }
         throw error
       }
+      if (run.observation.hasSqlite) trial = { ...trial, found: { ...trial.found, hasSqlite: true } }
       const step = nextStep(trial, run.observation, run.context)
       if (step.kind !== "retry")
         return this.#withLimits(

@@ -1,0 +1,21 @@
+import { services } from "../../installation/throwaway/services.ts"
+import type { Found } from "./found.ts"
+
+/** The data that `release.copy` would protect, or the reason to leave it out. */
+export type CopiedData = { readonly what: string } | { readonly notCopiedBecause: string }
+
+/** With `release.copy`, a migration that cannot be copied waits for an acceptance, so it needs evidence that it can. */
+export function copiedData({ services: uses = [], data = [], hasSqlite }: Found): CopiedData {
+  const server = uses.find(({ name }) => name !== "redis")
+  if (server && server.name !== "postgresql")
+    return { notCopiedBecause: `${services[server.name].title} cannot be copied` }
+  if (server && (server.fixedIn !== undefined || server.variables.length === 0))
+    return { notCopiedBecause: "no variable holds the address of the database at run time" }
+  const copied = [
+    ...(server ? ["the PostgreSQL database"] : []),
+    ...(hasSqlite && data.length > 0 ? [`the SQLite files in ${data.join(", ")}`] : []),
+  ]
+  return copied.length > 0
+    ? { what: copied.join(" and ") }
+    : { notCopiedBecause: "neither PostgreSQL nor a SQLite file in run.data was found" }
+}

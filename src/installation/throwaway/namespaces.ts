@@ -7,6 +7,7 @@ import { isWithin } from "../../lib/file-trees.ts"
 import { become } from "../../providers/compute/accounts.ts"
 import { sharedInside } from "./gateway.ts"
 import { hostSockets } from "./host-sockets.ts"
+import { explainRefusal, launcherOf, type Refusal } from "./namespace-refusal.ts"
 
 /** A way to create namespaces on this machine, as command prefixes. */
 export type Namespaces = {
@@ -54,23 +55,32 @@ const asUser: Namespaces = {
 
 const withAdminTools = "path=$PATH; PATH=$PATH:/usr/sbin:/sbin"
 
-/** The namespaces that work on this machine, or else what is missing. */
-export function findNamespaces(): Namespaces | { readonly missing: string } {
-  if (process.platform !== "linux") return { missing: "isolation needs Linux" }
+/** The namespaces that work on this machine, or else why none do. `missing` has the reason and the fix. */
+export function findNamespaces(): Namespaces | (Refusal & { readonly missing: string }) {
+  const found = probe()
+  return "cause" in found ? { ...found, missing: `${found.because}; ${found.fix}` } : found
+}
+
+function probe(): Namespaces | Refusal {
+  if (process.platform !== "linux")
+    return { cause: "system", because: "isolation needs Linux", fix: "use a Linux machine" }
   const succeeds = ([file = "", ...args]: readonly string[]): boolean =>
     spawnSync(file, args, { cwd: "/", stdio: "ignore", timeout: 60_000 }).status === 0
   const packages = { unshare: "util-linux", pivot_root: "util-linux", mount: "mount", ip: "iproute2" }
   for (const [program, name] of Object.entries(packages))
     if (!succeeds(["/bin/sh", "-c", `${withAdminTools}; command -v ${program}`]))
-      return { missing: `isolation needs the program ${program}; install the package ${name}` }
+      return {
+        cause: "program",
+        because: `isolation needs the program ${program}`,
+        fix: `install the package ${name}`,
+      }
   const test = ["sh", "-c", `${withAdminTools}; ip link set lo up && PATH=$path exec "$@"`, "immunity"]
+  const uid = process.getuid?.() ?? 0
+  const permitted = { ...asUser, enter: [launcherOf(uid), ...asUser.enter] }
   return (
-    [...(process.getuid?.() === 0 ? [asRoot] : []), asUser].find(({ enter, restrict, asNobody }) =>
+    [...(uid === 0 ? [asRoot] : []), asUser, permitted].find(({ enter, restrict, asNobody }) =>
       succeeds([...enter, ...test, ...restrict, ...asNobody, "true"]),
-    ) ?? {
-      missing:
-        "this user cannot create namespaces; run it as root, or allow user namespaces (on Ubuntu: sysctl kernel.apparmor_restrict_unprivileged_userns=0)",
-    }
+    ) ?? explainRefusal(uid)
   )
 }
 

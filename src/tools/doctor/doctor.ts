@@ -17,6 +17,7 @@ import type { Store, StoreHealth } from "../../store/store.ts"
 import { browserFinding } from "./browser.ts"
 import type { Diagnosis } from "./diagnosis.ts"
 import { instanceFindings } from "./instances.ts"
+import { isolationFinding } from "./isolation.ts"
 import { type PreflightOptions, preflight } from "./preflight.ts"
 import { units } from "./units.ts"
 import { controlPlaneVersion, ownVersion, versionsOnServer } from "./versions.ts"
@@ -37,6 +38,7 @@ export async function doctor(where: DoctorOptions): Promise<void> {
     ownVersion,
     await git(),
     await browserFinding(),
+    isolationFinding(where.dir),
     ...(await units()),
     ...(await folder(where)),
     ...(await instanceFindings(where.dir)),

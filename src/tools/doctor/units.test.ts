@@ -36,6 +36,11 @@ describe("the unit files of a machine", () => {
     ])
   })
 
+  it("that keep the agent from creating namespaces are reported", () => {
+    write("etc/immunity.service", `${right}RestrictNamespaces=true\n`)
+    expect(found()).toEqual([expect.stringContaining("add under [Service]: RestrictNamespaces=no")])
+  })
+
   it("that start the same component twice are reported with the flag that fixes it", () => {
     write("etc/immunity.service", right)
     write("etc/agent.service", `[Service]\nExecStart=/usr/bin/immunity agent --dir /srv\n${kept}`)

@@ -22,7 +22,7 @@ type Unit = {
 
 type Part = "serve" | "agent" | "router"
 
-const defaults = { KillMode: "control-group", OOMPolicy: "stop", Restart: "no" }
+const defaults = { KillMode: "control-group", OOMPolicy: "stop", Restart: "no", RestrictNamespaces: "no" }
 
 /** Settings that keep everything else running when a service ends, and bring it back. */
 const needed: readonly {
@@ -131,7 +131,7 @@ function findingsOf(unit: Unit, part: Part, other: Unit | undefined): readonly D
             next: `${edit} --full, and append --no-supervise to ExecStart=`,
           },
         ]
-  const all = [...wrong, ...twice]
+  const all = [...wrong, ...twice, ...withoutNamespaces(unit, part, edit)]
   return all.length > 0
     ? all
     : [
@@ -141,6 +141,24 @@ function findingsOf(unit: Unit, part: Part, other: Unit | undefined): readonly D
           says: `${name} can be restarted without affecting other components`,
         },
       ]
+}
+
+/** Jobs inherit the restriction from the unit that starts the agent. */
+function withoutNamespaces(
+  { name, settings, commands }: Unit,
+  part: Part,
+  edit: string,
+): readonly Diagnosis[] {
+  const startsAgent = part === "agent" || (part === "serve" && !commands.join().includes("--no-supervise"))
+  if (!startsAgent || !/^(yes|true|on|1)$/.test(settings.RestrictNamespaces ?? "")) return []
+  return [
+    {
+      about: "systemd",
+      state: "note",
+      says: `${name} has RestrictNamespaces=yes: migration trials and explorations of processes cannot run`,
+      next: `${edit}, and add under [Service]: RestrictNamespaces=no`,
+    },
+  ]
 }
 
 /** Parses the output of `systemctl show`: a paragraph for each service. */

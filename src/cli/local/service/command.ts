@@ -1,7 +1,7 @@
 import type { Command } from "commander"
 import { gather } from "../command-options.ts"
 import { withLimitOptions } from "../compute-options.ts"
-import type { ServiceOptions } from "./service.ts"
+import type { InstallOptions } from "./service.ts"
 
 /** `immunity service`: separate systemd units for the control plane, agent and router. */
 export function addServiceCommand(program: Command): void {
@@ -26,9 +26,19 @@ export function addServiceCommand(program: Command): void {
     .option("--registry-login <file>", "a file with user:password, readable only by its owner")
   withLimitOptions(install)
     .option("--print", "print the units and write nothing")
-    .action(async (options: ServiceOptions & { readonly user?: boolean; readonly print?: boolean }) =>
-      (await import("./service.ts")).installService(options),
-    )
+    .option("--yes", "do not ask before allowing namespaces for user units")
+    .action(async (options: InstallOptions) => (await import("./service.ts")).installService(options))
+  service
+    .command("allow-namespaces")
+    .description("Let this user isolate trials and explorations where AppArmor restricts user namespaces")
+    .option("--remove", "take the permission back")
+    .option("--yes", "do not ask for confirmation")
+    .action(async (options: { readonly remove?: boolean; readonly yes?: boolean }) => {
+      const { allowNamespaces, disallowNamespaces } = await import("./apparmor.ts")
+      if (!options.remove) await allowNamespaces(options)
+      else if (!disallowNamespaces())
+        process.stdout.write("This user has no such permission; nothing was changed.\n")
+    })
   service
     .command("remove")
     .description("Stop all instances and remove the units, keeping the data")

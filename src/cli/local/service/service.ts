@@ -16,15 +16,17 @@ import {
 import { agentFolderMode, foldersIn, makeFolder } from "../../../installation/folders.ts"
 import { portOf } from "../../../installation/port.ts"
 import { publicUrlOf } from "../../../installation/public-url.ts"
+import { findNamespaces } from "../../../installation/throwaway/namespaces.ts"
 import { dataDir } from "../../../lib/api-client.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 import { consent } from "../../consent.ts"
+import { allowNamespaces, disallowNamespaces } from "./apparmor.ts"
 import { locationProblem } from "./hidden-paths.ts"
 import { type ServiceSettings, unitNames, unitsFor } from "./units.ts"
 
 /** The operator's settings. The units store them, so that the next install needs only the changes. */
-export type ServiceOptions = Partial<ComputeFlags> & {
+type ServiceOptions = Partial<ComputeFlags> & {
   readonly dir?: string
   readonly port?: string
   readonly listen?: readonly string[]
@@ -34,11 +36,13 @@ export type ServiceOptions = Partial<ComputeFlags> & {
 
 type Where = { readonly user?: boolean }
 
+export type InstallOptions = ServiceOptions & Where & { readonly print?: boolean; readonly yes?: boolean }
+
 const mark = "# Written by `immunity service install`, which keeps these settings: "
 
 /** Writes the units that differ, and starts what does not run yet. Prints them instead with `print`. */
-export function installService(options: ServiceOptions & Where & { readonly print?: boolean }): void {
-  const { user = false, print = false, ...given } = options
+export async function installService(options: InstallOptions): Promise<void> {
+  const { user = false, print = false, yes = false, ...given } = options
   const kept: ServiceOptions = { ...settingsIn(folderOf(user)), ...given }
   const settings = settingsOf(kept, user)
   const head = `${mark}${JSON.stringify(kept)}\n`
@@ -53,6 +57,7 @@ export function installService(options: ServiceOptions & Where & { readonly prin
   makeFolder(settings.dir, agentFolderMode())
   if (!settings.joined) foldersIn(settings.dir)
   const changed = write(folderOf(user), units)
+  await prepareIsolation(user, yes)
   if (!runs(user)) {
     const start = `${systemctl(user).join(" ")} enable --now ${[...units.keys()].join(" ")}`
     process.stdout.write(`systemd is not running, so the units were not started. Start them with: ${start}\n`)
@@ -65,6 +70,19 @@ export function installService(options: ServiceOptions & Where & { readonly prin
     process.stdout.write(
       `${name} keeps its old settings until you run: ${systemctl(user).join(" ")} restart ${name}\n`,
     )
+}
+
+/** The units work without isolation, so a refusal is only a warning. */
+async function prepareIsolation(user: boolean, yes: boolean): Promise<void> {
+  const namespaces = findNamespaces()
+  if (!("missing" in namespaces)) return
+  const warn = (text: string): void =>
+    void process.stderr.write(`warning: migration trials and explorations of processes cannot run: ${text}\n`)
+  if (!user || namespaces.cause !== "apparmor" || !(yes || process.stdin.isTTY))
+    return warn(namespaces.missing)
+  await allowNamespaces({ yes }).catch((error: unknown) =>
+    warn(`${namespaces.missing} (${errorText(error)})`),
+  )
 }
 
 /** Stops every instance and removes the units; the data folder stays. */
@@ -94,6 +112,7 @@ export async function removeService({
     process.stdout.write(`removed ${join(folder, name)}\n`)
   }
   if (runs(user)) control(user, "daemon-reload")
+  if (user) disallowNamespaces()
 }
 
 function settingsOf(options: ServiceOptions, user: boolean): ServiceSettings {

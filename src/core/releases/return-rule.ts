@@ -12,9 +12,9 @@ const obstaclesOf = {
   /** An experiment during the rollout. A rotation has not succeeded yet, and its new value may be the fault. */
   withdrawal: ["hotfix", "irreversible", "unknown-data"],
   /** The release has failed its analysis in another region, beside the older one and after the same migration. */
-  "failed-elsewhere": ["secret", "hotfix", "irreversible"],
+  "failed-elsewhere": ["secret", "hotfix", "irreversible", "doubted-data"],
   /** These tabs have used the older release all through the rollout, and may break without it. */
-  "open-tabs": ["secret", "hotfix", "irreversible"],
+  "open-tabs": ["secret", "hotfix", "irreversible", "doubted-data"],
 } as const
 
 export type ReturnPath = keyof typeof obstaclesOf
@@ -65,26 +65,34 @@ const checks: Readonly<Record<ObstacleKind, Check>> = {
       rolloutsSince(app, older).some((rollout) => lastingChange(app, older.release, rollout, "unjudged"))
     return isLasting ? "its changes are irreversible" : undefined
   },
-  "unknown-data"(app, newer, older) {
-    // A baseline that still has its share of a rollout is writing to the data anyway.
-    if (app.regions.some(({ stable, weights }) => stable === older.number && weights[stable]))
-      return undefined
-    const migration = [newer, ...rolloutsSince(app, older)].find(
-      (rollout) =>
-        rollout.releaseCommand !== undefined &&
-        commitOf(rollout.release) !== commitOf(older.release) &&
-        rollout.policy.migrations === undefined &&
-        rollout.policy.rollback.irreversible.length === 0 &&
-        !isShownToFit(app, rollout, older),
-    )
-    const evidence = migration?.migrationTrial
-      ? "its trial has not shown that it does"
-      : "immunity.yaml declares no migrations"
-    return (
-      migration &&
-      `${shortCommit(older.release)} may not fit the data after the release command of ${shortCommit(migration.release)} (${evidence})`
-    )
-  },
+  "unknown-data": (app, newer, older) => whyDataMayNotFit(app, older, [newer, ...rolloutsSince(app, older)]),
+  /** The same, but only for the release commands that `release.copy` applies to. */
+  "doubted-data": (app, newer, older) =>
+    whyDataMayNotFit(
+      app,
+      older,
+      [newer, ...rolloutsSince(app, older)].filter(({ migrationTrial }) => migrationTrial),
+    ),
+}
+
+function whyDataMayNotFit(app: Application, older: Rollout, later: readonly Rollout[]): string | undefined {
+  // A baseline that still has its share of a rollout is writing to the data anyway.
+  if (app.regions.some(({ stable, weights }) => stable === older.number && weights[stable])) return undefined
+  const migration = later.find(
+    (rollout) =>
+      rollout.releaseCommand !== undefined &&
+      commitOf(rollout.release) !== commitOf(older.release) &&
+      rollout.policy.migrations === undefined &&
+      rollout.policy.rollback.irreversible.length === 0 &&
+      !isShownToFit(app, rollout, older),
+  )
+  const evidence = migration?.migrationTrial
+    ? "its trial has not shown that it does"
+    : "immunity.yaml declares no migrations"
+  return (
+    migration &&
+    `${shortCommit(older.release)} may not fit the data after the release command of ${shortCommit(migration.release)} (${evidence})`
+  )
 }
 
 /** Whether the trial of a rollout's migration has shown that an older release works with its data. */

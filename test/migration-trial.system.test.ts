@@ -47,20 +47,24 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite", "postgresql"])("a migratio
     })
   })
 
-  it("takes a new table, a backfill, a rebuilt table and a new version for ordinary work", async () => {
+  it("takes a new table, a new column and a new version for ordinary work", async () => {
     const summary = await trial(`
       CREATE TABLE coupons (code text NOT NULL);
       ALTER TABLE users ADD COLUMN locale text NOT NULL DEFAULT 'en';
-      UPDATE users SET phone = 'unknown' WHERE phone IS NULL;
-      ${rebuild("id integer PRIMARY KEY, user_id integer, note text, price integer, total integer", "*, price")}
       INSERT INTO migrations VALUES ('2'); UPDATE version SET number = 2`)
     expect(summary).toMatchObject({ findings: [], compatibility: "compatible", untouched: [] })
-    expect(summary.changes.toSorted()).toEqual([
-      "adds coupons",
-      "adds orders.total",
-      "adds users.locale",
-      "fills users.phone in 16 of 20 rows",
-    ])
+    expect(summary.changes.toSorted()).toEqual(["adds coupons", "adds users.locale"])
+  })
+
+  it("does not halt for a backfill, and does not vouch for the previous release", async () => {
+    const summary = await trial(
+      "ALTER TABLE orders ADD COLUMN cents bigint NOT NULL DEFAULT 0; UPDATE orders SET cents = price * 100",
+    )
+    expect(summary).toMatchObject({
+      findings: [],
+      compatibility: "unknown",
+      changes: ["adds and fills orders.cents"],
+    })
   })
 
   it("does not halt for converted values or new keys, and does not vouch for the previous release", async () => {
@@ -182,9 +186,16 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite with a WAL", "postgresql"])(
   "a large database on %s",
   (engine) => {
     let server: DataServer
+    const [addContent, deleteContent] =
+      engine === "postgresql"
+        ? ["SELECT lo_from_bytea(0, 'secret')", "SELECT count(lo_unlink(oid)) FROM pg_largeobject_metadata"]
+        : [
+            "CREATE VIRTUAL TABLE search USING fts5(text); INSERT INTO search SELECT text FROM events LIMIT 5000",
+            "DELETE FROM search",
+          ]
     beforeAll(async () => {
       const shop = await shops.open(engine, newFolder())
-      shop.sql(manyEvents)
+      shop.sql(manyEvents + addContent)
       server = shop.server
     })
 
@@ -199,6 +210,12 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite with a WAL", "postgresql"])(
     it("is copied as soon as a command uses a large table", async () => {
       expect(reasons(await server.trial("DELETE FROM events WHERE id = 31337"))).toEqual([
         "migration data events: would delete 1 of 60,000 rows of events",
+      ])
+    })
+
+    it("is copied as soon as a command uses content outside of its tables", async () => {
+      expect((await server.trial(deleteContent)).findings).toMatchObject([
+        { entry: `migration data ${engine === "postgresql" ? "pg_largeobject" : "search"}` },
       ])
     })
 
@@ -225,13 +242,19 @@ describe.skipIf(!postgresBin).each<Engine>(["sqlite with a WAL", "postgresql"])(
   },
 )
 
-it.skipIf(!postgresBin)("does not vouch for the previous release once a column accepts less", async () => {
-  const { server } = await shops.open("postgresql", newFolder())
-  expect(await server.trial("ALTER TABLE orders ALTER note TYPE varchar(50)")).toMatchObject({
-    compatibility: "unknown",
-    changes: ["limits orders.note to 50 characters"],
-  })
-})
+it.skipIf(!postgresBin)(
+  "notices a change of the search path, which the copy gets from its source",
+  async () => {
+    const { server, sql } = await shops.open("postgresql", newFolder())
+    const summary = await server.trial(
+      `ALTER DATABASE ${sql("SELECT current_database()")} SET search_path = public, other`,
+    )
+    expect(summary).toMatchObject({
+      compatibility: "unknown",
+      changes: ["changes the catalog pg_db_role_setting"],
+    })
+  },
+)
 
 it("says that another kind of store was not tried", async () => {
   const server = new DataServer(newFolder())

@@ -48,6 +48,19 @@ class Migration(migrations.Migration):
     operations = [${operations[change].join(", ")}]
 `,
   }),
+  additive: {
+    "shop/migrations/0003_add.py": `from django.db import migrations, models
+
+class Migration(migrations.Migration):
+    dependencies = [("shop", "0002_change")]
+    operations = [
+        migrations.CreateModel("Coupon", [("id", models.AutoField(primary_key=True))]),
+        migrations.AddField("order", "coupon", models.ForeignKey("shop.Coupon", models.SET_NULL, null=True)),
+        migrations.AddField("order", "items", models.PositiveIntegerField(db_default=1)),
+        migrations.AlterField("user", "email", models.CharField(max_length=200, db_index=True)),
+    ]
+`,
+  },
   sources: {
     "shop/__init__.py": "",
     "shop/settings.py": `import dj_database_url

@@ -12,4 +12,6 @@ export type Framework = {
   readonly migrate: string
   /** The file of the second migration. Each commit replaces it, as the fix of a halted release would. */
   readonly migration: (change: Change) => Readonly<Record<string, string>>
+  /** The file of a third migration, which adds a table, columns and an index. */
+  readonly additive: Readonly<Record<string, string>>
 }

@@ -38,6 +38,16 @@ export const knex: Framework = {
 exports.down = async () => {}
 `,
   }),
+  additive: {
+    "migrations/3_add.js": `exports.up = (knex) => knex.schema
+  .createTable("coupons", (t) => t.increments())
+  .alterTable("orders", (t) => {
+    t.integer("coupon_id").index().references("coupons.id")
+    t.integer("items").notNullable().defaultTo(1)
+  })
+exports.down = async () => {}
+`,
+  },
   sources: {
     "knexfile.js": `module.exports = process.env.DATABASE_URL
   ? { client: "pg", connection: process.env.DATABASE_URL }

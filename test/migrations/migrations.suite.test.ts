@@ -141,7 +141,7 @@ regions:
         console.info(`${traffic.requests} requests, of which ${traffic.writes.length} were writes`)
         expect(view).toMatchObject({
           summary: { phase: "succeeded" },
-          migrationTrial: { compatibility: "compatible", snapshot: expect.stringMatching(/^\d{8}-\d{6}/) },
+          migrationTrial: { compatibility: "unknown", snapshot: expect.stringMatching(/^\d{8}-\d{6}/) },
         })
         expect(await seededRows()).toEqual(rows)
         expect(
@@ -149,6 +149,14 @@ regions:
         ).toBe("200")
         const written = await database.sql("SELECT note FROM orders WHERE note LIKE 'note-%'")
         expect(written.split("\n").toSorted()).toEqual(traffic.writes.toSorted())
+      })
+
+      it("finds the previous release compatible with a migration that only adds", async () => {
+        traffic = new Traffic(`http://127.0.0.1:${cluster.ports[1]}`, ["/"], false)
+        expect(await push("Migrate: additive", framework.additive)).toMatchObject({
+          summary: { phase: "succeeded" },
+          migrationTrial: { compatibility: "compatible" },
+        })
       })
     })
   }

@@ -27,6 +27,16 @@ export const rails: Framework = {
 end
 `,
   }),
+  additive: {
+    "db/migrate/3_add_coupons.rb": `class AddCoupons < ActiveRecord::Migration[6.1]
+  def change
+    create_table :coupons
+    add_reference :orders, :coupon, foreign_key: true
+    add_column :orders, :items, :integer, null: false, default: 1
+  end
+end
+`,
+  },
   sources: {
     Rakefile: 'require_relative "config/application"\nRails.application.load_tasks\n',
     "config.ru": 'require_relative "config/environment"\nrun Rails.application\n',

@@ -1,31 +1,57 @@
+import type { MigrationFinding } from "../model/migration-trial.ts"
 import type { Duration } from "../model/time.ts"
+
+/** `clock`: the time of the insert. `computed`: anything else, such as a sequence or a generated value. */
+export type ColumnDefault = { readonly kind: "constant" | "clock" | "computed"; readonly sql: string }
 
 export type Column = {
   readonly name: string
-  /** The family of its type, such as numbers or text. */
-  readonly kind: string
-  /** The most characters that it accepts, where the database enforces that. */
-  readonly maxLength?: number | undefined
+  /** Such as `character varying(100)`. */
+  readonly type: string
   readonly isRequired: boolean
-  /** The database provides a value if a statement omits it. */
-  readonly hasDefault: boolean
+  /** The value that the database provides if a statement omits the column. */
+  readonly default?: ColumnDefault | undefined
   readonly isKey: boolean
+  /** The rest of its definition, such as its collation and its privileges. */
+  readonly traits: string
 }
 
 export type Table = {
   readonly name: string
+  /** It has no rows of its own that can be compared. */
   readonly isView: boolean
+  /** A module keeps its rows, as for a search index. */
+  readonly isVirtual?: boolean | undefined
   /** A trigger may provide any column of a new row. */
   readonly hasInsertTrigger: boolean
   readonly columns: readonly Column[]
 }
 
+/** Any part of a database other than a table's columns and rows. */
+export type SchemaObject = {
+  /** A noun, such as "trigger". A kind that `effectsOnObjects` does not know may not change at all. */
+  readonly kind: string
+  /** Continues "the trigger", as in "audit on orders". */
+  readonly name: string
+  /** Differs if the object behaves differently or has other content. It may hold values, so it is never shown. */
+  readonly definition: string
+  /** The table to which it belongs. */
+  readonly table?: string | undefined
+  /** Of a constraint: the columns that decide whether it accepts a row. Absent if they are not known. */
+  readonly columns?: readonly string[] | undefined
+  /** Of a check constraint: its SQL. */
+  readonly condition?: string | undefined
+  /** Of a sequence: the type of its values. */
+  readonly type?: string | undefined
+}
+
+/** The complete state of a database, except for the rows of its tables. */
 export type Schema = {
   readonly tables: readonly Table[]
-  /** The definitions of functions and triggers, or their hashes. */
-  readonly routines: readonly string[]
-  /** Differs if any definition does, including those of indexes and constraints. */
+  readonly objects: readonly SchemaObject[]
+  /** Differs if any definition does. Content, such as the position of a sequence, is not part of it. */
   readonly digest: string
+  readonly largeObjects?: number | undefined
 }
 
 /** Counts of rows. A value is empty if it is NULL or an empty string. */
@@ -52,15 +78,21 @@ export type TableChange = {
   readonly deleted: number
   /** Rows that have another key, or other values in a table without one. */
   readonly replaced: number
+  /** Rows that are not there exactly as they were. Unlike the other counts, it tells NULL from an empty string. */
+  readonly altered: number
   readonly columns: readonly ColumnChange[]
+  /** The new columns that hold only the value which an insert without them would leave. */
+  readonly unfilled: readonly string[]
+  /** The conditions of the check constraints on new columns that such an insert satisfies. */
+  readonly satisfied: readonly string[]
 }
 
-/** The effect of a command on the copy of one database. It holds names and counts, and no value. */
+/** The effect of a command on the copy of one database. It holds definitions and counts, and no value of a row. */
 export type DatabaseChange = {
   readonly name: string
   readonly before: Schema
   readonly after: Schema
-  /** The tables whose rows were copied. */
+  /** The tables whose rows were copied, and the new ones. */
   readonly tables: readonly TableChange[]
   /** The tables that have rows, which were not copied. */
   readonly omitted: readonly string[]
@@ -68,28 +100,53 @@ export type DatabaseChange = {
   readonly usesOmitted: boolean
 }
 
+/** `doubt`: a change after which the previous release may or may not work. `change`: one that is known to be safe. */
+export type Observed = MigrationFinding | { readonly doubt: string } | { readonly change: string }
+
 /** The longest time for which writes to a table, or to a whole SQLite file, had to wait. */
 export type LockTimes = Readonly<Record<string, Duration>>
 
-/** The table that takes the place of one: that of the same name, or a new one with the same columns. */
-export function successorOf(table: Table, before: Schema, after: Schema): Table | undefined {
+export const byName = <Item extends { readonly name: string }>(
+  items: readonly Item[],
+): ReadonlyMap<string, Item> => new Map(items.map((item) => [item.name, item]))
+
+export type Succession = {
+  /** The table that takes the place of each: that of the same name, or a new one with the same columns. */
+  readonly successors: ReadonlyMap<string, Table | undefined>
+  /** The tables that take the place of none. */
+  readonly added: readonly Table[]
+}
+
+export function successionOf(before: Schema, after: Schema): Succession {
   const columnsOf = ({ columns }: Table): string => columns.map(({ name }) => name).join("\0")
-  const isNew = ({ name }: Table): boolean => !before.tables.some((old) => old.name === name)
-  return (
-    after.tables.find(({ name }) => name === table.name) ??
-    after.tables.find((other) => isNew(other) && columnsOf(other) === columnsOf(table))
+  const [old, now] = [byName(before.tables), byName(after.tables)]
+  const fresh = after.tables.filter(({ name }) => !old.has(name))
+  const alike = Map.groupBy(fresh, columnsOf)
+  const successors = new Map(
+    before.tables.map((table) => [table.name, now.get(table.name) ?? alike.get(columnsOf(table))?.[0]]),
   )
+  const taken = new Set(successors.values())
+  return { successors, added: fresh.filter((table) => !taken.has(table)) }
 }
 
 export const columnNamed = (table: Table | undefined, name: string): Column | undefined =>
   table?.columns.find((column) => column.name === name)
 
+/** The objects without an equal one among `others`. Names do not count: a definition has one where it matters. */
+export function objectsNotIn(
+  objects: readonly SchemaObject[],
+  others: readonly SchemaObject[],
+): readonly SchemaObject[] {
+  const identityOf = ({ kind, name, table, definition, type }: SchemaObject): string =>
+    JSON.stringify([kind, table ?? name, definition, type])
+  const known = new Set(others.map(identityOf))
+  return objects.filter((object) => !known.has(identityOf(object)))
+}
+
+/** It relies on no rule about what is safe, because an unchanged database gets no snapshot. */
 export const isUnchanged = ({ before, after, tables, usesOmitted }: DatabaseChange): boolean =>
   before.digest === after.digest &&
   !usesOmitted &&
-  tables.every(
-    ({ rows, rowsAfter, deleted, replaced, columns }) =>
-      rows === rowsAfter &&
-      deleted + replaced === 0 &&
-      columns.every(({ emptied, changed, backfilled }) => emptied + changed + backfilled === 0),
-  )
+  objectsNotIn(before.objects, after.objects).length + objectsNotIn(after.objects, before.objects).length ===
+    0 &&
+  tables.every(({ rows, rowsAfter, altered }) => rows === rowsAfter && altered === 0)

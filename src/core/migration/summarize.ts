@@ -44,6 +44,7 @@ export function summarizeTrial(evidence: TrialEvidence, maxLock: Duration): Migr
     ),
   ]
   const doubts = effects.flatMap((effect) => ("doubt" in effect ? effect.doubt : []))
+  const changes = effects.flatMap((effect) => ("change" in effect ? effect.change : []))
   const gaps = [
     ...evidence.gaps,
     ...(replay && "failure" in replay ? [`the previous release was not replayed: ${replay.failure}`] : []),
@@ -55,10 +56,7 @@ export function summarizeTrial(evidence: TrialEvidence, maxLock: Duration): Migr
   return {
     findings: bounded(findings),
     compatibility: isBroken ? "incompatible" : isCertain ? whenCertain : "unknown",
-    changes: [...doubts, ...effects.flatMap((one) => ("change" in one ? one.change : []))].slice(
-      0,
-      maxChanges,
-    ),
+    changes: [...new Set([...doubts, ...changes])].slice(0, maxChanges),
     gaps,
     untouched: evidence.hasFinished ? untouched : [],
   }

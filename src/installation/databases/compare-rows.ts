@@ -1,17 +1,22 @@
 import {
+  type Column,
   type ColumnChange,
   columnNamed,
   type Schema,
-  successorOf,
+  type SchemaObject,
+  successionOf,
   type Table,
   type TableChange,
 } from "../../core/migration/observation.ts"
+import { quoted } from "./database.ts"
 
 /** The SQL for a table in one of its two states. `alias` is its name in the query. */
 export type Relation = {
   readonly from: string
   /** An expression that is equal for equal values, and NULL for an empty one. */
   readonly value: (alias: string, column: string) => string
+  /** An expression that is equal only for identical values. */
+  readonly exact: (alias: string, column: string) => string
   /** An expression on which rows can be joined efficiently. */
   readonly key: (alias: string, column: string) => string
 }
@@ -24,6 +29,10 @@ export type States = {
   readonly counts: (sql: string) => Promise<readonly number[]>
   /** The columns that were NULL in the newest row before the command. */
   readonly nullInNewest: (table: Table) => Promise<readonly string[]>
+  /** An expression with the value of a column that an insert omits. */
+  readonly defaultOf: (column: Column) => string
+  /** A condition: the column has that value, or a time since the copy was made if that is its default. */
+  readonly holdsDefault: (alias: string, column: Column) => string
 }
 
 /** Counts what has become of the rows of each table. The database does the work, so no value leaves it. */
@@ -33,9 +42,21 @@ export async function compareRows(
   omitted: readonly string[],
   states: States,
 ): Promise<readonly TableChange[]> {
+  const { successors, added } = successionOf(before, after)
+  const [skipped, objects] = [new Set(omitted), Map.groupBy(after.objects, ({ table }) => table)]
   const changes: TableChange[] = []
-  for (const table of before.tables.filter(({ name, isView }) => !isView && !omitted.includes(name)))
-    changes.push(await compareTable(table, successorOf(table, before, after), states))
+  for (const table of before.tables.filter(({ name, isView }) => !isView && !skipped.has(name))) {
+    const successor = successors.get(table.name)
+    changes.push({
+      ...(await compareTable(table, successor, states)),
+      ...(successor &&
+        (await examineNewColumns(table, successor, objects.get(successor.name) ?? [], states))),
+    })
+  }
+  for (const table of added.filter(({ isView }) => !isView)) {
+    const [rowsAfter = 0] = await states.counts(`SELECT count(*) FROM ${states.after(table).from} a`)
+    changes.push({ ...noRows, name: table.name, rowsAfter })
+  }
   return changes
 }
 
@@ -50,8 +71,12 @@ type Pair = {
   readonly kept: readonly string[]
 }
 
-type RowChanges = Pick<TableChange, "deleted" | "replaced" | "columns">
+type RowChanges = Pick<TableChange, "deleted" | "replaced" | "altered" | "columns">
 
+const noRows = {
+  ...{ rows: 0, rowsAfter: 0, deleted: 0, replaced: 0, altered: 0 },
+  ...{ columns: [], unfilled: [], satisfied: [] },
+} as const
 const untouched = { emptied: 0, changed: 0, backfilled: 0, isFlattened: false } as const
 const countWhere = (condition: string): string => `count(*) FILTER (WHERE ${condition})`
 
@@ -63,7 +88,7 @@ async function compareTable(
   const { name } = table
   const old = await states.before(table)
   const [rows = 0] = await states.counts(`SELECT count(*) FROM ${old.from} b`)
-  if (!successor) return { name, rows, rowsAfter: 0, deleted: rows, replaced: 0, columns: [] }
+  if (!successor) return { ...noRows, name, rows, deleted: rows, altered: rows }
   const now = states.after(successor)
   const [rowsAfter = 0] = await states.counts(`SELECT count(*) FROM ${now.from} a`)
   const kept = table.columns.flatMap((column) => columnNamed(successor, column.name)?.name ?? [])
@@ -78,7 +103,36 @@ async function compareTable(
   )
   const nulls = isTightened ? await states.nullInNewest(table) : []
   const columns = changes.columns.map((column) => ({ ...column, wasOmitted: nulls.includes(column.name) }))
-  return { name, rows, rowsAfter, ...changes, columns }
+  return { ...noRows, name, rows, rowsAfter, ...changes, columns }
+}
+
+/** Compares the new columns with a row that the previous release inserts. */
+async function examineNewColumns(
+  table: Table,
+  successor: Table,
+  objects: readonly SchemaObject[],
+  states: States,
+): Promise<Pick<TableChange, "unfilled" | "satisfied">> {
+  // Evaluating a computed default may have side effects.
+  const added = successor.columns.filter(
+    (column) => !columnNamed(table, column.name) && column.default?.kind !== "computed",
+  )
+  // An expression that fails here, as for lack of one of the application's functions, has shown nothing.
+  const holdsForAll = (rows: string, condition: string): Promise<boolean> =>
+    states.counts(`SELECT count(*) FROM ${rows} a WHERE NOT (${condition})`).then(
+      ([count]) => count === 0,
+      () => false,
+    )
+  const [unfilled, satisfied]: [string[], string[]] = [[], []]
+  for (const column of added)
+    if (await holdsForAll(states.after(successor).from, `(${states.holdsDefault("a", column)}) IS TRUE`))
+      unfilled.push(column.name)
+  const inserted = `(SELECT ${added.map((column) => `${states.defaultOf(column)} AS ${quoted(column.name)}`)})`
+  const isAdded = (name: string): boolean => added.some((column) => column.name === name)
+  for (const { condition, columns } of objects)
+    if (condition && columns?.every(isAdded) && (await holdsForAll(inserted, condition)))
+      satisfied.push(condition)
+  return { unfilled, satisfied }
 }
 
 async function compareByKey(
@@ -104,8 +158,15 @@ async function compareByKey(
       `${b} IS NULL AND ${a} IS NOT NULL`,
     ]
   }
-  const conditions = [isGone, ...table.columns.flatMap(({ name }) => conditionsOf(name))]
-  const [gone = 0, ...counts] = await states.counts(`SELECT ${conditions.map(countWhere)} FROM ${joined}`)
+  const conditions = [
+    isGone,
+    keys.map((key) => `${old.key("b", key)} IS NULL`).join(" OR "),
+    `(${exactValues(old, "b", kept)}) IS DISTINCT FROM (${exactValues(now, "a", kept)})`,
+    ...table.columns.flatMap(({ name }) => conditionsOf(name)),
+  ]
+  const [gone = 0, keyless = 0, differing = 0, ...counts] = await states.counts(
+    `SELECT ${conditions.map(countWhere)} FROM ${joined}`,
+  )
   const counted = table.columns.map(({ name }) => {
     const [filled = 0, emptied = 0, changed = 0, backfilled = 0] = counts.splice(0, 4)
     return { name, filled, emptied, changed, backfilled }
@@ -130,7 +191,27 @@ async function compareByKey(
   // A row that has only received another key is not lost, and a table with one row often holds a version.
   const lost = gone > 0 && rows > 1 ? await countMissing(pair, content, `${joined} WHERE ${isGone}`) : 0
   const deleted = Math.max(lost, Math.min(gone, rows - rowsAfter))
-  return { deleted, replaced: gone - deleted, columns }
+  return {
+    deleted,
+    replaced: gone - deleted,
+    altered: keyless > 0 ? await countAltered(pair) : differing,
+    columns,
+  }
+}
+
+const exactValues = ({ exact }: Relation, alias: string, columns: readonly string[]): string =>
+  columns.map((name) => exact(alias, name)).join(", ")
+
+/** The old rows that have no identical new one. Equal rows are counted, so that each needs one of its own. */
+async function countAltered({ old, now, states, kept }: Pair): Promise<number> {
+  if (kept.length === 0) return 0
+  const side = (relation: Relation, sign: number): string =>
+    `SELECT ${sign} AS sign, ${kept.map((name, at) => `${relation.exact("t", name)} AS v${at}`)} FROM ${relation.from} t`
+  const [count = 0] = await states.counts(
+    `SELECT coalesce(sum(surplus), 0) FROM (SELECT sum(sign) AS surplus FROM (${side(old, 1)} UNION ALL ${side(now, -1)}) sides
+     GROUP BY ${kept.map((_, at) => `v${at}`)}) totals WHERE surplus > 0`,
+  )
+  return count
 }
 
 /** A conversion, such as to lowercase or to cents, keeps most values apart. An UPDATE without its WHERE does not. */
@@ -151,7 +232,8 @@ async function isFlattened({ old, now, states }: Pair, joined: string, column: s
 async function compareWithoutKey(pair: Pair, table: Table, successor: Table): Promise<RowChanges> {
   const { old, now, states, rows, rowsAfter, kept } = pair
   const deleted = Math.max(0, rows - rowsAfter)
-  const replaced = deleted > 0 ? 0 : await countMissing(pair, kept, `${old.from} b`)
+  const altered = await countAltered(pair)
+  const replaced = deleted > 0 || altered === 0 ? 0 : await countMissing(pair, kept, `${old.from} b`)
   const totals = ({ from, value }: Relation, column: string): Promise<readonly number[]> =>
     states.counts(`SELECT count(${value("t", column)}), count(DISTINCT ${value("t", column)}) FROM ${from} t`)
   const columns: ColumnChange[] = []
@@ -174,7 +256,7 @@ async function compareWithoutKey(pair: Pair, table: Table, successor: Table): Pr
       movedTo,
     })
   }
-  return { deleted, replaced, columns }
+  return { deleted, replaced, altered, columns }
 }
 
 /** The first new column that has every value of a dropped one. */

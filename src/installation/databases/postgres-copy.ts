@@ -1,15 +1,12 @@
 import { closeSync, openSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
-import pg from "pg"
-import type { Table } from "../../core/migration/observation.ts"
 import { sharedInside } from "../throwaway/gateway.ts"
 import { standInName } from "../throwaway/stand-ins.ts"
 import { serviceFolder } from "../throwaway/throwaway.ts"
-import { compareRows, type Relation } from "./compare-rows.ts"
-import { type Activity, type DatabaseCopy, type Extent, quoted } from "./database.ts"
+import type { Activity, DatabaseCopy, Extent } from "./database.ts"
 import { largeTables, storageIn } from "./postgres-catalog.ts"
 import { connect, type Session } from "./postgres-client.ts"
-import { type PostgresTable, schemaIn } from "./postgres-schema.ts"
+import { recordFirstState } from "./postgres-compare.ts"
 import { createDatabase, ownSettings, type Source, transfer } from "./postgres-transfer.ts"
 
 /** Copies a live database into the disposable server of a throwaway folder, under the same name. */
@@ -30,26 +27,30 @@ export async function copyOf(
   }
   // A session in the copy itself would keep a command from dropping it.
   const observer = opening.use(await connect({ ...address, user: "postgres", database: standInName }, signal))
-  const own = async (): Promise<Session> => {
-    const session = await connect(address, signal)
+  const withSession = async <Result>(use: (session: Session) => Promise<Result>): Promise<Result> => {
+    await using session = await connect(address, signal)
     await session.rows(
       Object.entries(ownSettings)
         .map(([name, value]) => `SET ${name} = '${value}';`)
         .join(""),
     )
-    return session
+    return await use(session)
   }
   const omitted = extent === "whole" ? [] : largeTables(source.storage)
-  const empty = source.storage.filter(({ root }) => omitted.includes(root)).map(({ sqlName }) => sqlName)
+  const isOmitted = new Set(omitted)
+  const empty = source.storage.filter(({ root }) => isOmitted.has(root)).map(({ sqlName }) => sqlName)
   await createDatabase(observer, source)
   await transfer(source.address, address, extent === "whole" ? undefined : empty, signal)
 
-  const first = await recordFirstState(await own(), omitted)
+  const first = await withSession(async (session) => ({
+    names: new Map((await storageIn(session)).map(({ oid, root }) => [oid, root])),
+    compare: await recordFirstState(session, `${sharedInside}/postgresql`, source.roles, omitted),
+  }))
   const usage = async (): Promise<string> => {
-    if (empty.length === 0) return ""
+    if (extent === "whole") return ""
     await awaitStatistics(observer, address.database, signal)
-    await using session = await own()
-    return await usageOf(session, empty)
+    // A partial copy has no large objects either.
+    return withSession((session) => usageOf(session, [...empty, "pg_largeobject", "pg_largeobject_metadata"]))
   }
   const unused = await usage()
   const opened = opening.move()
@@ -57,62 +58,13 @@ export async function copyOf(
     activity: () => activityOf(observer, address.database, first.names),
     async compare() {
       const usesOmitted = (await usage()) !== unused
-      await createDatabase(observer, source)
-      await using session = await own()
-      const after = await schemaIn(session)
-      const tables = await compareRows(first.schema, after, omitted, {
-        before: (table) => loadFingerprints(session, table, first.files.get(table.name) ?? ""),
-        after: (table) => ({ from: (table as PostgresTable).sqlName, value: fingerprint, key: fingerprint }),
-        counts: async (sql) => (await session.values(sql)).map(Number),
-        nullInNewest: async ({ name }) => first.nulls.get(name) ?? [],
-      })
-      return { name: address.database, before: first.schema, after, tables, omitted, usesOmitted }
+      // For a database that exists, this would undo the command's change of its search path.
+      const existing = await observer.rows("SELECT FROM pg_database WHERE datname = $1", [address.database])
+      if (existing.length === 0) await createDatabase(observer, source)
+      return { name: address.database, usesOmitted, ...(await withSession(first.compare)) }
     },
     [Symbol.asyncDispose]: () => opened.disposeAsync(),
   }
-}
-
-const fingerprint = (alias: string, column: string): string =>
-  `hashtextextended(nullif(${alias}.${quoted(column)}::text COLLATE "C", ''), 0)`
-
-let files = 0
-
-/** Keeps a hash of each value in files of the server, where the command does not take them for tables. */
-async function recordFirstState(opened: Session, omitted: readonly string[]) {
-  await using session = opened
-  const schema = await schemaIn(session)
-  const names = new Map((await storageIn(session)).map(({ oid, root }) => [oid, root]))
-  const state = {
-    schema,
-    names,
-    files: new Map<string, string>(),
-    nulls: new Map<string, readonly string[]>(),
-  }
-  for (const { name, sqlName, columns, isView } of schema.tables) {
-    if (isView || omitted.includes(name)) continue
-    const file = pg.escapeLiteral(`${sharedInside}/postgresql/fingerprints-${files++}`)
-    await session.rows(
-      `COPY (SELECT ${columns.map((one) => fingerprint("t", one.name))} FROM ${sqlName} t) TO ${file} BINARY`,
-    )
-    state.files.set(name, file)
-    const key = columns.flatMap((one) => (one.isKey ? `${quoted(one.name)} DESC` : [])).join() || "ctid DESC"
-    const nulls = await session.values(
-      `SELECT ${columns.map((one) => `${quoted(one.name)} IS NULL`)} FROM ${sqlName} ORDER BY ${key} LIMIT 1`,
-    )
-    state.nulls.set(
-      name,
-      columns.flatMap((one, at) => (nulls[at] ? one.name : [])),
-    )
-  }
-  return state
-}
-
-async function loadFingerprints(session: Session, { columns }: Table, file: string): Promise<Relation> {
-  const from = "pg_temp.immunity_before"
-  await session.rows(`DROP TABLE IF EXISTS ${from}; CREATE TABLE ${from} (${columns.map(({ name }) => `${quoted(name)} int8`)});
-    COPY ${from} FROM ${file} BINARY; ANALYZE ${from}`)
-  const value = (alias: string, column: string): string => `${alias}.${quoted(column)}`
-  return { from, value, key: value }
 }
 
 /** A session reports its statistics when it ends. Before version 15, they arrive within half a second. */

@@ -1,10 +1,10 @@
-import { createHash } from "node:crypto"
-import { existsSync } from "node:fs"
+import { existsSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
-import type { Column, DatabaseChange, Schema, Table } from "../../core/migration/observation.ts"
+import type { Column, DatabaseChange, Table } from "../../core/migration/observation.ts"
 import { compareRows, type Relation } from "./compare-rows.ts"
 import { quoted } from "./database.ts"
 import { attach, uriOf } from "./sqlite-copy.ts"
+import { schemaOf } from "./sqlite-schema.ts"
 
 type State = "old" | "now"
 
@@ -19,7 +19,8 @@ export async function compare(
   // A command that failed may have left a transaction to undo.
   if (existsSync(copy)) attach(db, copy, "now", "rw")
   else db.exec("ATTACH ':memory:' AS now")
-  const [before, after] = [schemaOf(db, "old"), schemaOf(db, "now")]
+  const [before, after] = [schemaOf(db, "old", omitted), schemaOf(db, "now", omitted)]
+  const copiedAtSeconds = Math.floor(statSync(pristine).mtimeMs / 1_000) - 1
   const tables = await compareRows(before, after, omitted, {
     before: async (table) => relationOf("old", table),
     after: (table) => relationOf("now", table),
@@ -36,66 +37,26 @@ export async function compare(
         .get()
       return columns.flatMap((column) => (newest?.[column.name] ? column.name : []))
     },
+    defaultOf,
+    holdsDefault(alias, column) {
+      const value = `${alias}.${quoted(column.name)}`
+      return column.default?.kind === "clock"
+        ? `unixepoch(${value}) BETWEEN ${copiedAtSeconds} AND unixepoch()`
+        : `${value} COLLATE BINARY IS ${defaultOf(column)}`
+    },
   })
   return { before, after, tables }
 }
 
+const defaultOf = (column: Column): string => `(${column.default?.sql ?? "NULL"})`
+
 const relationOf = (state: State, { name }: Table): Relation => ({
   from: `${state}.${quoted(name)}`,
   value: (alias, column) => `nullif(CAST(${alias}.${quoted(column)} AS TEXT) COLLATE BINARY, '')`,
+  // A comparison of the values themselves would take 1, 1.0 and '1' for equal.
+  exact(alias, column) {
+    const value = `${alias}.${quoted(column)}`
+    return `CASE typeof(${value}) WHEN 'real' THEN 'r' || quote(${value}) WHEN 'text' THEN 't' || ${value} ELSE ${value} END COLLATE BINARY`
+  },
   key: (alias, column) => `${alias}.${quoted(column)}`,
 })
-
-function schemaOf(db: DatabaseSync, state: State): Schema {
-  const definitions = db
-    .prepare(
-      `SELECT * FROM ${state}.sqlite_master WHERE name NOT LIKE 'sqlite\\_%' ESCAPE '\\' ORDER BY type, name`,
-    )
-    .all()
-    .map(({ type, name, tbl_name, sql }) => ({ type, name: String(name), table: tbl_name, sql: String(sql) }))
-  const triggers = definitions.filter(({ type }) => type === "trigger")
-  // A virtual table keeps its content, such as a search index, in tables whose rows change by design.
-  const virtual = definitions.filter(({ sql }) => /^CREATE VIRTUAL /i.test(sql)).map(({ name }) => name)
-  const internal = db
-    .prepare("SELECT name FROM pragma_table_list WHERE schema = ? AND type = 'shadow'")
-    .all(state)
-  const tables = definitions
-    .filter(
-      ({ type, name }) => (type === "table" || type === "view") && !internal.some((one) => one.name === name),
-    )
-    .map(({ type, name }) => ({
-      name,
-      isView: type === "view" || virtual.includes(name),
-      // A trigger of SQLite cannot change the row that is being inserted.
-      hasInsertTrigger: false,
-      columns: columnsOf(db, state, name),
-    }))
-  const versions = db.prepare(`PRAGMA ${state}.user_version`).get()
-  const digest = createHash("sha256")
-    .update(JSON.stringify([definitions, versions]))
-    .digest("hex")
-  return { tables, routines: triggers.map(({ sql }) => sql.replaceAll(/\W+/g, " ")), digest }
-}
-
-function columnsOf(db: DatabaseSync, state: State, table: string): readonly Column[] {
-  try {
-    return db
-      .prepare("SELECT * FROM pragma_table_xinfo(?, ?) WHERE hidden <> 1")
-      .all(table, state)
-      .map(({ name, type, notnull, dflt_value: fallback, pk, hidden }) => ({
-        name: String(name),
-        kind: /CHAR|CLOB|TEXT/i.test(String(type))
-          ? "text"
-          : /BLOB/i.test(String(type))
-            ? "binary"
-            : "number",
-        isRequired: notnull === 1,
-        hasDefault:
-          !/^null$/i.test(String(fallback)) || hidden !== 0 || (pk === 1 && /^integer$/i.test(String(type))),
-        isKey: pk !== 0,
-      }))
-  } catch {
-    // A view or a virtual table may need a function or a module that only the application has.
-    return []
-  }
-}

@@ -13,6 +13,7 @@
 #   scripts/setup.sh analyze  also Prometheus 2 and 3, VictoriaMetrics, Traefik and OpenTelemetry's SDKs, for the suite analyze
 #   scripts/setup.sh apps     also the frameworks, applications and databases of the suite apps, Chromium and Podman
 #   scripts/setup.sh migrations  also Django, Rails, Knex and PostgreSQL, for the suite migrations
+#   scripts/setup.sh restores  also several versions of PostgreSQL, PostGIS, pgvector and PgBouncer, for the suite restores
 #   scripts/setup.sh aws      also moto, an emulator of AWS, and systemd, for the suite aws
 #   scripts/setup.sh browsers  also Chromium and nginx, for the suite frontends
 #   scripts/setup.sh jvm      also Java and Tomcat, for the suite cold-start
@@ -42,7 +43,7 @@ fi
 scripts/record-commit.sh
 
 what=${1:-}
-case $what in tests | analyze | apps | migrations | aws | browsers | jvm | routers | containers | faults | docker | kubernetes | incidents | image | release) ;; *) exit 0 ;; esac
+case $what in tests | analyze | apps | migrations | restores | aws | browsers | jvm | routers | containers | faults | docker | kubernetes | incidents | image | release) ;; *) exit 0 ;; esac
 missing=
 if [ "$what" = tests ] || [ "$what" = routers ] || [ "$what" = faults ]; then
   [ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || missing="$missing haproxy"
@@ -71,6 +72,10 @@ if [ "$what" = incidents ] || [ "$what" = image ] || [ "$what" = release ] || [ 
 fi
 if [ "$what" = tests ] || [ "$what" = incidents ]; then
   command -v redis-server >/dev/null 2>&1 || missing="$missing redis-server"
+fi
+if [ "$what" = restores ]; then
+  [ -d /usr/lib/postgresql ] || missing="$missing postgresql"
+  [ -x /usr/sbin/pgbouncer ] || missing="$missing pgbouncer"
 fi
 if [ "$what" = migrations ]; then
   [ -x /usr/bin/python3 ] || missing="$missing python3"
@@ -151,8 +156,13 @@ fetch_program() { # folder, a program that must be in it, packages
 }
 [ "$what" != tests ] && [ "$what" != apps ] || fetch_program "${IMMUNITY_GITEA:-$cache/gitea}" gitea gitea=1.25
 [ "$what" != tests ] && [ "$what" != release ] || fetch_program "${IMMUNITY_HELM:-$cache/helm}" helm kubernetes-helm
-# It runs as another user, who may be unable to enter the home folder.
+# These run as another user, who may be unable to enter the home folder.
 [ "$what" != tests ] || command -v mongod >/dev/null 2>&1 || fetch_program "$PWD/node_modules/.cache/mongodb" mongod mongodb
+if [ "$what" = restores ]; then
+  fetch_program "$PWD/node_modules/.cache/postgresql-9" postgres postgresql=9.5
+  fetch_program "$PWD/node_modules/.cache/postgresql-12" postgres postgresql=12.3 postgis
+  fetch_program "$PWD/node_modules/.cache/postgresql-18" postgres postgresql=18 postgis pgvector
+fi
 [ "$what" != image ] || fetch_program "${IMMUNITY_COMPOSE:-$cache/compose}" docker-compose docker-compose
 [ "$what" != aws ] || fetch_program "${IMMUNITY_MOTO:-$cache/moto}" moto_server moto=5.1 flask flask-cors
 [ "$what" != apps ] && [ "$what" != migrations ] ||

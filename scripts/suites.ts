@@ -23,6 +23,7 @@ export const suites: Menu = {
   ...folder("guide", "Every command and output of the tutorial", "browsers"),
   ...folder("apps", "Ordinary applications, from init to a rollback", "apps"),
   ...folder("migrations", "Harmful migrations in Django, Rails and Knex, on both databases", "migrations"),
+  ...folder("restores", "Snapshots and restores on the oldest and the newest PostgreSQL", "restores"),
   ...folder("frontends", "Vite, Next.js and cached sites in Chromium, through their releases", "browsers"),
   ...folder("cold-start", "Tomcat, and a service that needs 200 requests to warm up", "jvm"),
   ...folder("grpc", "A good and a bad release of a gRPC service"),

@@ -75,6 +75,17 @@ describe.skipIf(!postgresBin).each(engines)("a snapshot of %s", (engine) => {
     }
   })
 
+  it("from before an untried command is not displaced by those of commands that change nothing", async () => {
+    const { server, sql } = await shops.open(engine, newFolder())
+    const take = () => server.snapshot({ isUntried: true, keep: 3 })
+    await take()
+    sql("UPDATE orders SET price = price + 1")
+    const useful = await take()
+    sql("UPDATE orders SET price = 0")
+    for (let commit = 0; commit < 3; commit++) await take()
+    expect((await take()).snapshots[1]?.id).toBe(useful.taken)
+  })
+
   it("changes nothing if its file is damaged", async () => {
     const { server, sql, dump } = await shops.open(engine, newFolder())
     sql(manyEvents)
@@ -82,7 +93,8 @@ describe.skipIf(!postgresBin).each(engines)("a snapshot of %s", (engine) => {
     sql(migration)
     const [file, migrated] = [join(server.dir, "snapshots/shop", taken, "0"), dump()]
     truncateSync(file, statSync(file).size >> 1)
-    expect(await server.restore(taken, true)).toMatchObject({ restored: [], failure: expect.any(String) })
+    expect(await server.check(taken)).toContain("is damaged")
+    expect(await server.restore(taken, true)).toMatchObject({ restored: [], isUnchanged: true })
     expect(dump() === migrated).toBe(true)
   })
 
@@ -139,6 +151,24 @@ it.each(["sqlite", "sqlite with a WAL"] as const)(
     expect(sql("SELECT DISTINCT price - id - number FROM orders, version", restored[0])).toBe("-1")
   },
 )
+
+it("issues no ID of a SQLite table with AUTOINCREMENT again, also if the migration has renamed it", async () => {
+  const { server, sql } = await shops.open("sqlite", newFolder())
+  const insert = (table: string) => `INSERT INTO ${table} DEFAULT VALUES;`
+  for (const table of ["accounts", "unused"])
+    sql(`CREATE TABLE ${table} (id integer PRIMARY KEY AUTOINCREMENT)`)
+  sql(insert("accounts"))
+  const { taken = "" } = await server.snapshot()
+  sql(
+    `ALTER TABLE accounts RENAME TO people; ${insert("people").repeat(2)} ${insert("unused")} DELETE FROM unused`,
+  )
+  expect([await server.check(taken), (await server.restore(taken, true)).failure]).toEqual([
+    undefined,
+    undefined,
+  ])
+  sql(insert("accounts") + insert("unused"))
+  expect(sql("SELECT id FROM accounts UNION ALL SELECT id FROM unused")).toBe("1\n4\n2")
+})
 
 it("recreates a SQLite file that has been deleted", async () => {
   const { server, dump } = await shops.open("sqlite", newFolder())

@@ -78,6 +78,10 @@ export class AgentState {
     return this.#state.specs[id]
   }
 
+  get specs(): readonly StoredState["specs"][string][] {
+    return Object.values(this.#state.specs)
+  }
+
   wasReleased(id: string): boolean {
     return this.#state.released.includes(id)
   }

@@ -7,6 +7,7 @@ import { AgentState } from "./agent-state.ts"
 import { artifactCommands } from "./artifact-commands.ts"
 import { ChangeSignal } from "./change-signal.ts"
 import { Configurations } from "./configurations.ts"
+import type { RunningRegion } from "./data-jobs.ts"
 import { Explanations } from "./diagnosis/explanations.ts"
 import { Fencing } from "./fencing.ts"
 import { instanceCommands } from "./instance-commands.ts"
@@ -41,8 +42,21 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
   const state = await AgentState.open(dir)
   const changeSignal = new ChangeSignal(clock)
   const changed = (): void => changeSignal.notify()
+  const valuesOf = async (id: string): Promise<Readonly<Record<string, string>> | undefined> =>
+    (configurations.of(id) ?? (await compute.configurationOf?.(id)))?.values
+  function runningRegions(): Promise<readonly RunningRegion[]> {
+    const pools = new Map(
+      state.specs.map((one) => [`${one.app} ${one.spec.region} ${one.spec.release}`, one]),
+    )
+    return Promise.all(
+      [...pools.values()].map(async ({ app, spec: { id, region, run } }) => ({
+        ...{ app, region },
+        variables: { ...run.env, ...(await valuesOf(id)) },
+      })),
+    )
+  }
   const jobs = await Jobs.open(
-    { ...parts, hasArtifacts: (app) => state.ownedBy(app).length > 0 },
+    { ...parts, runningRegions, hasArtifacts: (app) => state.ownedBy(app).length > 0 },
     (app, digest) => state.addOwner(app, [digest]),
     changed,
   )
@@ -51,7 +65,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
   const secrets = new InstanceSecrets({
     logs: join(dir, "logs"),
     state,
-    recover: async (id) => (configurations.of(id) ?? (await compute.configurationOf?.(id)))?.values,
+    recover: valuesOf,
   })
   const groups =
     compute.groups &&

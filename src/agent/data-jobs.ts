@@ -2,7 +2,7 @@ import { mkdir, readdir } from "node:fs/promises"
 import { join, resolve } from "node:path"
 import { describeTrial } from "../core/migration/summarize.ts"
 import type { ExplorationSpec, ExplorationSummary } from "../core/model/exploration.ts"
-import type { AppName } from "../core/model/ids.ts"
+import type { AppName, RegionName } from "../core/model/ids.ts"
 import type { DataJobSpec, JobOfKind } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
 import { errorText } from "../lib/error-text.ts"
@@ -13,11 +13,23 @@ import { SnapshotStore } from "./snapshot-store.ts"
 
 export type DataJob = JobOfKind<DataJobSpec["kind"]>
 
+/** A region with instances on this server, and the variables of one of them. */
+export type RunningRegion = {
+  readonly app: AppName
+  readonly region: RegionName
+  readonly variables: Readonly<Record<string, string>>
+}
+
+/** `who` names it for the operators of another region, who may not be allowed to know other applications. */
+export type Neighbour = RunningRegion & { readonly who: string }
+
 export type DataJobContext = {
   readonly app: AppName
   /** The folder for temporary copies. It is on the file system of the snapshots, and closed to other users. */
   readonly copiesIn: string
   readonly snapshots: SnapshotStore
+  /** The other applications and regions on this server. */
+  readonly neighbours: readonly Neighbour[]
   readonly replay: (spec: ExplorationSpec) => Promise<ExplorationSummary>
   /** Adds a line to the job's log, which everyone with access to the application can read. */
   readonly report: (progress: string) => void
@@ -31,6 +43,7 @@ type Parts = {
   readonly clock: Clock
   /** Absent where instances run on another platform. */
   readonly dataJobRunner?: DataJobRunner | undefined
+  readonly runningRegions?: (() => Promise<readonly RunningRegion[]>) | undefined
 }
 
 const expiryIntervalMs = 600_000
@@ -38,13 +51,18 @@ const expiryIntervalMs = 600_000
 /** Runs a server's migration trials, snapshots and restores, and removes its copies of data in time. */
 export class DataJobs {
   readonly #runner: DataJobRunner | undefined
+  readonly #runningRegions: () => Promise<readonly RunningRegion[]>
   readonly #explorations: Explorations
   readonly #copiesIn: string
   readonly #snapshots: SnapshotStore
   #expiry: NodeJS.Timeout | undefined
 
-  constructor({ dir, clock, dataJobRunner }: Parts, explorations: Explorations) {
+  constructor(
+    { dir, clock, dataJobRunner, runningRegions = async () => [] }: Parts,
+    explorations: Explorations,
+  ) {
     this.#runner = dataJobRunner
+    this.#runningRegions = runningRegions
     this.#explorations = explorations
     this.#copiesIn = resolve(dir, "copies")
     this.#snapshots = new SnapshotStore(resolve(dir), clock)
@@ -71,10 +89,13 @@ export class DataJobs {
     signal: AbortSignal,
   ): Promise<JobOutcome> {
     if (!this.#runner)
-      throw new Error("this server runs its instances on another platform, whose data it cannot copy")
+      throw new Error(
+        "this server runs its instances on another platform, whose data it cannot copy; remove release.copy",
+      )
     await mkdir(this.#copiesIn, { recursive: true, mode: 0o700 })
     const outcome = await this.#runner(job, {
       ...{ app, copiesIn: this.#copiesIn, snapshots: this.#snapshots, report, signal },
+      neighbours: neighboursAmong(await this.#runningRegions(), app, job.instance.region),
       replay: (spec) => this.#explorations.replay(app, spec, signal),
     }).catch((error: unknown) => {
       report(errorText(error))
@@ -90,4 +111,14 @@ export class DataJobs {
         report(text)
     return outcome
   }
+}
+
+function neighboursAmong(
+  all: readonly RunningRegion[],
+  app: AppName,
+  region: RegionName,
+): readonly Neighbour[] {
+  return all
+    .filter((one) => one.app !== app || one.region !== region)
+    .map((one) => ({ ...one, who: one.app === app ? `the region ${one.region}` : "another application" }))
 }

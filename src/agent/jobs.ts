@@ -26,7 +26,7 @@ import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts
 import { findBrowser, installBrowser } from "./browser/find-browser.ts"
 import { runBuild, untar } from "./build-job.ts"
 import { configVariables } from "./config-variables.ts"
-import { type DataJob, type DataJobRunner, DataJobs } from "./data-jobs.ts"
+import { type DataJob, type DataJobRunner, DataJobs, type RunningRegion } from "./data-jobs.ts"
 import { Explorations } from "./explorations.ts"
 import { JobMask, secretsOf } from "./job-mask.ts"
 import { JobQueue, type Priority } from "./job-queue.ts"
@@ -53,6 +53,7 @@ export type JobParts = {
   /** Absent where releases cannot run in a throwaway environment. */
   readonly explorer?: Explorer | undefined
   readonly dataJobRunner?: DataJobRunner | undefined
+  readonly runningRegions?: (() => Promise<readonly RunningRegion[]>) | undefined
   /** Absent: nothing is logged. */
   readonly log?: Log | undefined
 }
@@ -448,7 +449,7 @@ export class Jobs {
 }
 
 const priorityOf = (spec: ConfinedJob): Priority =>
-  (spec.kind === "build" && spec.hotfix) || spec.kind === "restore-snapshot"
+  (spec.kind === "build" && spec.hotfix) || spec.kind === "restore-check" || spec.kind === "restore-snapshot"
     ? "hotfix"
     : spec.kind === "test" || isDataJob(spec)
       ? "test"

@@ -1,17 +1,23 @@
 import { existsSync } from "node:fs"
 import { glob, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises"
 import { join } from "node:path"
-import type { AppName, RegionName } from "../core/model/ids.ts"
+import type { AppName, JobId, RegionName } from "../core/model/ids.ts"
 import { type Snapshot, snapshotIdPattern } from "../core/model/migration-trial.ts"
+import { surplusSnapshots } from "../core/model/snapshot-retention.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import { readJson, writeAtomically } from "../lib/atomic-file.ts"
 import { discard } from "../lib/file-trees.ts"
 import type { Clock } from "../ports/clock.ts"
 
 const descriptionFile = "snapshot.json"
+const commitmentFile = "restore.json"
 const outputRetention: Duration = 7 * 86_400_000
 /** Of each region. They are counted apart, so that a migration never displaces the only copy of lost writes. */
 const maxBeforeRestores = 10
+
+/** `taken`: the snapshot of the data from before the restore. */
+type Commitment = { readonly job: JobId; readonly taken: string | undefined }
+type SchemasByDatabase = Readonly<Record<string, readonly string[]>>
 
 /** A snapshot that is not removed until this is disposed of. Its files are named by the position of their database. */
 export type HeldSnapshot = Disposable & { readonly folder: string; readonly read: () => Promise<Snapshot> }
@@ -53,18 +59,46 @@ export class SnapshotStore {
     )
     await rename(files, join(folder, id))
     await flush(folder)
-    await this.keepNewest(app, about.region, maxBeforeRestores, "restore")
+    await this.removeSurplus(app, about.region, maxBeforeRestores, "restore")
     return id
   }
 
-  async keepNewest(
+  async removeSurplus(
     app: AppName,
     region: RegionName,
     count: number,
     before: Snapshot["before"] = "migration",
   ): Promise<void> {
     const alike = (await this.list(app)).filter((one) => one.region === region && one.before === before)
-    for (const { id } of alike.slice(count)) await this.#remove(app, id)
+    for (const { id } of surplusSnapshots(alike, count)) await this.#remove(app, id)
+  }
+
+  /** Recorded before a restore commits, so that a repetition of its job knows that the data may have changed. */
+  async recordCommitment(app: AppName, commitment: Commitment): Promise<void> {
+    await writeAtomically(join(await this.#folderOf(app), commitmentFile), JSON.stringify(commitment))
+  }
+
+  async commitmentOf(app: AppName, job: JobId): Promise<Commitment | undefined> {
+    const latest = (await readJson(join(this.#dir, app, commitmentFile))) as Commitment | undefined
+    return latest?.job === job ? latest : undefined
+  }
+
+  /** The schemas that the trials of a region have seen its migrations change, by database. */
+  async migratedSchemas(app: AppName, region: RegionName): Promise<SchemasByDatabase> {
+    return (
+      ((await readJson(join(this.#dir, app, `schemas-${region}.json`))) as SchemasByDatabase | undefined) ??
+      {}
+    )
+  }
+
+  async noteMigratedSchemas(app: AppName, region: RegionName, found: SchemasByDatabase): Promise<void> {
+    const known = await this.migratedSchemas(app, region)
+    const grown = Object.entries(found)
+      .filter(([key, schemas]) => schemas.some((schema) => !known[key]?.includes(schema)))
+      .map(([key, schemas]) => [key, [...new Set([...(known[key] ?? []), ...schemas])]])
+    if (grown.length === 0) return
+    const file = join(await this.#folderOf(app), `schemas-${region}.json`)
+    await writeAtomically(file, JSON.stringify({ ...known, ...Object.fromEntries(grown) }))
   }
 
   hold(app: AppName, id: string): HeldSnapshot {

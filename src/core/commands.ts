@@ -139,6 +139,12 @@ function refusalByState(draft: Draft, command: Command): Refusal | undefined {
       "wrong-phase",
       `a snapshot is being restored; wait for that, and see immunity status ${state.app}`,
     )
+  const stopped = state.regions.find(({ uncertainRestore }) => uncertainRestore)
+  if (stopped && (command.type === "drill" || command.type === "rollback-app"))
+    return refuse(
+      "wrong-phase",
+      `the data of ${stopped.name} is in an unknown state after a restore; see immunity status ${state.app}`,
+    )
   const requestsRollout = ["deploy", "release-image", "approve", "retry"].includes(command.type)
   const blocker = requestsRollout ? blockerOf(draft, "request") : undefined
   return refusedAsRemoved(state) ?? (blocker && refuse("no-room", blocker.because))

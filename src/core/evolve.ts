@@ -69,6 +69,7 @@ function happened(app: Application, recorded: Recorded): Application {
     case "snapshot-ended":
       return evolveMigrationTrial(app, event, at)
     case "snapshot-restore-requested":
+    case "snapshot-restore-checked":
     case "writers-stopped":
     case "snapshot-restore-ended":
     case "writers-restarted":
@@ -228,7 +229,7 @@ function happened(app: Application, recorded: Recorded): Application {
         },
       }))
     case "maintenance-ended":
-      return inRegion(app, event.region, ({ maintenance: _, ...region }) => region)
+      return inRegion(app, event.region, ({ maintenance: _, uncertainRestore: __, ...region }) => region)
     case "release-command-started":
       return releaseCommandStarted(inRollout(app, event.rollout, recorded), event, at)
     case "release-command-skipped":

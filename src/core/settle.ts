@@ -25,7 +25,7 @@ import { leaveWithdrawn } from "./rollout/supersede.ts"
 import { awaitsMigrationTrial, mayMigrate } from "./rollout/try-migration.ts"
 import { watchWorkers } from "./rollout/workers.ts"
 import type { Region } from "./state/application.ts"
-import { isReplacingData } from "./state/data-jobs.ts"
+import { isReplacingData, mustNotWrite } from "./state/data-jobs.ts"
 import { activeIn } from "./state/places.ts"
 import { type Rollout, regionPolicy } from "./state/rollout.ts"
 import { blockOf } from "./state/soundness.ts"
@@ -100,6 +100,7 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
     return
   }
   if (blockerOf(draft, "start", rollout)) return
+  if (mustNotWrite(draft.state, region.name)) return
   if (rollout.purpose !== "restore" && isReplacingData(draft.state)) return
   const release = draft.state.releases[rollout.release]
   if (release && rollout.purpose !== "restore" && blockOf(draft.state, release)) {

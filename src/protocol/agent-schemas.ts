@@ -227,6 +227,12 @@ const Job = Type.Union([
     except: Type.Array(text),
     maxSize: whole,
     keep: Type.Integer({ minimum: 1 }),
+    isUntried: Type.Optional(Type.Boolean()),
+  }),
+  Type.Object({
+    ...dataJob,
+    kind: Type.Literal("restore-check"),
+    snapshot: Type.String({ pattern: snapshotIdPattern }),
   }),
   Type.Object({
     ...dataJob,

@@ -1,7 +1,8 @@
+import { randomUUID } from "node:crypto"
 import { chmodSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { artifactFolder } from "../../src/agent/artifacts.ts"
-import { type DataJob, DataJobs } from "../../src/agent/data-jobs.ts"
+import { type DataJob, DataJobs, type RunningRegion } from "../../src/agent/data-jobs.ts"
 import { Explorations } from "../../src/agent/explorations.ts"
 import { healthyWhileRunning } from "../../src/core/instances/instance-spec.ts"
 import type { Digest } from "../../src/core/model/ids.ts"
@@ -9,6 +10,7 @@ import type { MigrationSummary, SnapshotResult } from "../../src/core/model/migr
 import type { InstanceSpec, JobOfKind } from "../../src/core/state/effects.ts"
 import { runDataJob } from "../../src/installation/databases/run-data-job.ts"
 import { explore } from "../../src/installation/exploration/explore.ts"
+import { errorText } from "../../src/lib/error-text.ts"
 import { systemClock } from "../../src/providers/clock/system.ts"
 
 /** A release command that runs the statements of $SQL: on PostgreSQL if there is an address, or else on SQLite. */
@@ -29,6 +31,8 @@ export class DataServer {
   readonly jobs: DataJobs
   readonly progress: string[] = []
   variables: Record<string, string> = {}
+  /** The other applications and regions on this server. */
+  neighbours: RunningRegion[] = []
   #digest: Promise<Digest> | undefined
 
   constructor(dir: string) {
@@ -41,6 +45,7 @@ export class DataServer {
       {
         dir,
         clock: systemClock,
+        runningRegions: async () => this.neighbours,
         dataJobRunner: (job, context) => runDataJob(job, { ...context, ...access }),
       },
       new Explorations(dir, (spec, options) => explore(spec, { ...options, ...access })),
@@ -94,13 +99,31 @@ export class DataServer {
       maxSize,
       keep: 5,
       keepFor: day,
-      origin: { before: "migration", rollout: 2 },
+      origin: { before: "migration", rollout: 2, release: "a".repeat(40) },
     } as const
     return this.#run({ kind: "snapshot", ...common, instance: await this.instance(""), ...settings, ...more })
   }
 
-  async restore(snapshot: string, inPlace: boolean): Promise<SnapshotResult> {
-    const settings = { snapshot, inPlace, keepFor: day, origin: { before: "restore", rollout: 3 } } as const
+  /** Resolves with the reason if a restore in place is refused. */
+  async check(snapshot: string): Promise<string | undefined> {
+    const checking = this.#run({
+      kind: "restore-check",
+      ...common,
+      instance: await this.instance(""),
+      snapshot,
+    })
+    return checking.then(() => undefined, errorText)
+  }
+
+  /** With the `id` of an earlier job, it repeats that job. */
+  async restore(snapshot: string, inPlace: boolean, id: string = randomUUID()): Promise<SnapshotResult> {
+    const settings = {
+      id,
+      snapshot,
+      inPlace,
+      keepFor: day,
+      origin: { before: "restore", rollout: 3 },
+    } as const
     return this.#run({ kind: "restore-snapshot", ...common, instance: await this.instance(""), ...settings })
   }
 

@@ -19,11 +19,12 @@ export async function poolerOf(
   server: PostgresServer,
   url: string,
   mode: "session" | "transaction" = "session",
+  user = "immunity",
 ): Promise<{ readonly url: string; readonly close: () => Promise<void> }> {
   const dir = temporaryFolder("immunity-pgbouncer")
   const database = new URL(url).pathname.slice(1)
   const settings = `[databases]
-${database} = host=${dirname(server.socket)} user=immunity
+${database} = host=${dirname(server.socket)} port=${server.socket.split(".").at(-1)} user=${user}
 [pgbouncer]
 unix_socket_dir = ${dir}
 unix_socket_mode = 0777

@@ -5,6 +5,7 @@ export const suiteFlags = [
   "rate",
   "releases",
   "requests",
+  "schemas",
   "skew-protection",
   "times",
   "window",

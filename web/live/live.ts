@@ -126,6 +126,7 @@ for (const type of [
   "snapshot-started",
   "snapshot-ended",
   "snapshot-restore-requested",
+  "snapshot-restore-checked",
   "writers-stopped",
   "snapshot-restore-ended",
   "writers-restarted",

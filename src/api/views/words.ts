@@ -112,9 +112,12 @@ export function titleOf(event: Event): string {
       return event.taken === undefined ? "No snapshot taken" : `Snapshot ${event.taken} taken`
     case "snapshot-restore-requested":
       return `Restore of snapshot ${event.snapshot.id} requested, ${event.inPlace ? "in place of" : "beside"} the data in ${event.region}`
+    case "snapshot-restore-checked":
+      return "The snapshot can be restored"
     case "writers-stopped":
       return `All instances in ${event.region} stopped`
     case "snapshot-restore-ended":
+      if (event.isUncertain) return "Restore of a snapshot ended with an unknown outcome"
       return event.failure === undefined ? "Snapshot restored" : "Restore of a snapshot failed"
     case "writers-restarted":
       return `Instances in ${event.region} started again`

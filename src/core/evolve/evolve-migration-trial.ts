@@ -2,6 +2,7 @@ import type { ServerName } from "../model/ids.ts"
 import type { Snapshot } from "../model/migration-trial.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
+import { isReplacingData } from "../state/data-jobs.ts"
 import type {
   KeptSnapshot,
   MigrationTrialEvent,
@@ -9,7 +10,7 @@ import type {
   SnapshotRestoreEvent,
 } from "../state/migration-trial.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { inPool, inRelease } from "./update.ts"
+import { inPool, inRegion, inRelease } from "./update.ts"
 
 export function evolveMigrationTrial(app: Application, event: MigrationTrialEvent, at: Instant): Application {
   const changed = inPool(app, event.rollout, (rollout) => evolved(rollout, event, at))
@@ -44,7 +45,9 @@ function evolved(rollout: Rollout, event: MigrationTrialEvent, at: Instant): Rol
 export function evolveSnapshotRestore(app: Application, event: SnapshotRestoreEvent): Application {
   if (event.type === "snapshot-restore-requested") {
     const { type: _, ...restore } = event
-    return { ...app, snapshotRestore: { ...restore, step: event.inPlace ? "stopping" : "writing" } }
+    // Release 0.3.0 stopped the instances without a check.
+    const first = event.reason === undefined ? "stopping" : "checking"
+    return { ...app, snapshotRestore: { ...restore, step: event.inPlace ? first : "writing" } }
   }
   const restore = app.snapshotRestore
   if (!restore) return app
@@ -53,20 +56,47 @@ export function evolveSnapshotRestore(app: Application, event: SnapshotRestoreEv
     snapshotRestore: { ...restore, ...change },
   })
   switch (event.type) {
+    case "snapshot-restore-checked":
+      return withRestore({ step: "stopping", job: event.job, endsMaintenance: event.endsMaintenance })
     case "writers-stopped":
       return withRestore({ step: "writing" })
-    case "snapshot-restore-ended": {
-      const { type: _, snapshots, deadline, ...result } = event
-      const step = restore.inPlace ? "restarting" : "ended"
-      const ended = withRestore({ step, result, job: { ...restore.job, deadline } })
-      const listed = withSnapshots(ended, restore.job.server, snapshots)
-      return restore.inPlace && result.restored?.length
-        ? withoutMigrationsSince(listed, restore.snapshot)
-        : listed
-    }
+    case "snapshot-restore-ended":
+      return restoreEnded(app, restore, event)
     case "writers-restarted":
       return withRestore({ step: "ended" })
   }
+}
+
+function restoreEnded(
+  app: Application,
+  restore: SnapshotRestore,
+  event: Extract<SnapshotRestoreEvent, { type: "snapshot-restore-ended" }>,
+): Application {
+  const { type: _, snapshots, deadline, isUncertain, ...result } = event
+  const { region: name, snapshot, inPlace, job, endsMaintenance } = restore
+  const hasWritten = inPlace && (isUncertain || Boolean(result.restored?.length))
+  const earlier = app.regions.find((region) => region.name === name)?.uncertainRestore
+  const uncertainRestore = isUncertain
+    ? {
+        snapshot: snapshot.id,
+        failure: result.failure ?? "",
+        undo: earlier?.undo ?? result.taken,
+        endsMaintenance,
+      }
+    : hasWritten
+      ? undefined
+      : earlier
+  const step = isReplacingData(app) && !uncertainRestore ? "restarting" : "ended"
+  const ended = inRegion(
+    { ...app, snapshotRestore: { ...restore, step, result, job: { ...job, deadline } } },
+    name,
+    ({ uncertainRestore: _earlier, ...region }) => ({
+      ...region,
+      ...(uncertainRestore && { uncertainRestore }),
+    }),
+  )
+  const listed = withSnapshots(ended, job.server, snapshots)
+  return hasWritten ? withoutMigrationsSince(listed, snapshot) : listed
 }
 
 function withSnapshots(

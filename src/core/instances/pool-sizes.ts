@@ -1,5 +1,5 @@
 import type { Application, Instance, Region } from "../state/application.ts"
-import { isReplacingData } from "../state/data-jobs.ts"
+import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
 import { activeIn, awaitsReleaseCommand } from "../state/places.ts"
 import { isSingleton, processOf, sizeOf, typeOf, web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -29,9 +29,9 @@ export const wantedCount = (
 
 /** Nothing runs while a snapshot replaces the data, and afterwards only the release that the region returns to. */
 function isStoppedForRestore(app: Application, region: Region, { number }: Rollout): boolean {
-  if (!isReplacingData(app, region.name)) return false
+  if (mustNotWrite(app, region.name)) return true
   const isReturning = region.restore !== undefined || activeIn(app, region)?.purpose === "restore"
-  return app.snapshotRestore?.step !== "restarting" || (isReturning && number !== region.active)
+  return isReplacingData(app, region.name) && isReturning && number !== region.active
 }
 
 function wantedWeb(app: Application, region: Region, rollout: Rollout): number | undefined {

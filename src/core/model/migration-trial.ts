@@ -1,8 +1,16 @@
 import type { RegionName, ReleaseId, RolloutNumber } from "./ids.ts"
 import type { Instant } from "./time.ts"
 
-/** `snapshot`: data would be destroyed, and no snapshot could be taken. */
-export const migrationRules = ["failure", "data", "lock", "breaks", "replay", "snapshot"] as const
+/** Without a snapshot, `snapshot`: data would be destroyed, and `unprotected`: the trial was incomplete too. */
+export const migrationRules = [
+  "failure",
+  "data",
+  "lock",
+  "breaks",
+  "replay",
+  "snapshot",
+  "unprotected",
+] as const
 export type MigrationRule = (typeof migrationRules)[number]
 
 /** Accepted for a release, it skips the trial and the snapshot. */
@@ -27,6 +35,30 @@ export type MigrationSummary = {
   readonly gaps: readonly string[]
   /** The databases that the command leaves as they are, and that need no snapshot. */
   readonly untouched: readonly string[]
+  /** The live databases that were copied. Older agents do not report them. */
+  readonly databases?: readonly DatabaseScope[] | undefined
+}
+
+/** `name`: the path of a file among the data folders, or the name of a database. It is unique in its region. */
+export type DatabaseScope = {
+  readonly engine: "sqlite" | "postgresql"
+  readonly name: string
+  /** Absent for SQLite, and in the snapshots of release 0.3.0. */
+  readonly location?: DatabaseLocation | undefined
+}
+
+/** Where a PostgreSQL database is, and which part of it belongs to the application. */
+export type DatabaseLocation = {
+  /** The variable that holds its address. */
+  readonly variable: string
+  /** The host and the port. */
+  readonly server: string
+  /** The server's system identifier, which its standbys and clones have too. */
+  readonly serverId: string
+  readonly database: string
+  readonly schemas: readonly string[]
+  /** The other schemas with tables, which a restore in place leaves as they are. */
+  readonly otherSchemas: readonly string[]
 }
 
 /** `because` continues "not tried, because". */
@@ -48,9 +80,13 @@ export type Snapshot = SnapshotOrigin & {
   readonly takenAt: Instant
   readonly expiresAt: Instant
   readonly bytes: number
-  /** `name`: the path of a file among the data folders, or the name of a database on its server. */
-  readonly databases: readonly { readonly engine: "sqlite" | "postgresql"; readonly name: string }[]
+  readonly databases: readonly DatabaseScope[]
+  /** Set if no trial has shown that the migration changes anything: a hash of the content. */
+  readonly untriedContent?: string | undefined
 }
+
+/** `copy`: neither a complete trial nor a complete snapshot. `restore`: in place. `because` ends with the fix. */
+export type ProtectionGap = { readonly lacks: "copy" | "trial" | "restore"; readonly because: string }
 
 export const snapshotIdPattern = "^\\d{8}-\\d{6}$"
 
@@ -62,4 +98,6 @@ export type SnapshotResult = {
   /** The databases that now hold the snapshot's content. */
   readonly restored?: readonly string[] | undefined
   readonly failure?: string | undefined
+  /** The restore that failed is known to have changed no live database. */
+  readonly isUnchanged?: boolean | undefined
 }

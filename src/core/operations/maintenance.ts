@@ -42,15 +42,25 @@ function settingsOf(command: StartCommand, current: Maintenance | undefined) {
   return { message: message?.trim() || defaultMessage, ...(page && { page }), ...(keyHash && { keyHash }) }
 }
 
-/** Without a region, it ends everywhere. */
+/** Without a region, it ends everywhere, except where that would serve data in an unknown state. */
 export function endMaintenance(
   draft: Draft,
   { region: name, reason }: Extract<Command, { type: "end-maintenance" }>,
 ): Refusal | undefined {
   const { app, regions } = draft.state
-  const closed = regions.filter((region) => region.maintenance && region.name === (name ?? region.name))
+  const closed = regions.filter((region) =>
+    region.uncertainRestore
+      ? region.name === name
+      : region.maintenance && region.name === (name ?? region.name),
+  )
+  const stopped = name === undefined && regions.find(({ uncertainRestore }) => uncertainRestore)
   if (closed.length === 0)
-    return refuse("wrong-phase", `${name ?? app} is not in maintenance mode; see immunity status ${app}`)
+    return refuse(
+      "wrong-phase",
+      stopped
+        ? `a restore that failed may have changed the data of ${stopped.name}; to serve it as it is, add --region ${stopped.name}`
+        : `${name ?? app} is not in maintenance mode; see immunity status ${app}`,
+    )
   for (const region of closed) draft.add({ type: "maintenance-ended", region: region.name }, reason)
   return undefined
 }

@@ -3,12 +3,13 @@ import { instanceSpec } from "../instances/instance-spec.ts"
 import { readyCount } from "../instances/pool-sizes.ts"
 import { isLost } from "../instances/servers.ts"
 import { commitOf } from "../model/configuration.ts"
+import { sharesSchema } from "../model/database-scope.ts"
 import type { JobId } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { originOf, pendingRollback, retainedRollouts } from "../releases/rollback-target.ts"
 import { supersede } from "../rollout/supersede.ts"
 import { snapshotResultOf } from "../rollout/try-migration.ts"
-import type { Application, Region } from "../state/application.ts"
+import type { Application, Instance, Region } from "../state/application.ts"
 import { dataJobs } from "../state/data-jobs.ts"
 import type { Effect } from "../state/effects.ts"
 import type { Command, JobOutcome } from "../state/input.ts"
@@ -23,6 +24,7 @@ import { activeRuns } from "./runs.ts"
 import { runsOf, scheduledCommands, type TaskReports } from "./scheduled-commands.ts"
 
 const timeLimit: Duration = 6 * 3_600_000
+const checkTimeLimit: Duration = 3_600_000
 /** The state from before a restore is kept at least as long as a snapshot is by default. */
 const minKeepFor: Duration = 7 * 86_400_000
 
@@ -30,7 +32,7 @@ const minKeepFor: Duration = 7 * 86_400_000
 export const keptSnapshots = ({ snapshots = [] }: Application, at: Instant): readonly KeptSnapshot[] =>
   snapshots.filter(({ expiresAt }) => expiresAt > at).sort((a, b) => b.takenAt - a.takenAt)
 
-/** Only this command restores data. In place, it first stops everything that runs in the snapshot's region. */
+/** Only this command restores data. In place, a check comes first, and then everything in the snapshot's region stops. */
 export function requestSnapshotRestore(
   draft: Draft,
   { snapshot: id, inPlace, reason }: Extract<Command, { type: "restore-snapshot" }>,
@@ -48,32 +50,30 @@ export function requestSnapshotRestore(
       ))
   if (!pool)
     return refuse("wrong-phase", `${snapshot.region} no longer exists; add it to immunity.yaml again`)
-  const obstacle = obstacleTo(draft, snapshot) ?? (inPlace ? obstacleToStop(state) : undefined)
+  const obstacle = obstacleTo(draft, snapshot) ?? (inPlace ? obstacleInPlace(state, snapshot) : undefined)
   if (obstacle !== undefined) return refuse("wrong-phase", obstacle)
-  const pending = inPlace ? pendingRollback(state) : undefined
-  if (pending) return pending
   const job = {
-    id: `${state.app}-restore-${at.toString(36)}`,
+    id: `${state.app}-restore-${at.toString(36)}${inPlace ? "-check" : ""}`,
     server: snapshot.server,
-    deadline: at + timeLimit,
+    deadline: at + (inPlace ? checkTimeLimit : timeLimit),
   }
-  const endsMaintenance = inPlace && !region.maintenance
-  draft.add(
-    {
-      type: "snapshot-restore-requested",
-      job,
-      snapshot,
-      region: region.name,
-      pool: pool.number,
-      inPlace,
-      endsMaintenance,
-    },
-    reason,
+  const request = { job, snapshot, region: region.name, pool: pool.number, inPlace, endsMaintenance: false }
+  draft.add({ type: "snapshot-restore-requested", ...request, ...(inPlace && { reason }) }, reason)
+  return undefined
+}
+
+/** Stops the region for a restore whose check has passed. */
+function stopWriters(draft: Draft, { job: { server }, reason = "" }: SnapshotRestore, region: Region): void {
+  const { state, at } = draft
+  const job = { id: `${state.app}-restore-${at.toString(36)}`, server, deadline: at + timeLimit }
+  const endsMaintenance = region.uncertainRestore?.endsMaintenance ?? !region.maintenance
+  draft.conclude(
+    { type: "snapshot-restore-checked", job, endsMaintenance },
+    "a rehearsal of the restore has succeeded",
   )
   // Where a router cannot serve the page, requests fail until the instances are back.
-  if (endsMaintenance) startMaintenance(draft, { type: "start-maintenance", region: region.name, reason })
-  if (inPlace && region.kept.length > 0) draft.add({ type: "pools-released", region: region.name }, reason)
-  return undefined
+  if (!region.maintenance) startMaintenance(draft, { type: "start-maintenance", region: region.name, reason })
+  if (region.kept.length > 0) draft.conclude({ type: "pools-released", region: region.name }, reason)
 }
 
 function obstacleTo({ state, limits }: Draft, { server }: KeptSnapshot): string | undefined {
@@ -87,7 +87,7 @@ function obstacleTo({ state, limits }: Draft, { server }: KeptSnapshot): string 
     : undefined
 }
 
-function obstacleToStop(app: Application): string | undefined {
+function obstacleInPlace(app: Application, snapshot: KeptSnapshot): string | undefined {
   const started = app.regions
     .flatMap((one) => activeIn(app, one) ?? [])
     .find(({ phase }) => phase.name !== "queued")
@@ -95,7 +95,35 @@ function obstacleToStop(app: Application): string | undefined {
     return `rollout ${started.number} is in progress; first run: immunity rollback ${app.app}#${started.number} --reason WHY`
   if (app.drill && !app.drill.result) return "a drill is running; wait for it to finish"
   const [run] = activeRuns(app)
-  return run && `the one-off command ${run.job} is running, and may write; end it first`
+  if (run) return `the one-off command ${run.job} is running, and may write; end it first`
+  const sharing = app.regions.find(({ name }) => name !== snapshot.region && usesDataOf(app, name, snapshot))
+  if (sharing)
+    return `${sharing.name} uses the same database and schema, and would lose its writes too; restore beside the live database instead, without --in-place`
+  return unreachableWriter(app, snapshot) ?? pendingRollback(app)?.message
+}
+
+/** An agent sees only the regions on its own server, so this uses the latest trial of another region. */
+function usesDataOf({ rollouts }: Application, region: string, { databases }: KeptSnapshot): boolean {
+  const tried = Object.values(rollouts).flatMap(({ region: name, migrationTrial }) =>
+    name === region && migrationTrial?.result?.kind === "tried" ? migrationTrial.result : [],
+  )
+  return (
+    tried.at(-1)?.databases?.some((used) => databases.some((saved) => sharesSchema(used, saved))) ?? false
+  )
+}
+
+/** An instance on a lost server may still reach a database server, unless an operator has given up its server. */
+const mayWrite = (app: Application, { databases }: KeptSnapshot, { server }: Instance): boolean =>
+  !isLost(app, server) ||
+  (app.left?.[server]?.drained === undefined && databases.some(({ engine }) => engine !== "sqlite"))
+
+function unreachableWriter(app: Application, snapshot: KeptSnapshot): string | undefined {
+  const instances = app.regions.find(({ name }) => name === snapshot.region)?.instances ?? {}
+  const lost = Object.values(instances).find((one) => isLost(app, one.server) && mayWrite(app, snapshot, one))
+  return (
+    lost &&
+    `server ${lost.server} is unreachable, and ${lost.id} may still write from there; bring it back, or switch it off and run: immunity servers drain ${lost.server}`
+  )
 }
 
 /** The rollout to return to with the data; undefined if its commit is serving, or can no longer be started. */
@@ -115,21 +143,28 @@ export function followSnapshotRestore(draft: Draft): void {
   const region = restore && draft.region(restore.region)
   if (!region || restore.step === "ended") return
   if (restore.step === "restarting") return finish(draft, restore, region)
-  if (draft.at >= restore.job.deadline) {
-    const because = `server ${restore.job.server} reported no result in time; check the data`
-    return endSnapshotRestore(draft, restore.job.id, { kind: "failed", because })
-  }
+  const because = reasonToAbandon(draft, restore)
+  if (because !== undefined) endSnapshotRestore(draft, restore.job.id, { kind: "failed", because })
+}
+
+function reasonToAbandon({ state, at }: Draft, { step, job, snapshot }: SnapshotRestore): string | undefined {
+  if (at >= job.deadline) return `server ${job.server} reported no result in time`
+  if (step === "writing") return undefined
+  return isLost(state, job.server)
+    ? `server ${job.server} is unreachable`
+    : unreachableWriter(state, snapshot)
 }
 
 /** Lets a restore in place begin once the servers report that nothing of the region runs. */
 export function awaitWriters(draft: Draft, reports: TaskReports): void {
   const { state } = draft
-  const region = state.snapshotRestore?.step === "stopping" && draft.region(state.snapshotRestore.region)
+  const restore = state.snapshotRestore
+  const region = restore?.step === "stopping" && draft.region(restore.region)
   if (!region) return
   const runs = scheduledCommands(state)
     .filter((command) => command.region === region.name)
     .flatMap((command) => runsOf(seriesOf(state.app, command), reports))
-  const hasInstances = Object.values(region.instances).some(({ server }) => !isLost(state, server))
+  const hasInstances = Object.values(region.instances).some((one) => mayWrite(state, restore.snapshot, one))
   if (!hasInstances && runs.every(({ outcome }) => outcome))
     draft.conclude(
       { type: "writers-stopped", region: region.name },
@@ -141,11 +176,30 @@ export function endSnapshotRestore(draft: Draft, id: JobId, outcome: JobOutcome)
   const restore = draft.state.snapshotRestore
   const region = restore && draft.region(restore.region)
   if (!region || restore.job.id !== id || restore.result) return
-  const { kind: _, ...result } = snapshotResultOf(outcome)
-  const because = `snapshot ${restore.snapshot.id} was restored in ${region.name}`
+  const obstacle =
+    restore.step === "checking" && outcome.kind === "passed"
+      ? obstacleInPlace(draft.state, restore.snapshot)
+      : undefined
+  if (restore.step === "checking" && outcome.kind === "passed" && obstacle === undefined)
+    return stopWriters(draft, restore, region)
+  const result = snapshotResultOf(obstacle === undefined ? outcome : { kind: "failed", because: obstacle })
+  // Only the agent's word shows that a job which had begun to write has changed nothing.
+  const isUncertain =
+    restore.inPlace && restore.step === "writing" && result.failure !== undefined && !result.isUnchanged
+  const isUnchanged = restore.step !== "writing" && { isUnchanged: true }
+  const because = `snapshot ${restore.snapshot.id} ${isUncertain ? "may have been" : "was"} restored in ${region.name}`
   const deadline = draft.at + 2 * region.policy.deadline
-  draft.conclude({ type: "snapshot-restore-ended", deadline, ...result }, result.failure ?? because)
-  if (!restore.inPlace || !("restored" in result) || !result.restored?.length) return
+  draft.conclude(
+    {
+      type: "snapshot-restore-ended",
+      deadline,
+      ...result,
+      ...isUnchanged,
+      ...(isUncertain && { isUncertain }),
+    },
+    result.failure ?? because,
+  )
+  if (!restore.inPlace || (result.failure !== undefined && !isUncertain)) return
   const target = result.failure === undefined ? releaseFor(draft.state, restore.snapshot) : undefined
   if (target && productionRegions(draft.state).some(({ name }) => name === region.name))
     restoreWithData(draft, target, region, because)
@@ -173,7 +227,7 @@ function finish(draft: Draft, restore: SnapshotRestore, region: Region): void {
   if (serving && readyCount(region, serving, web) === 0 && draft.at < restore.job.deadline) return
   draft.conclude({ type: "writers-restarted", region: region.name }, "the restore is over")
   const { failure, restored = [] } = restore.result ?? {}
-  // Users must not write to data that is half restored, or that the serving release does not fit.
+  // Users must not write to data that the serving release does not fit, or that an older version half restored.
   const needsReview = restored.length > 0 && (failure !== undefined || releaseFor(state, restore.snapshot))
   if (restore.endsMaintenance && !needsReview)
     endMaintenance(draft, { type: "end-maintenance", region: region.name, reason: "the restore is over" })
@@ -183,22 +237,14 @@ export function snapshotRestoreEffects(app: Application): readonly Effect[] {
   const restore = app.snapshotRestore
   const rollout = restore && app.rollouts[restore.pool]
   const release = rollout && app.releases[rollout.release]
-  if (restore?.step !== "writing" || !release) return []
+  if ((restore?.step !== "checking" && restore?.step !== "writing") || !release) return []
   const { job, snapshot, inPlace } = restore
-  return [
-    {
-      kind: "run-job",
-      job: {
-        kind: "restore-snapshot",
-        id: job.id,
-        server: job.server,
-        timeout: timeLimit,
-        instance: instanceSpec(release, restore.region, job, rollout.policy.run),
-        snapshot: snapshot.id,
-        inPlace,
-        origin: { before: "restore", rollout: app.nextRollout, release: release.id },
-        keepFor: Math.max(minKeepFor, rollout.policy.releaseCommand?.copy?.keepFor ?? 0),
-      },
-    },
-  ]
+  const common = {
+    ...{ id: job.id, server: job.server, timeout: timeLimit, snapshot: snapshot.id },
+    instance: instanceSpec(release, restore.region, job, rollout.policy.run),
+  }
+  if (restore.step === "checking") return [{ kind: "run-job", job: { kind: "restore-check", ...common } }]
+  const origin = { before: "restore", rollout: app.nextRollout, release: release.id } as const
+  const keepFor = Math.max(minKeepFor, rollout.policy.releaseCommand?.copy?.keepFor ?? 0)
+  return [{ kind: "run-job", job: { kind: "restore-snapshot", ...common, inPlace, origin, keepFor } }]
 }

@@ -6,7 +6,7 @@ import type { ServerName } from "../model/ids.ts"
 import type { SchedulePolicy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Region } from "../state/application.ts"
-import { isReplacingData } from "../state/data-jobs.ts"
+import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
 import type { Effect } from "../state/effects.ts"
 import type { TaskFacts } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
@@ -95,7 +95,7 @@ export function scheduleEffects(app: Application, reports: TaskReports, now: Ins
   return scheduledCommands(app).flatMap((command) => {
     const series = seriesOf(app.app, command)
     const runs = runsOf(series, reports)
-    if (isReplacingData(app, command.region))
+    if (isReplacingData(app, command.region) || mustNotWrite(app, command.region))
       return runs.flatMap((run) => stop(run, "a snapshot is being restored"))
     if (command.isOff) return runs.flatMap((run) => stop(run, `${command.name} was scaled to 0`))
     const { policy, rollout, region } = command

@@ -1,6 +1,11 @@
 import { migrationFinding } from "../migration/effects-on-data.ts"
 import { describeTrial } from "../migration/summarize.ts"
-import type { MigrationFinding, MigrationRule } from "../model/migration-trial.ts"
+import {
+  type MigrationFinding,
+  type MigrationRule,
+  type MigrationTrialResult,
+  untriedEntry,
+} from "../model/migration-trial.ts"
 import { shellQuoted } from "../model/shell.ts"
 import type { Application } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
@@ -13,18 +18,35 @@ export function migrationFindings(
   rollout: Rollout,
 ): readonly (MigrationFinding & { readonly isAccepted: boolean })[] {
   const result = rollout.migrationTrial?.result
-  if (result?.kind !== "tried") return []
-  const failure = result.findings.some(({ rule }) => rule === "data") ? rollout.snapshot?.failure : undefined
-  const unsaved = migrationFinding(
-    "snapshot",
-    "",
-    `destroys data, and no complete snapshot was taken, because ${failure}`,
-  )
+  if (!result) return []
   const [accepted, declared] = [acceptedChanges(app, rollout), declaredRules(app, rollout)]
-  return [...result.findings, ...(failure === undefined ? [] : [unsaved])].map((finding) => ({
+  const found = result.kind === "tried" ? result.findings : []
+  const missing = accepted.includes(untriedEntry) ? [] : missingSnapshot(result, rollout.snapshot?.failure)
+  return [...found, ...missing].map((finding) => ({
     ...finding,
     isAccepted: accepted.includes(finding.entry) || declared.includes(finding.rule),
   }))
+}
+
+/** Only a migration that was fully tried, and that destroys nothing, may run without a snapshot. */
+function missingSnapshot(
+  result: MigrationTrialResult,
+  failure: string | undefined,
+): readonly MigrationFinding[] {
+  if (failure === undefined) return []
+  const unsaved = `no complete snapshot was taken, because ${failure}`
+  if (result.kind === "skipped") {
+    const because =
+      result.because === failure
+        ? `could be neither tried nor preceded by a snapshot, because ${failure}`
+        : `was not tried, because ${result.because}, and ${unsaved}`
+    return [migrationFinding("unprotected", "", because)]
+  }
+  if (result.findings.some(({ rule }) => rule === "data"))
+    return [migrationFinding("snapshot", "", `destroys data, and ${unsaved}`)]
+  return result.gaps.length > 0
+    ? [migrationFinding("unprotected", "", `was not fully tried, and ${unsaved}`)]
+    : []
 }
 
 /** A contract step promises that the serving release no longer needs what it removes, which a replay can refute. */
@@ -59,6 +81,7 @@ const remedies: Readonly<Record<MigrationRule, string>> = {
     "Split the change: give a new column a default in the database or allow NULL, and remove or rename something only after a release that no longer uses it.",
   replay: "Split the change, so that the previous release works on the new schema.",
   snapshot: "Remove the cause, then halt and retry the rollout.",
+  unprotected: "Remove the cause, then halt and retry the rollout.",
 }
 
 /** The next steps for a rollout that its migration trial has halted. */

@@ -8,10 +8,10 @@ import type { Policy } from "../model/policy.ts"
 import { obstacleToReturn } from "../releases/return-rule.ts"
 import { isDataJob } from "../state/effects.ts"
 import type { JobOutcome } from "../state/input.ts"
-import type { KeptSnapshot } from "../state/migration-trial.ts"
+import type { KeptSnapshot, SnapshotRestore } from "../state/migration-trial.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { accountOf } from "../status/account.ts"
-import { restoreConsequences } from "../status/snapshots.ts"
+import { describeRestore, restoreConsequences } from "../status/snapshots.ts"
 import { statusOf } from "../status/status.ts"
 
 const emptied = migrationFinding("data", "orders.note", "would empty orders.note in 4,210 of 4,210 rows")
@@ -52,11 +52,13 @@ function trying(more: Partial<Policy> = {}, changed: readonly string[] = []) {
   const latest = () => world.state.rollouts[world.state.nextRollout - 1] as Rollout
   const snapshots: Snapshot[] = []
   /** Ends the running job with a new snapshot. */
-  const save = (result: object = {}) => {
+  const save = (
+    result: object = {},
+    databases: Snapshot["databases"] = [{ engine: "sqlite", name: "data/app.db" }],
+  ) => {
     const [job] = jobs()
-    if (!job || job.kind === "migration-trial") throw new Error("no snapshot is wanted")
+    if (!job || !("origin" in job)) throw new Error("no snapshot is wanted")
     const id = `20260101-00000${snapshots.length}`
-    const databases = [{ engine: "sqlite", name: "data/app.db" }] as const
     snapshots.push({
       ...job.origin,
       id,
@@ -147,10 +149,30 @@ it("lets a declared contract step remove data, but not fail", () => {
   expect(status().action).toContain("papi#2 'migration failure' --reason")
 })
 
-it("continues when the trial and the snapshot fail, and says that they were not done", () => {
-  const { end, live, latest, world, notices, obstacle } = trying()
+it("continues with a snapshot alone, which displaces none from before a known change", () => {
+  const { end, jobs, save, live } = trying()
+  end({ kind: "failed", because: "this user cannot create namespaces" })
+  expect(jobs()).toMatchObject([{ kind: "snapshot", isUntried: true }])
+  save()
+  expect(live()).toBe("b2")
+})
+
+it.each([
+  [[], "b2"],
+  [["only the schema was tried"], "a1"],
+])("without a snapshot, and after a trial with the gaps %j, serves %s", (gaps, expected) => {
+  const { end, live } = trying()
+  end({ ...tried("unknown"), gaps } as JobOutcome)
+  end({ kind: "failed", because: "the disk is full" })
+  expect(live()).toBe(expected)
+})
+
+it("waits for an acceptance when the trial and the snapshot fail, and says that they were not done", () => {
+  const { end, live, latest, world, notices, obstacle, status, accept } = trying()
   end({ kind: "failed", because: "MySQL cannot be copied" })
   end({ kind: "failed", because: "the disk is full" })
+  expect([live(), status().action]).toEqual(["a1", expect.stringContaining("'migration unprotected'")])
+  accept("migration unprotected")
   expect([live(), obstacle()]).toEqual(["b2", "unknown-data"])
   expect(
     accountOf(world.state, latest())
@@ -236,7 +258,11 @@ describe("a restore", () => {
     const snapshot = story.save()
     const restore = (inPlace: boolean) =>
       story.act({ type: "restore-snapshot", snapshot, inPlace, reason: "lost" })
-    return { ...story, restore }
+    const restoreInPlace = () => {
+      restore(true)
+      story.end({ kind: "passed" })
+    }
+    return { ...story, restore, restoreInPlace }
   }
 
   it("beside the database leaves the region alone", () => {
@@ -248,12 +274,12 @@ describe("a restore", () => {
   })
 
   it("in place stops all instances first, returns to the release of the data, and migrates again on a retry", () => {
-    const { restore, world, jobs, status, save, live, act } = migrated()
+    const { restoreInPlace, world, jobs, status, save, live, act } = migrated()
     world.now += 7_200_000
     expect(
       restoreConsequences(world.state, world.state.snapshots?.[0] as KeptSnapshot, world.now)[0],
     ).toMatch(/^every write .* \(the last 2h \d+m\) is lost$/)
-    restore(true)
+    restoreInPlace()
     expect([world.instances("prod"), jobs()[0]?.kind, status().name]).toEqual([
       [],
       "restore-snapshot",
@@ -276,16 +302,72 @@ describe("a restore", () => {
     expect(jobs()[0]?.kind).toBe("migration-trial")
   })
 
-  it("that fails starts the serving release again", () => {
-    const { restore, end, live, status } = migrated()
+  it("in place stops nothing before its check, nor after one that fails", () => {
+    const { restore, world, jobs, end, status } = migrated()
+    const instances = world.instances("prod")
     restore(true)
-    end({ kind: "failed", because: "the disk is full" })
+    expect([jobs()[0]?.kind, world.instances("prod")]).toEqual(["restore-check", instances])
+    end({ kind: "failed", because: "another application uses the schema public too" })
+    expect([world.instances("prod"), world.state.locks, status().name]).toEqual([instances, [], "Healthy"])
+    expect(world.events.map(({ event }) => event.type)).not.toContain("maintenance-started")
+    expect(describeRestore(world.state.snapshotRestore as SnapshotRestore)).toMatch(/public too. No live data was changed/)
+  })
+
+  it("that is known to have changed nothing starts the serving release again", () => {
+    const { restoreInPlace, end, live, status } = migrated()
+    restoreInPlace()
+    end({ kind: "snapshots", snapshots: [], failure: "the disk is full", isUnchanged: true })
     expect([live(), status().name]).toEqual(["b2", "Healthy"])
   })
 
-  it("keeps users out if the earlier release does not start", () => {
-    const { restore, save, world } = migrated()
+  it.each<JobOutcome>([
+    { kind: "failed", because: "it was cancelled" },
+    { kind: "snapshots", snapshots: [], restored: [], failure: "the connection ended" },
+    { kind: "snapshots", snapshots: [], restored: ["one of two"], failure: "the connection ended" },
+  ])("that ends with %j runs nothing until an operator decides", (outcome) => {
+    const { restoreInPlace, end, status, world, act } = migrated()
+    restoreInPlace()
+    end(outcome)
+    expect([world.instances("prod"), status().name]).toEqual([[], "Restore failed"])
+    expect(world.routes()[0]?.maintenance).toBeDefined()
+    expect(act({ type: "end-maintenance", reason: "any region" })).toHaveProperty("refused")
+    act({ type: "end-maintenance", region: "prod", reason: "the data is fine" })
+    expect([world.instances("prod").length > 0, status().name]).toEqual([true, "Locked"])
+  })
+
+  it("with an unknown outcome is settled only by one that succeeds", () => {
+    const { restore, restoreInPlace, end, save, status, world, live } = migrated()
+    restoreInPlace()
+    end({ kind: "failed", because: "the connection ended" })
     restore(true)
+    end({ kind: "failed", because: "the server is down" })
+    restoreInPlace()
+    save({ failure: "the disk is full", isUnchanged: true })
+    expect([world.instances("prod"), status().name]).toEqual([[], "Restore failed"])
+    restoreInPlace()
+    save({ restored: ["data/app.db"] })
+    expect([live(), status().name, world.routes()[0]?.maintenance]).toEqual(["a1", "Locked", undefined])
+  })
+
+  it("in place names the server, and is refused if a region on any server shares the schema", () => {
+    const { end, save, act, world } = trying({ regions: [regionOf("sandbox", {}), prod] })
+    const place = { variable: "DATABASE_URL", server: "db:5432", serverId: "7", database: "shop" }
+    const location = { ...place, schemas: ["public"], otherSchemas: ["billing"] }
+    const databases = [{ engine: "postgresql", name: "shop", location }] as const
+    end(tried("unknown"))
+    const snapshot = save({}, databases)
+    end({ ...tried("unchanged"), databases } as JobOutcome)
+    expect(
+      restoreConsequences(world.state, world.state.snapshots?.[0] as KeptSnapshot, world.now).join(),
+    ).toMatch(/shop on db:5432 \(schema public\).*schema billing are not restored.*end all sessions/)
+    expect(act({ type: "restore-snapshot", snapshot, inPlace: true, reason: "lost" })).toMatchObject({
+      refused: { message: expect.stringContaining("prod uses the same database and schema") },
+    })
+  })
+
+  it("keeps users out if the earlier release does not start", () => {
+    const { restoreInPlace, save, world } = migrated()
+    restoreInPlace()
     world.faults = { neverHealthy: new Set([world.state.rollouts[1]?.release ?? ""]) }
     save({ restored: ["data/app.db"] })
     world.now += 3_600_000
@@ -298,9 +380,9 @@ describe("a restore", () => {
   })
 
   it("outside production does not change production's release", () => {
-    const { restore, end, save, live, world } = migrated({ regions: [regionOf("sandbox", {}), prod] })
+    const { restoreInPlace, end, save, live, world } = migrated({ regions: [regionOf("sandbox", {}), prod] })
     end(tried("unchanged"))
-    restore(true)
+    restoreInPlace()
     save({ restored: ["data/app.db"] })
     expect([world.stableRelease("sandbox")?.slice(0, 2), live(), world.state.locks.length]).toEqual([
       "a1",

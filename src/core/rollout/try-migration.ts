@@ -8,7 +8,7 @@ import { commitOf } from "../model/configuration.ts"
 import type { ExplorationSpec } from "../model/exploration.ts"
 import { countOfNoun } from "../model/format-numbers.ts"
 import type { JobId } from "../model/ids.ts"
-import { untriedEntry } from "../model/migration-trial.ts"
+import { type MigrationTrialResult, type SnapshotResult, untriedEntry } from "../model/migration-trial.ts"
 import type { Duration } from "../model/time.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
 import { acceptedChanges } from "../releases/intended-changes.ts"
@@ -100,17 +100,16 @@ export function mayMigrate(draft: Draft, rollout: Rollout): boolean {
   return false
 }
 
-/** A job that failed says nothing about the release, which continues without it. */
+/** A job that failed says nothing about the release, which continues if the other one protects it. */
 export function endCopyJob(draft: Draft, id: JobId, outcome: JobOutcome): void {
   for (const rollout of draft.state.regions.flatMap((region) => activeIn(draft.state, region) ?? [])) {
     const job = copyJobOf(rollout)
     if (job?.id !== id) continue
     if (job.kind === "migration-trial") return endTrial(draft, rollout, outcome)
-    const { kind: _, ...result } = snapshotResultOf(outcome)
+    const result = snapshotResultOf(outcome)
     draft.conclude(
       { type: "snapshot-ended", rollout: rollout.number, ...result },
-      result.failure ??
-        ("taken" in result && result.taken ? "the release command runs next" : "no database needs one"),
+      result.failure ?? (result.taken ? "the release command runs next" : "no database needs one"),
     )
   }
 }
@@ -118,8 +117,11 @@ export function endCopyJob(draft: Draft, id: JobId, outcome: JobOutcome): void {
 const failureOf = (outcome: JobOutcome): string =>
   outcome.kind === "failed" ? outcome.because : "its job had no result"
 
-export const snapshotResultOf = (outcome: JobOutcome) =>
-  outcome.kind === "snapshots" ? outcome : { kind: outcome.kind, failure: failureOf(outcome) }
+export function snapshotResultOf(outcome: JobOutcome): Partial<SnapshotResult> {
+  if (outcome.kind !== "snapshots") return { failure: failureOf(outcome) }
+  const { kind: _, ...result } = outcome
+  return result
+}
 
 function endTrial(draft: Draft, { number }: Rollout, outcome: JobOutcome): void {
   const result =
@@ -152,8 +154,13 @@ function specOf(app: Application, region: Region, rollout: Rollout): JobSpec | u
     ...{ kind: job.kind, id, server, timeout: copyTime, instance, maxSize, keep, keepFor },
     origin: { before: "migration", rollout: rollout.number, release: stableIn(app, region)?.release },
     except: result?.kind === "tried" ? result.untouched : [],
+    ...(!hasShownChange(result) && { isUntried: true }),
   }
 }
+
+/** With a gap, the result is `unknown` also for a command that does nothing. */
+const hasShownChange = (result: MigrationTrialResult | undefined): boolean =>
+  result?.kind === "tried" && (result.gaps.length === 0 || result.findings.length + result.changes.length > 0)
 
 /** The newest release command that has succeeded on the real data. If it fails on a copy, the copy is at fault. */
 function referenceFor(

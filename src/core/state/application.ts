@@ -20,7 +20,7 @@ import type { Duration, Instant } from "../model/time.ts"
 import type { Alert } from "./alerts.ts"
 import type { Exploration } from "./exploration.ts"
 import type { External } from "./external.ts"
-import type { KeptSnapshot, SnapshotRestore } from "./migration-trial.ts"
+import type { KeptSnapshot, SnapshotRestore, UncertainRestore } from "./migration-trial.ts"
 import type { Rollout, TestRun } from "./rollout.ts"
 import type { ScheduleState } from "./schedules.ts"
 
@@ -264,6 +264,8 @@ export type Region = {
   /** A rollback that begins as soon as the region has no active rollout. */
   readonly restore?: Restore | undefined
   readonly maintenance?: Maintenance | undefined
+  /** Nothing runs here until a restore in place succeeds, or an operator ends the maintenance mode. */
+  readonly uncertainRestore?: UncertainRestore | undefined
   /** Planned failures in this region, newest first. */
   readonly failures?: readonly PlannedFailure[] | undefined
   /** The region was removed, and disappears when its last instance stops. */

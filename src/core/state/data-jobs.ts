@@ -21,9 +21,19 @@ export const dataJobs = (app: Application): readonly DataJob[] => [
     const rollout = activeIn(app, region)
     return (rollout && copyJobOf(rollout)) ?? []
   }),
-  ...(app.snapshotRestore?.step === "writing" ? [app.snapshotRestore.job] : []),
+  ...(app.snapshotRestore?.step === "checking" || app.snapshotRestore?.step === "writing"
+    ? [app.snapshotRestore.job]
+    : []),
 ]
 
 /** Whether a snapshot is replacing the data of this region, or of any. It includes the restart of the instances. */
 export const isReplacingData = ({ snapshotRestore: restore }: Application, region?: RegionName): boolean =>
-  restore?.inPlace === true && restore.step !== "ended" && restore.region === (region ?? restore.region)
+  restore?.inPlace === true &&
+  restore.step !== "checking" &&
+  restore.step !== "ended" &&
+  restore.region === (region ?? restore.region)
+
+/** Whether nothing may run in a region, because its data is being replaced or is in an unknown state. */
+export const mustNotWrite = (app: Application, region: RegionName): boolean =>
+  (isReplacingData(app, region) && app.snapshotRestore?.step !== "restarting") ||
+  app.regions.some(({ name, uncertainRestore }) => name === region && uncertainRestore !== undefined)

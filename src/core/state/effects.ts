@@ -148,7 +148,11 @@ export type DataJobSpec = { readonly instance: InstanceSpec } & (
       readonly maxSize: number
       readonly keep: number
       readonly keepFor: Duration
+      /** No trial has shown that the command changes anything. */
+      readonly isUntried?: boolean | undefined
     }
+  /** Proves that a restore in place can work, and changes nothing. */
+  | { readonly kind: "restore-check"; readonly snapshot: string }
   /** `origin` and `keepFor` are those of the snapshot that precedes a restore in place. */
   | {
       readonly kind: "restore-snapshot"
@@ -162,7 +166,10 @@ export type DataJobSpec = { readonly instance: InstanceSpec } & (
 export type JobOfKind<Kind extends JobSpec["kind"]> = Extract<JobSpec, { kind: Kind }>
 
 export const isDataJob = (job: JobSpec): job is JobOfKind<DataJobSpec["kind"]> =>
-  job.kind === "migration-trial" || job.kind === "snapshot" || job.kind === "restore-snapshot"
+  job.kind === "migration-trial" ||
+  job.kind === "snapshot" ||
+  job.kind === "restore-check" ||
+  job.kind === "restore-snapshot"
 
 /** The environment of a build, test or hook. `configuration` overrides `env`; both yield to Immunity's own variables. */
 export type JobVariables = {

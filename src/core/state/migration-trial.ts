@@ -28,10 +28,20 @@ export type SnapshotRestore = {
   /** The rollout whose configuration leads to the databases. */
   readonly pool: RolloutNumber
   readonly inPlace: boolean
-  /** The region was not in maintenance mode before. */
+  /** The region's maintenance mode began with this restore, or with one whose outcome is unknown. */
   readonly endsMaintenance: boolean
-  readonly step: "stopping" | "writing" | "restarting" | "ended"
+  /** Set if the restore begins with a check: the reason for the maintenance mode that follows that. */
+  readonly reason?: string | undefined
+  readonly step: "checking" | "stopping" | "writing" | "restarting" | "ended"
   readonly result?: Omit<SnapshotResult, "snapshots"> | undefined
+}
+
+/** A restore in place that failed and may have written. `undo`: the snapshot of the data from before it. */
+export type UncertainRestore = {
+  readonly snapshot: string
+  readonly failure: string
+  readonly undo: string | undefined
+  readonly endsMaintenance: boolean
 }
 
 /** `snapshots` is absent if the server did not report them. */
@@ -48,7 +58,13 @@ export type MigrationTrialEvent = { readonly rollout: RolloutNumber } & (
 
 export type SnapshotRestoreEvent =
   | ({ readonly type: "snapshot-restore-requested" } & Omit<SnapshotRestore, "step" | "result">)
+  /** `job` replaces the data. */
+  | ({ readonly type: "snapshot-restore-checked" } & Pick<SnapshotRestore, "job" | "endsMaintenance">)
   | { readonly type: "writers-stopped"; readonly region: RegionName }
-  /** `deadline`: for the region's instances to start again. */
-  | ({ readonly type: "snapshot-restore-ended"; readonly deadline: Instant } & Reported)
+  /** `deadline`: for the region's instances to start again. `isUncertain`: it failed, and may have written. */
+  | ({
+      readonly type: "snapshot-restore-ended"
+      readonly deadline: Instant
+      readonly isUncertain?: true | undefined
+    } & Reported)
   | { readonly type: "writers-restarted"; readonly region: RegionName }

@@ -30,6 +30,7 @@ export const downRegions = ({ app, conditions }: Pick<Situation, "app" | "condit
     (region) =>
       lacksHealthyInstance(region) &&
       !isReplacingData(app, region.name) &&
+      !region.uncertainRestore &&
       !ofKind(conditions, "requests-succeeding").some((one) => one.region === region.name),
   )
 

@@ -53,7 +53,7 @@ export const removed = ({ app: { app, removed } }: Situation): Description | und
   }
 
 export function maintenance({ app: { app, regions } }: Situation): Description | undefined {
-  const closed = regions.filter((region) => region.maintenance)
+  const closed = regions.filter((region) => region.maintenance && !region.uncertainRestore)
   const { by, reason } = closed[0]?.maintenance ?? {}
   if (by === undefined) return undefined
   return withReminder({

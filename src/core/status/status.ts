@@ -16,7 +16,7 @@ import * as problems from "./problems.ts"
 import * as restrictions from "./restrictions.ts"
 import * as rollouts from "./rollouts.ts"
 import { failedSchedules } from "./schedules.ts"
-import { replacingData } from "./snapshots.ts"
+import { checkingRestore, replacingData, uncertainData } from "./snapshots.ts"
 import { suspicions } from "./suspicions.ts"
 import * as traffic from "./traffic.ts"
 
@@ -45,6 +45,7 @@ const exclusive: readonly Rule[] = [
 /** All other states, most urgent first. The last one always applies. */
 const ranking: readonly Rule[] = [
   named("Restoring data", "wait", replacingData, "none"),
+  named("Restore failed", "bad", uncertainData, "total-outage"),
   named("Down", "bad", outage, "total-outage"),
   rollouts.restoring,
   named("Crash loop", "bad", traffic.productionCrashLoop, "outage"),
@@ -52,6 +53,7 @@ const ranking: readonly Rule[] = [
   named("Errors", "bad", traffic.unreachableRegion),
   named("Errors", "bad", traffic.missingCertificate, { topic: "hold", subject: "certificate" }),
   named("Errors", "bad", traffic.otherErrors, "symptom"),
+  named("Restoring data", "busy", checkingRestore, "none"),
   named("Maintenance", "wait", restrictions.maintenance, "none"),
   named("Locked", "bad", restrictions.locked, { topic: "lock" }),
   named("Suspended", "wait", restrictions.suspended),

@@ -1,6 +1,7 @@
 import { userInfo } from "node:os"
 import { type ServiceName, serviceNames, services } from "../throwaway/services.ts"
 import { type ConnectionPart, connectionParts, serviceHost } from "../throwaway/stand-ins.ts"
+import { type SplitUrl, searchPathOf, settingsOf, splitUrl, type UrlSettings } from "./postgres-url.ts"
 
 type Variables = Readonly<Record<string, string>>
 
@@ -9,87 +10,100 @@ export type Address = Readonly<Record<Exclude<ConnectionPart, "url">, string>> &
   readonly variable: string
   readonly sslMode: string
   readonly rootCertificate: string | undefined
+  /** Undefined: the default of the role. */
+  readonly searchPath: string | undefined
+  /** Identifies Immunity's own sessions on the server. */
+  readonly applicationName?: string | undefined
 }
 
 export type Addresses = {
-  /** One for each name of a database. Others with that name count as its pooler or its replica. */
+  /** A direct address comes first, and a replica's last. Several may lead to one database. */
   readonly postgresql: readonly Address[]
+  /** The variables with a URL of PostgreSQL that cannot be read. */
+  readonly invalid: readonly string[]
   readonly otherServices: readonly ServiceName[]
-  /** The variables, with every such address replaced by that of a disposable server. */
-  readonly redirected: Variables
+  /** The variables, with each address replaced by that of a disposable server. `copies`: databases, by variable. */
+  readonly redirect: (copies: ReadonlyMap<string, string>) => Variables
 }
 
-const urlPattern =
-  /^(?<scheme>(?:jdbc:)?(?<kind>\w+)(?:\+\w+)?):\/\/(?<login>(?<user>[^:/?]*)(?::(?<password>.*))?@)?(?<host>\[[^\]]*\]|[^:/?@]*)(?::(?<port>\d*))?(?:\/(?<database>[^?@]*))?(?:\?(?<query>.*))?$/
 const ofDatabase = /^(PG|DB)|(^|_)(PG|DB|RDS)(_|$)|POSTGRES|DATABASE|DATASOURCE|SQL/
 const notInUse = /(^|_)(TEST|DEV|DEVELOPMENT|SHADOW|STAGING)(_|$)/
-const describesRoute = /^(host|hostaddr|port|ssl\w*|channel_binding|gssencmode)$/
+const describesRoute = /^(host|hostaddr|port|ssl\w*|channel_binding|gssencmode)=/
 
 /** Finds the database servers in an application's variables: in URLs, or in groups such as DB_HOST and DB_NAME. */
 export function addressesIn(variables: Variables): Addresses {
   const found = Object.keys(variables)
     .filter((name) => !notInUse.test(name))
-    .flatMap((name) => inUrl(variables, name) ?? inGroup(variables, name) ?? [])
-  const addresses = found.flatMap(({ address }) => address ?? []).sort((a, b) => rankOf(a) - rankOf(b))
+    .flatMap((variable) => {
+      const one = inUrl(variables, variable) ?? inGroup(variables, variable)
+      return one ? { variable, ...one } : []
+    })
   const plain = Object.entries(variables).filter(([name]) => !/^PG(SSL|HOSTADDR|CHANNELBINDING)/.test(name))
   return {
-    postgresql: [...Map.groupBy(addresses, ({ database }) => database).values()].flatMap((same) =>
-      same.slice(0, 1),
-    ),
+    postgresql: found.flatMap(({ addresses = [] }) => addresses).sort((a, b) => rankOf(a) - rankOf(b)),
+    invalid: found.flatMap(({ variable, addresses }) => (addresses?.length === 0 ? variable : [])),
     otherServices: [...new Set(found.flatMap(({ service }) => (service === "postgresql" ? [] : service)))],
-    redirected: Object.fromEntries([
-      ...plain,
-      ...found.flatMap(({ redirected }) => Object.entries(redirected)),
-    ]),
+    redirect: (copies) =>
+      Object.fromEntries([
+        ...plain,
+        ...found.flatMap(({ variable, redirect }) => Object.entries(redirect?.(copies.get(variable)) ?? {})),
+      ]),
   }
 }
 
-/** A direct address comes first, and a replica's last. */
-const rankOf = ({ variable }: Address): number =>
-  /DIRECT|UNPOOLED|NON_POOLING|MIGRAT/.test(variable) ? 0 : /REPLICA|READ/.test(variable) ? 2 : 1
+export const namesReplica = ({ variable }: Address): boolean => /REPLICA|READ/.test(variable)
 
-type Found = { readonly service: ServiceName; readonly address?: Address; readonly redirected: Variables }
+const rankOf = (address: Address): number =>
+  /DIRECT|UNPOOLED|NON_POOLING|MIGRAT/.test(address.variable) ? 0 : namesReplica(address) ? 2 : 1
+
+/** `copy`: the name of the database on the disposable server. */
+type Found = {
+  readonly service: ServiceName
+  readonly addresses?: readonly Address[]
+  readonly redirect?: (copy: string | undefined) => Variables
+}
 
 function inUrl(variables: Variables, variable: string): Found | undefined {
-  const url = urlPattern.exec(variables[variable] ?? "")?.groups
+  const url = splitUrl(variables[variable] ?? "")
   const service = serviceNames.find((name) => services[name].schemes.includes(url?.kind ?? ""))
   if (!url || !service) return undefined
   if (service === "redis")
-    return { service, redirected: { [variable]: `redis://${serviceHost}:6379/${url.database ?? 0}` } }
-  if (service !== "postgresql") return { service, redirected: {} }
-  const query = new URLSearchParams(url.query)
-  const siblings = groupOf(variables, variable)
-  const part = (name: Exclude<ConnectionPart, "url">): string | undefined =>
-    query.get(name === "database" ? "dbname" : name) || decoded(url[name]) || variables[siblings[name] ?? ""]
-  const parameters =
-    url.query?.split("&").filter((pair) => !describesRoute.test(pair.split("=")[0] ?? "")) ?? []
-  const rest = `${url.database ?? ""}${parameters.length > 0 ? `?${parameters.join("&")}` : ""}`
+    return { service, redirect: () => ({ [variable]: `redis://${serviceHost}:6379/${url.path || 0}` }) }
+  if (service !== "postgresql") return { service }
+  const settings = url.hosts.map((host) => settingsOf(url, host))
   return {
     service,
-    address: addressOf(variables, variable, part, query),
-    redirected: {
-      [variable]: `${url.scheme}://${url.login ?? ""}${serviceHost}:${services.postgresql.port}/${rest}`,
-    },
+    addresses: settings.every((one) => one !== undefined)
+      ? settings.map((one) => addressOf(variables, variable, one))
+      : [],
+    redirect: (copy) => ({ [variable]: redirected(url, copy) }),
   }
+}
+
+function redirected({ scheme, login, path, parameters }: SplitUrl, copy: string | undefined): string {
+  const kept = parameters.filter((one) => !describesRoute.test(one) && !(copy && one.startsWith("dbname=")))
+  const database = copy === undefined ? path : encodeURIComponent(copy)
+  return `${scheme}://${login}${serviceHost}:${services.postgresql.port}/${database}${kept.length > 0 ? `?${kept.join("&")}` : ""}`
 }
 
 function inGroup(variables: Variables, variable: string): Found | undefined {
   const group = groupOf(variables, variable)
-  const isDatabase = ofDatabase.test(variable) && group.database !== undefined && group.url === undefined
-  if (group.host !== variable || !isDatabase) return undefined
+  const { database } = group
+  if (group.host !== variable || !ofDatabase.test(variable) || !database || group.url) return undefined
   const port = Number(variables[group.port ?? ""])
   const service =
     serviceNames.find(
       (name) => services[name].port === port || variable.includes(name.toUpperCase().replace(/DB$/, "")),
     ) ?? "postgresql"
-  if (service !== "postgresql") return { service, redirected: {} }
+  if (service !== "postgresql") return { service }
   return {
     service,
-    address: addressOf(variables, variable, (name) => variables[group[name] ?? ""], new URLSearchParams()),
-    redirected: {
+    addresses: [addressOf(variables, variable, {})],
+    redirect: (copy) => ({
       [variable]: serviceHost,
       ...(group.port && { [group.port]: String(services.postgresql.port) }),
-    },
+      ...(copy && { [database]: copy }),
+    }),
   }
 }
 
@@ -108,15 +122,14 @@ function groupOf(variables: Variables, variable: string): Partial<Record<Connect
   )
 }
 
-/** A missing part has the default of PostgreSQL's clients. */
-function addressOf(
-  variables: Variables,
-  variable: string,
-  part: (name: Exclude<ConnectionPart, "url">) => string | undefined,
-  query: URLSearchParams,
-): Address {
+/** A part that the URL lacks comes from the variables of its group, or has the default of PostgreSQL's clients. */
+function addressOf(variables: Variables, variable: string, settings: UrlSettings): Address {
+  const group = groupOf(variables, variable)
   const given = (name: Exclude<ConnectionPart, "url">): string | undefined =>
-    part(name) || variables[`PG${name.toUpperCase()}`]
+    (name === "host" && settings.hostaddr) ||
+    settings[name === "database" ? "dbname" : name] ||
+    variables[group[name] ?? ""] ||
+    variables[`PG${name.toUpperCase()}`]
   const user = given("user") ?? userInfo().username
   const host = given("host")?.replace(/^\[(.*)\]$/, "$1") ?? "/run/postgresql"
   return {
@@ -127,15 +140,8 @@ function addressOf(
     user,
     password: given("password") ?? "",
     database: given("database") ?? user,
-    sslMode: (query.get("sslmode") ?? variables.PGSSLMODE ?? "prefer").replace("no-verify", "require"),
-    rootCertificate: query.get("sslrootcert") ?? variables.PGSSLROOTCERT,
-  }
-}
-
-function decoded(text: string | undefined): string | undefined {
-  try {
-    return text && decodeURIComponent(text)
-  } catch {
-    return text
+    sslMode: (settings.sslmode ?? variables.PGSSLMODE ?? "prefer").replace("no-verify", "require"),
+    rootCertificate: settings.sslrootcert ?? variables.PGSSLROOTCERT,
+    searchPath: searchPathOf(settings, variables.PGOPTIONS),
   }
 }

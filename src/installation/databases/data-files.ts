@@ -59,12 +59,18 @@ export function realPathIn(home: string, name: string): string {
   return join(realpathSync(join(home, folder)), ...rest)
 }
 
+/** The other entries of a region's folder are the provider's own. */
+const folderNamesIn = (home: string): readonly string[] =>
+  existsSync(home) ? readdirSync(home).filter((name) => !name.includes("+")) : []
+
+/** The real paths of a region's data folders. */
+export const dataFoldersIn = (home: string): readonly string[] =>
+  folderNamesIn(home).flatMap((name) => (existsSync(join(home, name)) ? realPathIn(home, name) : []))
+
 /** The content of a region's data folders, the upper levels first. It follows no link inside them. */
 export async function listDataFiles(home: string): Promise<readonly DataFile[]> {
   const pause = yielder()
-  // The other entries are the provider's own.
-  const folders = existsSync(home) ? readdirSync(home).filter((name) => !name.includes("+")) : []
-  const files = folders.flatMap((name) => describe(name, realPathIn(home, name)) ?? [])
+  const files = folderNamesIn(home).flatMap((name) => describe(name, realPathIn(home, name)) ?? [])
   for (const { name, path, kind } of files) {
     if (kind !== "folder") continue
     // A folder of uploads must not use up the limit before its neighbours are seen.

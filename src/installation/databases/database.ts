@@ -1,5 +1,5 @@
 import type { DatabaseChange } from "../../core/migration/observation.ts"
-import type { Snapshot } from "../../core/model/migration-trial.ts"
+import type { DatabaseScope } from "../../core/model/migration-trial.ts"
 
 /**
  * `schema`: only small tables keep their rows. `probe`: the same, and any use of another table is noticed, or makes
@@ -10,21 +10,53 @@ export type Extent = "whole" | "schema" | "probe"
 /** A table with more bytes keeps no rows in a partial copy. The tables in which tools record migrations are smaller. */
 export const smallTableBytes = 1024 ** 2
 
+/** A smaller database is always copied as a whole, and its restore is rehearsed with all rows. */
+export const smallBytes = 20 * 1024 ** 2
+
 /** The live database of a region. Each method rejects with a reason that contains no value. */
-export type Database = Snapshot["databases"][number] & {
+export type Database = DatabaseScope & {
   readonly bytes: number
   readonly isEmpty: boolean
+  /** The name of its copy on the disposable server, by the variables that lead to it. */
+  readonly copies: ReadonlyMap<string, string>
   /** Copies it into the throwaway environment of this folder. */
   readonly copy: (dir: string, extent: Extent, signal: AbortSignal) => Promise<DatabaseCopy>
-  readonly save: (file: string, signal: AbortSignal) => Promise<void>
+  /** It may write further files whose names begin with that of `file`. */
+  readonly save: (file: string, signal: AbortSignal) => Promise<Saved>
+  /** These two reject if a snapshot, or its restore in place, cannot work. They read no rows and take no locks. */
+  readonly checkSnapshot: (signal: AbortSignal) => Promise<void>
+  readonly checkRestore: (signal: AbortSignal) => Promise<void>
   /** Creates another database from a saved file, and returns its name. */
-  readonly restoreBeside: (file: string, snapshot: string, signal: AbortSignal) => Promise<string>
-  /** Makes other clients' writes wait, so that `save` misses none of them. */
-  readonly beginReplacement: (signal: AbortSignal) => Promise<Replacement>
+  readonly restoreBeside: (file: string, snapshot: string, context: RestoreContext) => Promise<string>
+  /** Rejects unless a saved file can replace it. It changes nothing, and the application may be running. */
+  readonly rehearse: (file: string, context: RestoreContext) => Promise<void>
+  /** Makes other clients' writes wait, so that the replacement's `save` misses none of them. */
+  readonly beginReplacement: (file: string, context: RestoreContext) => Promise<Replacement>
 }
 
-/** Without a `commit` that resolves, the database stays as it is. */
-export type Replacement = AsyncDisposable & { readonly commit: (file: string) => Promise<void> }
+/** `content`: a hash that two saved databases share only if they hold the same data. */
+export type Saved = { readonly scope: DatabaseScope; readonly content: string }
+
+export type RestoreContext = {
+  /** A private folder. */
+  readonly scratch: string
+  readonly report: (progress: string) => void
+  /** Calls `load` with a throwaway folder that has a PostgreSQL server, if this machine can provide one. */
+  readonly tryOnCopy: (bytes: number, load: (dir: string) => Promise<boolean>) => Promise<void>
+  readonly signal: AbortSignal
+}
+
+/** The database stays as it is unless `commit` resolves, or rejects with `UnknownOutcome`. */
+export type Replacement = AsyncDisposable & {
+  /** Saves what is about to be replaced. Absent if there is nothing. */
+  readonly save: Database["save"] | undefined
+  /** Builds the result and compares it with the snapshot, where no client can see it. */
+  readonly prepare: () => Promise<void>
+  readonly commit: () => Promise<void>
+}
+
+/** A commit has failed, and may have taken effect all the same. */
+export class UnknownOutcome extends Error {}
 
 /** `holder` tells apart the transactions that lock a table one after the other. */
 export type Activity = {

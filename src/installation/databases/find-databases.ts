@@ -1,12 +1,17 @@
 import { join } from "node:path"
 import { configVariables } from "../../agent/config-variables.ts"
+import type { DataJobContext } from "../../agent/data-jobs.ts"
+import { listOf } from "../../core/model/format-numbers.ts"
 import type { AppName } from "../../core/model/ids.ts"
 import type { InstanceSpec } from "../../core/state/effects.ts"
 import { errorText } from "../../lib/error-text.ts"
+import type { ServerAccess } from "../throwaway/lend-artifact.ts"
+import { services } from "../throwaway/services.ts"
 import { type Addresses, addressesIn } from "./addresses.ts"
 import { type DataFile, listDataFiles } from "./data-files.ts"
 import type { Database } from "./database.ts"
 import { postgresDatabase } from "./postgres.ts"
+import { discover } from "./postgres-discovery.ts"
 import { sqliteDatabase } from "./sqlite.ts"
 
 /** The stores that an instance would use. */
@@ -16,6 +21,9 @@ export type Stores = Pick<Addresses, "otherServices"> & {
   readonly problems: readonly string[]
   readonly files: readonly DataFile[]
 }
+
+export type StoreContext = Pick<DataJobContext, "app" | "snapshots" | "neighbours" | "signal"> &
+  Pick<ServerAccess, "artifactsIn">
 
 const maxSqliteFiles = 10
 
@@ -31,34 +39,59 @@ export const variablesOf = ({
   ...configVariables(configuration),
 })
 
-export async function findStores(
-  agentDir: string,
-  app: AppName,
-  instance: InstanceSpec,
-  signal: AbortSignal,
-): Promise<Stores> {
+export async function findStores(instance: InstanceSpec, context: StoreContext): Promise<Stores> {
   if (process.platform !== "linux") throw new Error("copying databases needs Linux")
-  const home = dataHomeOf(app, instance)
-  const files = await listDataFiles(join(agentDir, home))
+  const { app, artifactsIn, snapshots, signal } = context
+  const files = await listDataFiles(join(artifactsIn, dataHomeOf(app, instance)))
   // An application may keep its own backups beside the file that is in use.
   const sqlite = files
     .filter(({ kind }) => kind === "sqlite")
     .sort((a, b) => a.name.split("/").length - b.name.split("/").length || b.modifiedAt - a.modifiedAt)
-  const databases = sqlite
-    .slice(0, maxSqliteFiles)
-    .map(({ name }) => sqliteDatabase(join(agentDir, home), home, name))
-  const problems =
-    sqlite.length > maxSqliteFiles
+  const databases = sqlite.slice(0, maxSqliteFiles).map(({ name }) => sqliteIn(instance, name, context))
+  const addresses = addressesIn(variablesOf(instance))
+  const found = await discover(addresses, {
+    neighbours: context.neighbours,
+    migrated: await snapshots.migratedSchemas(app, instance.region),
+    signal,
+  })
+  const problems = [
+    ...(sqlite.length > maxSqliteFiles
       ? [`only ${maxSqliteFiles} of ${sqlite.length} SQLite files can be copied`]
-      : []
-  const { postgresql, otherServices } = addressesIn(variablesOf(instance))
-  for (const address of postgresql)
+      : []),
+    ...found.problems,
+  ]
+  for (const [at, live] of found.databases.entries()) {
+    const { database, address } = live
+    const namesakes = found.databases.filter((one) => one.database === database)
+    const name = namesakes.length > 1 ? `${database} (${address.variable})` : database
+    const copyName = namesakes[0] === live ? database : `copy_${at}`
     try {
-      databases.push(await postgresDatabase(address, signal))
+      databases.push(await postgresDatabase(live, { name, copyName }, signal))
     } catch (error) {
       signal.throwIfAborted()
-      const because = errorText(error) || (error as NodeJS.ErrnoException).code
-      problems.push(`${address.variable} cannot be copied as a PostgreSQL database: ${because}`)
+      problems.push(`${address.variable} cannot be copied as a PostgreSQL database: ${errorText(error)}`)
     }
-  return { databases, problems, files, otherServices }
+  }
+  return { databases, problems, files, otherServices: addresses.otherServices }
+}
+
+/** The file may be missing. */
+export function sqliteIn(instance: InstanceSpec, name: string, context: StoreContext): Database {
+  const { app, artifactsIn } = context
+  const home = dataHomeOf(app, instance)
+  const neighbours = context.neighbours.map((one) => ({
+    who: one.who,
+    home: join(artifactsIn, dataHomeOf(one.app, one)),
+  }))
+  return sqliteDatabase(join(artifactsIn, home), home, name, neighbours)
+}
+
+/** Why a release command has no database that can be protected; undefined if it has one. */
+export function whyNoDatabase({ databases, problems, otherServices }: Stores): string | undefined {
+  if (databases.length > 0) return undefined
+  if (problems.length > 0) return problems.join("; ")
+  const others = otherServices.flatMap((name) => (name === "redis" ? [] : services[name].title))
+  return others.length > 0
+    ? `${listOf(others)} cannot be copied; remove release.copy, and back the database up in another way`
+    : "no SQLite file is in a data folder, and no variable names a PostgreSQL database; if the data is elsewhere, remove release.copy"
 }

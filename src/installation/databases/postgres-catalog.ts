@@ -29,7 +29,7 @@ export type Storage = {
 
 export const storageIn = (session: Session): Promise<readonly Storage[]> =>
   session.rows<Storage>(`
-    WITH names AS (SELECT c.oid, ${nameOf} AS name FROM ${relations})
+    WITH names AS NOT MATERIALIZED (SELECT c.oid, ${nameOf} AS name FROM ${relations})
     SELECT c.oid, ${sqlNameOf} AS "sqlName", (SELECT name FROM names WHERE oid = ${rootOf("c.oid")}) AS root,
       (CASE WHEN pg_relation_size(c.oid) > 0 THEN pg_table_size(c.oid) ELSE 0 END)::float8 AS bytes,
       pg_total_relation_size(c.oid)::float8 AS "totalBytes",

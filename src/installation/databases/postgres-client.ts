@@ -1,23 +1,26 @@
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import type { Writable } from "node:stream"
-import { pipeline } from "node:stream/promises"
-import { setTimeout } from "node:timers/promises"
 import pg from "pg"
 import { serverPath } from "../folders.ts"
 import { pathOf } from "../throwaway/service-script.ts"
 import type { Address } from "./addresses.ts"
-import { pauseAfter } from "./disk.ts"
-import { startTool, type ToolOptions } from "./tool.ts"
+import { outputOf, type ToolOptions } from "./tool.ts"
 
-export type Session = AsyncDisposable & {
-  readonly rows: <Row extends object>(sql: string, values?: readonly unknown[]) => Promise<readonly Row[]>
-  /** The first row, as an array. */
-  readonly values: (sql: string) => Promise<readonly unknown[]>
+/** Select only text, booleans, small numbers and arrays of text, which every kind of session returns alike. */
+export type Queries = {
+  readonly rows: <Row extends object>(sql: string) => Promise<readonly Row[]>
+  readonly run: (statements: string) => Promise<void>
 }
 
+export type Session = AsyncDisposable &
+  Queries & {
+    readonly rows: <Row extends object>(sql: string, values?: readonly unknown[]) => Promise<readonly Row[]>
+    /** The first row, as an array. */
+    readonly values: (sql: string) => Promise<readonly unknown[]>
+  }
+
 const connectTimeoutSeconds = 10
-const applicationName = "immunity"
+const applicationNameOf = ({ applicationName = "immunity" }: Address): string => applicationName
 const systemRoots = "/etc/ssl/certs/ca-certificates.crt"
 
 const rootsOf = ({ rootCertificate: file = "" }: Address): string =>
@@ -40,7 +43,7 @@ async function open(address: Address, ssl: pg.ClientConfig["ssl"], signal: Abort
   signal.throwIfAborted()
   const { host, port, user, password, database } = address
   const client = new pg.Client({
-    ...{ host, port: Number(port), user, database, ssl, application_name: applicationName },
+    ...{ host, port: Number(port), user, database, ssl, application_name: applicationNameOf(address) },
     // An empty text would make it look for the agent's own password.
     password: () => password,
     connectionTimeoutMillis: connectTimeoutSeconds * 1_000,
@@ -53,7 +56,9 @@ async function open(address: Address, ssl: pg.ClientConfig["ssl"], signal: Abort
   await client.connect()
   signal.addEventListener("abort", end)
   return {
-    rows: async (sql, values = []) => (await client.query(sql, [...values])).rows ?? [],
+    rows: async (sql: string, values: readonly unknown[] = []) =>
+      (await client.query(sql, [...values])).rows ?? [],
+    run: async (statements) => void (await client.query(statements)),
     values: async (text) => (await client.query({ text, rowMode: "array" })).rows[0] ?? [],
     [Symbol.asyncDispose]: end,
   }
@@ -73,7 +78,7 @@ export const toolOptions = (address: Address, signal: AbortSignal): ToolOptions 
     PGSSLMODE: address.sslMode,
     ...(address.sslMode.startsWith("verify-") && { PGSSLROOTCERT: rootsOf(address) }),
     PGCONNECT_TIMEOUT: String(connectTimeoutSeconds),
-    PGAPPNAME: applicationName,
+    PGAPPNAME: applicationNameOf(address),
   },
 })
 
@@ -87,35 +92,10 @@ export function programOf(name: "pg_dump" | "pg_restore" | "psql"): string {
   return path
 }
 
-/** Writes a consistent archive of a live database. Its locks make no INSERT, UPDATE or DELETE wait. */
-export async function dump(
-  address: Address,
-  options: readonly string[],
-  to: Writable,
-  signal: AbortSignal,
-): Promise<void> {
-  const argv = [
-    programOf("pg_dump"),
-    "--format=custom",
-    "--lock-wait-timeout=10s",
-    "--no-subscriptions",
-    ...options,
-  ]
-  const { child, done } = startTool(argv, toolOptions(address, signal))
-  const [copied, ended] = await Promise.allSettled([pipeline(child.stdout, throttled, to), done])
-  // A failure of either side makes the other fail too.
-  if (copied.status === "rejected" && !signal.aborted) throw copied.reason
-  if (ended.status === "rejected") throw ended.reason
-  signal.throwIfAborted()
+/** The major version of the installed programs. */
+export async function programVersion(signal: AbortSignal): Promise<number> {
+  return Number(/\d+/.exec(await outputOf([programOf("pg_dump"), "--version"], { signal }))?.[0])
 }
 
-async function* throttled(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
-  const since = performance.now()
-  let bytes = 0
-  for await (const chunk of chunks) {
-    yield chunk
-    bytes += chunk.length
-    const pause = pauseAfter(bytes, since)
-    if (pause > 10) await setTimeout(pause)
-  }
-}
+export const literal = (text: string): string => pg.escapeLiteral(text)
+export const textArray = (texts: readonly string[]): string => `ARRAY[${texts.map(literal)}]::text[]`

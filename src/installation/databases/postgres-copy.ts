@@ -1,15 +1,12 @@
-import { closeSync, openSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { sharedInside } from "../throwaway/gateway.ts"
-import { standInName } from "../throwaway/stand-ins.ts"
-import { serviceFolder } from "../throwaway/throwaway.ts"
 import type { Activity, DatabaseCopy, Extent } from "./database.ts"
 import { largeTables, storageIn } from "./postgres-catalog.ts"
 import { connect, type Session } from "./postgres-client.ts"
 import { recordFirstState } from "./postgres-compare.ts"
-import { createDatabase, ownSettings, type Source, transfer } from "./postgres-transfer.ts"
+import { createDatabase, ownSettings, reachCopy, type Source, transfer } from "./postgres-transfer.ts"
 
-/** Copies a live database into the disposable server of a throwaway folder, under the same name. */
+/** Copies a live database into the disposable server of a throwaway folder. */
 export async function copyOf(
   source: Source,
   dir: string,
@@ -17,16 +14,7 @@ export async function copyOf(
   signal: AbortSignal,
 ): Promise<DatabaseCopy> {
   await using opening = new AsyncDisposableStack()
-  // A socket's path has at most 107 bytes, so its folder is named by a descriptor.
-  const sockets = opening.adopt(openSync(serviceFolder(dir, "postgresql"), "r"), closeSync)
-  const address = {
-    ...source.address,
-    host: `/proc/${process.pid}/fd/${sockets}`,
-    port: "5432",
-    sslMode: "disable",
-  }
-  // A session in the copy itself would keep a command from dropping it.
-  const observer = opening.use(await connect({ ...address, user: "postgres", database: standInName }, signal))
+  const { address, observer } = await reachCopy(source, dir, opening, signal)
   const withSession = async <Result>(use: (session: Session) => Promise<Result>): Promise<Result> => {
     await using session = await connect(address, signal)
     await session.rows(
@@ -40,7 +28,7 @@ export async function copyOf(
   const isOmitted = new Set(omitted)
   const empty = source.storage.filter(({ root }) => isOmitted.has(root)).map(({ sqlName }) => sqlName)
   await createDatabase(observer, source)
-  await transfer(source.address, address, extent === "whole" ? undefined : empty, signal)
+  await transfer(source, { dir, address }, extent === "whole" ? undefined : empty, signal)
 
   const first = await withSession(async (session) => ({
     names: new Map((await storageIn(session)).map(({ oid, root }) => [oid, root])),

@@ -1,10 +1,21 @@
+import { closeSync, openSync } from "node:fs"
+import { mkdtemp, rm } from "node:fs/promises"
+import { join } from "node:path"
+import { standInName } from "../throwaway/stand-ins.ts"
+import { serviceFolder } from "../throwaway/throwaway.ts"
 import type { Address } from "./addresses.ts"
 import { quoted } from "./database.ts"
+import { archiveFilesOf } from "./postgres-archive.ts"
 import type { Storage } from "./postgres-catalog.ts"
-import { dump, programOf, type Session, toolOptions } from "./postgres-client.ts"
-import { startTool } from "./tool.ts"
+import { connect, programOf, type Session, toolOptions } from "./postgres-client.ts"
+import { dump, givingWay } from "./postgres-dump.ts"
+import { withSearchPath } from "./postgres-load.ts"
+import { ownershipIn } from "./postgres-scope.ts"
+import { outputOf } from "./tool.ts"
 
+/** `address` is `live` with the name of the copy. */
 export type Source = {
+  readonly live: Address
   readonly address: Address
   readonly storage: readonly Storage[]
   readonly roles: readonly string[]
@@ -19,6 +30,26 @@ export const ownSettings = {
   work_mem: "32MB",
 }
 const ownOptions = Object.entries(ownSettings).map(([name, value]) => `-c ${name}=${value}`)
+
+/** Connects to the disposable server of a throwaway folder. `address` is that of the copy. */
+export async function reachCopy(
+  source: Source,
+  dir: string,
+  cleanup: AsyncDisposableStack,
+  signal: AbortSignal,
+): Promise<{ readonly address: Address; readonly observer: Session }> {
+  // A socket's path has at most 107 bytes, so its folder is named by a descriptor.
+  const sockets = cleanup.adopt(openSync(serviceFolder(dir, "postgresql"), "r"), closeSync)
+  const address = {
+    ...source.address,
+    host: `/proc/${process.pid}/fd/${sockets}`,
+    port: "5432",
+    sslMode: "disable",
+  }
+  // A session in the copy itself would keep a command from dropping it.
+  const observer = cleanup.use(await connect({ ...address, user: "postgres", database: standInName }, signal))
+  return { address, observer }
+}
 
 /** Creates the database and the roles that are missing. Policies and migrations may name any role. */
 export async function createDatabase(
@@ -36,28 +67,77 @@ export async function createDatabase(
   await observer.rows(`ALTER DATABASE ${quoted(address.database)} SET search_path FROM CURRENT`)
 }
 
-/** `empty`: the tables whose rows a partial copy leaves out. */
+/** `empty`: the tables whose rows a partial copy leaves out. Through a file, the live database is read only briefly. */
 export async function transfer(
-  from: Address,
-  to: Address,
+  source: Source,
+  { dir, address }: { readonly dir: string; readonly address: Address },
   empty: readonly string[] | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  const without = ["owner", "privileges", "tablespaces", "publications", "security-labels", "comments"]
-  const { env } = toolOptions(to, signal)
-  const restore = startTool(
-    [programOf("pg_restore"), "--dbname=", "--single-transaction", ...without.map((part) => `--no-${part}`)],
-    { env: { ...env, PGOPTIONS: ownOptions.join(" ") }, signal },
-  )
+  const folder = await mkdtemp(join(dir, "archive-"))
+  const file = join(folder, "0")
   const partial = empty ? ["--no-blobs", ...empty.map((name) => `--exclude-table-data=${name}`)] : []
-  const [dumped, restored] = await Promise.allSettled([
-    dump(from, ["--compress=0", ...partial], restore.child.stdin, signal).finally(() =>
-      restore.child.stdin.end(),
-    ),
-    restore.done,
-  ])
-  // An error with a code is that of the pipe to a restore that has failed first.
-  if (dumped.status === "rejected" && !(restored.status === "rejected" && dumped.reason?.code))
-    throw dumped.reason
-  if (restored.status === "rejected") throw restored.reason
+  try {
+    await givingWay(source.live, signal, (live, within) =>
+      dump(live, { file, options: ["--compress=0", ...partial], signal: within }, async () => undefined),
+    )
+    await restoreSections(address, archiveFilesOf(file), ["pre-data"], signal)
+    await loadRows(source, address, archiveFilesOf(file), signal)
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+/**
+ * Loads archives into the disposable server, and throws if their rows cannot be restored. Returns false if that
+ * server cannot hold their schema, as when it lacks an extension.
+ */
+export async function loadsIntoCopy(
+  source: Source,
+  dir: string,
+  files: readonly string[],
+  signal: AbortSignal,
+): Promise<boolean> {
+  await using cleanup = new AsyncDisposableStack()
+  const { address, observer } = await reachCopy(source, dir, cleanup, signal)
+  try {
+    await createDatabase(observer, source)
+    await restoreSections(address, files, ["pre-data"], signal)
+  } catch {
+    signal.throwIfAborted()
+    return false
+  }
+  await loadRows(source, address, files, signal)
+  return true
+}
+
+async function loadRows(
+  { searchPath }: Source,
+  to: Address,
+  files: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  await using session = await connect(to, signal)
+  await session.run("SET search_path = ''")
+  const { roles, schemas } = await ownershipIn(session, [to.user])
+  const scope = { roles, schemas: schemas.map(({ name }) => name), isAlone: true }
+  await withSearchPath(session, scope, searchPath, () =>
+    restoreSections(to, files, ["data", "post-data"], signal),
+  )
+}
+
+async function restoreSections(
+  to: Address,
+  files: readonly string[],
+  sections: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const without = ["owner", "privileges", "tablespaces", "publications", "security-labels", "comments"]
+  const options = [...without.map((part) => `--no-${part}`), ...sections.map((name) => `--section=${name}`)]
+  const env = { ...toolOptions(to, signal).env, PGOPTIONS: ownOptions.join(" ") }
+  for (const file of files)
+    await outputOf([programOf("pg_restore"), "--dbname=", "--single-transaction", ...options, file], {
+      env,
+      signal,
+    })
 }

@@ -1,40 +1,101 @@
-import { createWriteStream } from "node:fs"
+import { join } from "node:path"
 import { sumOf } from "../../core/model/counts.ts"
-import type { Address } from "./addresses.ts"
-import type { Database } from "./database.ts"
+import type { DatabaseScope } from "../../core/model/migration-trial.ts"
+import { type Database, type RestoreContext, smallBytes } from "./database.ts"
+import { archiveFilesOf } from "./postgres-archive.ts"
+import { restoreBeside } from "./postgres-beside.ts"
 import { storageIn } from "./postgres-catalog.ts"
-import { connect, dump, type Session } from "./postgres-client.ts"
+import { connect } from "./postgres-client.ts"
 import { copyOf } from "./postgres-copy.ts"
-import { beginReplacement, restoreBeside } from "./postgres-restore.ts"
+import { textOf, textsOf } from "./postgres-description.ts"
+import type { LiveDatabase } from "./postgres-discovery.ts"
+import { dump, givingWay, requireAllRows } from "./postgres-dump.ts"
+import { requireIsolated, requireUnshared } from "./postgres-obstacles.ts"
+import { beginRestore, planRestore, rehearse } from "./postgres-restore.ts"
+import { otherSchemas, ownershipIn, ownSchemas, type Scope, scopeOf } from "./postgres-scope.ts"
+import { save } from "./postgres-snapshot.ts"
+import { loadsIntoCopy } from "./postgres-transfer.ts"
 
-/** Examines a live database. Rejects with the reason if it cannot be copied. */
-export async function postgresDatabase(address: Address, signal: AbortSignal): Promise<Database> {
+/** Examines a live database. `name` is unique in its region, and `copyName` on the disposable server. */
+export async function postgresDatabase(
+  live: LiveDatabase,
+  { name, copyName }: { readonly name: string; readonly copyName: string },
+  signal: AbortSignal,
+): Promise<Database> {
+  const { address, serverId, database, usage, searchPath } = live
   await using session = await connect(address, signal)
-  await using other = await connect(address, signal)
-  if (await isPooled(session, other))
-    throw new Error(
-      "it leads to a pooler, in whose shared connections pg_dump would leave its settings; set DIRECT_URL to the server's own address",
-    )
   const storage = await storageIn(session)
-  const [roles, searchPath] = (await session.values(
-    "SELECT ARRAY(SELECT rolname::text FROM pg_roles WHERE rolname !~ '^pg_'), current_setting('search_path')",
-  )) as readonly [readonly string[], string]
-  return {
+  const roles = await textsOf(session, "SELECT rolname FROM pg_roles WHERE rolname !~ '^pg_'")
+  const largeObjectBytes = Number(await textOf(session, "SELECT pg_relation_size('pg_largeobject')"))
+  const bytes = sumOf(storage, ({ totalBytes }) => totalBytes) + largeObjectBytes
+  const ownership = await ownershipIn(session, usage.logins)
+  const scope = scopeOf(ownSchemas(usage, ownership.schemas), ownership, usage)
+  const scopeWith = ({ schemas }: Scope): DatabaseScope => ({
     engine: "postgresql",
-    name: address.database,
-    bytes: sumOf(storage, ({ totalBytes }) => totalBytes),
+    name,
+    location: {
+      ...{ variable: address.variable, server: `${address.host}:${address.port}`, serverId, database },
+      ...{ schemas, otherSchemas: otherSchemas(schemas, ownership.schemas) },
+    },
+  })
+  const source = { live: address, address: { ...address, database: copyName }, storage, roles, searchPath }
+  return {
+    ...scopeWith(scope),
+    bytes,
     isEmpty: storage.length === 0,
-    copy: (dir, extent, limit) => copyOf({ address, storage, roles, searchPath }, dir, extent, limit),
-    save: (file, limit) => dump(address, ["--compress=1"], createWriteStream(file, { mode: 0o600 }), limit),
-    restoreBeside: (file, snapshot, limit) => restoreBeside(address, file, snapshot, limit),
-    beginReplacement: (limit) => beginReplacement(address, limit),
+    copies: new Map(live.variables.map((variable) => [variable, copyName])),
+    async copy(dir, extent, limit) {
+      const copy = await copyOf(source, dir, extent, limit)
+      return { ...copy, compare: async () => ({ ...(await copy.compare()), name }) }
+    },
+    save: async (file, limit) => ({
+      scope: scopeWith(scope),
+      content: await givingWay(address, limit, (reader, within) =>
+        save(reader, scope, { file, bytes, searchPath }, within),
+      ),
+    }),
+    async checkSnapshot(limit) {
+      await using checking = await connect(address, limit)
+      await requireAllRows(checking, address)
+    },
+    async checkRestore(limit) {
+      requireUnshared(usage, scope)
+      await using checking = await connect(address, limit)
+      await requireIsolated(checking, scope)
+    },
+    restoreBeside: (file, snapshot, context) => restoreBeside(live, file, snapshot, context),
+    async rehearse(file, context) {
+      const plan = await planRestore(live, file, context.signal)
+      await trySaving(live, context)
+      const hasRows = Math.max(bytes, plan.description?.bytes ?? 0) <= smallBytes
+      if (!hasRows)
+        await context.tryOnCopy(plan.description?.bytes ?? bytes, (dir) =>
+          loadsIntoCopy(source, dir, archiveFilesOf(file), context.signal),
+        )
+      context.report(
+        `Rehearsing ${hasRows ? "the restore" : "the schema and the privileges"} in a transaction that is rolled back`,
+      )
+      await rehearse(plan, hasRows, context)
+    },
+    async beginReplacement(file, context) {
+      const plan = await planRestore(live, file, context.signal)
+      return {
+        ...(await beginRestore(plan, context)),
+        save: async (undo, limit) => ({
+          scope: scopeWith(plan.scope),
+          content: await save(address, plan.scope, { file: undo, bytes, searchPath }, limit),
+        }),
+      }
+    },
   }
 }
 
-/** Without a pooler of transactions, each of two sessions always reaches a process of its own. */
-async function isPooled(...sessions: readonly [Session, Session]): Promise<boolean> {
-  const reached = [new Set(), new Set()] as const
-  for (const at of [0, 0, 1, 0, 1, 1] as const)
-    reached[at].add((await sessions[at].values("SELECT pg_backend_pid()"))[0])
-  return reached.some(({ size }) => size > 1) || new Set([...reached[0], ...reached[1]]).size === 1
-}
+/** A restore in place begins by saving the present state. */
+const trySaving = ({ address }: LiveDatabase, { scratch, signal }: RestoreContext): Promise<void> =>
+  givingWay(address, signal, (reader, within) =>
+    dump(
+      reader,
+      { file: join(scratch, "schema"), options: ["--schema-only"], signal: within },
+      async () => undefined,
+    ),
+  )

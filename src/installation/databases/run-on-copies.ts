@@ -12,7 +12,7 @@ import type { Compute } from "../../ports/compute.ts"
 import { lendArtifact, type ServerAccess } from "../throwaway/lend-artifact.ts"
 import { pathOf } from "../throwaway/service-script.ts"
 import { type ServiceName, services } from "../throwaway/services.ts"
-import { openThrowaway } from "../throwaway/throwaway.ts"
+import { openThrowaway, type Throwaway } from "../throwaway/throwaway.ts"
 import { addressesIn } from "./addresses.ts"
 import { copySmallFiles, hasOtherChanges, listDataFiles } from "./data-files.ts"
 import type { Database, DatabaseCopy, Extent } from "./database.ts"
@@ -46,7 +46,7 @@ const maxIdle: Duration = 120_000
 
 /** Runs `instance.run.start` in a throwaway environment, on copies of the databases and with the real secrets. */
 export async function runOnCopies(instance: InstanceSpec, options: RunOptions): Promise<Run> {
-  const { app, dir, engine, hidden, stores, extentOf, signal } = options
+  const { app, dir, stores, extentOf, signal } = options
   const hasPostgres = stores.databases.some((one) => one.engine === "postgresql")
   const hasRedis = stores.otherServices.includes("redis") && pathOf("redis") !== undefined
   const started: readonly ServiceName[] = [
@@ -54,10 +54,7 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
     ...(hasRedis ? ["redis" as const] : []),
   ]
   await using cleanup = new AsyncDisposableStack()
-  const artifact = await lendArtifact(instance.digest, options.artifactsIn, dir)
-  const throwaway = cleanup.use(
-    await openThrowaway({ dir, engine, hidden, services: started.map((name) => ({ name })), ...artifact }),
-  )
+  const throwaway = cleanup.use(await openEnvironment(instance, started, options))
   const home = join(dir, dataHomeOf(app, instance))
   await copySmallFiles(stores.files, home)
   const copies: DatabaseCopy[] = []
@@ -65,10 +62,12 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
     copies.push(cleanup.use(await database.copy(dir, extentOf(database), signal)))
   const files = await listDataFiles(home)
   // A container is refused a data folder that it cannot write to. The folders above keep other users out.
-  if (artifact.isImage) for (const { kind, path } of files) if (kind === "folder") await chmod(path, 0o777)
+  if (throwaway.isImage) for (const { kind, path } of files) if (kind === "folder") await chmod(path, 0o777)
 
   const { configuration: _, ...spec } = instance
-  const { redirected } = addressesIn(variablesOf(instance))
+  const redirected = addressesIn(variablesOf(instance)).redirect(
+    new Map(stores.databases.flatMap((database) => [...database.copies])),
+  )
   // An application that reads its configuration from the agent cannot reach it from here.
   const isGiven = ([name]: readonly [string, string]): boolean =>
     spec.run.config === "env" || name in spec.run.env
@@ -102,6 +101,17 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
     gaps,
     output: await readLogEnd(logPath(dir, task.id), undefined, outputBytes),
   }
+}
+
+/** A throwaway environment in which the release of an instance can run. */
+export async function openEnvironment(
+  { digest }: InstanceSpec,
+  started: readonly ServiceName[],
+  { dir, engine, hidden, artifactsIn }: ServerAccess & { readonly dir: string },
+): Promise<Throwaway & { readonly isImage: boolean }> {
+  const artifact = await lendArtifact(digest, artifactsIn, dir)
+  const requests = started.map((name) => ({ name }))
+  return { ...(await openThrowaway({ dir, engine, hidden, services: requests, ...artifact })), ...artifact }
 }
 
 /** Samples the locks until the command ends. */

@@ -26,7 +26,8 @@ const maxSmallRows = 20_000
 
 export const uriOf = (path: string, parameters: string): string => `${pathToFileURL(path).href}?${parameters}`
 
-const scalarOf = (db: DatabaseSync, sql: string): unknown => Object.values(db.prepare(sql).get() ?? {})[0]
+export const scalarOf = (db: DatabaseSync, sql: string): unknown =>
+  Object.values(db.prepare(sql).get() ?? {})[0]
 
 const sleep = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 
@@ -43,7 +44,7 @@ export function attach(db: DatabaseSync, path: string, schema: string, mode: "ro
   if (!isOpen) throw new Error(`${path} is behind a symbolic link; move it into the data folder`)
 }
 
-function connectTo(live: string, main: string): DatabaseSync {
+export function connectTo(live: string, main: string): DatabaseSync {
   const { uid, mode } = statSync(live)
   // SQLite may create a -shm file, which only root can give to the database's owner.
   if (![0, uid].includes(process.getuid?.() ?? 0) && (mode & 0o006) !== 0o006)
@@ -206,9 +207,7 @@ export function duplicate(from: string, to: string): void {
   copyWhile(openSync(from, "r"), to, () => true)
 }
 
-/** Replaces the content of a live database in one transaction, which SQLite undoes after a crash. */
-export async function replace(saved: string, live: string): Promise<void> {
-  closeSync(openExactly(live))
-  using db = new DatabaseSync(uriOf(saved, "immutable=1"), { readOnly: true })
-  await backup(db, live)
+export function checkReadable(live: string): void {
+  using db = connectTo(live, ":memory:")
+  db.exec("SELECT count(*) FROM live.sqlite_master")
 }

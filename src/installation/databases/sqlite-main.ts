@@ -2,9 +2,10 @@
 
 import { errorText } from "../../lib/error-text.ts"
 import { compare } from "./sqlite-compare.ts"
-import { copy, duplicate, replace } from "./sqlite-copy.ts"
+import { checkReadable, copy, duplicate } from "./sqlite-copy.ts"
+import { prepare, replace } from "./sqlite-restore.ts"
 
-const operations = { copy, duplicate, replace, compare }
+const operations = { checkReadable, copy, duplicate, prepare, replace, compare }
 export type SqliteOperations = typeof operations
 
 const [name = "", args = "[]"] = process.argv.slice(2)

@@ -8,11 +8,14 @@ import {
   openSync,
   statSync,
 } from "node:fs"
-import { mkdir, readFile, rename, rm } from "node:fs/promises"
+import { mkdir, mkdtemp, readFile, rename, rm } from "node:fs/promises"
 import { basename, dirname, extname, join } from "node:path"
-import { openExactly, realPathIn, restoredName } from "./data-files.ts"
-import type { Activity, Database } from "./database.ts"
+import { errorText } from "../../lib/error-text.ts"
+import { isWithin } from "../../lib/file-trees.ts"
+import { dataFoldersIn, openExactly, realPathIn, restoredName } from "./data-files.ts"
+import { type Activity, type Database, type RestoreContext, type Saved, UnknownOutcome } from "./database.ts"
 import { requireRoom } from "./disk.ts"
+import { describeFiles, verifiedDescription } from "./saved-files.ts"
 import type { SqliteOperations } from "./sqlite-main.ts"
 import { outputOf } from "./tool.ts"
 
@@ -29,12 +32,39 @@ async function run<Name extends keyof SqliteOperations>(
 
 const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
 
-/** `home`: the folder of the region's data folders, which is `homeInside` in a throwaway folder. The file may be missing. */
-export function sqliteDatabase(home: string, homeInside: string, name: string): Database {
+/** `home`: the folder of a region's data folders, which is `homeInside` in a throwaway folder. The file may be missing. */
+export function sqliteDatabase(
+  home: string,
+  homeInside: string,
+  name: string,
+  neighbours: readonly { readonly who: string; readonly home: string }[],
+): Database {
   const path = realPathIn(home, name)
+  const scope = { engine: "sqlite", name } as const
+  async function save(file: string, signal: AbortSignal): Promise<Saved> {
+    await run("copy", signal, path, file, "whole")
+    return { scope, content: Object.values((await describeFiles(file, [file], {})).checksums).join() }
+  }
+  async function checkRestore(): Promise<void> {
+    const sharing = neighbours.find((one) => isWithin(path, dataFoldersIn(one.home)))
+    if (sharing)
+      throw new Error(
+        `${sharing.who} uses ${name} too, and would lose its writes; give each a data folder of its own`,
+      )
+  }
+  /** Returns a file with the content that the live one gets. */
+  async function prepare(file: string, { scratch, signal }: RestoreContext): Promise<string> {
+    await checkRestore()
+    await verifiedDescription(file)
+    requireRoom(scratch, sizeOf(file))
+    requireRoom(dirname(path), 2 * sizeOf(file))
+    const result = join(await mkdtemp(join(scratch, "sqlite-")), "result")
+    await run("prepare", signal, file, result, existsSync(path) ? path : undefined)
+    return result
+  }
   return {
-    engine: "sqlite",
-    name,
+    ...scope,
+    copies: new Map(),
     bytes: sizeOf(path) + sizeOf(`${path}-wal`),
     isEmpty: !existsSync(path),
     async copy(dir, extent, signal) {
@@ -53,21 +83,33 @@ export function sqliteDatabase(home: string, homeInside: string, name: string): 
         [Symbol.asyncDispose]: async () => undefined,
       }
     },
-    save: async (file, signal) => void (await run("copy", signal, path, file, "whole")),
-    async restoreBeside(file, snapshot, signal) {
+    save,
+    checkSnapshot: async (signal) => void (await run("checkReadable", signal, path)),
+    checkRestore,
+    async restoreBeside(file, snapshot, { signal }) {
+      await verifiedDescription(file)
       await placeBeside(file, path, restoredName(basename(path), snapshot), signal)
       return restoredName(path, snapshot)
     },
+    rehearse: async (file, context) => rm(await prepare(file, context)),
     // Only the region's own instances can reach the file, and they have stopped.
-    beginReplacement: async (signal) => ({
-      async commit(file) {
-        requireRoom(dirname(path), 2 * sizeOf(file))
-        await (existsSync(path)
-          ? run("replace", signal, file, path)
-          : placeBeside(file, path, basename(path), signal))
-      },
-      [Symbol.asyncDispose]: async () => undefined,
-    }),
+    async beginReplacement(file, context) {
+      let result = ""
+      return {
+        save: existsSync(path) ? save : undefined,
+        async prepare() {
+          result = await prepare(file, context)
+        },
+        async commit() {
+          if (!existsSync(path)) return placeBeside(result, path, basename(path), context.signal)
+          const failure = await run("replace", context.signal, result, path).catch((error: unknown) => {
+            throw new UnknownOutcome(errorText(error))
+          })
+          if (failure !== null) throw new Error(failure)
+        },
+        [Symbol.asyncDispose]: async () => undefined,
+      }
+    },
   }
 }
 

@@ -1,26 +1,29 @@
 import type { DataJobContext } from "../../agent/data-jobs.ts"
 import { causeOfFailure } from "../../core/migration/failure.ts"
-import { isUnchanged } from "../../core/migration/observation.ts"
+import {
+  type DatabaseChange,
+  isUnchanged,
+  type Schema,
+  type Table,
+} from "../../core/migration/observation.ts"
 import { summarizeTrial, type TrialEvidence } from "../../core/migration/summarize.ts"
 import type { ExplorationSpec } from "../../core/model/exploration.ts"
-import { listOf } from "../../core/model/format-numbers.ts"
 import type { MigrationSummary } from "../../core/model/migration-trial.ts"
 import type { InstanceSpec, JobOfKind } from "../../core/state/effects.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { throwawayFolder } from "../throwaway/folder.ts"
 import type { ServerAccess } from "../throwaway/lend-artifact.ts"
-import { services } from "../throwaway/services.ts"
 import { addressesIn } from "./addresses.ts"
-import type { Database, Extent } from "./database.ts"
+import { type Database, type Extent, smallBytes } from "./database.ts"
 import { formatSize, lackOfRoom, requireRoom, withinFreeSpace } from "./disk.ts"
-import { findStores, type Stores } from "./find-databases.ts"
+import { findStores, type Stores, whyNoDatabase } from "./find-databases.ts"
+import { keyOf } from "./postgres-discovery.ts"
+import type { PostgresTable } from "./postgres-schema.ts"
 import { type Run, runOnCopies } from "./run-on-copies.ts"
 
 type Job = JobOfKind<"migration-trial">
 type Context = DataJobContext & ServerAccess
 
-/** A smaller database is always copied as a whole. */
-const smallBytes = 20 * 1024 ** 2
 /** The copy, its first state, and a table that is being rewritten. */
 const roomFactor = 3
 
@@ -28,16 +31,26 @@ const isLarge = ({ bytes }: Database): boolean => bytes > smallBytes
 
 /** Runs a release command on copies of the databases, and reports its effects. Throws with the reason if it cannot. */
 export async function tryMigration(job: Job, context: Context): Promise<MigrationSummary> {
-  const { app, artifactsIn, copiesIn, report, signal } = context
-  const stores = await findStores(artifactsIn, app, job.instance, signal)
-  if (stores.databases.every(({ isEmpty }) => isEmpty)) throw new Error(whyNothingToCopy(stores))
-  const { config, env } = job.instance.run
+  const stores = await findStores(job.instance, context)
+  if (stores.databases.every(({ isEmpty }) => isEmpty))
+    throw new Error(whyNoDatabase(stores) ?? (stores.problems.join("; ") || "the database has no tables yet"))
+  requireRedirectable(job.instance, stores)
+  const databases = stores.databases.map(({ engine, name, location }) => ({ engine, name, location }))
+  return { ...(await tryOnCopies(job, stores, context)), databases }
+}
+
+/** Throws if the release command would not be led to the copies. */
+export function requireRedirectable({ run: { config, env } }: InstanceSpec, stores: Stores): void {
   if (
     config !== "env" &&
     stores.databases.some(({ engine }) => engine === "postgresql") &&
     addressesIn(env).postgresql.length === 0
   )
     throw new Error("the address of its database is not in an environment variable; set run.config: env")
+}
+
+async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<MigrationSummary> {
+  const { app, copiesIn, report, signal } = context
   requireRoom(copiesIn, roomFactor * smallBytes)
   await using folder = throwawayFolder(copiesIn)
   const run = (instance: InstanceSpec, extentOf: (database: Database) => Extent): Promise<Run> =>
@@ -50,6 +63,7 @@ export async function tryMigration(job: Job, context: Context): Promise<Migratio
   report(`Copying ${stores.databases.map(({ name, bytes }) => `${name} (${formatSize(bytes)})`).join(", ")}`)
   const result = await runOnEnoughRows(job, stores, (extentOf) => run(job.instance, extentOf), context)
   const { databases, locks } = result
+  await context.snapshots.noteMigratedSchemas(app, job.instance.region, migratedSchemas(stores, databases))
   const gaps = [...stores.problems, ...result.gaps]
   if (result.failure === undefined) {
     const hasNewSchema = databases.some(({ before, after }) => before.digest !== after.digest)
@@ -75,12 +89,24 @@ export async function tryMigration(job: Job, context: Context): Promise<Migratio
   return summarizeTrial({ databases, locks, gaps: [...gaps, because], hasFinished: false }, job.maxLock)
 }
 
-function whyNothingToCopy({ databases, problems, otherServices }: Stores): string {
-  if (problems.length > 0) return problems.join("; ")
-  if (databases.length > 0) return "the database has no tables yet"
-  const others = otherServices.map((name) => services[name].title)
-  return `no SQLite file is in a data folder yet, and no variable names a PostgreSQL database${others.length > 0 ? `, and ${listOf(others)} cannot be copied` : ""}`
-}
+/** The schemas in which a command has added, dropped or changed a table, by the key of their database. */
+const migratedSchemas = (
+  { databases }: Stores,
+  changes: readonly DatabaseChange[],
+): Readonly<Record<string, readonly string[]>> =>
+  Object.fromEntries(
+    databases.flatMap(({ name, location }) => {
+      const change = changes.find((one) => one.name === name)
+      if (!location || !change) return []
+      const bySchema = ({ tables }: Schema): ReadonlyMap<string, readonly Table[]> =>
+        Map.groupBy(tables, (table) => (table as PostgresTable).schema)
+      const [before, after] = [bySchema(change.before), bySchema(change.after)]
+      const changed = [...new Set([...before.keys(), ...after.keys()])].filter(
+        (schema) => JSON.stringify(before.get(schema)) !== JSON.stringify(after.get(schema)),
+      )
+      return [[keyOf(location), changed]]
+    }),
+  )
 
 /** Most releases have nothing to migrate, which a copy of the small tables shows in seconds. */
 async function runOnEnoughRows(

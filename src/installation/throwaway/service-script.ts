@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process"
 import { existsSync, globSync, realpathSync } from "node:fs"
 import { chmod, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises"
 import { dirname, join } from "node:path"
@@ -29,9 +30,23 @@ export function pathOf(name: ServiceName): string | undefined {
       .reverse(),
     ...serverPath().split(":"),
   ]
-  const program = programs.flatMap((one) => searched.map((folder) => join(folder, one))).find(existsSync)
+  const installed = programs.map((one) => searched.map((folder) => join(folder, one)).filter(existsSync))
+  const found = [...new Set(installed.find(({ length }) => length > 0)?.map((path) => realpathSync(path)))]
+  // Only the newest PostgreSQL can read what all of them have written.
+  const [program] =
+    name === "postgresql" && found.length > 1 ? found.toSorted((a, b) => versionOf(b) - versionOf(a)) : found
   // The other programs of its package may not be linked.
-  return program && asPath(`${dirname(realpathSync(program))}:${serverPath()}`)
+  return program && asPath(`${dirname(program)}:${serverPath()}`)
+}
+
+const versions = new Map<string, number>()
+
+function versionOf(program: string): number {
+  const read = (): string =>
+    spawnSync(program, ["--version"], { encoding: "utf8", timeout: 60_000 }).stdout ?? ""
+  const version = versions.get(program) ?? Number(/\d+/.exec(read())?.[0] ?? 0)
+  versions.set(program, version)
+  return version
 }
 
 /** Prepares a service's folder below `shared`, and returns the shell code that runs it in the environment. */

@@ -51,6 +51,7 @@ function missingSnapshot(
 
 /** A contract step promises that the serving release no longer needs what it removes, which a replay can refute. */
 function declaredRules(app: Application, rollout: Rollout): readonly MigrationRule[] {
+  if (rollout.policy.releaseCommand?.copy?.pinned) return []
   if (isIrreversible(app, rollout)) return ["data", "breaks", "replay"]
   return rollout.migrations?.contract.length ? ["data", "breaks"] : []
 }

@@ -88,7 +88,8 @@ export function expectDump(site: Site, expected: string, database = site.databas
   if (actual === sorted(expected)) return
   const reloaded = site.reloaded(expected)
   // The undo of a restore has been through two dumps.
-  if (actual !== sorted(reloaded) && actual !== sorted(site.reloaded(reloaded))) expect(actual).toBe(sorted(expected))
+  if (actual !== sorted(reloaded) && actual !== sorted(site.reloaded(reloaded)))
+    expect(actual).toBe(sorted(expected))
 }
 
 function expectNotRewound(site: Site, issued: Record<string, number>): void {

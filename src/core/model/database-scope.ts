@@ -35,3 +35,7 @@ export function sameDatabases<Live extends DatabaseScope>(
     ? atAddress
     : identical.filter(({ location }) => location?.variable === was.variable)
 }
+
+/** Whether a variable's name suggests that it holds the address of a database, or a part of one. */
+export const namesDatabase = (variable: string): boolean =>
+  /^(PG|DB)|(^|_)(PG|DB|RDS)(_|$)|POSTGRES|DATABASE|DATASOURCE|SQL/.test(variable)

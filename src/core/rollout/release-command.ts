@@ -2,11 +2,13 @@ import { blockerOf, isOverridden } from "../conditions/blockers.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { instanceSpec } from "../instances/instance-spec.ts"
 import { isLeft, isLost } from "../instances/servers.ts"
-import { commitOf } from "../model/configuration.ts"
+import { type Configuration, changesBetween, commitOf, noConfiguration } from "../model/configuration.ts"
+import { namesDatabase } from "../model/database-scope.ts"
 import type { JobId, ReleaseId, RolloutNumber } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import { migrationFindings } from "../releases/migration-trial.ts"
 import type { Application } from "../state/application.ts"
-import { dataJobs } from "../state/data-jobs.ts"
+import { copyJobOf, dataJobs } from "../state/data-jobs.ts"
 import type { Effect } from "../state/effects.ts"
 import type { JobOutcome, ServerFacts } from "../state/input.ts"
 import { keepsCommit } from "../state/places.ts"
@@ -35,14 +37,33 @@ export const skipsReleaseCommand = (app: Application, rollout: Rollout): boolean
   reasonToSkip(app, rollout) !== undefined
 
 function reasonToSkip(app: Application, rollout: Rollout): string | undefined {
-  // A configuration change waits for no copy of the data, and a command that asks for one must not run without it.
-  if (keepsCommit(app, rollout) && (rollout.policy.releaseCommand?.copy || dataJobs(app).length > 0))
+  if (keepsCommit(app, rollout) && wouldDelayConfiguration(app, rollout))
     return "only its configuration has changed"
   const builtAt = app.releases[rollout.release]?.builtAt ?? 0
   const isOvertaken = Object.values(app.releases).some((other) => other.builtAt > builtAt && other.migratedIn)
   return isOvertaken && isBehindTheData(app, rollout)
     ? "a newer commit has migrated the data since"
     : undefined
+}
+
+/**
+ * A command that asks for a copy must not run without one, and a rotation must not wait for a halt. So it runs only if
+ * the change may lead to another database, such as an empty one, and only if its trial has no open finding.
+ */
+function wouldDelayConfiguration(app: Application, rollout: Rollout): boolean {
+  if (dataJobs(app).some(({ id }) => id !== copyJobOf(rollout)?.id)) return true
+  if (!rollout.policy.releaseCommand?.copy) return false
+  const { phase, migrationTrial, snapshot } = rollout
+  const isUnchanged =
+    migrationTrial?.result?.kind === "tried" && migrationTrial.result.compatibility === "unchanged"
+  if (phase.name !== "queued" && !isUnchanged && snapshot?.endedAt === undefined) return true
+  const [before, after] = [app.rollouts[rollout.from ?? 0], rollout].map(
+    (one) => app.releases[one?.release ?? ""]?.configuration ?? noConfiguration,
+  ) as [Configuration, Configuration]
+  const mayMoveData = changesBetween(before, after).some(
+    ({ key, region = rollout.region }) => region === rollout.region && namesDatabase(key),
+  )
+  return !mayMoveData || migrationFindings(app, rollout).some(({ isAccepted }) => !isAccepted)
 }
 
 /**

@@ -222,6 +222,27 @@ it("takes another snapshot if the rollout could not start right after the first"
   expect(jobs()).toMatchObject([{ id: "papi-snapshot-r2-2" }])
 })
 
+it.each([
+  ["API_KEY", [], false],
+  ["DATABASE_URL", [tried("unchanged")], true],
+  ["DATABASE_URL", [tried("unknown", emptied)], false],
+  ["DATABASE_URL", Array(2).fill({ kind: "failed", because: "MySQL cannot be copied" }), false],
+])("releases a change of %s after the results %j, and runs its command: %s", (key, outcomes, runs) => {
+  const { end, act, latest } = trying()
+  end(tried("unchanged"))
+  act({
+    type: "configure",
+    changes: [{ key, region: undefined, value: { sealed: "new" } }],
+    reason: "leaked",
+  })
+  for (const outcome of outcomes) end(outcome)
+  expect([latest().number, latest().phase.name, latest().releaseCommand?.passed === true]).toEqual([
+    3,
+    "succeeded",
+    runs,
+  ])
+})
+
 describe("the return to the previous release", () => {
   it.each([
     ["unchanged", undefined],
@@ -310,7 +331,9 @@ describe("a restore", () => {
     end({ kind: "failed", because: "another application uses the schema public too" })
     expect([world.instances("prod"), world.state.locks, status().name]).toEqual([instances, [], "Healthy"])
     expect(world.events.map(({ event }) => event.type)).not.toContain("maintenance-started")
-    expect(describeRestore(world.state.snapshotRestore as SnapshotRestore)).toMatch(/public too. No live data was changed/)
+    expect(describeRestore(world.state.snapshotRestore as SnapshotRestore)).toMatch(
+      /public too. No live data was changed/,
+    )
   })
 
   it("that is known to have changed nothing starts the serving release again", () => {

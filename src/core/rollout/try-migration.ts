@@ -19,7 +19,7 @@ import type { Effect, JobOfKind, JobSpec } from "../state/effects.ts"
 import type { JobOutcome } from "../state/input.ts"
 import type { DataJob } from "../state/migration-trial.ts"
 import { newestRelease } from "../state/newest-release.ts"
-import { activeIn, awaitsReleaseCommand, stableIn } from "../state/places.ts"
+import { activeIn, awaitsReleaseCommand, keepsCommit, stableIn } from "../state/places.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { reasonToHurry } from "./explore.ts"
 import { skipsReleaseCommand } from "./release-command.ts"
@@ -46,7 +46,8 @@ export function awaitsMigrationTrial(draft: Draft, rollout: Rollout): boolean {
     return true
   }
   const open = migrationFindings(draft.state, rollout).filter(({ isAccepted }) => !isAccepted)
-  if (open[0] && autonomyOf(draft, rollout, "halt") !== "dry-run") {
+  // A configuration change goes on without its release command instead.
+  if (open[0] && !keepsCommit(draft.state, rollout) && autonomyOf(draft, rollout, "halt") !== "dry-run") {
     const because = `its migration ${open[0].because}${open.length > 1 ? `, and has ${countOfNoun(open.length - 1, "other finding")}` : ""}`
     if (phase.migrationHalt !== because)
       draft.conclude({ type: "migration-halted", rollout: number, because }, because)

@@ -1,4 +1,5 @@
 import { userInfo } from "node:os"
+import { namesDatabase } from "../../core/model/database-scope.ts"
 import { type ServiceName, serviceNames, services } from "../throwaway/services.ts"
 import { type ConnectionPart, connectionParts, serviceHost } from "../throwaway/stand-ins.ts"
 import { type SplitUrl, searchPathOf, settingsOf, splitUrl, type UrlSettings } from "./postgres-url.ts"
@@ -26,7 +27,6 @@ export type Addresses = {
   readonly redirect: (copies: ReadonlyMap<string, string>) => Variables
 }
 
-const ofDatabase = /^(PG|DB)|(^|_)(PG|DB|RDS)(_|$)|POSTGRES|DATABASE|DATASOURCE|SQL/
 const notInUse = /(^|_)(TEST|DEV|DEVELOPMENT|SHADOW|STAGING)(_|$)/
 const describesRoute = /^(host|hostaddr|port|ssl\w*|channel_binding|gssencmode)=/
 
@@ -89,7 +89,7 @@ function redirected({ scheme, login, path, parameters }: SplitUrl, copy: string 
 function inGroup(variables: Variables, variable: string): Found | undefined {
   const group = groupOf(variables, variable)
   const { database } = group
-  if (group.host !== variable || !ofDatabase.test(variable) || !database || group.url) return undefined
+  if (group.host !== variable || !namesDatabase(variable) || !database || group.url) return undefined
   const port = Number(variables[group.port ?? ""])
   const service =
     serviceNames.find(

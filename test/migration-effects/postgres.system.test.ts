@@ -151,6 +151,7 @@ describe.skipIf(!bin)("a migration on PostgreSQL", () => {
       sslMode: "disable",
       variable: "DATABASE_URL",
       rootCertificate: undefined,
+      searchPath: undefined,
     }
     session = await connect({ ...address, database: "shop" }, new AbortController().signal)
     await session.rows(`SET jit = off; ${shop}`)

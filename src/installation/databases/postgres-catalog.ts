@@ -2,7 +2,7 @@ import { smallTableBytes, withReferrers } from "./database.ts"
 import type { Session } from "./postgres-client.ts"
 
 /** A condition: the object `alias` of a catalog belongs to the application, and neither to the system nor to an extension. */
-export const isOwn = (catalog: string, alias: string, namespace: string): string =>
+const isOwn = (catalog: string, alias: string, namespace: string): string =>
   `${alias}.${namespace} IN (SELECT oid FROM pg_namespace WHERE nspname !~ '^pg_' AND nspname <> 'information_schema')
    AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = '${catalog}'::regclass AND objid = ${alias}.oid AND deptype = 'e')`
 

@@ -1,12 +1,13 @@
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
-import { mkdirSync, readdirSync, rmSync, statfsSync, statSync, truncateSync } from "node:fs"
+import { mkdirSync, readdirSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { setTimeout } from "node:timers/promises"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { SnapshotStore } from "../src/agent/snapshot-store.ts"
 import { sharedFolder } from "../src/testing/folders.ts"
+import { DataServer } from "./support/data-server.ts"
 import { postgresBin } from "./support/postgres.ts"
 import { engines, manyEvents, type Shop, shopsForTests } from "./support/shop-databases.ts"
 
@@ -175,8 +176,19 @@ it("recreates a SQLite file that has been deleted", async () => {
   const original = dump()
   const { taken = "" } = await server.snapshot()
   rmSync(server.file)
+  writeFileSync(`${server.file}-wal`, "of the deleted file")
+  expect(await server.check(taken)).toContain("move that file away")
+  rmSync(`${server.file}-wal`)
   await server.restore(taken, true)
   expect([dump(), readdirSync(dirname(server.file))]).toEqual([original, ["app.db"]])
+})
+
+it("is missed if no database is found, unless the first release command may create one", async () => {
+  const server = new DataServer(newFolder())
+  expect((await server.snapshot({ isFirst: true })).failure).toBeUndefined()
+  expect((await server.snapshot()).failure).toContain("no SQLite file")
+  server.variables = { DATABASE_URL: "mysql://shop@127.0.0.1:1/shop" }
+  expect((await server.snapshot({ isFirst: true })).failure).toContain("MySQL or MariaDB cannot be copied")
 })
 
 it("keeps a bounded number of snapshots for a bounded time", async () => {

@@ -1,4 +1,4 @@
-// The time of a migration trial and of a snapshot, and their effect on a running application.
+// The time of a migration trial, a snapshot and its restore, and their effect on a running application.
 // Usage: npm run bench -- migration-trial [MEGABYTES...]
 
 import { execFileSync, fork } from "node:child_process"
@@ -69,14 +69,19 @@ async function measure(
   await figures()
   await setTimeout(10_000)
   const idle = await figures()
+  let taken = ""
   const jobs = {
     "nothing to migrate": async () => (await server.trial("SELECT * FROM migrations")).compatibility,
     "a new column": async () => {
       const { gaps, compatibility } = await server.trial("ALTER TABLE orders ADD COLUMN total integer")
       return gaps[0] ?? compatibility
     },
-    snapshot: () =>
-      server.snapshot().then(({ snapshots }) => `${Math.round((snapshots[0]?.bytes ?? 0) / 2 ** 20)} MB`),
+    async snapshot() {
+      const [snapshot] = (await server.snapshot()).snapshots
+      taken = snapshot?.id ?? ""
+      return `${Math.round((snapshot?.bytes ?? 0) / 2 ** 20)} MB`
+    },
+    "check of a restore": async () => (await server.check(taken)) ?? "passed",
   }
   for (const [name, job] of Object.entries(jobs)) {
     const since = performance.now()
@@ -90,6 +95,12 @@ async function measure(
   }
   application.disconnect()
   await once(application, "exit")
+  const stoppedAt = performance.now()
+  const { failure = "restored" } = await server.restore(taken, true)
+  const seconds = (performance.now() - stoppedAt) / 1_000
+  console.log(
+    `| ${engine} | ${megabytes} MB | restore in place | ${seconds.toFixed(1)} s | | | | ${failure} |`,
+  )
   removeFolder(server.dir)
 }
 

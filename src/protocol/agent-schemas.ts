@@ -227,6 +227,7 @@ const Job = Type.Union([
     except: Type.Array(text),
     maxSize: whole,
     keep: Type.Integer({ minimum: 1 }),
+    isFirst: Type.Optional(Type.Boolean()),
     isUntried: Type.Optional(Type.Boolean()),
   }),
   Type.Object({

@@ -216,6 +216,8 @@ describe.skipIf(!postgresBin)("a database", () => {
 
     server.variables = { ANALYTICS_URL: other.url(), DATABASE_URL: site.url("shop") }
     expect(await server.check(id)).toContain("several servers have a database named shop")
+    server.variables = { DATABASE_URL: site.url("limited") }
+    expect(await server.check(id)).toContain("an object of another role")
     server.variables = { DATABASE_URL: site.url("shop") }
     expect([await server.check(id), (await server.restore(id, true)).failure]).toEqual([undefined, undefined])
     expect(

@@ -99,7 +99,7 @@ export class DataServer {
       maxSize,
       keep: 5,
       keepFor: day,
-      origin: { before: "migration", rollout: 2, release: "a".repeat(40) },
+      origin: { before: "migration", rollout: 2 },
     } as const
     return this.#run({ kind: "snapshot", ...common, instance: await this.instance(""), ...settings, ...more })
   }

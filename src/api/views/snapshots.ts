@@ -1,3 +1,4 @@
+import { describeScope } from "../../core/model/database-scope.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { keptSnapshots } from "../../core/operations/restore-snapshot.ts"
 import type { Application } from "../../core/state/application.ts"
@@ -12,6 +13,7 @@ export function snapshotsView(app: Application, at: Instant): SnapshotsView {
       return {
         ...{ id, region, server, takenAt, expiresAt, bytes },
         databases: databases.map(({ name }) => name),
+        covers: databases.map(describeScope),
         occasion: before === "restore" ? "before a restore" : `before the migration of rollout ${rollout}`,
         consequences: [...restoreConsequences(app, snapshot, at)],
       }

@@ -17,10 +17,18 @@ export function addSnapshots(program: Command): void {
     async (name: string | undefined, options: Common) => {
       const view = await read(options, appName(name))
       print(options, view, () => {
-        for (const { id, region, occasion, databases, bytes, expiresAt } of view.snapshots) {
+        for (const {
+          id,
+          region,
+          occasion,
+          databases,
+          covers = databases,
+          bytes,
+          expiresAt,
+        } of view.snapshots) {
           const size = `${(Math.ceil((10 * bytes) / 1024 ** 2) / 10).toFixed(1)} MB`
           const expiry = new Date(expiresAt).toISOString().slice(0, 10)
-          line(`${id}  ${region}  ${occasion}  ${databases.join(", ")}  ${size}  kept until ${expiry}`)
+          line(`${id}  ${region}  ${occasion}  ${covers.join(", ")}  ${size}  kept until ${expiry}`)
         }
         if (view.snapshots.length === 0)
           line(

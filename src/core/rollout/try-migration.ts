@@ -156,6 +156,7 @@ function specOf(app: Application, region: Region, rollout: Rollout): JobSpec | u
     origin: { before: "migration", rollout: rollout.number, release: stableIn(app, region)?.release },
     except: result?.kind === "tried" ? result.untouched : [],
     ...(!hasShownChange(result) && { isUntried: true }),
+    isFirst: !Object.values(app.releases).some(({ migratedIn }) => migratedIn?.includes(region.name)),
   }
 }
 

@@ -150,6 +150,8 @@ export type DataJobSpec = { readonly instance: InstanceSpec } & (
       readonly keepFor: Duration
       /** No trial has shown that the command changes anything. */
       readonly isUntried?: boolean | undefined
+      /** No release command has succeeded in the region yet. */
+      readonly isFirst?: boolean | undefined
     }
   /** Proves that a restore in place can work, and changes nothing. */
   | { readonly kind: "restore-check"; readonly snapshot: string }

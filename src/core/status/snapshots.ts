@@ -89,6 +89,11 @@ export function restoreConsequences(
   return [
     `every write to ${listOf(databases.map(describeScope), 20)} in ${name} since ${formatMinute(takenAt)} (the last ${formatDuration(at - takenAt)}) is lost`,
     ...(others.length > 0 ? [`the tables of ${schemaNames(others)} are not restored`] : []),
+    ...(databases.some(({ engine, location }) => engine === "postgresql" && !location)
+      ? [
+          "CAREFUL: this snapshot records neither its server nor its schemas; make sure that the database's address has not changed since",
+        ]
+      : []),
     ...new Set(databases.map(({ engine }) => reuseOfIds[engine])),
     ...(databases.some(({ engine }) => engine === "postgresql")
       ? [

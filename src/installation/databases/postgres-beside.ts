@@ -18,7 +18,7 @@ import { type Containers, containerChanges, containersIn } from "./postgres-cont
 import { requireEqual, rowsIn } from "./postgres-description.ts"
 import type { LiveDatabase } from "./postgres-discovery.ts"
 import { largeObjectDataOf, load } from "./postgres-load.ts"
-import { intactDescription, presumedContainers } from "./postgres-restore.ts"
+import { intactDescription, presumedContainers } from "./postgres-plan.ts"
 import { ownershipIn } from "./postgres-scope.ts"
 import type { Description } from "./postgres-snapshot.ts"
 import { beginTransaction } from "./postgres-transaction.ts"

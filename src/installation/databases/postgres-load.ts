@@ -70,7 +70,7 @@ export async function withSearchPath(
   const alter = (action: string): string =>
     functions.map((name) => `ALTER FUNCTION ${name} ${action};`).join("")
   await session.run(
-    `${setSearchPath(searchPath)} ${alter("SET search_path FROM CURRENT")} ${setSearchPath("")}`,
+    `DROP FUNCTION pg_temp.immunity_needs_path; ${setSearchPath(searchPath)} ${alter("SET search_path FROM CURRENT")} ${setSearchPath("")}`,
   )
   await work()
   if (functions.length > 0) await session.run(alter("RESET search_path"))

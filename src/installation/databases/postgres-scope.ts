@@ -18,7 +18,6 @@ export type SchemaFacts = {
   /** One of the application's roles owns it, or something in it. */
   readonly isOwned: boolean
   readonly hasTables: boolean
-  readonly hasRows: boolean
 }
 
 /** The part of a database that a restore in place replaces: the objects of these roles in these schemas. */
@@ -69,7 +68,6 @@ export async function ownershipIn(session: Queries, logins: readonly string[]): 
   const tables = `FROM pg_class c WHERE relnamespace = n.oid AND relkind = 'r' AND ${isOutsideExtensions("pg_class", "c.oid")}`
   const schemas = await session.rows<SchemaFacts>(`
     SELECT nspname::text AS name, EXISTS (SELECT ${tables}) AS "hasTables",
-      EXISTS (SELECT ${tables} AND pg_relation_size(c.oid) > 0) AS "hasRows",
       (${isRoleOf("nspowner", roles)} AND ${isOutsideExtensions("pg_namespace", "n.oid")})
         OR EXISTS (SELECT ${tables} AND ${isRoleOf("relowner", roles)}) AS "isOwned"
     FROM pg_namespace n WHERE nspname !~ '^pg_' AND nspname <> 'information_schema' ORDER BY 1`)

@@ -134,15 +134,14 @@ async function contextIn(dir: string, { instance }: Job, context: Context): Prom
     async tryOnCopy(bytes, load) {
       report("Loading the rows into a disposable server")
       await using folder = throwawayFolder(copiesIn)
-      const opening = async (): Promise<AsyncDisposable> => {
+      await using opened = new AsyncDisposableStack()
+      try {
         requireRoom(copiesIn, 2 * bytes)
-        return await openEnvironment(instance, ["postgresql"], { ...context, dir: folder.dir })
+        opened.use(await openEnvironment(instance, ["postgresql"], { ...context, dir: folder.dir }))
+      } catch (error) {
+        return report(`Skipped, because ${errorText(error)}`)
       }
-      await using environment = await opening().catch(
-        (error: unknown) => report(`Skipped, because ${errorText(error)}`) as undefined,
-      )
-      if (environment && !(await load(folder.dir)))
-        report("Skipped, because that server cannot hold the schema")
+      if (!(await load(folder.dir))) report("Skipped, because that server cannot hold the schema")
     },
   }
 }

@@ -20,10 +20,7 @@ export async function takeSnapshot(
   const stores = await findStores(job.instance, context)
   const { databases, problems, otherServices } = stores
   // The first release command of a region may be what creates its SQLite file.
-  const isFirst =
-    job.origin.release === undefined &&
-    problems.length === 0 &&
-    otherServices.every((name) => name === "redis")
+  const isFirst = job.isFirst && problems.length === 0 && otherServices.every((name) => name === "redis")
   if (databases.length === 0) return { failure: isFirst ? undefined : whyNoDatabase(stores) }
   const wanted = databases.filter(({ name, isEmpty }) => !isEmpty && !job.except.includes(name))
   const taken = await saveSnapshot(

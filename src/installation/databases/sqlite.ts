@@ -56,6 +56,9 @@ export function sqliteDatabase(
   async function prepare(file: string, { scratch, signal }: RestoreContext): Promise<string> {
     await checkRestore()
     await verifiedDescription(file)
+    const stray = existsSync(path) ? undefined : [`${path}-wal`, `${path}-journal`].find(sizeOf)
+    if (stray)
+      throw new Error(`SQLite would apply ${stray} to the restored file, and damage it; move that file away`)
     requireRoom(scratch, sizeOf(file))
     requireRoom(dirname(path), 2 * sizeOf(file))
     const result = join(await mkdtemp(join(scratch, "sqlite-")), "result")

@@ -7,6 +7,7 @@ import {
   type Table,
 } from "../../core/migration/observation.ts"
 import { summarizeTrial, type TrialEvidence } from "../../core/migration/summarize.ts"
+import { describeScope } from "../../core/model/database-scope.ts"
 import type { ExplorationSpec } from "../../core/model/exploration.ts"
 import type { MigrationSummary } from "../../core/model/migration-trial.ts"
 import type { InstanceSpec, JobOfKind } from "../../core/state/effects.ts"
@@ -60,7 +61,9 @@ async function tryOnCopies(job: Job, stores: Stores, context: Context): Promise<
         extentOf: (database) => (isLarge(database) ? extentOf(database) : "whole"),
       }),
     )
-  report(`Copying ${stores.databases.map(({ name, bytes }) => `${name} (${formatSize(bytes)})`).join(", ")}`)
+  report(
+    `Copying ${stores.databases.map((one) => `${describeScope(one)}, ${formatSize(one.bytes)}`).join("; ")}`,
+  )
   const result = await runOnEnoughRows(job, stores, (extentOf) => run(job.instance, extentOf), context)
   const { databases, locks } = result
   await context.snapshots.noteMigratedSchemas(app, job.instance.region, migratedSchemas(stores, databases))

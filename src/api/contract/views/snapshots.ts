@@ -12,6 +12,8 @@ export const SnapshotsView = Type.Object({
       expiresAt: Type.Number(),
       bytes: Type.Number(),
       databases: Type.Array(Type.String()),
+      /** The same with their servers and schemas, such as "shop on db.example:5432 (schema public)". */
+      covers: maybe(Type.Array(Type.String())),
       /** When it was taken, such as "before the migration of rollout 7". */
       occasion: Type.String(),
       /** The effects of restoring it in place now. */

@@ -1,0 +1,117 @@
+import { listOf } from "../../core/model/format-numbers.ts"
+import {
+  type Archive,
+  archiveFilesOf,
+  type Entry,
+  entriesOf,
+  extensionsOf,
+  schemasOf,
+  selectFrom,
+} from "./postgres-archive.ts"
+import { connect, programOf } from "./postgres-client.ts"
+import { type Containers, containersIn } from "./postgres-containers.ts"
+import type { LiveDatabase } from "./postgres-discovery.ts"
+import { requireIsolated, requireUnshared } from "./postgres-obstacles.ts"
+import { type Ownership, ownershipIn, ownSchemas, type Scope, scopeOf, type Usage } from "./postgres-scope.ts"
+import type { Description } from "./postgres-snapshot.ts"
+import { verifiedDescription } from "./saved-files.ts"
+import { outputOf } from "./tool.ts"
+
+/** How a snapshot replaces a part of a live database. A snapshot of release 0.3.0 has no description. */
+export type Plan = {
+  readonly live: LiveDatabase
+  readonly scope: Scope
+  readonly description: Description | undefined
+  readonly containers: Containers
+  readonly searchPath: string
+  readonly archives: (hasLargeObjects: boolean) => Promise<readonly Archive[]>
+}
+
+/** Throws if the files are damaged, or if the restore would affect anything that is not the application's. */
+export async function planRestore(live: LiveDatabase, file: string, signal: AbortSignal): Promise<Plan> {
+  const description = await intactDescription(file, signal)
+  const entries = await entriesOf(file, signal)
+  await using session = await connect(live.address, signal)
+  const ownership = await ownershipIn(session, live.usage.logins)
+  const { covered, added } = schemasToReplace(live.usage, ownership, description, entries)
+  const scope = scopeOf([...covered, ...added], ownership, live.usage)
+  requireUnshared(live.usage, scope)
+  await requireIsolated(session, scope)
+  if (!description) await requireOwnEntries(file, scope, signal)
+
+  const now = await containersIn(session, scope)
+  const containers = description?.containers ?? presumedContainers(now, covered, extensionsOf(entries))
+  const extensions = containers.extensions.flatMap(({ name, isOwn }) =>
+    isOwn && !now.extensions.some((one) => one.name === name) ? name : [],
+  )
+  const archives = (hasLargeObjects: boolean): Promise<readonly Archive[]> =>
+    Promise.all(
+      archiveFilesOf(file).map((one) => selectFrom(one, { ...scope, extensions, hasLargeObjects }, signal)),
+    )
+  const { searchPath } = description ?? live
+  return { live, scope, description, containers, searchPath, archives }
+}
+
+/** `added`: the application's schemas that are newer than the snapshot, and are dropped. */
+function schemasToReplace(
+  usage: Usage,
+  ownership: Ownership,
+  description: Description | undefined,
+  entries: readonly Entry[],
+): { readonly covered: readonly string[]; readonly added: readonly string[] } {
+  const existing = description?.existingSchemas ?? schemasOf(entries)
+  // Without a description, the schemas of the archive are judged as the live ones are.
+  const gone = existing.filter((name) => !ownership.schemas.some((one) => one.name === name))
+  const covered =
+    description?.schemas ??
+    ownSchemas(usage, [
+      ...ownership.schemas.filter(({ name }) => existing.includes(name)),
+      ...gone.map((name) => ({ name, isOwned: true, hasTables: true })),
+    ])
+  const added = ownSchemas(usage, ownership.schemas).filter(
+    (name) => !existing.includes(name) && !covered.includes(name),
+  )
+  const { path, migrated } = usage
+  const strange = ownership.schemas.flatMap(({ name, hasTables }) =>
+    hasTables && added.includes(name) && !path.includes(name) && !migrated.includes(name) ? name : [],
+  )
+  if (strange.length > 0)
+    throw new Error(
+      `the schema ${listOf(strange)} is newer than the snapshot and has tables, but no migration of this application is known to have created it; if it is this application's, drop it or add it to the search path`,
+    )
+  return { covered, added }
+}
+
+/** Without a description, nothing would notice that the objects of a former owner are missing from the result. */
+async function requireOwnEntries(
+  file: string,
+  { schemas, roles }: Scope,
+  signal: AbortSignal,
+): Promise<void> {
+  const select = (owners: readonly string[] | undefined): Promise<Archive> =>
+    selectFrom(file, { schemas, roles: owners, extensions: [], hasLargeObjects: false }, signal)
+  const own = new Set((await select(roles)).entries.map(({ id }) => id))
+  const other = (await select(undefined)).entries.find(({ id }) => !own.has(id))
+  if (other)
+    throw new Error(`the snapshot has an object of another role than the application's: ${other.text}`)
+}
+
+/** Without a checksum, reading the whole archive shows whether it is damaged. */
+export async function intactDescription(file: string, signal: AbortSignal): Promise<Description | undefined> {
+  const description = await verifiedDescription<Description>(file)
+  if (!description) await outputOf([programOf("pg_restore"), "--file=/dev/null", file], { signal })
+  return description
+}
+
+/** Without a description, the schemas and the default privileges stay as they are now. */
+export const presumedContainers = (
+  now: Containers,
+  schemas: readonly string[],
+  extensions: readonly string[],
+): Containers => ({
+  schemas: schemas.map(
+    (name) => now.schemas.find((one) => one.name === name) ?? { name, owner: null, comment: null },
+  ),
+  extensions: extensions.map((name) => ({ name, isOwn: true })),
+  privileges: now.privileges.filter(({ schema }) => schema === null || schemas.includes(schema)),
+})

@@ -9,6 +9,7 @@ import type { InstanceSecrets } from "./instance-secrets.ts"
 import type { JobParts, Jobs } from "./jobs.ts"
 import type { LoadGovernor } from "./load-governor.ts"
 import type { ManagedGroups } from "./managed-groups.ts"
+import type { ProtectionChecks } from "./protection-checks.ts"
 import type { Tasks } from "./tasks.ts"
 
 export type AgentParts = JobParts & {
@@ -32,6 +33,7 @@ export type AgentContext = AgentParts & {
   readonly secrets: InstanceSecrets
   readonly jobs: Jobs
   readonly tasks: Tasks
+  readonly protectionChecks: ProtectionChecks
   readonly groups: ManagedGroups | undefined
   /** By instance, job or artifact: a request retried after a lost response waits for the first attempt. */
   readonly queue: KeyedQueue

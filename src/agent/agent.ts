@@ -18,6 +18,7 @@ import { jobCommands } from "./job-commands.ts"
 import { Jobs } from "./jobs.ts"
 import { LoadGovernor } from "./load-governor.ts"
 import { ManagedGroups } from "./managed-groups.ts"
+import { ProtectionChecks } from "./protection-checks.ts"
 import { learnOwners } from "./prune.ts"
 import { queries } from "./queries.ts"
 import { routingCommands } from "./routing-commands.ts"
@@ -96,6 +97,10 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
     secrets,
     jobs,
     tasks,
+    protectionChecks: new ProtectionChecks({
+      check: (app, check, signal) => jobs.data.checkProtection(app, check, signal),
+      isUsingData: () => jobs.hasDataJob || tasks.hasReleaseCommand,
+    }),
     groups,
     queue,
     shutdown: shutdown.signal,

@@ -3,8 +3,10 @@ import { join, resolve } from "node:path"
 import { describeTrial } from "../core/migration/summarize.ts"
 import type { ExplorationSpec, ExplorationSummary } from "../core/model/exploration.ts"
 import type { AppName, RegionName } from "../core/model/ids.ts"
+import type { ProtectionFindings } from "../core/model/protection.ts"
 import type { DataJobSpec, JobOfKind } from "../core/state/effects.ts"
 import type { JobOutcome } from "../core/state/input.ts"
+import type { ProtectionCheck } from "../core/state/protection.ts"
 import { errorText } from "../lib/error-text.ts"
 import { discard } from "../lib/file-trees.ts"
 import type { Clock } from "../ports/clock.ts"
@@ -38,19 +40,26 @@ export type DataJobContext = {
 
 export type DataJobRunner = (job: DataJob, context: DataJobContext) => Promise<JobOutcome>
 
+export type CheckContext = Omit<DataJobContext, "replay" | "report">
+export type ProtectionRunner = (check: ProtectionCheck, context: CheckContext) => Promise<ProtectionFindings>
+
 type Parts = {
   readonly dir: string
   readonly clock: Clock
-  /** Absent where instances run on another platform. */
+  /** Both are absent where instances run on another platform. */
   readonly dataJobRunner?: DataJobRunner | undefined
+  readonly protectionRunner?: ProtectionRunner | undefined
   readonly runningRegions?: (() => Promise<readonly RunningRegion[]>) | undefined
 }
 
 const expiryIntervalMs = 600_000
+const otherPlatform =
+  "this server runs its instances on another platform, whose data it cannot copy; remove release.copy"
 
 /** Runs a server's migration trials, snapshots and restores, and removes its copies of data in time. */
 export class DataJobs {
   readonly #runner: DataJobRunner | undefined
+  readonly #protectionRunner: ProtectionRunner | undefined
   readonly #runningRegions: () => Promise<readonly RunningRegion[]>
   readonly #explorations: Explorations
   readonly #copiesIn: string
@@ -58,10 +67,11 @@ export class DataJobs {
   #expiry: NodeJS.Timeout | undefined
 
   constructor(
-    { dir, clock, dataJobRunner, runningRegions = async () => [] }: Parts,
+    { dir, clock, dataJobRunner, protectionRunner, runningRegions = async () => [] }: Parts,
     explorations: Explorations,
   ) {
     this.#runner = dataJobRunner
+    this.#protectionRunner = protectionRunner
     this.#runningRegions = runningRegions
     this.#explorations = explorations
     this.#copiesIn = resolve(dir, "copies")
@@ -88,14 +98,10 @@ export class DataJobs {
     report: (progress: string) => void,
     signal: AbortSignal,
   ): Promise<JobOutcome> {
-    if (!this.#runner)
-      throw new Error(
-        "this server runs its instances on another platform, whose data it cannot copy; remove release.copy",
-      )
-    await mkdir(this.#copiesIn, { recursive: true, mode: 0o700 })
+    if (!this.#runner) throw new Error(otherPlatform)
     const outcome = await this.#runner(job, {
-      ...{ app, copiesIn: this.#copiesIn, snapshots: this.#snapshots, report, signal },
-      neighbours: neighboursAmong(await this.#runningRegions(), app, job.instance.region),
+      ...(await this.#contextFor(app, job.instance.region, signal)),
+      report,
       replay: (spec) => this.#explorations.replay(app, spec, signal),
     }).catch((error: unknown) => {
       report(errorText(error))
@@ -110,6 +116,27 @@ export class DataJobs {
       ])
         report(text)
     return outcome
+  }
+
+  async checkProtection(
+    app: AppName,
+    check: ProtectionCheck,
+    signal: AbortSignal,
+  ): Promise<ProtectionFindings> {
+    if (!this.#protectionRunner)
+      return {
+        gaps: [{ lacks: "copy", because: otherPlatform }],
+        databases: [],
+        isUnreachable: false,
+        hasRun: false,
+      }
+    return this.#protectionRunner(check, await this.#contextFor(app, check.instance.region, signal))
+  }
+
+  async #contextFor(app: AppName, region: RegionName, signal: AbortSignal): Promise<CheckContext> {
+    await mkdir(this.#copiesIn, { recursive: true, mode: 0o700 })
+    const neighbours = neighboursAmong(await this.#runningRegions(), app, region)
+    return { app, copiesIn: this.#copiesIn, snapshots: this.#snapshots, neighbours, signal }
   }
 }
 

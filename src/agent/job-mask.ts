@@ -1,10 +1,11 @@
 import type { AppName } from "../core/model/ids.ts"
 import type { JobSpec, JobVariables } from "../core/state/effects.ts"
+import type { ProtectionCheck } from "../core/state/protection.ts"
 import { decodings, passwordsIn, SecretMask } from "./secret-mask.ts"
 
 /** The fields, with all that they contain, that code looks up or compares. Every other text is prose. */
 const identifiers: ReadonlySet<string> = new Set([
-  ...["kind", "id", "digest", "node", "rule", "entry", "compatibility", "signIn"],
+  ...["kind", "id", "digest", "node", "rule", "entry", "compatibility", "signIn", "lacks"],
   ...["snapshots", "databases", "taken", "restored", "untouched"],
 ])
 
@@ -42,7 +43,7 @@ export class JobMask {
 const passwordVariable = /PASS(WORD|WD|PHRASE)$|(^|_)PASS$|_PWD?$/i
 
 /** The secrets and passwords in the variables of a job, wherever its kind keeps them. */
-export function secretsOf(job: JobSpec): readonly string[] {
+export function secretsOf(job: JobSpec | ProtectionCheck): readonly string[] {
   const parts = partsOf(job)
   const secretKeys = parts.flatMap(({ secrets }) => secrets ?? [])
   return parts.flatMap(variablesOf).flatMap(([key, value]) => {

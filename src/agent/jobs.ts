@@ -26,7 +26,13 @@ import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts
 import { findBrowser, installBrowser } from "./browser/find-browser.ts"
 import { runBuild, untar } from "./build-job.ts"
 import { configVariables } from "./config-variables.ts"
-import { type DataJob, type DataJobRunner, DataJobs, type RunningRegion } from "./data-jobs.ts"
+import {
+  type DataJob,
+  type DataJobRunner,
+  DataJobs,
+  type ProtectionRunner,
+  type RunningRegion,
+} from "./data-jobs.ts"
 import { Explorations } from "./explorations.ts"
 import { JobMask, secretsOf } from "./job-mask.ts"
 import { JobQueue, type Priority } from "./job-queue.ts"
@@ -53,6 +59,7 @@ export type JobParts = {
   /** Absent where releases cannot run in a throwaway environment. */
   readonly explorer?: Explorer | undefined
   readonly dataJobRunner?: DataJobRunner | undefined
+  readonly protectionRunner?: ProtectionRunner | undefined
   readonly runningRegions?: (() => Promise<readonly RunningRegion[]>) | undefined
   /** Absent: nothing is logged. */
   readonly log?: Log | undefined
@@ -88,7 +95,7 @@ const maxSource = 1024 ** 3
 /** All jobs but tasks: each has one outcome under its name, and runs confined with its log on disk. */
 export class Jobs {
   readonly explorations: Explorations
-  readonly #data: DataJobs
+  readonly data: DataJobs
   readonly #parts: JobParts
   readonly #built: Built
   readonly #ended: () => void
@@ -111,7 +118,7 @@ export class Jobs {
     this.#records = new JobRecords(parts.dir, "jobs")
     this.#queue = new JobQueue(parts.jobSlots)
     this.explorations = new Explorations(parts.dir, parts.explorer)
-    this.#data = new DataJobs(parts, this.explorations)
+    this.data = new DataJobs(parts, this.explorations)
     this.#built = built
     this.#ended = ended
     this.#packages = new PackageCache(join(parts.dir, "packages"), parts.artifacts)
@@ -130,7 +137,7 @@ export class Jobs {
   ): Promise<Jobs> {
     const jobs = new Jobs(parts, built, ended)
     await jobs.#records.load()
-    await jobs.#data.open()
+    await jobs.data.open()
     await mkdir(join(parts.dir, "sources"), { recursive: true })
     await mkdir(join(parts.dir, "packages"), { recursive: true, mode: 0o700 })
     await forgetOldSources(join(parts.dir, "sources"), parts.clock.now())
@@ -154,10 +161,14 @@ export class Jobs {
     return [...ended, ...active]
   }
 
+  get hasDataJob(): boolean {
+    return [...this.#active.values()].some(({ spec }) => isDataJob(spec))
+  }
+
   /** Kills the jobs without giving them an outcome. The next agent removes any workspace that is left. */
   async stop(): Promise<void> {
     this.#stop.abort()
-    this.#data.close()
+    this.data.close()
     const timer = new AbortController()
     const cleaned = this.#queue.drain().then(() => discard(this.#work).catch(() => undefined))
     await Promise.race([cleaned, this.#parts.clock.sleep(stopTimeoutMs, timer.signal)])
@@ -322,7 +333,7 @@ export class Jobs {
     try {
       const report = (text: string): void => log.write(Buffer.from(`immunity: ${text}\n`))
       if (spec.kind === "explore") return await this.explorations.run(app, spec, { report, mask, signal })
-      if (isDataJob(spec)) return await this.#data.run(app, spec, report, signal)
+      if (isDataJob(spec)) return await this.data.run(app, spec, report, signal)
       await createJobFolder(workspace)
       if ("browser" in spec) {
         const { sandbox, path } = this.#parts

@@ -21,7 +21,7 @@ const queryTimeoutMs = 180_000
 export function queries(
   context: AgentContext,
   monitor: InstanceMonitor,
-): Pick<Agent, "observe" | "counters" | "news" | "log" | "explorationFile"> {
+): Pick<Agent, "observe" | "counters" | "news" | "log" | "explorationFile" | "checkProtection"> {
   const { compute, state, changeSignal, groups, tasks, secrets, router, governor } = context
   const changes = new Changes()
   const reports = batched(context, (_, limit) => observe(context, monitor, limit))
@@ -37,6 +37,12 @@ export function queries(
     explorationFile: async (app, job, name) => ({
       base64: await context.jobs.explorations.read(app, job, name),
     }),
+    async checkProtection(app, check, signal) {
+      // A trial would get the artifact first, so its absence is no gap.
+      if (context.protectionRunner && (await context.transfer?.has(check.instance.digest)) === false)
+        throw new Error("this server does not have the artifact of the serving release")
+      return context.protectionChecks.run(app, check, AbortSignal.any([signal, context.shutdown]))
+    },
     async log(of, from, limit, signal) {
       await governor.admitQuery()
       signal.throwIfAborted()

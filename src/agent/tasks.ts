@@ -94,6 +94,13 @@ export class Tasks {
     return this.#records.get(id) !== undefined
   }
 
+  /** Scheduled commands have a series, and one-off commands a session. */
+  get hasReleaseCommand(): boolean {
+    return this.#records
+      .list()
+      .some(({ state, series, output }) => state === "running" && !series && output !== "session")
+  }
+
   /** The log that any reader may see under this id; a one-off command has none. */
   readableLog(id: string): string | undefined {
     const output = this.#records.get(id)?.output

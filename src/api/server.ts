@@ -25,6 +25,7 @@ import { measurementRoute } from "./routes/measurements.ts"
 import { metricsCheckRoute } from "./routes/metrics-check.ts"
 import { mineMetricsRoute } from "./routes/mine-metrics.ts"
 import { pageRoutes } from "./routes/pages.ts"
+import { protectionCheckRoute } from "./routes/protection-check.ts"
 import { pushedImageRoute } from "./routes/pushed-images.ts"
 import { readRoutes } from "./routes/reads.ts"
 import { recordRoute } from "./routes/record.ts"
@@ -117,6 +118,7 @@ export async function createApi(parts: ApiParts): Promise<FastifyInstance> {
   killSwitchRoutes(api, parts)
   measurementRoute(api, parts)
   metricsCheckRoute(api, parts)
+  protectionCheckRoute(api, parts)
   mineMetricsRoute(api, parts)
   eventRoutes(api, parts)
   api.route({ ...routeOf(reads.openapi), handler: async () => api.swagger() })

@@ -1,6 +1,7 @@
 import { runningAnalysis } from "../core/external/analyses.ts"
 import { lockedAnalysis } from "../core/external/rollback.ts"
 import type { Instant } from "../core/model/time.ts"
+import { askedProtection } from "../core/operations/check-protection.ts"
 import { activeRuns } from "../core/operations/runs.ts"
 import type { Application } from "../core/state/application.ts"
 import { stableIn } from "../core/state/places.ts"
@@ -13,6 +14,7 @@ export type Activity = {
   readonly version: number
   /** Work is in progress that is not waiting for an operator. */
   readonly underWay: boolean
+  readonly asksForProtection: boolean
   /** When its newest commit was found; undefined: there is none. */
   readonly foundAt: Instant | undefined
 }
@@ -20,6 +22,7 @@ export type Activity = {
 export const activityAt = (version: number, state: Application): Activity => ({
   version,
   underWay: isUnderWay(state),
+  asksForProtection: askedProtection(state) !== undefined,
   foundAt: state.commits.at(-1)?.foundAt,
 })
 

@@ -1,7 +1,9 @@
 import type { Condition } from "../core/conditions/condition.ts"
 import type { AppName, RegionName } from "../core/model/ids.ts"
+import type { Duration } from "../core/model/time.ts"
 import type { Application, Source } from "../core/state/application.ts"
 import type { Command } from "../core/state/input.ts"
+import { KeyedQueue } from "../lib/serial-queue.ts"
 import type { QueuedCommand } from "../ports/command-queue.ts"
 import type { StoredEvent } from "../ports/journal.ts"
 import { type Traffic, UserErrors } from "./analysis/user-errors.ts"
@@ -24,6 +26,7 @@ import { replay } from "./journal/replay.ts"
 import { StateCache } from "./journal/state-cache.ts"
 import { keepRunning } from "./keep-running.ts"
 import { ApplicationLoop, type Shared } from "./loop.ts"
+import type { Protection } from "./protection-checker.ts"
 import { RollbackBudget } from "./rollback-budget.ts"
 import { Semaphore } from "./semaphore.ts"
 import { slewedClock } from "./slewed-clock.ts"
@@ -41,6 +44,10 @@ export interface Engine {
   cluster(app: AppName): ClusterView | undefined
   /** Everything that currently delays or harms an application, apart from its journal. */
   conditions(app: AppName): readonly Condition[]
+  /** The latest checks of whether its migrations are protected. */
+  protection(app: AppName): Protection
+  /** Repeats those checks, and waits for them for at most `patience`. */
+  checkProtection(app: AppName, patience: Duration): Promise<void>
   /** Live requests by region, as far as this control plane has counted them. */
   traffic(app: AppName): ReadonlyMap<RegionName, Traffic>
   /** Whether another control plane holds the application. */
@@ -88,6 +95,7 @@ export function createEngine(given: Dependencies): Engine {
     idleTurns: new Semaphore(maxIdleTurns),
     rounds: new CoalescedTimer(parts.clock, parts.pace.idle, stopping.signal),
     repositoryPolls: new Semaphore(maxRepositoryPolls),
+    protectionChecks: new KeyedQueue(),
     idleInterval: () => Math.max(parts.pace.push, leases.held * idleSpacingMs),
     conditions: (app) => currentConditions(app, loops.get(app), shared, userErrors),
     onEvents,
@@ -172,6 +180,12 @@ export function createEngine(given: Dependencies): Engine {
     version: (app) => loops.get(app)?.ledger.version ?? 0,
     cluster: (app) => loops.get(app)?.cluster,
     conditions: shared.conditions,
+    protection(app) {
+      const loop = loops.get(app)
+      const obstacle = loop?.follows ? "another control plane manages this application" : undefined
+      return loop?.protection?.protection ?? { records: new Map(), obstacle }
+    },
+    checkProtection: async (app, patience) => loops.get(app)?.protection?.checkNow(patience),
     traffic: (app) => userErrors.traffic(app),
     follows: (app) => loops.get(app)?.follows ?? false,
     defaultBranch: (url) =>

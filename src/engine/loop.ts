@@ -9,6 +9,7 @@ import type { Application } from "../core/state/application.ts"
 import type { Effect, MeasureSpec } from "../core/state/effects.ts"
 import type { Command } from "../core/state/input.ts"
 import { wanted } from "../core/wanted.ts"
+import type { KeyedQueue } from "../lib/serial-queue.ts"
 import type { StoredEvent } from "../ports/journal.ts"
 import type { Snapshot } from "../ports/snapshots.ts"
 import { type Activity, activityAt } from "./activity.ts"
@@ -29,6 +30,7 @@ import { HookCaller } from "./hook-caller.ts"
 import type { SnapshotKeeper } from "./journal/keep-snapshots.ts"
 import { killSwitchSet, Ledger } from "./journal/ledger.ts"
 import type { CacheSlot, StateCache } from "./journal/state-cache.ts"
+import { ProtectionChecker } from "./protection-checker.ts"
 import { CommandChannel, Suspended } from "./reconciler/command-channel.ts"
 import { overtake } from "./reconciler/overtake.ts"
 import { Reconciler } from "./reconciler/reconciler.ts"
@@ -55,6 +57,8 @@ export type Shared = {
   readonly rounds: CoalescedTimer
   /** Limits concurrent repository polls. */
   readonly repositoryPolls: Semaphore
+  /** Lets each server check the protection of one application at a time. */
+  readonly protectionChecks: KeyedQueue
   /** The interval between an idle application's turns if no change is reported. */
   readonly idleInterval: () => Duration
   /** All current conditions of an application, including those that its loop does not record. */
@@ -84,6 +88,8 @@ export class ApplicationLoop implements Holding {
   #measures: readonly MeasureSpec[] = []
   #isMeasuring = false
   #watcher: Watcher | undefined
+  /** Undefined unless the application asks for copies. */
+  #protection: ProtectionChecker | undefined
   #alerts = new AlertReviewer()
   #refusedForCapacity: ReadonlyMap<InstanceId, string> = new Map()
   /** The effects of the last state, reused while it is the same. */
@@ -135,6 +141,10 @@ export class ApplicationLoop implements Holding {
   /** Unlike `cluster`, this does not unpack the view of an idle application. */
   get isClusterUneventful(): boolean {
     return this.#isClusterUneventful
+  }
+
+  get protection(): ProtectionChecker | undefined {
+    return this.#protection
   }
 
   /** Called when the lease is held and all stored events are known. */
@@ -213,6 +223,8 @@ export class ApplicationLoop implements Holding {
   async #work(epoch: number, until: AbortSignal): Promise<void> {
     await this.#awaitReadableJournal(until)
     if (!until.aborted) await Promise.all([this.#turns(epoch, until), this.#reader.read(until)])
+    this.#protection?.stop()
+    this.#protection = undefined
     // The conditions end with the term: another control plane does the work now.
     this.conditions.forget()
     this.#measures = []
@@ -277,7 +289,8 @@ export class ApplicationLoop implements Holding {
         reconciler.rest()
       }
       this.#shared.setActive(app, acted || isActive)
-      const wakeAt = Math.min(...[this.#wakeAt, this.#alerts.wakeAt].filter((at) => at !== undefined))
+      const times = [this.#wakeAt, this.#alerts.wakeAt, this.#protection?.wakeAt]
+      const wakeAt = Math.min(...times.filter((at) => at !== undefined))
       const result = { isFirst, acted, isActive, took: clock.mono() - began, failures, wakeAt }
       const { duration, mayBeLate } = pauseAfter(result, app, pace, this.#shared.idleInterval(), clock)
       await (mayBeLate ? this.#shared.rounds : clock).sleep(duration, this.#poke.signal)
@@ -318,6 +331,7 @@ export class ApplicationLoop implements Holding {
     if (this.#measures.length > 0 || runningAnalysis(state)) void this.#measure(until)
     this.#watcher ??= Watcher.of(this.ledger, this.conditions, this.#parts)
     this.#watcher?.observe(state, cluster, until)
+    this.#observeProtection()
     if (killed()) return false
     this.conditions.set({ kind: "disk-full" }, this.#parts.diskProblem())
     this.#hooks.call(effects, until)
@@ -330,6 +344,22 @@ export class ApplicationLoop implements Holding {
     this.#adoptFailures(channel.failures)
     if (!acted && !this.isActive) reconciler.prune(this.ledger.state, cluster, until)
     return acted
+  }
+
+  #observeProtection(): void {
+    if (this.#currentActivity().asksForProtection) {
+      this.#protection ??= new ProtectionChecker({
+        ...{ parts: this.#parts, ledger: this.ledger, conditions: this.conditions },
+        queue: this.#shared.protectionChecks,
+        cluster: () => this.cluster,
+        poke: () => this.poke(),
+      })
+      this.#protection.observe()
+    } else if (this.#protection) {
+      this.#protection.stop()
+      this.#protection = undefined
+      this.conditions.clearWhere(({ kind }) => kind === "protection-missing")
+    }
   }
 
   /** Sends the routes of decisions since the last turn. The first turn of a term must observe before it acts. */

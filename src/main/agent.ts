@@ -135,7 +135,7 @@ function throwawayUsers({
   dir,
   compute,
   jobPriority = "low",
-}: AgentOptions): Pick<RunAgent, "explorer" | "dataJobRunner"> {
+}: AgentOptions): Pick<RunAgent, "explorer" | "dataJobRunner" | "protectionRunner"> {
   if (compute.kind !== "process" && compute.kind !== "docker") return {}
   const access = async (): Promise<ServerAccess> => ({
     artifactsIn: resolve(dir),
@@ -151,6 +151,10 @@ function throwawayUsers({
     async dataJobRunner(job, context) {
       const { runDataJob } = await import("../installation/databases/run-data-job.ts")
       return runDataJob(job, { ...context, ...(await access()) })
+    },
+    async protectionRunner(check, context) {
+      const { checkProtection } = await import("../installation/databases/check-protection.ts")
+      return checkProtection(check, { ...context, ...(await access()) })
     },
   }
 }

@@ -10,11 +10,13 @@ import type {
   ReleaseId,
   ServerName,
 } from "../core/model/ids.ts"
+import type { ProtectionReport } from "../core/model/protection.ts"
 import type { SessionRequest, SessionResponse } from "../core/model/session.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { GroupSpec, InstanceSpec, JobSpec, RouteSpec } from "../core/state/effects.ts"
 import type { Difference, Exit } from "../core/state/events.ts"
 import type { GroupFacts, InstanceFacts, JobOutcome } from "../core/state/input.ts"
+import type { ProtectionCheck } from "../core/state/protection.ts"
 import type { RouterCounters } from "./counters.ts"
 import type { Applied, Fence, Released, RouterFiles, RouterState } from "./router.ts"
 
@@ -175,6 +177,8 @@ export interface Agent extends RouterFiles {
     name: string,
     signal: AbortSignal,
   ): Promise<{ readonly base64?: string | undefined }>
+  /** Finds what would leave a region's next migration unprotected. It changes nothing. */
+  checkProtection?(app: AppName, check: ProtectionCheck, signal: AbortSignal): Promise<ProtectionReport>
   /** The log of a job or an instance from a byte on. `next` is the next byte; `ended`: no more will come. */
   log(
     of: { readonly job: JobId } | { readonly instance: InstanceId },

@@ -1,7 +1,7 @@
 // Connects the `Agent` port with the method table, in both directions.
 import type { Agent } from "../ports/agent.ts"
 import { type AgentMethod, type AgentMethodName, agentMethods } from "./agent.ts"
-import { RpcError } from "./errors.ts"
+import { RemoteError, RpcError } from "./errors.ts"
 import { adaptedClient, bindAdaptedMethods } from "./legacy/agent-methods.ts"
 import { isRecord } from "./readers.ts"
 import { type BoundMethod, type Connection, call, type Method } from "./rpc.ts"
@@ -35,7 +35,16 @@ export function agentClient(
   })
   // The type of the table guarantees an entry with matching readers for each of these methods.
   const client: Required<Pick<Agent, AgentMethodName>> = Object.fromEntries(entries)
-  return { server, ...client, ...adaptedClient(connection, sessions) }
+  return {
+    server,
+    ...client,
+    checkProtection: (...values) =>
+      client.checkProtection(...values).catch((error: unknown) => {
+        if (error instanceof RemoteError && error.code === "unknown-method") return { kind: "unsupported" }
+        throw error
+      }),
+    ...adaptedClient(connection, sessions),
+  }
 }
 
 export function bindAgent(agent: Agent): readonly BoundMethod[] {

@@ -169,6 +169,40 @@ const dataJob = {
   instance: Type.Object({ ...Instance.properties, id }, only),
 }
 
+export const ProtectionCheck = Type.Object({
+  instance: Instance,
+  maxSize: whole,
+  command: Type.Optional(Type.Object({ digest, run: Run, timeout: whole }, only)),
+  saves: Type.Optional(Type.Boolean()),
+})
+
+const names = Type.Array(Type.String())
+const DatabaseScope = Type.Object({
+  engine: Type.Enum(["sqlite", "postgresql"]),
+  name: text,
+  location: Type.Optional(
+    Type.Object({
+      variable: text,
+      server: text,
+      serverId: text,
+      database: text,
+      schemas: names,
+      otherSchemas: names,
+    }),
+  ),
+})
+
+export const ProtectionReport = Type.Union([
+  Type.Object({
+    kind: Type.Literal("checked"),
+    gaps: Type.Array(Type.Object({ lacks: Type.Enum(["copy", "trial", "restore"]), because: Type.String() })),
+    databases: Type.Array(DatabaseScope),
+    isUnreachable: Type.Boolean(),
+    hasRun: Type.Boolean(),
+  }),
+  Type.Object({ kind: Type.Literal("postponed") }),
+])
+
 const snapshotSettings = {
   origin: Type.Object(
     { before: Type.Enum(["migration", "restore"]), rollout: whole, release: Type.Optional(release) },

@@ -113,6 +113,12 @@ export const agentMethods: AgentMethods = {
     response: checked(Type.Object({ base64: Type.Optional(Type.String()) })),
     kind: "query",
   },
+  checkProtection: {
+    endpoint: "POST /v1/check-protection",
+    parameters: [app, ["check", checked(schemas.ProtectionCheck)]],
+    response: checked(schemas.ProtectionReport),
+    kind: "query",
+  },
   exportCertificates: {
     endpoint: "GET /v1/certificates",
     parameters: [],

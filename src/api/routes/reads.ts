@@ -30,6 +30,7 @@ import { stateWithRollout } from "../past-state.ts"
 import { maySee } from "../private-reading.ts"
 import { appSummary, appView } from "../views/app-view.ts"
 import { configurationView } from "../views/configuration-view.ts"
+import { protectionViews } from "../views/protection-view.ts"
 import { rollbackPlan } from "../views/rollback-plan.ts"
 import { entryOf, rolloutView } from "../views/rollout-view.ts"
 import { snapshotsView } from "../views/snapshots.ts"
@@ -218,8 +219,14 @@ export function presentState(parts: ApiParts, app: string): Application {
 
 export function readApp(parts: ApiParts, app: string): AppView {
   const { engine, clock } = parts
-  const view = appView(stateOf(parts, app), engine.version(app), engine.conditions(app), clock.now())
-  return { ...view, warnings: [...warningsIn(engine.cluster(app))] }
+  const state = stateOf(parts, app)
+  const view = appView(state, engine.version(app), engine.conditions(app), clock.now())
+  const protection = protectionViews(state, engine.protection(app), clock.now())
+  return {
+    ...view,
+    warnings: [...warningsIn(engine.cluster(app))],
+    ...(protection.length > 0 && { protection }),
+  }
 }
 
 /** A rollout's view and its sources. `state` is the last one that contains the rollout. */

@@ -39,6 +39,8 @@ export type Subject =
   | ({ readonly kind: "instance-unhealthy"; readonly unresponsive?: true | undefined } & OfInstance)
   | { readonly kind: "drain-failed"; readonly instance: InstanceId }
   | { readonly kind: "stop-failed"; readonly target: InstanceId | GroupId | JobId }
+  // Data. `entries` would accept its gaps; there are none while an earlier gap has not been checked again.
+  | { readonly kind: "protection-missing"; readonly region: RegionName; readonly entries: readonly string[] }
   // Analysis
   | { readonly kind: "analysis-slowed" }
   | { readonly kind: "counters-unreadable" }
@@ -130,6 +132,8 @@ export function labelOf(subject: Subject): string {
       return `release ${subject.instance}`
     case "stop-failed":
       return `stop ${subject.target}`
+    case "protection-missing":
+      return `protection ${subject.region}`
     case "analysis-slowed":
       return "pace"
     case "counters-unreadable":

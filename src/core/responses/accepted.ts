@@ -2,6 +2,7 @@ import { explorationRules } from "../model/exploration.ts"
 import type { Change } from "../model/finding.ts"
 import { resourceNames } from "../model/history.ts"
 import { migrationRules, untriedEntry } from "../model/migration-trial.ts"
+import { withoutEntries } from "../model/protection.ts"
 import type { Rule } from "../model/rule.ts"
 import { signalNames, signalTable } from "../model/signal-table.ts"
 import { endpointOf } from "./endpoint-name.ts"
@@ -110,7 +111,9 @@ const [perEndpoint, others] = [namesOf(true), namesOf(false)]
 
 const ofExploration = `explore (${Object.keys(explorationRules).join("|")}) /\\S{0,300}`
 
-const ofMigration = `migration (${migrationRules.join("|")})( .{1,300})?|${untriedEntry}`
+const ofProtection = `(${Object.values(withoutEntries).join("|")})( \\S{1,60})?`
+
+const ofMigration = `migration (${migrationRules.join("|")})( .{1,300})?|${untriedEntry}|${ofProtection}`
 
 export const isMigrationEntry = (entry: string): boolean => new RegExp(`^(${ofMigration})$`).test(entry)
 

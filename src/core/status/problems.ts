@@ -94,6 +94,7 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
     case "certificate-missing":
     case "certificate-expiring":
     case "sticky-address-shared":
+    case "protection-missing":
     case "job-queued":
     case "instance-starting":
     case "analysis-slowed":

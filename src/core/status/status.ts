@@ -13,6 +13,7 @@ import * as idle from "./idle.ts"
 import { notesOn } from "./notes.ts"
 import { failingProbes, outage } from "./outage.ts"
 import * as problems from "./problems.ts"
+import { missingProtection } from "./protection.ts"
 import * as restrictions from "./restrictions.ts"
 import * as rollouts from "./rollouts.ts"
 import { failedSchedules } from "./schedules.ts"
@@ -82,6 +83,7 @@ const ranking: readonly Rule[] = [
   idle.externalAnalysis,
   named("Withdrawn", "wait", idle.withdrawnInProduction),
   named("Unused region", "wait", idle.unusedRegion),
+  named("Unprotected", "wait", missingProtection, "symptom"),
   named("Live", "ok", idle.awaitingUse),
   named("Healthy", "ok", idle.healthy),
   named("No release", "none", idle.noRelease),

@@ -19,6 +19,7 @@ import type { Diagnosis } from "./diagnosis.ts"
 import { instanceFindings } from "./instances.ts"
 import { isolationFinding } from "./isolation.ts"
 import { type PreflightOptions, preflight } from "./preflight.ts"
+import { protectionFindings } from "./protection.ts"
 import { units } from "./units.ts"
 import { controlPlaneVersion, ownVersion, versionsOnServer } from "./versions.ts"
 
@@ -281,7 +282,11 @@ async function server(given: string | undefined): Promise<readonly Diagnosis[]> 
       controlPlaneVersion(health.version),
       ...(health.publiclyReadable ? [publiclyReadable] : []),
       ...servers.flatMap(machine),
-      ...ofApps.flat(),
+      ...ofApps.flatMap(({ findings }) => findings),
+      ...(await protectionFindings(
+        client,
+        ofApps.flatMap(({ view }) => view ?? []),
+      )),
     ]
   } catch (error) {
     return [
@@ -295,17 +300,20 @@ async function server(given: string | undefined): Promise<readonly Diagnosis[]> 
   }
 }
 
-async function application(client: Client, app: string): Promise<readonly Diagnosis[]> {
+async function application(
+  client: Client,
+  app: string,
+): Promise<{ readonly view?: AppView; readonly findings: readonly Diagnosis[] }> {
   try {
-    const { problems } = await client.get<AppView>(`/v1/apps/${app}`)
-    return problems.map(({ part, problem }) => ({
-      about: app,
-      state: "problem",
-      says: `${part}: ${problem}`,
-    }))
+    const view = await client.get<AppView>(`/v1/apps/${app}`)
+    const findings = view.problems
+      // It is checked again, and reported with its advice.
+      .filter(({ kind }) => kind !== "protection-missing")
+      .map(({ part, problem }): Diagnosis => ({ about: app, state: "problem", says: `${part}: ${problem}` }))
+    return { view, findings }
   } catch (error) {
-    // The webhook was removed since it was listed.
-    if (error instanceof Stop && error.code === exit.usage) return []
-    return [{ about: app, state: "unknown", says: errorText(error) }]
+    // The application was removed since it was listed.
+    if (error instanceof Stop && error.code === exit.usage) return { findings: [] }
+    return { findings: [{ about: app, state: "unknown", says: errorText(error) }] }
   }
 }

@@ -3,7 +3,7 @@ import { maxima } from "../../../core/model/maxima.ts"
 import { type Definition, define } from "../definition.ts"
 import { Name, Reason, strict, Yaml } from "../fields.ts"
 import { MinedView } from "../record-view.ts"
-import { InvitationView, KillSwitchView, MetricsCheckView } from "../views.ts"
+import { InvitationView, KillSwitchView, MetricsCheckView, ProtectionView } from "../views.ts"
 
 const onServer = (verb: string, summary: string, consequences: Definition["consequences"]) =>
   define({
@@ -60,6 +60,14 @@ export const systemCommands = {
     /** `yaml`: an immunity.yaml that is not committed yet; by default that of the newest commit. */
     body: Type.Object({ yaml: Type.Optional(Yaml) }, strict),
     response: MetricsCheckView,
+  }),
+  "check-protection": define({
+    method: "post",
+    role: "release",
+    path: "/v1/apps/{app}/protection/check",
+    summary: "Check again whether migrations can be tried, and snapshots taken and restored",
+    body: Type.Object({}, strict),
+    response: Type.Array(ProtectionView),
   }),
   "mine-metrics": define({
     method: "post",

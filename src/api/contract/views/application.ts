@@ -18,6 +18,15 @@ export const LockView = Type.Object({
 })
 export type LockView = Static<typeof LockView>
 
+/** Whether a region's next migration can be tried, preceded by a snapshot, and undone with it. */
+export const ProtectionView = Type.Object({
+  region: Type.String(),
+  state: Type.Enum(["passed", "accepted", "missing", "unchecked"]),
+  sentence: Type.String(),
+  action: maybe(Type.String()),
+})
+export type ProtectionView = Static<typeof ProtectionView>
+
 /** One region in the picture of the pipeline. */
 export const StageView = Type.Object({
   region: Type.String(),
@@ -99,6 +108,8 @@ export const AppView = Type.Object({
   ),
   /** Conditions that do not stop instances, each with its fix. */
   warnings: Type.Optional(Type.Array(Type.String())),
+  /** Absent without `release.copy`. */
+  protection: Type.Optional(Type.Array(ProtectionView)),
   /** The consequences of a removal, one sentence each, and why a removal is not possible now. */
   removal: Type.Object({ consequences: Type.Array(Type.String()), refused: maybe(Type.String()) }),
   /** Set once removal is requested. After it finishes, only the history remains. */

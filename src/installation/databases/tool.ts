@@ -10,7 +10,7 @@ export type ToolOptions = {
   readonly signal: AbortSignal
 }
 
-/** `done` rejects with the first line of its errors. Later lines may quote rows. */
+/** `done` rejects with its first error. Later lines may quote rows. */
 export type Tool = {
   readonly child: ChildProcessByStdio<Writable, Readable, Readable>
   readonly done: Promise<void>
@@ -34,7 +34,10 @@ export function startTool(argv: readonly string[], { env = {}, isUrgent, signal 
     child.on("error", (error) => signal.aborted || reject(error))
     child.on("close", (code, killedBy) => {
       const lines = errors.split("\n")
-      const line = lines.find((one) => /\berror:/i.test(one)) ?? lines[0]
+      const first = lines.find((one) => /\berror:/i.test(one)) ?? lines[0]
+      // When it reads a table, pg_dump names the cause in a line of its own.
+      const cause = /^pg_dump: \w+: Error message from server: (.*)/m.exec(errors)?.[1]
+      const line = (cause === undefined ? first : `${first} ${cause}`)?.replaceAll("ERROR:  ", "")
       if (code === 0) resolve()
       else
         reject(

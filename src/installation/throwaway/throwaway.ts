@@ -161,7 +161,8 @@ class Environment {
         ? namespaces.missing
         : `it needs ${title}, but ${programs[0]} is not installed; install the package ${name}`
     const { engine } = this.#options
-    if (engine === undefined) throw new ThrowawayUnavailable(`${missing}, or Docker or Podman`)
+    if (engine === undefined)
+      throw new ThrowawayUnavailable(PATH === undefined ? `${missing}, or Docker or Podman` : missing)
     const sidecars = await this.#sidecars(engine)
     await sidecars
       .start({ image, user: "65534:65534", command: ["sh", "-c", script], mounts: [this.#sharedMount] })

@@ -3,12 +3,7 @@ import type { Snapshot } from "../model/migration-trial.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application } from "../state/application.ts"
 import { isReplacingData } from "../state/data-jobs.ts"
-import type {
-  KeptSnapshot,
-  MigrationTrialEvent,
-  SnapshotRestore,
-  SnapshotRestoreEvent,
-} from "../state/migration-trial.ts"
+import type { MigrationTrialEvent, SnapshotRestore, SnapshotRestoreEvent } from "../state/migration-trial.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { inPool, inRegion, inRelease } from "./update.ts"
 
@@ -96,7 +91,7 @@ function restoreEnded(
     }),
   )
   const listed = withSnapshots(ended, job.server, snapshots)
-  return hasWritten ? withoutMigrationsSince(listed, snapshot) : listed
+  return hasWritten ? withoutMigrationsSince(listed, restore) : listed
 }
 
 function withSnapshots(
@@ -110,7 +105,8 @@ function withSnapshots(
 }
 
 /** The restored data lacks these migrations, so their release commands must be tried and run again. */
-function withoutMigrationsSince(app: Application, { region, rollout: first }: KeptSnapshot): Application {
+function withoutMigrationsSince(app: Application, { snapshot, reason }: SnapshotRestore): Application {
+  const { region, rollout: first } = snapshot
   const undone = Object.values(app.rollouts).filter((one) => one.number >= first && one.region === region)
   const unmigrated = undone.reduce(
     (state, { release }) =>
@@ -122,9 +118,14 @@ function withoutMigrationsSince(app: Application, { region, rollout: first }: Ke
   )
   return app.regions.reduce(
     (state, { active = 0 }) =>
-      inPool(state, active, (rollout) =>
-        rollout.phase.name === "queued" ? { ...rollout, migrationTrial: undefined } : rollout,
-      ),
+      inPool(state, active, (rollout) => {
+        if (rollout.purpose !== "deploy" || rollout.phase.name !== "queued") return rollout
+        const { migrationTrial, discardedTrials = [] } = rollout
+        // Release 0.3.0, whose restores have no reason, did not keep them.
+        const kept = migrationTrial &&
+          reason !== undefined && { discardedTrials: [...discardedTrials, migrationTrial] }
+        return { ...rollout, ...kept, migrationTrial: undefined }
+      }),
     unmigrated,
   )
 }

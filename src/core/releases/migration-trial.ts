@@ -11,6 +11,7 @@ import type { Application } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { isIrreversible } from "./data-barrier.ts"
 import { acceptedChanges } from "./intended-changes.ts"
+import { unrefutedFindings } from "./unrefuted-findings.ts"
 
 /** A finding counts as accepted if the release declares that kind of change. */
 export function migrationFindings(
@@ -19,14 +20,23 @@ export function migrationFindings(
 ): readonly (MigrationFinding & { readonly isAccepted: boolean })[] {
   const result = rollout.migrationTrial?.result
   if (!result) return []
-  const [accepted, declared] = [acceptedChanges(app, rollout), declaredRules(app, rollout)]
   const found = result.kind === "tried" ? result.findings : []
-  const missing = accepted.includes(untriedEntry) ? [] : missingSnapshot(result, rollout.snapshot?.failure)
-  return [...found, ...missing].map((finding) => ({
+  const earlier = unrefutedFindings(app, rollout)
+    .filter((one) => !isAcceptedIn(app, one.foundIn, one) && !found.some(({ entry }) => entry === one.entry))
+    .map(({ foundIn, ...finding }) => ({
+      ...finding,
+      because: `was not fully tried, and in rollout ${foundIn.number} it ${finding.because}`,
+    }))
+  const isWaived = acceptedChanges(app, rollout).includes(untriedEntry)
+  const unchecked = isWaived ? [] : [...earlier, ...missingSnapshot(result, rollout.snapshot?.failure)]
+  return [...found, ...unchecked].map((finding) => ({
     ...finding,
-    isAccepted: accepted.includes(finding.entry) || declared.includes(finding.rule),
+    isAccepted: isAcceptedIn(app, rollout, finding),
   }))
 }
+
+const isAcceptedIn = (app: Application, rollout: Rollout, { entry, rule }: MigrationFinding): boolean =>
+  acceptedChanges(app, rollout).includes(entry) || declaredRules(app, rollout).includes(rule)
 
 /** Only a migration that was fully tried, and that destroys nothing, may run without a snapshot. */
 function missingSnapshot(
@@ -89,6 +99,10 @@ const remedies: Readonly<Record<MigrationRule, string>> = {
 export function migrationAdvice(app: Application, rollout: Rollout): string {
   const open = migrationFindings(app, rollout).filter(({ isAccepted }) => !isAccepted)
   const entries = [...new Set(open.map(({ entry }) => shellQuoted(entry)))].join(" ")
-  const steps = [...new Set(open.map(({ rule }) => remedies[rule]))].join(" ")
+  const isEarlier = unrefutedFindings(app, rollout).some(({ entry }) =>
+    open.some((one) => one.entry === entry),
+  )
+  const retry = isEarlier ? ["If this commit has the fix, halt and retry the rollout to try it again."] : []
+  const steps = [...new Set(open.map(({ rule }) => remedies[rule])), ...retry].join(" ")
   return `The data in ${rollout.region} is unchanged. ${steps} If this is intended, run: immunity responses accept ${app.app}#${rollout.number} ${entries} --reason WHY`
 }

@@ -25,6 +25,8 @@ type Deployment = Change & {
       })
     | undefined
   readonly migrationTrial?: MigrationTrial | undefined
+  /** Its trials from before a restore replaced the data. */
+  readonly discardedTrials?: readonly MigrationTrial[] | undefined
   readonly snapshot?: SnapshotAttempt | undefined
   /** Its remaining steps were merged into one, because the baseline was failing. */
   readonly expedited?: true | undefined

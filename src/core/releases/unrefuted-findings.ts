@@ -1,0 +1,37 @@
+import type { MigrationFinding, MigrationSummary } from "../model/migration-trial.ts"
+import type { Application } from "../state/application.ts"
+import type { Rollout } from "../state/rollout.ts"
+
+/** A finding of an earlier trial, with the rollout that had that trial. */
+export type EarlierFinding = MigrationFinding & { readonly foundIn: Rollout }
+
+type Trial = { readonly of: Rollout; readonly result: MigrationSummary }
+
+/**
+ * The findings of earlier trials in a rollout's region that its own trial could not look for, because it failed or
+ * covered less. Its commit may still have their migration, so a failed job must not be a way around a halt.
+ */
+export function unrefutedFindings(app: Application, rollout: Rollout): readonly EarlierFinding[] {
+  const builtAt = ({ release }: Rollout): number => app.releases[release]?.builtAt ?? 0
+  const includes = (later: Rollout, earlier: Rollout): boolean =>
+    later.number >= earlier.number && builtAt(later) >= builtAt(earlier)
+  const rollouts = Object.values(app.rollouts).filter(
+    (one) => one.region === rollout.region && includes(rollout, one),
+  )
+  const trials = rollouts.flatMap(trialsOf)
+  return trials.flatMap(({ of, result }, at) => {
+    const isRefuted = trials
+      .slice(at + 1)
+      .some((later) => includes(later.of, of) && (later.result.gaps.length === 0 || result.gaps.length > 0))
+    const hasRun = rollouts.some((one) => one !== rollout && includes(one, of) && one.releaseCommand?.passed)
+    return isRefuted || hasRun || result === rollout.migrationTrial?.result
+      ? []
+      : result.findings.map((finding) => ({ ...finding, foundIn: of }))
+  })
+}
+
+/** Oldest first. */
+const trialsOf = (of: Rollout): readonly Trial[] =>
+  [...(of.discardedTrials ?? []), of.migrationTrial].flatMap((trial) =>
+    trial?.result?.kind === "tried" ? { of, result: trial.result } : [],
+  )

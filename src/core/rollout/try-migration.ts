@@ -9,7 +9,7 @@ import type { ExplorationSpec } from "../model/exploration.ts"
 import { countOfNoun } from "../model/format-numbers.ts"
 import type { JobId } from "../model/ids.ts"
 import { type MigrationTrialResult, type SnapshotResult, untriedEntry } from "../model/migration-trial.ts"
-import type { Duration } from "../model/time.ts"
+import type { Duration, Instant } from "../model/time.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
 import { acceptedChanges } from "../releases/intended-changes.ts"
 import { migrationFindings } from "../releases/migration-trial.ts"
@@ -26,6 +26,8 @@ import { skipsReleaseCommand } from "./release-command.ts"
 
 /** The time for copying and comparing, besides that of the release command. */
 const copyTime: Duration = 3_600_000
+/** A configuration change may replace a leaked secret, so it waits at most five minutes for both jobs. */
+const configurationCopyTime: Duration = 150_000
 /** A rollout that could not start within this time of its snapshot takes another. */
 const maxSnapshotAge: Duration = 60_000
 
@@ -82,9 +84,15 @@ export function mayMigrate(draft: Draft, rollout: Rollout): boolean {
   if (result && snapshot?.endedAt !== undefined && at - snapshot.endedAt <= maxSnapshotAge) return true
   const server = regionPolicy(rollout).servers.find((name) => !isLeft(state, name))
   if (server === undefined) return false
+  const deadlineAfter = (time: Duration): Instant =>
+    at + (keepsCommit(state, rollout) ? configurationCopyTime : time)
   if (result) {
     const attempt = (snapshot?.attempt ?? 0) + 1
-    const job = { id: `${state.app}-snapshot-r${number}-${attempt}`, server, deadline: at + copyTime }
+    const job = {
+      id: `${state.app}-snapshot-r${number}-${attempt}`,
+      server,
+      deadline: deadlineAfter(copyTime),
+    }
     draft.conclude(
       { type: "snapshot-started", rollout: number, job, attempt },
       "the release command runs next",
@@ -93,7 +101,7 @@ export function mayMigrate(draft: Draft, rollout: Rollout): boolean {
   }
   // A restore discards the result, so the rollout may need a second trial.
   const id = `${state.app}-trial-r${number}-${at.toString(36)}`
-  const job = { id, server, deadline: at + copyTime + 2 * command.timeout }
+  const job = { id, server, deadline: deadlineAfter(copyTime + 2 * command.timeout) }
   draft.conclude(
     { type: "migration-trial-started", rollout: number, job },
     "the release command runs on a copy of the data first",

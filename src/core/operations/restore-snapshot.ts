@@ -17,11 +17,10 @@ import type { KeptSnapshot, SnapshotRestore } from "../state/migration-trial.ts"
 import { activeIn, productionRegions, stableIn } from "../state/places.ts"
 import { web } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
-import { seriesOf } from "../state/schedules.ts"
 import { endMaintenance, startMaintenance } from "./maintenance.ts"
 import { restoreWithData } from "./restore.ts"
 import { activeRuns } from "./runs.ts"
-import { runsOf, scheduledCommands, type TaskReports } from "./scheduled-commands.ts"
+import { mayRunSchedule, type TaskReports } from "./scheduled-commands.ts"
 
 const timeLimit: Duration = 6 * 3_600_000
 const checkTimeLimit: Duration = 3_600_000
@@ -161,11 +160,8 @@ export function awaitWriters(draft: Draft, reports: TaskReports): void {
   const restore = state.snapshotRestore
   const region = restore?.step === "stopping" && draft.region(restore.region)
   if (!region) return
-  const runs = scheduledCommands(state)
-    .filter((command) => command.region === region.name)
-    .flatMap((command) => runsOf(seriesOf(state.app, command), reports))
   const hasInstances = Object.values(region.instances).some((one) => mayWrite(state, restore.snapshot, one))
-  if (!hasInstances && runs.every(({ outcome }) => outcome))
+  if (!hasInstances && !mayRunSchedule(state, region, reports, draft.at))
     draft.conclude(
       { type: "writers-stopped", region: region.name },
       "no instance or scheduled command is running",
@@ -228,8 +224,12 @@ function finish(draft: Draft, restore: SnapshotRestore, region: Region): void {
   draft.conclude({ type: "writers-restarted", region: region.name }, "the restore is over")
   const { failure, restored = [] } = restore.result ?? {}
   // Users must not write to data that the serving release does not fit, or that an older version half restored.
-  const needsReview = restored.length > 0 && (failure !== undefined || releaseFor(state, restore.snapshot))
-  if (restore.endsMaintenance && !needsReview)
+  const isMismatched = commitOf(serving?.release ?? "") !== commitOf(restore.snapshot.release ?? "")
+  const needsReview = restored.length > 0 && (failure !== undefined || isMismatched)
+  // An operator may have asked for maintenance meanwhile. Release 0.3.0 began it in the operator's name.
+  const isOwn =
+    restore.endsMaintenance && (restore.reason === undefined || region.maintenance?.by === "immunity")
+  if (isOwn && !needsReview)
     endMaintenance(draft, { type: "end-maintenance", region: region.name, reason: "the restore is over" })
 }
 
@@ -244,7 +244,15 @@ export function snapshotRestoreEffects(app: Application): readonly Effect[] {
     instance: instanceSpec(release, restore.region, job, rollout.policy.run),
   }
   if (restore.step === "checking") return [{ kind: "run-job", job: { kind: "restore-check", ...common } }]
-  const origin = { before: "restore", rollout: app.nextRollout, release: release.id } as const
+  // No release is known to fit the data that a failed restore has left.
+  const isUnknown = app.regions.some(
+    ({ name, uncertainRestore }) => name === restore.region && uncertainRestore,
+  )
+  const origin = {
+    before: "restore",
+    rollout: app.nextRollout,
+    ...(!isUnknown && { release: release.id }),
+  } as const
   const keepFor = Math.max(minKeepFor, rollout.policy.releaseCommand?.copy?.keepFor ?? 0)
   return [{ kind: "run-job", job: { kind: "restore-snapshot", ...common, inPlace, origin, keepFor } }]
 }

@@ -9,7 +9,7 @@ import type { JobOutcome, TaskFacts } from "../state/input.ts"
 import { statusOf } from "../status/status.ts"
 import { wanted } from "../wanted.ts"
 import { followSchedules } from "./follow-schedules.ts"
-import { scheduleEffects, type TaskReports } from "./scheduled-commands.ts"
+import { mayRunSchedule, scheduleEffects, type TaskReports } from "./scheduled-commands.ts"
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000]
 const everyMinute: Cron = { expression: "* * * * *", zone: "UTC" }
@@ -61,6 +61,11 @@ class Agents {
   get status(): string {
     const { name, sentence } = statusOf({ app: this.world.state, conditions: [], at: this.world.now })
     return `${name}: ${sentence}`
+  }
+
+  get mayRun(): boolean {
+    const { state, now } = this.world
+    return state.regions.some((region) => mayRunSchedule(state, region, this.#reports(), now))
   }
 
   #reports(): TaskReports {
@@ -170,6 +175,48 @@ it("replaces a worker of the same name as soon as its release has traffic", () =
   world.push("b2", policyOf(everyMinute))
   world.settle()
   expect(running(world).filter((instance) => instance.startsWith("report"))).toEqual([])
+})
+
+describe("before a restore", () => {
+  /** Stops the region as a restore with an unknown outcome does. */
+  function close({ world }: Agents): void {
+    world.dispatch({ type: "start-maintenance", reason: "a restore" })
+    const uncertainRestore = {
+      snapshot: "20260101-000000",
+      failure: "",
+      undo: undefined,
+      endsMaintenance: true,
+    }
+    world.state = {
+      ...world.state,
+      regions: world.state.regions.map((one) => ({ ...one, uncertainRestore })),
+    }
+  }
+
+  it("stops and awaits a run whose command the serving release no longer has", () => {
+    const agents = new Agents(policyOf(everyMinute))
+    agents.after(minute)
+    const { schedules } = agents.world.state
+    release(agents.world, "b2", oneRegion())
+    // The world's own observations have no runs, so they would let the schedule go.
+    agents.world.state = { ...agents.world.state, schedules }
+    close(agents)
+    expect(agents.mayRun).toBe(true)
+    agents.after(0)
+    expect([agents.tasks[0]?.outcome?.kind, agents.mayRun]).toEqual(["failed", false])
+  })
+
+  it("awaits a run that was due, for as long as its request may be in transit", () => {
+    const agents = new Agents(policyOf(everyMinute))
+    agents.after(minute)
+    agents.end(passed)
+    close(agents)
+    expect(agents.mayRun).toBe(false)
+    agents.tasks = []
+    expect(agents.mayRun).toBe(true)
+    agents.after(minute)
+    expect(agents.mayRun).toBe(false)
+  })
 })
 
 describe("the journal", () => {

@@ -2,12 +2,12 @@ import { instanceSpec } from "../instances/instance-spec.ts"
 import { isLeft } from "../instances/servers.ts"
 import { isLeaving } from "../instances/traffic.ts"
 import { latestDue, nextDue } from "../model/cron.ts"
-import type { ServerName } from "../model/ids.ts"
+import type { RegionName, ServerName } from "../model/ids.ts"
 import type { SchedulePolicy } from "../model/policy.ts"
 import type { Instant } from "../model/time.ts"
 import type { Application, Region } from "../state/application.ts"
 import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
-import type { Effect } from "../state/effects.ts"
+import { type Effect, inTransit } from "../state/effects.ts"
 import type { TaskFacts } from "../state/input.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { sizeOf } from "../state/process-types.ts"
@@ -92,11 +92,16 @@ export function scheduleEffects(app: Application, reports: TaskReports, now: Ins
         .filter(({ id }) => readRunId(id))
         .flatMap((task) => stop({ ...task, server }, "the application was removed")),
     )
-  return scheduledCommands(app).flatMap((command) => {
+  const closed = app.regions.flatMap(({ name }) =>
+    isReplacingData(app, name) || mustNotWrite(app, name) ? name : [],
+  )
+  const stops = closed
+    .flatMap((name) => runsIn(app, name, reports))
+    .flatMap((run) => stop(run, "a snapshot is being restored"))
+  const others = scheduledCommands(app).flatMap((command): readonly Effect[] => {
+    if (closed.includes(command.region)) return []
     const series = seriesOf(app.app, command)
     const runs = runsOf(series, reports)
-    if (isReplacingData(app, command.region) || mustNotWrite(app, command.region))
-      return runs.flatMap((run) => stop(run, "a snapshot is being restored"))
     if (command.isOff) return runs.flatMap((run) => stop(run, `${command.name} was scaled to 0`))
     const { policy, rollout, region } = command
     const [schedule, release] = [stateOfSchedule(app, command), app.releases[rollout.release]]
@@ -115,6 +120,28 @@ export function scheduleEffects(app: Application, reports: TaskReports, now: Ins
     )
     return [{ kind: "run-job", job: { kind: "task", id, server, timeout: policy.timeout, instance, series } }]
   })
+  return [...stops, ...others]
+}
+
+/** It includes the runs of a release that no longer serves, which finish even if its successor lacks their command. */
+function runsIn(app: Application, region: RegionName, reports: TaskReports): readonly ScheduledRun[] {
+  const own = [...scheduledCommands(app), ...(app.schedules ?? [])].filter((one) => one.region === region)
+  return [...new Set(own.map((one) => seriesOf(app.app, one)))].flatMap((series) => runsOf(series, reports))
+}
+
+/** Whether a region in maintenance has a run, or may still get one that was requested before maintenance began. */
+export function mayRunSchedule(app: Application, region: Region, reports: TaskReports, at: Instant): boolean {
+  if (runsIn(app, region.name, reports).some(({ outcome }) => !outcome)) return true
+  const closedAt = region.maintenance?.at ?? 0
+  const isUnreported = (command: ScheduledCommand): boolean => {
+    const through = stateOfSchedule(app, command)?.through ?? closedAt
+    const last = runsOf(seriesOf(app.app, command), reports).at(-1)?.due ?? 0
+    return latestDue(command.policy.cron, Math.max(through, last), closedAt) !== undefined
+  }
+  return (
+    at < closedAt + inTransit &&
+    scheduledCommands(app).some((one) => one.region === region.name && isUnreported(one))
+  )
 }
 
 const stop = ({ id, server, outcome }: Omit<ScheduledRun, "due">, reason: string): readonly Effect[] =>

@@ -5,17 +5,14 @@ import { isLeft, isLost } from "../instances/servers.ts"
 import { type Configuration, changesBetween, commitOf, noConfiguration } from "../model/configuration.ts"
 import { namesDatabase } from "../model/database-scope.ts"
 import type { JobId, ReleaseId, RolloutNumber } from "../model/ids.ts"
-import type { Duration, Instant } from "../model/time.ts"
+import type { Instant } from "../model/time.ts"
 import { migrationFindings } from "../releases/migration-trial.ts"
 import type { Application } from "../state/application.ts"
 import { copyJobOf, dataJobs } from "../state/data-jobs.ts"
-import type { Effect } from "../state/effects.ts"
+import { type Effect, inTransit } from "../state/effects.ts"
 import type { JobOutcome, ServerFacts } from "../state/input.ts"
 import { keepsCommit } from "../state/places.ts"
 import { isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
-
-/** Longer than any request to an agent can be in transit. */
-const inTransit: Duration = 60_000
 
 /** Regions may share a database, so an application runs one release command at a time. */
 export function startReleaseCommand(draft: Draft, rollout: Rollout): void {

@@ -11,6 +11,7 @@ import type { JobOutcome } from "../state/input.ts"
 import type { KeptSnapshot, SnapshotRestore } from "../state/migration-trial.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { accountOf } from "../status/account.ts"
+import { locked } from "../status/restrictions.ts"
 import { describeRestore, restoreConsequences } from "../status/snapshots.ts"
 import { statusOf } from "../status/status.ts"
 
@@ -185,6 +186,38 @@ it("waits for an acceptance when the trial and the snapshot fail, and says that 
   expect(notices().at(-1)).toContain("Not checked: migration (not tried")
 })
 
+describe("a finding that nobody has accepted", () => {
+  const withGap = { ...tried("unknown"), gaps: ["only the schema was tried"] } as JobOutcome
+
+  it.each([{ kind: "failed", because: "the disk is full" } as const, withGap])(
+    "also halts a later commit whose trial ends with %j",
+    (outcome) => {
+      const { end, push, status, accept, save, live } = trying()
+      end(tried("unknown", emptied))
+      push("c3")
+      end(outcome)
+      expect(status().sentence).toContain("was not fully tried, and in rollout 2 it would empty orders.note")
+      accept(emptied.entry)
+      save()
+      expect(live()).toBe("c3")
+    },
+  )
+
+  it.each([
+    ["complete", tried("unknown", emptied), tried("compatible")],
+    ["as incomplete as its own", { ...withGap, findings: [dropped] } as JobOutcome, withGap],
+  ])("is refuted by a trial that is %s", (_, first, second) => {
+    const { end, push, save, live } = trying()
+    end(first)
+    push("c3")
+    end(second)
+    push("d4")
+    end({ kind: "failed", because: "the disk is full" })
+    save()
+    expect(live()).toBe("d4")
+  })
+})
+
 it("does not destroy data without a snapshot unless that is accepted too", () => {
   const { end, accept, status, live } = trying()
   end(tried("unknown", emptied))
@@ -241,6 +274,18 @@ it.each([
     "succeeded",
     runs,
   ])
+})
+
+it("waits five minutes at most for the copies that precede a change of DATABASE_URL", () => {
+  const { end, act, latest, world } = trying()
+  end(tried("unchanged"))
+  const changes = [{ key: "DATABASE_URL", region: undefined, value: { sealed: "new" } }]
+  act({ type: "configure", changes, reason: "leaked" })
+  for (let half = 0; half < 2; half++) {
+    world.now += 150_000
+    act({ type: "tick" }, "immunity")
+  }
+  expect([latest().number, latest().phase.name, latest().releaseCommand]).toEqual([3, "succeeded", undefined])
 })
 
 describe("the return to the previous release", () => {
@@ -386,6 +431,50 @@ describe("a restore", () => {
     expect(act({ type: "restore-snapshot", snapshot, inPlace: true, reason: "lost" })).toMatchObject({
       refused: { message: expect.stringContaining("prod uses the same database and schema") },
     })
+  })
+
+  it("does not end maintenance that an operator has asked for meanwhile", () => {
+    const { restoreInPlace, act, save, world, live } = migrated()
+    restoreInPlace()
+    act({ type: "start-maintenance", reason: "to check the data first" })
+    save({ restored: ["data/app.db"] })
+    expect([live(), world.region("prod")?.maintenance?.reason]).toEqual(["a1", "to check the data first"])
+  })
+
+  it("keeps users out if the release of the data is quarantined, as after an undo", () => {
+    const { restoreInPlace, act, end, save, world, live } = migrated()
+    restoreInPlace()
+    const snapshot = save({ restored: ["data/app.db"] })
+    act({ type: "restore-snapshot", snapshot, inPlace: true, reason: "undo" })
+    end({ kind: "passed" })
+    save({ restored: ["data/app.db"] })
+    expect([live(), world.state.snapshotRestore?.step, world.region("prod")?.maintenance?.reason]).toEqual([
+      "a1",
+      "ended",
+      "undo",
+    ])
+  })
+
+  it("with an unknown outcome is not announced as safe for the traffic", () => {
+    const { restoreInPlace, end, world } = migrated()
+    restoreInPlace()
+    end({ kind: "failed", because: "the connection ended" })
+    expect(locked({ app: world.state, conditions: [], at: world.now })?.action).toMatch(/^Review the change/)
+  })
+
+  it("does not forget the finding of a commit that is halted meanwhile", () => {
+    const { act, push, end, save, status, world } = migrated({ regions: [regionOf("sandbox", {}), prod] })
+    end(tried("unknown"))
+    const snapshot = save()
+    push("c3")
+    end(tried("unknown", emptied))
+    act({ type: "restore-snapshot", snapshot, inPlace: true, reason: "lost" })
+    end({ kind: "passed" })
+    save({ restored: ["data/app.db"] })
+    act({ type: "unlock", lock: world.state.locks[0]?.id ?? 0, reason: "reviewed", preventive: undefined })
+    push("d4")
+    end({ kind: "failed", because: "the disk is full" })
+    expect(status().sentence).toContain("would empty orders.note")
   })
 
   it("keeps users out if the earlier release does not start", () => {

@@ -30,6 +30,9 @@ import type { SignalsPolicy } from "../model/signals.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Stage } from "./rollout.ts"
 
+/** Longer than any request to an agent can be in transit. */
+export const inTransit: Duration = 60_000
+
 /** The wanted effects of a state, and when to compute them again. */
 export type Wanted = { readonly effects: readonly Effect[]; readonly wakeAt: Instant | undefined }
 

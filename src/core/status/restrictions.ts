@@ -6,6 +6,7 @@ import { addAgain } from "../operations/remove.ts"
 import { recoveryAdvice, whyBehind } from "../operations/stale-journal.ts"
 import { acceptAdvice } from "../releases/intended-changes.ts"
 import type { Application, Lock } from "../state/application.ts"
+import { mustNotWrite } from "../state/data-jobs.ts"
 import { placesOf, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
@@ -75,6 +76,7 @@ export function locked(situation: Situation): Description | undefined {
       ? acceptable(app, [{ type: "rollback", rollout: rollout.number, reason: "WHY" }], at)
       : []
   const accept = rollout && acceptAdvice(app, rollout)
+  const isStopped = app.regions.some(({ name }) => mustNotWrite(app, name))
   const first = accept ? `${accept}. Otherwise` : "Review the change, then"
   const steps = joinSentences([
     `${first} unlock with a reason: ${unlockCommand(app, lock)}`,
@@ -85,7 +87,10 @@ export function locked(situation: Situation): Description | undefined {
   ])
   return {
     sentence,
-    action: joinSentences([exposure ?? `Traffic is safe: ${inProduction(app)}`, steps]),
+    action: joinSentences([
+      exposure ?? (isStopped ? undefined : `Traffic is safe: ${inProduction(app)}`),
+      steps,
+    ]),
     // Beside a more urgent state, traffic may not be safe.
     reminder: joinSentences([sentence, exposure, steps]),
     rollout: lock.rollout,

@@ -118,6 +118,6 @@ function releaseAfterRestore(app: Application, snapshot: KeptSnapshot): readonly
   return serving === undefined || commitOf(serving) === commitOf(snapshot.release ?? "")
     ? []
     : [
-        `CAREFUL: the release that served this data cannot be started again, and ${shortCommit(serving)} may not fit it`,
+        `CAREFUL: no release that has served this data can be started again, and ${shortCommit(serving)} may not fit it, so maintenance mode stays on`,
       ]
 }

@@ -17,6 +17,7 @@ export class Cluster extends World {
     super(scenario, faults, tracing)
     if (scenario.managed) this.server.manageGroups()
     this.check = new Checks(this)
+    this.server.observer = this.check
     const parts = {
       engine: (plane: ControlPlane, life: number) => createEngine(controlPlanePorts(this, plane, life)),
       died: ({ name }: ControlPlane) => this.check.planeDied(name),

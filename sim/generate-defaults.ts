@@ -1,12 +1,7 @@
+import { dataStoryOf } from "./data-stories.ts"
 import { generateWithHistory, referenceAt } from "./generate-history.ts"
 import { Chance } from "./random.ts"
-import type { AppPlan, Nature, ReleasePlan, Scenario, ScenarioEvent } from "./scenario.ts"
-
-/** The releases after the first one, and the events that belong to them. */
-export type Story = {
-  readonly releases: readonly ReleasePlan[]
-  readonly happenings: readonly ScenarioEvent[]
-}
+import type { AppPlan, Nature, ReleasePlan, Scenario, ScenarioEvent, Story, Trait } from "./scenario.ts"
 
 /** Longer than a rollout whose windows end early. */
 const rolloutTime = 300_000
@@ -67,7 +62,9 @@ const natures: readonly Nature[] = [
 export function generateWithDefaults(seed: number): Scenario {
   const chance = new Chance(seed)
   const faulty = generateWithHistory(seed)
-  const story = chance.pick("story", Object.values(stories))(chance.pick("story nature", natures))
+  const story =
+    dataStoryOf(seed, chance) ??
+    chance.pick("story", Object.values(stories))(chance.pick("story nature", natures))
   const hangs = Array.from(
     { length: chance.chance("swarm hang", 0.25) ? chance.between("count hang", 1, 4) : 0 },
     (_, i): ScenarioEvent => ({
@@ -78,19 +75,55 @@ export function generateWithDefaults(seed: number): Scenario {
   )
   const { apps, happenings, calmFrom } = defaultWorld(
     { ...story, happenings: [...story.happenings, ...hangs, ...faulty.happenings] },
-    {
-      ...(chance.chance("singleton", 0.1) && { strategy: "recreate", size: 1 }),
-      init: {
-        migrates: chance.chance("migrates", 0.4),
-        requestsPerSecond: chance.pick("users", [0, 1.5, 20, 20]),
-      },
-    },
+    projectOf(chance, story),
   )
-  return { ...faulty, apps, happenings, calmFrom: Math.max(calmFrom, faulty.calmFrom) }
+  // An agent cannot copy the data of instances that run on a platform.
+  const managed = faulty.managed && !apps[0]?.init?.traits.includes("copies")
+  return { ...faulty, managed, apps, happenings, calmFrom: Math.max(calmFrom, faulty.calmFrom) }
+}
+
+/** A project that has what the story needs, and other traits by chance. */
+function projectOf(chance: Chance, { init }: Story): Partial<AppPlan> {
+  const has = (what: string, share: number): boolean => chance.chance(`project ${what}`, share)
+  const some = (share: number, ...traits: readonly Trait[]): readonly Trait[] =>
+    has(traits.join(), share) ? traits : []
+  if (!init && has("static", 0.1)) return { init: { traits: ["static", "builds"], requestsPerSecond: 20 } }
+  const needsHttp = init?.clientsReturnAt !== undefined || init?.traits?.includes("explores")
+  const isWorker = !needsHttp && has("worker", 0.04)
+  const own: readonly Trait[] = isWorker
+    ? ["worker"]
+    : [
+        ...some(0.7, chance.pick("project exploration", ["explores", "explores-with-database"] as const)),
+        ...some(0.2, "tests"),
+        ...some(0.3, "needs-settings"),
+      ]
+  const migrates: readonly Trait[] = has("migrates", 0.5) ? ["migrates", ...some(0.6, "copies")] : []
+  return {
+    ...(has("singleton", 0.15) && { strategy: "recreate", size: 1 }),
+    sandbox: !isWorker && has("sandbox", 0.8),
+    gate: has("gate", 0.15),
+    secondRegion: has("second region", 0.1),
+    procfile: has("processes", 0.25),
+    init: {
+      requestsPerSecond: isWorker ? 0 : chance.pick("users", [0, 1.5, 20, 20]),
+      hasSchedule: has("schedule", 0.25),
+      isPersistent: has("persistent", 0.6),
+      ...init,
+      traits: [
+        ...new Set([
+          ...(init?.traits ?? []),
+          ...migrates,
+          ...own,
+          ...some(0.85, "builds"),
+          ...some(0.1, "image"),
+        ]),
+      ],
+    },
+  }
 }
 
 /** A story without any other fault. */
-export function defaultWorld({ releases, happenings }: Story, plan: Partial<AppPlan> = {}): Scenario {
+export function defaultWorld({ releases, happenings, init }: Story, plan: Partial<AppPlan> = {}): Scenario {
   const app: AppPlan = {
     name: "papi",
     strategy: "one-at-a-time",
@@ -100,7 +133,7 @@ export function defaultWorld({ releases, happenings }: Story, plan: Partial<AppP
     secondRegion: false,
     freeze: undefined,
     history: { errorRate: 0.33 },
-    init: { migrates: false, requestsPerSecond: 20 },
+    init: { traits: [], requestsPerSecond: 20, ...init },
     releases: [{ at: 0, nature: "good", irreversible: false }, ...releases],
     ...plan,
   }

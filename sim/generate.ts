@@ -282,6 +282,7 @@ export function happeningOf(
     case "instance-flap":
       return { at, kind, pick, forMs: Math.min(forMs, 16_000) }
     case "router-restart":
+    case "push":
       return { at, kind }
     case "router-unreachable":
     case "kill-switch":

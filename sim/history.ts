@@ -1,3 +1,4 @@
+import type { UsageRecord } from "../src/core/judge/usage/usage-record.ts"
 import type { ProcessPoint, TrafficPoint } from "../src/core/model/history.ts"
 import type { Dependencies } from "../src/engine/dependencies.ts"
 import { TrafficRecorder } from "../src/engine/history/traffic-recorder.ts"
@@ -8,11 +9,13 @@ import { type TrafficHistory, trafficResolution } from "../src/ports/traffic-his
 export class HistoryModel {
   readonly traffic = new Map<string, TrafficPoint>()
   readonly processes = new Map<string, ProcessPoint>()
+  /** By region. */
+  readonly usage = new Map<string, UsageRecord | undefined>()
 }
 
 /** Starts the production recorder of one life of a control plane; `stored` makes a call to the store. */
 export function recordHistory(
-  { traffic, processes }: HistoryModel,
+  { traffic, processes, usage }: HistoryModel,
   clock: Clock,
   stored: <T>(verb: string, act: () => T) => Promise<T>,
 ): Dependencies["history"] {
@@ -27,9 +30,8 @@ export function recordHistory(
         for (const point of points) processes.set(`${point.pool} ${point.process} ${point.at}`, point)
       }),
     readProcesses: () => stored("read-processes", () => oldestFirst(processes)),
-    // The simulated router reports no uses.
-    saveUsage: () => Promise.resolve(),
-    readUsage: () => Promise.resolve(undefined),
+    saveUsage: (_app, region, record) => stored("save-usage", () => void usage.set(region, record)),
+    readUsage: (_app, region) => stored("read-usage", () => usage.get(region)),
     // No world lasts as long as the retention period.
     prune: () => Promise.resolve(),
   }

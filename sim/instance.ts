@@ -40,4 +40,8 @@ export const restartsOf = ({ group, nature, restarts, startedAt }: SimInstance, 
 export const responds = ({ endedAt, readyAt, isHung }: SimInstance, now: number): boolean =>
   endedAt === undefined && now >= readyAt && !isHung
 
+/** Whether it belongs to a process type beside the application's main one. */
+export const isWorker = ({ run }: Pick<InstanceSpec, "run">): boolean =>
+  run.start === "worker" || run.start === "clock"
+
 export const addressOf = ({ serial }: SimInstance): string => `127.0.0.1:${20_000 + serial}`

@@ -7,6 +7,7 @@ import { generateWithHistory } from "./generate-history.ts"
 import { Digest } from "./random.ts"
 import { type Outcome, run } from "./run.ts"
 import { type Reproduction, shrink } from "./shrink.ts"
+import { situations } from "./situations.ts"
 import { asDiagram, asText } from "./trace.ts"
 
 const usage = `npm run suite -- simulator [--seeds 200] [--from 1] [--json]      many seeds; exit code 1 when a promise is broken
@@ -34,6 +35,7 @@ const { values: options } = parseArgs({
   },
 })
 
+const maxListed = 50
 const scenarioOf = options.defaults ? generateWithDefaults : options.history ? generateWithHistory : generate
 
 function whole(name: string, text: string): number {
@@ -71,26 +73,28 @@ async function many(seeds: number, from: number): Promise<void> {
   const digest = new Digest()
   let faults = 0
   let events = 0
-  const found: { seed: number; rule: string; what: string }[] = []
+  let violations = 0
+  const reached = new Map(situations.map((situation) => [situation, 0]))
   const before = process.cpuUsage()
   for (let seed = from; seed < from + seeds; seed++) {
     const outcome = await run(scenarioOf(seed))
     faults += outcome.fired.length + outcome.happened
     events += outcome.events
     digest.add(outcome.hash)
+    for (const situation of outcome.reached) reached.set(situation, (reached.get(situation) ?? 0) + 1)
     const first = outcome.violations[0]
-    if (first) found.push({ seed, rule: first.rule, what: first.what })
+    if (first && ++violations <= maxListed) console.error(`seed ${seed}: ${first.rule}: ${first.what}`)
   }
   const { user, system } = process.cpuUsage(before)
   const summary = {
     seeds,
     faults,
     events,
-    violations: found.length,
+    violations,
     seedsPerCpuSecond: Math.round((seeds / ((user + system) / 1e6)) * 10) / 10,
     hash: digest.hex(),
+    ...(options.defaults && { reached: Object.fromEntries(reached) }),
   }
-  for (const { seed, rule, what } of found.slice(0, 20)) console.error(`seed ${seed}: ${rule}: ${what}`)
   console.log(options.json ? JSON.stringify(summary) : summary)
-  process.exitCode = found.length > 0 ? 1 : 0
+  process.exitCode = violations > 0 ? 1 : 0
 }

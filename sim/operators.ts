@@ -2,8 +2,10 @@ import { whyNotBisect } from "../src/core/operations/bisect.ts"
 import { isGone } from "../src/core/operations/remove.ts"
 import type { Application } from "../src/core/state/application.ts"
 import type { Command } from "../src/core/state/input.ts"
-import { type Rollout, terminal } from "../src/core/state/rollout.ts"
+import { queueHaltOf, type Rollout, terminal } from "../src/core/state/rollout.ts"
+import { usageSuspicionOf } from "../src/core/state/suspicion.ts"
 import type { Cluster } from "./cluster.ts"
+import { acceptance, dataCommandFor } from "./data-operators.ts"
 import { epoch } from "./policy.ts"
 import type { OperatorCommand } from "./scenario.ts"
 import { author } from "./source.ts"
@@ -13,10 +15,13 @@ const patience = 10_000
 const tries = 4
 /** Operators leave a hold for shared harm to the control plane for this long. */
 const harmPatience = 15 * 60_000
+/** The same for a report about a few clients, which ends by itself only if their requests work again. */
+const usagePatience = 2 * 60_000
 /** These can make their sender an author of a release, who may then not approve it. */
 const configuring: readonly OperatorCommand[] = [
   "configure",
   "rotate-secret",
+  "rotate-database-secret",
   "deploy",
   "hotfix",
   "retry",
@@ -36,7 +41,7 @@ export function submit(
   attempt = 0,
 ): void {
   cluster.pendingCommands.add(id)
-  cluster.check.intents.submitted(id, command)
+  cluster.check.submitted(id, command)
   const doors = cluster.planes.filter(({ up }) => up)
   const plane = doors[(door ?? attempt) % Math.max(1, doors.length)]
   let isAcknowledged = false
@@ -162,6 +167,8 @@ function commandFor(command: OperatorCommand, state: Application, pick: number):
       const instance = ids[pick % Math.max(1, ids.length)]
       return instance ? { type: "replace-instance", instance, reason } : undefined
     }
+    default:
+      return dataCommandFor(command, state, pick)
   }
 }
 
@@ -181,7 +188,7 @@ export function scheduleOperators(cluster: Cluster): void {
   cluster.timeline.in(3_000, check)
 }
 
-const isCalm = ({ scenario, timeline }: Cluster): boolean => timeline.now > scenario.calmFrom + 5_000
+const isCalm = ({ calmFrom, timeline }: Cluster): boolean => timeline.now > calmFrom + 5_000
 
 /** Adds an application whose first command was given up, because no control plane responded. */
 const addAgain = (cluster: Cluster, app: string, round: number): void =>
@@ -196,6 +203,21 @@ function attend(cluster: Cluster, state: Application, round: number): void {
     send({ type: "add-app", source: { url: state.app, branch: "main" } }, "add-again")
   if (calm && state.regions.some(({ maintenance }) => maintenance))
     send({ type: "end-maintenance", reason }, "reopen")
+  const isPersistent = cluster.scenario.apps[0]?.init?.isPersistent
+  for (const { name: region, uncertainRestore } of calm ? state.regions : []) {
+    if (!uncertainRestore || state.snapshotRestore?.step !== "ended") continue
+    const repeat: Command = {
+      type: "restore-snapshot",
+      snapshot: uncertainRestore.snapshot,
+      inPlace: true,
+      reason,
+    }
+    // Another try may be refused.
+    send(
+      isPersistent && round % 8 > 0 ? repeat : { type: "end-maintenance", region, reason },
+      `settle-${region}`,
+    )
+  }
   if (calm && state.paused) send({ type: "resume", rollout: undefined, reason }, "resume-app")
   for (const lock of calm ? state.locks : [])
     send({ type: "unlock", lock: lock.id, reason, preventive: "a test" }, `unlock-${lock.id}`)
@@ -205,9 +227,19 @@ function attend(cluster: Cluster, state: Application, round: number): void {
       const digest = state.releases[rollout.release]?.digest
       send({ type: "approve", rollout: number, reason, bound: { digest } }, `approve-${number}`)
     }
+    // A rotation must not depend on a decision about another commit.
+    if (calm && queueHaltOf(rollout) && !cluster.check.rotations.isPending)
+      send(
+        isPersistent ? acceptance(state, rollout) : { type: "halt", rollout: number, reason },
+        `decide-${number}`,
+      )
     const reportedFor =
       rollout.suspicion?.step === "reported" ? epoch + cluster.timeline.now - rollout.suspicion.since : 0
-    if (calm && phase.name === "succeeded" && reportedFor > harmPatience)
+    if (
+      calm &&
+      phase.name === "succeeded" &&
+      reportedFor > (usageSuspicionOf(rollout) ? usagePatience : harmPatience)
+    )
       send({ type: "resume", rollout: number, reason }, `dismiss-${number}`)
     if (!calm || phase.name !== "holding" || phase.hold.why === "maintenance") continue
     const { hold } = phase

@@ -1,6 +1,6 @@
 import { readPolicy } from "../src/config/read-policy.ts"
 import type { Policy } from "../src/core/model/policy.ts"
-import { pipelineFile } from "../src/tools/init/pipeline-file.ts"
+import { initFile, releaseCommand } from "./init-file.ts"
 import type { AppPlan } from "./scenario.ts"
 
 /** A secret that must not appear in any event, log line or notification. */
@@ -23,7 +23,7 @@ const policies = new Map<string, Policy>()
 
 /** Reads a plan's immunity.yaml as the product does. */
 export function policyOf(plan: AppPlan): Policy {
-  const text = plan.init ? initFile(plan) : JSON.stringify(shortFile(plan))
+  const text = plan.init ? initFile(plan, plan.init, notify) : JSON.stringify(shortFile(plan))
   const policy = policies.get(text) ?? read(text)
   policies.set(text, policy)
   // No file can express a freeze, or an interval between drills, of a few seconds.
@@ -40,24 +40,6 @@ function read(text: string): Policy {
   const found = readPolicy(text, { file: "immunity.yaml" })
   if ("policy" in found) return found.policy
   throw new Error(`the simulated immunity.yaml is invalid: ${found.problems[0]?.message}\n${text}`)
-}
-
-/** The file that `init` writes, with a notification target and the simulator's name for production. */
-function initFile({ name, init, strategy }: AppPlan): string {
-  const text = pipelineFile({
-    app: name,
-    start: "node server.js",
-    build: undefined,
-    release: init?.migrates ? "migrate" : undefined,
-    singleton: strategy === "recreate" ? { scope: "region", because: "it locks its data" } : undefined,
-    env: {},
-    health: undefined,
-    test: undefined,
-    config: "env",
-    keepFor: "1h",
-    ports: [8101, 8102],
-  })
-  return `${text.replace("name: production", "name: prod")}notify: ${JSON.stringify(notify)}\n`
 }
 
 /** A file whose windows are short enough for many simulations. */
@@ -77,7 +59,7 @@ function shortFile(plan: AppPlan): Keys {
     version: 1,
     app: name,
     start: "node server.js",
-    ...(migrates && { release: { run: "migrate", timeout: "60s" } }),
+    ...(migrates && { release: { run: releaseCommand, timeout: "60s" } }),
     ...(procfile && { processes: { worker: "worker", clock: { start: "clock", strategy: "recreate" } } }),
     run: { health: { timeout: "1s", healthy: 1 }, drain: "1s", ...(procfile && { keepFor: "20s" }) },
     tests: { test: { run: "node test.js", timeout: "60s" } },

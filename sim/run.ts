@@ -1,5 +1,6 @@
 import { checkOutcomes, checkWholeRun, pendingWork } from "./check/final-rules.ts"
 import type { Violation } from "./check/findings.ts"
+import { scheduleClients } from "./clients.ts"
 import { Cluster } from "./cluster.ts"
 import { type Faults, type Fired, RandomFaults } from "./faults.ts"
 import { scheduleOperators, submit } from "./operators.ts"
@@ -7,6 +8,7 @@ import { hasHistory, type Scenario } from "./scenario.ts"
 import { scheduleEvents } from "./scenario-events.ts"
 import { scheduleSharedHarm } from "./shared-harm.ts"
 import { withoutRealTime } from "./signals.ts"
+import { type Situation, situationsOfJobs } from "./situations.ts"
 import type { Line } from "./world.ts"
 
 export type Outcome = {
@@ -16,6 +18,7 @@ export type Outcome = {
   readonly events: number
   readonly calls: number
   readonly violations: readonly Violation[]
+  readonly reached: readonly Situation[]
   readonly hash: string
   readonly lines: readonly Line[]
 }
@@ -29,7 +32,14 @@ export type RunOptions = {
 }
 
 /** The time after the last fault within which the cluster must be idle. */
-const patienceOf = (scenario: Scenario): number => (hasHistory(scenario) ? 3_600_000 : 300_000)
+function patienceOf(scenario: Scenario): number {
+  const fates = Object.values(scenario.apps[0]?.init?.fates ?? {}).flat()
+  return (
+    (hasHistory(scenario) ? 3_600_000 : 300_000) +
+    fates.filter((fate) => fate === "silent").length * longestJob
+  )
+}
+const longestJob = 6 * 3_600_000
 /**
  * Long enough to see all periodic work twice: it repeats every 4 s or more often, the idle loop every 3 s.
  */
@@ -76,6 +86,8 @@ export async function run(
       scheduleEvents(cluster)
       scheduleOperators(cluster)
       if (hasHistory(scenario)) scheduleSharedHarm(cluster)
+      const returnAt = scenario.apps[0]?.init?.clientsReturnAt
+      if (returnAt !== undefined) scheduleClients(cluster, returnAt)
       options.also?.(cluster)
       await until(scenario.calmFrom)
       await beAtRest(cluster, until, broken, options.rest ?? longRest)
@@ -91,6 +103,12 @@ export async function run(
     events: timeline.events,
     calls: faults.draws,
     violations: check.violations,
+    reached: [
+      ...new Set([
+        ...cluster.situations,
+        ...situationsOfJobs(cluster.dataJobs.ended, cluster.server.jobs.values()),
+      ]),
+    ],
     hash: cluster.digest.hex(),
     lines: cluster.lines,
   }
@@ -118,7 +136,8 @@ async function beAtRest(
     timeline.now < cluster.callFaultAt + responseLost ||
     timeline.now < check.mutatedAt + onItsWay ||
     cluster.pendingCommands.size > 0 ||
-    (timeline.now < scenario.calmFrom + cleanUp && scenario.apps.some(({ name }) => isStopped(cluster, name)))
+    timeline.now < cluster.calmFrom ||
+    (timeline.now < cluster.calmFrom + cleanUp && scenario.apps.some(({ name }) => isStopped(cluster, name)))
   let tables: string
   let impulses: number
   do {
@@ -128,7 +147,7 @@ async function beAtRest(
   } while (
     !broken() &&
     (pendingWork(cluster) !== undefined || waits() || table() !== tables) &&
-    timeline.now < scenario.calmFrom + patience
+    timeline.now < cluster.calmFrom + patience
   )
   if (broken()) return
   const pending = pendingWork(cluster)

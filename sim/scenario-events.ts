@@ -1,19 +1,49 @@
 import type { Cluster } from "./cluster.ts"
 import { type SimInstance, stateOf } from "./instance.ts"
+import { moments } from "./moments.ts"
 import { running, stablePool } from "./mutants/directed-scenario.ts"
 import { operate } from "./operators.ts"
-import type { ScenarioEvent } from "./scenario.ts"
+import type { ScenarioEvent, Trigger } from "./scenario.ts"
+
+/** The time for which the operators on duty leave the effect of an event alone, if it waited for a moment. */
+const aftermath = 20_000
 
 /** Schedules the events of the scenario. */
 export function scheduleEvents(cluster: Cluster): void {
+  const { timeline } = cluster
   for (const happening of cluster.scenario.happenings) {
-    cluster.timeline.at(happening.at, () => {
-      if (happening.kind !== "operator") cluster.markFault()
+    const happen = (): boolean => {
+      if (happening.kind !== "operator" && happening.kind !== "push") cluster.markFault()
       cluster.log("world", happening.kind)
       applyEvent(cluster, happening)
       return true
-    })
+    }
+    const { when } = happening
+    if (!when) timeline.at(happening.at, happen)
+    else
+      timeline.at(happening.at, () =>
+        awaitMoment(cluster, when, "forMs" in happening ? happening.forMs : 0, happen),
+      )
   }
+}
+
+function awaitMoment(
+  cluster: Cluster,
+  { moment, after }: Trigger,
+  forMs: number,
+  happen: () => boolean,
+): false {
+  const { check, scenario, timeline, afterAppend } = cluster
+  const look = (): void => {
+    const state = check.log.state(scenario.apps[0]?.name ?? "")
+    if (!state || !moments[moment](state)) return
+    afterAppend.delete(look)
+    timeline.in(after, happen)
+    cluster.calmFrom = Math.max(cluster.calmFrom, timeline.now + after + forMs + aftermath)
+  }
+  afterAppend.add(look)
+  look()
+  return false
 }
 
 function applyEvent(cluster: Cluster, happening: ScenarioEvent): void {
@@ -62,7 +92,9 @@ function applyEvent(cluster: Cluster, happening: ScenarioEvent): void {
     }
     case "instance-hang": {
       const instance = pickInstance(cluster, happening.pick)
-      if (instance && stateOf(instance, timeline.now - 30_000) === "ready") instance.isHung = true
+      // A process without HTTP is healthy as long as it runs.
+      if (instance && !instance.spec.run.health.runs && stateOf(instance, timeline.now - 30_000) === "ready")
+        instance.isHung = true
       return
     }
     case "instance-probes":
@@ -132,6 +164,8 @@ function applyEvent(cluster: Cluster, happening: ScenarioEvent): void {
       return after(happening.forMs, () => {
         cluster.killSwitch = false
       })
+    case "push":
+      return source.pushEarly()
     case "operator":
       return operate(cluster, happening.order, happening.pick)
   }

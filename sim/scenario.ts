@@ -1,4 +1,6 @@
 import type { Strategy } from "../src/core/model/policy.ts"
+import type { DataJobSpec } from "../src/core/state/effects.ts"
+import type { Moment } from "./moments.ts"
 
 /** The plan of a run: releases, faults and actions of operators. Plain JSON. */
 export type Scenario = {
@@ -13,7 +15,7 @@ export type Scenario = {
   /** The times with faulty calls, in virtual milliseconds. */
   readonly bursts: readonly (readonly [from: number, to: number])[]
   readonly happenings: readonly ScenarioEvent[]
-  /** The time from which on there are no more faults. */
+  /** The time from which on there are no more faults, except those that wait for a moment. */
   readonly calmFrom: number
   /** The longest random fault of a call, in virtual milliseconds; absent: 20 s, that of a late copy. */
   readonly longestFault?: number | undefined
@@ -75,9 +77,63 @@ export type AppPlan = {
   /** Its regions are compared with the time before each release. Such a world has one application. */
   readonly history?: HistoryPlan | undefined
   /** It uses the file that `init` writes, for one instance if `strategy` is `recreate`. It needs `history`. */
-  readonly init?: { readonly migrates: boolean; readonly requestsPerSecond: number } | undefined
+  readonly init?: InitPlan | undefined
   readonly releases: readonly ReleasePlan[]
 }
+
+/** The releases after the first one, and the events that belong to them. */
+export type Story = {
+  readonly releases: readonly ReleasePlan[]
+  readonly happenings: readonly ScenarioEvent[]
+  /** The parts of the plan on which it depends. */
+  readonly init?: Partial<InitPlan> | undefined
+}
+
+export type InitPlan = {
+  readonly traits: readonly Trait[]
+  readonly requestsPerSecond: number
+  /** Its owner has added a command that runs every minute. */
+  readonly hasSchedule?: boolean | undefined
+  /** The time from which on a few clients use a rare endpoint again; absent: it has no such clients. */
+  readonly clientsReturnAt?: number | undefined
+  /** What becomes of the first, second and further jobs of each kind. The rest are normal. */
+  readonly fates?: Readonly<Partial<Record<FatedKind, readonly Fate[]>>> | undefined
+  /** Whether the operators on duty accept findings and repeat a failed restore, or else cancel and serve. */
+  readonly isPersistent?: boolean | undefined
+}
+
+/** A property of a project that changes the file which `init` writes for it. */
+export type Trait =
+  | "migrates"
+  | "copies"
+  | "explores"
+  | "explores-with-database"
+  | "builds"
+  | "tests"
+  | "needs-settings"
+  | "image"
+  | "static"
+  /** It serves no HTTP. */
+  | "worker"
+
+export type FatedKind = DataJobSpec["kind"] | "explore"
+
+export type Fate =
+  | "normal"
+  | "slow"
+  /** It never reports a result. */
+  | "silent"
+  /** It reports only an error. A check refuses the restore in this way. */
+  | "failed"
+  /** A trial has a gap, and a snapshot or a restore covers one of two databases. */
+  | "partial"
+  /** A restart of the agent loses it, so that it is requested again. */
+  | "interrupted"
+  | "interrupted-after-commit"
+  /** A restore fails before its commit. */
+  | "unchanged"
+  /** A restore loses its connection during the commit. */
+  | "unknown"
 
 export type HistoryPlan = {
   /** The share of requests that fail during an outage or shared harm. */
@@ -109,12 +165,28 @@ export type Nature =
   | "harmful-migration"
   /** A page fails that only a rehearsal requests. */
   | "broken-page"
+  /** An endpoint fails that only a few clients use. */
+  | "broken-endpoint"
+  /** A form loses its input, which only an exploration shows. */
+  | "loses-input"
   | "never-healthy"
   | "crashes"
   | "failing-test"
   | "unbuildable"
 
-export type ReleasePlan = { readonly at: number; readonly nature: Nature; readonly irreversible: boolean }
+export type ReleasePlan = {
+  /** The time of its push, unless an event pushes it earlier. */
+  readonly at: number
+  readonly nature: Nature
+  readonly irreversible: boolean
+  /** Later commits have it too. */
+  readonly migration?: Migration | undefined
+  /** It removes the migration of the commit before it. */
+  readonly revertsMigration?: boolean | undefined
+}
+
+/** The true effect of a migration. A trial has no finding for `unknown`, but cannot show it to be compatible. */
+export type Migration = "compatible" | "unknown" | "destructive" | "breaking" | "locking" | "failing"
 
 export const callFaults = [
   "drop",
@@ -128,8 +200,11 @@ export const callFaults = [
 ] as const
 export type CallFault = (typeof callFaults)[number]
 
+/** The event waits, from its time on, for the first such moment, and happens `after` milliseconds later. */
+export type Trigger = { readonly moment: Moment; readonly after: number }
+
 /** An event that the scenario schedules. */
-export type ScenarioEvent = { readonly at: number } & (
+export type ScenarioEvent = { readonly at: number; readonly when?: Trigger | undefined } & (
   | { readonly kind: "crash"; readonly replica: number; readonly forMs: number }
   | { readonly kind: "pause"; readonly replica: number; readonly forMs: number }
   | { readonly kind: "partition"; readonly replica: number; readonly from: Target; readonly forMs: number }
@@ -157,6 +232,8 @@ export type ScenarioEvent = { readonly at: number } & (
   | { readonly kind: "store"; readonly lie: "read-only" | "full"; readonly forMs: number }
   | { readonly kind: "traffic"; readonly factor: number; readonly forMs: number }
   | { readonly kind: "kill-switch"; readonly forMs: number }
+  /** The next commit is pushed ahead of its time. */
+  | { readonly kind: "push" }
   | { readonly kind: "operator"; readonly order: OperatorCommand; readonly pick: number }
 )
 
@@ -164,7 +241,24 @@ export type Target = "store" | "agent" | "source" | "notifier"
 
 export type MetricsLie = "blind" | "frozen" | "reset" | "zero" | "nan"
 
+export type DataCommand =
+  /** Accepts all open findings of a halted rollout. */
+  | "accept"
+  | "accept-one"
+  | "accept-untried"
+  | "restore-beside"
+  | "restore-in-place"
+  /** Restores the newest snapshot from before a restore. */
+  | "undo-restore"
+  /** Without a region. */
+  | "end-maintenance"
+  /** Ends maintenance in the region of the latest restore. */
+  | "serve-as-it-is"
+  | "rotate-database-secret"
+  | "run"
+
 export type OperatorCommand =
+  | DataCommand
   | "halt"
   | "rollback"
   | "lock"

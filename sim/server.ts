@@ -5,20 +5,17 @@ import type { AgentChanges, AgentInstance, AgentResult, Observed, Pruned } from 
 import type { RouterCounters } from "../src/ports/counters.ts"
 import type { Applied, Fence, Released } from "../src/ports/router.ts"
 import { addressOf, responds, restartsOf, type SimInstance, stateOf } from "./instance.ts"
+import type { SimJob, Work } from "./job.ts"
 import { Platform } from "./platform.ts"
 import type { Chance } from "./random.ts"
 import type { MetricsLie, Nature } from "./scenario.ts"
+import type { Timeline } from "./timeline.ts"
 import { Traffic } from "./traffic.ts"
 
 type Table = { readonly epoch: number; readonly generation: number; readonly routes: readonly RouteSpec[] }
-type Job = {
-  readonly serial: number
-  readonly job: JobSpec
-  readonly app: string
-  readonly startedAt: number
-  readonly endsAt: number
-  readonly outcome: JobOutcome
-}
+
+/** The time that a scheduled or one-off command takes to exit once it is stopped. */
+const stopGrace = 2_000
 
 const refused = (because: string): { readonly kind: "refused"; readonly because: string } => ({
   kind: "refused",
@@ -32,7 +29,7 @@ export class Server {
   readonly released = new Set<string>()
   /** Instances that were lost together with their host. */
   readonly lost = new Set<string>()
-  readonly jobs = new Map<string, Job>()
+  readonly jobs = new Map<string, SimJob>()
   readonly pruned = new Set<Digest>()
   tables: Readonly<Record<string, Table>> = {}
   readonly epochs = new Map<string, number>()
@@ -46,17 +43,24 @@ export class Server {
   readonly traffic: Traffic
   /** Absent unless pools run as managed groups. */
   platform: Platform | undefined
+  /** Takes over the jobs whose outcome depends on the world at their end. */
+  workOf: (job: JobSpec) => Work | undefined = () => undefined
+  observer: { instanceStarted(instance: SimInstance): void; jobStarted(job: SimJob): void } | undefined
+  #startedJobs = 0
   routerProblem: string | undefined
   metricsLie: MetricsLie | undefined
   /** The start of the wrong metrics. */
   lieSince = 0
   readonly #now: () => number
+  readonly #timeline: Timeline
   readonly #chance: Chance
   readonly #natureOf: (commit: string) => Nature
 
-  constructor(name: string, now: () => number, chance: Chance, natureOf: (commit: string) => Nature) {
+  constructor(name: string, timeline: Timeline, chance: Chance, natureOf: (commit: string) => Nature) {
+    const now = (): number => timeline.now
     this.name = name
     this.#now = now
+    this.#timeline = timeline
     this.#chance = chance
     this.#natureOf = natureOf
     this.traffic = new Traffic((id) => {
@@ -143,11 +147,15 @@ export class Server {
     for (const instance of this.instances.values())
       if (!instance.stopped && apps.includes(instance.app)) instances.push(this.#seen(instance, now))
     const jobs: Observed["jobs"][number][] = []
-    for (const { job, app, startedAt, endsAt, outcome } of this.jobs.values()) {
+    for (const { job, app, startedAt, endsAt, outcome, work } of this.jobs.values()) {
       if (!apps.includes(app)) continue
       const ended = endsAt <= now
       const state = ended ? "ended" : "running"
-      jobs.push({ id: job.id, app, state, startedAt, outcome: ended ? outcome : undefined })
+      jobs.push({
+        ...{ id: job.id, app, state, startedAt, outcome: ended ? outcome : undefined },
+        ...(work && job.kind !== "task" && !ended && { isDisposable: true }),
+        ...(job.kind === "task" && ended && outcome?.kind === "passed" && { exitCode: 0 }),
+      })
     }
     return {
       server: this.name,
@@ -170,7 +178,21 @@ export class Server {
     const stale = this.#guard(fence)
     if (stale) return refused(stale)
     if (this.jobs.has(job.id)) return { kind: "done" }
+    const started = this.#start(fence.app, job)
+    this.jobs.set(job.id, started)
+    this.observer?.jobStarted(started)
+    return { kind: "done" }
+  }
+
+  #start(app: string, job: JobSpec): SimJob {
     const now = this.#now()
+    const started = { serial: ++this.#startedJobs, job, app, startedAt: now }
+    const work = this.workOf(job)
+    if (work) {
+      const running = { ...started, endsAt: Number.POSITIVE_INFINITY, outcome: undefined, work }
+      if (work.forMs !== undefined) this.#timeline.in(work.forMs, () => this.#finish(running, work))
+      return running
+    }
     const nature = this.#natureOf(
       job.kind === "build"
         ? job.commit
@@ -181,23 +203,31 @@ export class Server {
     const outcome = outcomeOf(job, nature)
     // An artifact may be built again after its application was removed and added.
     if (outcome.kind === "built") this.pruned.delete(outcome.digest)
-    this.jobs.set(job.id, {
-      serial: this.jobs.size + 1,
-      job,
-      app: fence.app,
-      startedAt: now,
+    return {
+      ...started,
       endsAt: now + 500 + this.#chance.between(`job:${job.id}`, 0, job.kind === "task" ? 6_000 : 1500),
       outcome,
-    })
-    return { kind: "done" }
+    }
+  }
+
+  #finish(running: SimJob, work: Work): "unheard" | false {
+    const { id } = running.job
+    if (this.jobs.get(id) !== running) return false
+    const outcome = work.end()
+    if (outcome) this.jobs.set(id, { ...running, endsAt: this.#now(), outcome })
+    else this.jobs.delete(id)
+    return "unheard"
   }
 
   stopTask(fence: Fence, id: string, because: string): AgentResult {
     const stale = this.#guard(fence)
     if (stale) return refused(stale)
     const known = this.jobs.get(id)
-    if (known && known.endsAt > this.#now())
-      this.jobs.set(id, { ...known, endsAt: this.#now(), outcome: { kind: "failed", because } })
+    if (!known || known.endsAt <= this.#now()) return { kind: "done" }
+    const grace = known.work && known.job.kind === "task" ? stopGrace : 0
+    const endsAt = Math.min(known.endsAt, this.#now() + grace)
+    this.jobs.set(id, { ...known, endsAt, outcome: { kind: "failed", because } })
+    known.work?.stop?.(because)
     return { kind: "done" }
   }
 
@@ -207,7 +237,7 @@ export class Server {
     if (stale) return refused(stale)
     const used = [...this.instances.values()].flatMap(({ stopped, spec }) => (stopped ? [] : [spec.digest]))
     const built = [...this.jobs.values()].flatMap(({ app, outcome, endsAt }) =>
-      app === fence.app && outcome.kind === "built" && endsAt <= this.#now() ? [outcome.digest] : [],
+      app === fence.app && outcome?.kind === "built" && endsAt <= this.#now() ? [outcome.digest] : [],
     )
     const going = built.filter((digest) => ![...keep, ...used, ...this.pruned].includes(digest))
     for (const digest of going) this.pruned.add(digest)
@@ -259,7 +289,7 @@ export class Server {
     const nature = this.#natureOf(spec.release)
     const slow = this.#chance.between(`start:${spec.id}`, 300, 2500)
     const lives = nature === "crashes" && !group ? now + slow + 200 : undefined
-    this.instances.set(spec.id, {
+    const instance: SimInstance = {
       serial: this.instances.size + 1,
       spec,
       app,
@@ -274,7 +304,9 @@ export class Server {
       unreadyUntil: 0,
       differences: [],
       busyUntil: 0,
-    })
+    }
+    this.instances.set(spec.id, instance)
+    this.observer?.instanceStarted(instance)
   }
 
   stopInstance(fence: Fence, id: string): AgentResult {

@@ -1,4 +1,5 @@
 import type { RouteSpec } from "../src/core/state/effects.ts"
+import { isReleaseCommand } from "./job.ts"
 import type { World } from "./world.ts"
 
 /** The time after which operators have repaired the data that a migration broke. */
@@ -36,7 +37,7 @@ export function isHarmedByMigration(
   at = timeline.now,
 ): boolean {
   for (const { app, job, endsAt } of server.jobs.values()) {
-    if (job.kind !== "task" || route !== `${app}/${job.instance.region}`) continue
+    if (!isReleaseCommand(job) || route !== `${app}/${job.instance.region}`) continue
     const isBroken = endsAt <= at && at < endsAt + repairedAfter
     if (isBroken && source.natureOf(job.instance.release) === "harmful-migration") return true
   }

@@ -6,6 +6,8 @@ export type Batch = {
   readonly faults: number
   readonly violations: number
   readonly hash: string
+  /** With `--defaults`: the number of seeds that reached each situation. */
+  readonly reached?: Readonly<Record<string, number>>
 }
 
 /** Runs seeds in another process, since a simulated world forbids the clocks and timers of the test runner. */

@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { promisify } from "node:util"
 import { describe, expect, it } from "vitest"
 import { simulate } from "./simulate.ts"
+import { situations } from "./situations.ts"
 
 describe("the simulation", () => {
   it("breaks no promise in 300 seeds full of faults", async () => {
@@ -12,11 +13,14 @@ describe("the simulation", () => {
     expect(found.faults).toBeGreaterThan(3_000)
   })
 
-  it.each([
-    ["shared harm, late faults and outages", "--history"],
-    ["the file that init writes", "--defaults"],
-  ])("breaks no promise in 10 seeds with %s", async (_, flag) => {
-    expect(await simulate(flag, "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
+  it("breaks no promise in 10 seeds with shared harm, late faults and outages", async () => {
+    expect(await simulate("--history", "--seeds", "10")).toMatchObject({ seeds: 10, violations: 0 })
+  })
+
+  it("reaches every situation, and violates no invariant, in 50 seeds with the file that init writes", async () => {
+    const { reached = {}, violations } = await simulate("--defaults", "--seeds", "50")
+    expect(violations).toBe(0)
+    expect(situations.filter((situation) => !reached[situation])).toEqual([])
   })
 
   it.each(readdirSync("sim/corpus"))("breaks no promise any more in the story of %s", async (story) => {

@@ -1,7 +1,7 @@
 import { commitOf } from "../src/core/model/configuration.ts"
 import type { CommitId } from "../src/core/model/ids.ts"
 import type { SeenCommit } from "../src/ports/source.ts"
-import type { AppPlan, Nature } from "./scenario.ts"
+import type { AppPlan, Migration, Nature } from "./scenario.ts"
 
 /** Names the n-th commit of an application; its author wrote it and nobody else. */
 export const commitId = (app: string, n: number): CommitId =>
@@ -12,14 +12,18 @@ export const commitId = (app: string, n: number): CommitId =>
 
 export const author = "ana@example.com"
 
+/** A migration, with the number of the commit that added it. */
+export type NumberedMigration = { readonly commit: number; readonly kind: Migration }
+
 /** The commit of a release; it never changes. */
-type Pushed = { readonly at: number; readonly commit: SeenCommit }
+type Pushed = { at: number; readonly commit: SeenCommit }
 
 /** The repositories with the commits pushed so far, and their faults. */
 export class SourceModel {
   lie: "unreachable" | "back" | undefined
   readonly #plans: ReadonlyMap<string, readonly Pushed[]>
   readonly #natures: ReadonlyMap<CommitId, Nature>
+  readonly #migrations: ReadonlyMap<CommitId, readonly NumberedMigration[]>
   readonly #now: () => number
 
   constructor(plans: readonly AppPlan[], now: () => number) {
@@ -29,7 +33,20 @@ export class SourceModel {
         releases.map(({ nature }, n) => [commitId(name, n), nature] as const),
       ),
     )
+    this.#migrations = new Map(
+      plans.flatMap(({ name, releases }) =>
+        releases.map((_, n) => [commitId(name, n), migrationsIn(releases.slice(0, n + 1))] as const),
+      ),
+    )
     this.#now = now
+  }
+
+  /** Pushes the next commit of each application now. */
+  pushEarly(): void {
+    for (const commits of this.#plans.values()) {
+      const next = commits.find(({ at }) => at > this.#now())
+      if (next) next.at = this.#now()
+    }
   }
 
   head(app: string): CommitId {
@@ -59,12 +76,23 @@ export class SourceModel {
     return this.#natures.get(commitOf(id)) ?? "good"
   }
 
+  migrationsOf(release: string): readonly NumberedMigration[] {
+    return this.#migrations.get(commitOf(release)) ?? []
+  }
+
   #pushed(app: string): readonly SeenCommit[] {
     if (this.lie === "unreachable") throw new Error("the repository does not answer")
     const now = this.#now()
     return (this.#plans.get(app) ?? []).flatMap(({ at, commit }) => (at <= now ? [commit] : []))
   }
 }
+
+/** The first commit creates the tables. */
+const migrationsIn = (releases: AppPlan["releases"]): readonly NumberedMigration[] =>
+  releases.flatMap(({ migration }, commit) => {
+    const kind = commit === 0 ? "compatible" : migration
+    return kind && !releases[commit + 1]?.revertsMigration ? { commit, kind } : []
+  })
 
 const pushedBy = ({ name, releases }: AppPlan): readonly Pushed[] =>
   releases.map(({ at, irreversible }, n) => ({

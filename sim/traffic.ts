@@ -26,6 +26,8 @@ export class Traffic {
   readonly failedAt = new Map<string, number>()
   /** The requests that each instance really served, regardless of its counters. */
   readonly truth = new Map<string, Count>()
+  /** The latest uses of the rare endpoint, by route. */
+  readonly uses = new Map<string, RouterCounters["routes"][string]["uses"]>()
   readonly #behind: Behind
   #counts = new Map<string, Count>()
   readonly #firstUsers = new Map<string, number>()
@@ -53,6 +55,7 @@ export class Traffic {
   restart(now: number): void {
     this.advance(now)
     this.#counts = new Map()
+    this.uses.clear()
     this.#boot++
   }
 
@@ -104,7 +107,10 @@ export class Traffic {
   /** The counters that the router reports. */
   counters(now: number, lie: "none" | "frozen" | "reset" | "zero" | "nan"): RouterCounters {
     this.advance(now)
-    if (lie === "reset") this.#boot++
+    if (lie === "reset") {
+      this.#boot++
+      this.uses.clear()
+    }
     if (lie === "frozen" && this.#shown) return this.#shown
     const read = (key: string): Counters => {
       const count = this.#counts.get(key) ?? { requests: 0, bad: 0 }
@@ -129,6 +135,7 @@ export class Traffic {
               ),
             ]),
           ),
+          uses: this.uses.get(route.route),
           mirror: route.mirror && {
             to: route.mirror.to,
             sent: 0,

@@ -1,10 +1,13 @@
 import type { Policy } from "../src/core/model/policy.ts"
+import { DataJobs } from "./data-jobs.ts"
+import { Databases } from "./databases.ts"
 import type { Faults } from "./faults.ts"
 import { HistoryModel } from "./history.ts"
 import { policyOf } from "./policy.ts"
 import { Chance, Digest } from "./random.ts"
 import type { Scenario } from "./scenario.ts"
 import { Server } from "./server.ts"
+import type { Situation } from "./situations.ts"
 import { SourceModel } from "./source.ts"
 import { StoreModel } from "./store.ts"
 import { Timeline } from "./timeline.ts"
@@ -20,6 +23,10 @@ export class World {
   readonly store: StoreModel
   readonly server: Server
   readonly source: SourceModel
+  /** Only worlds with the file that `init` writes use these two. */
+  readonly databases: Databases
+  readonly dataJobs: DataJobs = new DataJobs(this)
+  readonly situations = new Set<Situation>()
   readonly history = new HistoryModel()
   readonly policies: ReadonlyMap<string, Policy>
   readonly digest = new Digest()
@@ -30,6 +37,9 @@ export class World {
   readonly cut = new Set<string>()
   /** Operators' commands that have no response yet and may be repeated. */
   readonly pendingCommands = new Set<string>()
+  readonly afterAppend = new Set<() => void>()
+  /** That of the scenario, or later once an event has met its moment. */
+  calmFrom: number
   killSwitch = false
   diskProblem: string | undefined
   /** The time of the last fault of any kind; time limits do not hold right after it. */
@@ -39,13 +49,16 @@ export class World {
 
   constructor(scenario: Scenario, faults: Faults, tracing = false) {
     this.scenario = scenario
+    this.calmFrom = scenario.calmFrom
     this.faults = faults
     this.tracing = tracing
     this.chance = new Chance(scenario.seed)
     const now = (): number => this.timeline.now
     this.store = new StoreModel(now, () => this.killSwitch)
     this.source = new SourceModel(scenario.apps, now)
-    this.server = new Server("local", now, this.chance, (commit) => this.source.natureOf(commit))
+    this.server = new Server("local", this.timeline, this.chance, (commit) => this.source.natureOf(commit))
+    this.databases = new Databases(this.source)
+    if (scenario.apps[0]?.init) this.server.workOf = (job) => this.dataJobs.begin(job)
     this.policies = new Map(scenario.apps.map((plan) => [plan.name, policyOf(plan)]))
   }
 

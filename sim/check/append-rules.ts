@@ -2,6 +2,7 @@ import { groupOf, outgoing } from "../../src/core/instances/groups.ts"
 import { lastWeight } from "../../src/core/instances/schedule.ts"
 import { commitOf, noConfiguration, sameValues } from "../../src/core/model/configuration.ts"
 import { isIrreversible } from "../../src/core/releases/data-barrier.ts"
+import { isReplacingData } from "../../src/core/state/data-jobs.ts"
 import { originalOf } from "../../src/core/state/places.ts"
 import { web } from "../../src/core/state/process-types.ts"
 import { endsEarly, enoughEvidence, type Rollout, terminal } from "../../src/core/state/rollout.ts"
@@ -15,6 +16,8 @@ const budget = 3
 const budgetWindow = 10 * 60_000
 /** The time within which an append with a late response is stored. */
 const storing = 5_000
+/** The time for which a group that has grown may have members that are not reported yet. */
+const launchTime = 60_000
 
 /** The rules for every batch of events, checked at the moment of its commit. */
 export class AppendRules {
@@ -82,9 +85,15 @@ export class AppendRules {
         const size = Math.max(...(isAborting ? sizes : sizes.slice(-1)))
         // An autoscaler may add members to a group; Immunity's own request is its minimum, apart from replacements.
         const group = groupOf(region, pool, web)
-        // The minimum of an aborting pool outlasts its replacements, so it is checked when it is requested.
+        // A minimum outlasts its replacements in an aborting pool, and while a group cannot shrink safely because its
+        // members are still being reported. It is then checked only when it is requested.
+        const isGrowing =
+          group !== undefined &&
+          Object.values(region.instances).filter((instance) => instance.group === group.id).length <
+            group.size &&
+          (stored[0]?.at ?? 0) < (group.grownAt ?? 0) + launchTime
         const isCurrent =
-          !isAborting ||
+          !(isAborting || isGrowing) ||
           stored.some(({ event }) => event.type === "group-requested" && event.group === group?.id)
         const members = group && !group.retired && isCurrent ? group.min - outgoing(region, group) : 0
         const wanted = live.filter((instance) => !instance.group).length + members
@@ -152,6 +161,8 @@ export class AppendRules {
             past.region === event.region &&
             past.release === event.release &&
             !past.superseded &&
+            // A configuration change goes ahead again if the release for which it made way has to wait.
+            !(keepsCommit && past.yielded && event.attempt === past.queued.attempt + 1) &&
             past.number >= (log.selected.get(`${stream}/${event.release}`) ?? 0) &&
             !past.removed,
         )
@@ -270,11 +281,13 @@ export class AppendRules {
       case "instance-retired": {
         const region = state?.regions.find((known) => known.name === event.region)
         const instance = region?.instances[event.instance]
-        if (!region || !instance || instance.state === "ended") return
+        if (!state || !region || !instance || instance.state === "ended") return
         // Workers follow their release's traffic, singletons stop first, and scaling down is on request.
         if (instance.process || region.policy.strategy === "recreate" || has("scaled")) return
+        // I47 checks that a restore stops nothing too early.
+        if (isReplacingData(state, region.name)) return
         // An instance that ended on a lost server may be retired.
-        if (state?.left?.[instance.server]?.lost !== undefined && this.#gone(event.instance)) return
+        if (state.left?.[instance.server]?.lost !== undefined && this.#gone(event.instance)) return
         const others = Object.values(region.instances).filter(
           (other) => other.pool === instance.pool && other.id !== instance.id && !other.retired,
         )
@@ -463,7 +476,7 @@ export class AppendRules {
       evaluation.verdicts.length > 0 &&
       evaluation.verdicts.every(({ kind }) => kind === "ok" || (isUndecided && kind === "unsure"))
     if (!fine) return report("I27", `rollout ${rollout.number} left step ${step + 1} without a pass`)
-    if (isUndecided) return
+    if (isUndecided || rollout.policy.run.health.runs) return
     const served = Object.values(this.#world.server.instances.size > 0 ? this.#served(rollout) : {}).reduce(
       (sum, n) => sum + n,
       0,

@@ -1,4 +1,4 @@
-import type { RouteSpec } from "../../src/core/state/effects.ts"
+import type { JobSpec, RouteSpec } from "../../src/core/state/effects.ts"
 import type { Command } from "../../src/core/state/input.ts"
 import type { Phase } from "../../src/core/state/rollout.ts"
 import type { Result } from "../../src/engine/journal/ledger.ts"
@@ -8,7 +8,10 @@ import type { Append, StoredEvent } from "../../src/ports/journal.ts"
 import type { Lease } from "../../src/ports/leases.ts"
 import type { Fence } from "../../src/ports/router.ts"
 import type { ControlPlane } from "../control-plane.ts"
+import type { SimInstance } from "../instance.ts"
+import { isReleaseCommand, type SimJob } from "../job.ts"
 import { secretCanary } from "../policy.ts"
+import { situationOfEvent } from "../situations.ts"
 import type { World } from "../world.ts"
 import { AppendRules } from "./append-rules.ts"
 import { CommandRules } from "./command-rules.ts"
@@ -16,7 +19,10 @@ import { Findings } from "./findings.ts"
 import { GateRules } from "./gate-rules.ts"
 import { HistoryRules } from "./history-rules.ts"
 import { IntentRules } from "./intent-rules.ts"
+import { MigrationRules } from "./migration-rules.ts"
+import { RestoreRules } from "./restore-rules.ts"
 import { ReturnRules } from "./return-rules.ts"
+import { RotationRules } from "./rotation-rules.ts"
 import { checkShortcuts } from "./shortcut-rules.ts"
 import { TimedRules, type WorldWithPlanes } from "./timed-rules.ts"
 
@@ -33,7 +39,11 @@ export class Checks extends Findings {
   mutatedAt = Number.NEGATIVE_INFINITY
   readonly intents: IntentRules
   readonly history: HistoryRules
+  readonly rotations: RotationRules
   readonly #world: World
+  readonly #commands = new Map<string, Command>()
+  readonly #migrations: MigrationRules
+  readonly #restores: RestoreRules
   readonly #appends: AppendRules
   readonly #commandRules: CommandRules
   readonly #gates: GateRules
@@ -43,7 +53,10 @@ export class Checks extends Findings {
   constructor(world: WorldWithPlanes) {
     super(world)
     this.#world = world
-    this.intents = new IntentRules(world, this)
+    this.#restores = new RestoreRules(world, this)
+    this.#migrations = new MigrationRules(world, this)
+    this.rotations = new RotationRules(world, this)
+    this.intents = new IntentRules(world, this, (region) => this.#restores.mayBeClosed(region))
     this.history = new HistoryRules(world, this)
     this.#appends = new AppendRules(world, this)
     this.#commandRules = new CommandRules(world, this)
@@ -57,6 +70,12 @@ export class Checks extends Findings {
     this.#timed.check()
     this.#commandRules.check()
     this.history.check()
+    this.#restores.check()
+    this.rotations.check()
+  }
+
+  submitted(id: string, command: Command): void {
+    this.#commands.set(id, command)
   }
 
   appended(plane: string, append: Append, stored: readonly StoredEvent[]): void {
@@ -67,13 +86,23 @@ export class Checks extends Findings {
           `${append.stream}: ${event.type}${"rollout" in event ? ` #${event.rollout}` : ""} by ${by}: ${because}`,
         )
     for (const event of stored) this.#world.digest.add(event.hash)
+    const command = append.command && this.#commands.get(append.command.id)
+    const before = this.log.state(append.stream)
+    for (const { event } of stored) {
+      const situation = before && situationOfEvent(before, event, command)
+      if (situation) this.#world.situations.add(situation)
+    }
     this.history.appending(append, stored)
-    this.#returns.appending(stored)
+    this.#returns.appending(command, stored)
     this.#appends.appended(plane, append, stored)
     checkShortcuts(this.#world, this, stored)
     this.#gates.appended(stored)
     this.#timed.appended(stored)
-    this.intents.appended(append, stored)
+    this.intents.appended(append.stream, command, stored)
+    this.#migrations.appended(append.stream, command, stored)
+    this.#restores.appended(command, stored)
+    this.rotations.appended(command, stored)
+    for (const look of this.#world.afterAppend) look()
   }
 
   /** Evidence, like events, may be added only by the holder of the application's lease. */
@@ -123,8 +152,11 @@ export class Checks extends Findings {
   }
 
   sent(plane: ControlPlane, verb: string, fence: Fence, what: unknown): void {
-    this.mutations++
-    this.mutatedAt = this.#world.timeline.now
+    // Scheduled commands also run at rest.
+    if (!(verb === "run-job" && "series" in (what as JobSpec))) {
+      this.mutations++
+      this.mutatedAt = this.#world.timeline.now
+    }
     this.#commandRules.sent(plane, verb, fence, what)
     this.#gates.sent(verb, fence.app, what)
     if (verb === "routes") {
@@ -145,10 +177,30 @@ export class Checks extends Findings {
 
   arriving(verb: string, fence: Fence, what: unknown): void {
     this.#commandRules.arriving(verb, fence, what)
+    if (verb === "release") this.#restores.releasing(fence.app, what as string)
   }
 
   arrived(verb: string, fence: Fence, what: unknown, response: unknown): void {
-    this.#commandRules.arrived(verb, fence, what, response as { readonly kind: string })
+    const result = response as { readonly kind: string }
+    this.#commandRules.arrived(verb, fence, what, result)
+    if (verb === "routes" && result.kind === "applied")
+      this.#restores.tableApplied(what as readonly RouteSpec[])
+  }
+
+  /** Called once for each instance, also if a platform has created it. */
+  instanceStarted({ spec }: SimInstance): void {
+    this.#migrations.instanceStarted(spec)
+    this.#restores.writerStarted(spec)
+  }
+
+  jobStarted({ app, job }: SimJob): void {
+    if (job.kind === "snapshot" || job.kind === "restore-check")
+      this.#restores.noteServing(app, job.instance.region)
+    if (job.kind === "restore-snapshot" && job.inPlace) this.#restores.restoreStarted(job)
+    if (job.kind === "task") this.#restores.writerStarted(job.instance)
+    if (!isReleaseCommand(job)) return
+    this.#migrations.releaseCommandStarted(app, job)
+    this.#returns.releaseCommandStarted(app, job)
   }
 
   responded(app: string, id: string, command: Command, result: Result): void {

@@ -5,6 +5,7 @@ import type { Observed } from "../../src/ports/agent.ts"
 import { type Lease, presenceOf } from "../../src/ports/leases.ts"
 import type { Fence } from "../../src/ports/router.ts"
 import type { ControlPlane } from "../control-plane.ts"
+import { isWorker } from "../instance.ts"
 import type { World } from "../world.ts"
 import { overlappingReleaseCommands, prematureStart } from "./exclusive-rules.ts"
 import type { Findings } from "./findings.ts"
@@ -268,7 +269,7 @@ export class CommandRules {
           instance.app === app &&
           instance.spec.region === region &&
           instance.spec.id.includes(`-r${stable}-`) &&
-          !instance.spec.run.health.runs &&
+          !isWorker(instance.spec) &&
           instance.differences.length === 0 &&
           !server.released.has(instance.spec.id) &&
           // An autoscaler can add a member to a group that is already being removed.
@@ -357,7 +358,7 @@ export class CommandRules {
         const instance = server.instances.get(id)
         if (
           !instance ||
-          instance.spec.run.health.runs ||
+          isWorker(instance.spec) ||
           (instance.stopped && !server.lost.has(id)) ||
           instance.readyAt > this.#world.timeline.now
         )
@@ -377,9 +378,13 @@ export class CommandRules {
       this.#world.server.instances.get(spec.id)?.startedAt !== this.#world.timeline.now
     )
       return undefined
-    const { restores, bisects } =
-      this.#findings.log.past(app, Number(/-r(\d+)-/.exec(spec.id)?.[1]))?.queued ?? {}
-    return prematureStart(this.#world, app, spec, Boolean(restores ?? bisects))
+    const { log } = this.#findings
+    const { restores, bisects } = log.past(app, Number(/-r(\d+)-/.exec(spec.id)?.[1]))?.queued ?? {}
+    const serving = log.past(app, log.stable.get(`${app}/${spec.region}`) ?? 0)?.release ?? ""
+    return prematureStart(this.#world, app, spec, {
+      skipsMigration: Boolean(restores ?? bisects),
+      isServingCommit: commitOf(serving) === commitOf(spec.release),
+    })
   }
 
   /** A pool names only ready instances; the stable or only pool may name running ones if none is ready. */
@@ -418,7 +423,7 @@ export class CommandRules {
       (instance) =>
         instance.app === app &&
         instance.spec.region === region &&
-        !instance.spec.run.health.runs &&
+        !isWorker(instance.spec) &&
         !instance.stopped &&
         (instance.endedAt ?? Number.POSITIVE_INFINITY) > timeline.now,
     ).length

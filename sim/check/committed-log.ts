@@ -16,6 +16,8 @@ export type RolloutHistory = {
   ended: boolean
   /** A newer rollout replaced it before its start, or a blocker interrupted a recreate. */
   superseded: boolean
+  /** It gave way to a newer release after its start, without a verdict. */
+  yielded: boolean
   /** Its application was removed. */
   removed: boolean
   succeeded: boolean
@@ -109,6 +111,7 @@ export class CommittedLog {
           approved: false,
           ended: false,
           superseded: false,
+          yielded: false,
           removed: false,
           succeeded: false,
           everSucceeded: false,
@@ -175,6 +178,7 @@ export class CommittedLog {
         return allow(100)
       case "abort-started":
         past.ended = false
+        past.yielded = event.then === "cancelled"
         past.superseded ||= event.repeatable === true && past.queued.strategy === "recreate"
         if (this.stable.get(`${app}/${past.region}`) === rollout)
           this.stable.set(`${app}/${past.region}`, event.to)

@@ -13,6 +13,7 @@ import {
 } from "../../src/core/judge/judge.ts"
 import { builtRelease } from "../../src/core/model/configuration.ts"
 import type { Verdict } from "../../src/core/model/verdict.ts"
+import { activeRuns } from "../../src/core/operations/runs.ts"
 import type { Application, Region } from "../../src/core/state/application.ts"
 import { emptyApplication } from "../../src/core/state/empty-application.ts"
 import { typesOf } from "../../src/core/state/process-types.ts"
@@ -59,6 +60,10 @@ export function pendingWork(cluster: Cluster): PendingWork | undefined {
       return pending("L2", `${name}: an instance is missing`)
     if (state.regions.some(({ maintenance }) => maintenance))
       return pending("L1", `${name} is in maintenance`)
+    if (check.rotations.isPending) return pending("I49", `${name}: a secret has not been rotated`)
+    if ((state.snapshotRestore?.step ?? "ended") !== "ended")
+      return pending("L1", `${name}: a restore has not ended`)
+    if (activeRuns(state).length > 0) return pending("L1", `${name}: a one-off command has not ended`)
     const watching = check.history.pendingWatch(state)
     if (watching) return pending("L6", `${name}: ${watching}`)
     if (state.drill) return pending("L1", `${name}: drill ${state.drill.number} is not gone`)
@@ -82,6 +87,7 @@ export function pendingWork(cluster: Cluster): PendingWork | undefined {
         return pending("L3", `${name}: ${plane} has not heard of everything`)
       const problem = engine
         ?.conditions(name)
+        .filter(({ kind }) => kind !== "awaiting-use")
         .find((one) => one.kind !== "requests-failing" || !check.history.isFailing(name, one.region))
       if (problem) return pending("L1", `${name}: ${plane} reports ${labelOf(problem)}: ${problem.message}`)
     }
@@ -240,6 +246,8 @@ export function checkOutcomes(cluster: Cluster): void {
   for (const { name, releases, init } of scenario.apps) {
     // Without users, nothing shows that a release fails their requests.
     if (init?.requestsPerSecond === 0 && releases.some(({ nature }) => nature === "errors")) continue
+    // The operators on duty may cancel a release that is halted in the queue.
+    const isHalted = cluster.store.streams.get(name)?.some(({ event }) => event.type === "migration-halted")
     const state = check.log.state(name)
     for (const past of check.log.pasts.values()) if (past.app === name) checkAutomaticRollback(cluster, past)
     const last = releases.length - 1
@@ -257,7 +265,7 @@ export function checkOutcomes(cluster: Cluster): void {
             by !== "immunity",
         )
       const nature = serving?.from === undefined || accepted ? undefined : source.natureOf(serving.release)
-      const isExcused = behindBad(cluster, name, last) || metSharedHarm(cluster, name, commit)
+      const isExcused = isHalted || behindBad(cluster, name, last) || metSharedHarm(cluster, name, commit)
       if (releases[last]?.nature === "good" && stable !== commit && !isExcused)
         check.violated("L1", `${name}: the good release is not in ${region.name}`)
       if (

@@ -1,4 +1,4 @@
-import { commitOf, valuesIn } from "../../src/core/model/configuration.ts"
+import { type ConfigValue, commitOf, valuesIn } from "../../src/core/model/configuration.ts"
 import type { InstanceSpec, JobSpec } from "../../src/core/state/effects.ts"
 import type { StoredEvent } from "../../src/ports/journal.ts"
 import type { World } from "../world.ts"
@@ -42,9 +42,10 @@ export class GateRules {
   }
 }
 
-const partsOf = (release: string, values: Readonly<Record<string, unknown>>): readonly string[] => [
+/** An agent gets a secret unsealed, which leaves its text as it is here. */
+const partsOf = (release: string, values: Readonly<Record<string, ConfigValue>>): readonly string[] => [
   `commit ${commitOf(release)}`,
-  ...Object.entries(values).map(([key, value]) => `${key}=${JSON.stringify(value)}`),
+  ...Object.entries(values).map(([key, value]) => `${key}=${"plain" in value ? value.plain : value.sealed}`),
 ]
 
 function specOf(verb: string, what: unknown): InstanceSpec | undefined {

@@ -1,8 +1,9 @@
 import { commitOf } from "../../src/core/model/configuration.ts"
 import type { Application, Region } from "../../src/core/state/application.ts"
+import { dataJobs } from "../../src/core/state/data-jobs.ts"
 import { activeIn, stableIn } from "../../src/core/state/places.ts"
-import { type Rollout, regionPolicy, underway } from "../../src/core/state/rollout.ts"
-import { type Experiment, isExperimenting } from "../../src/core/state/suspicion.ts"
+import { queueHaltOf, type Rollout, regionPolicy, underway } from "../../src/core/state/rollout.ts"
+import { type Experiment, isExperimenting, usageSuspicionOf } from "../../src/core/state/suspicion.ts"
 import type { Append, StoredEvent } from "../../src/ports/journal.ts"
 import { epoch } from "../policy.ts"
 import { type AppPlan, hasHistory, type Nature, type ScenarioEvent } from "../scenario.ts"
@@ -138,8 +139,8 @@ export class HistoryRules {
     if (killSwitch && timeline.now - this.#findings.killedAt > 6_000) return "under the kill switch"
     if (state.regions.some(({ name, maintenance }) => name === region && maintenance))
       return "during maintenance"
-    // A retrial only returns the release.
-    if (experiment === "retrial") return undefined
+    // These only return the release.
+    if (experiment === "retrial" || experiment === "recheck") return undefined
     if (state.releases[release]?.irreversible) return "although it is irreversible"
     if (state.closures?.some(({ commit }) => commit === commitOf(release))) return "although it is a hotfix"
     const action = experiment === "comparison" ? "rollback" : "halt"
@@ -186,7 +187,7 @@ export class HistoryRules {
   /** Whether experiments were allowed and possible, and no operator or outage interfered. */
   #mustBeFound(state: Application, rollout: Rollout): boolean {
     const { history, procfile, strategy, init } = this.#plan ?? {}
-    if (init && (init.migrates || init.requestsPerSecond === 0)) return false
+    if (init && (init.traits.includes("migrates") || init.requestsPerSecond === 0)) return false
     // With a Procfile the kept pool expires before a late fault begins.
     const isKept = strategy !== "recreate" && !(procfile && this.#natureOf(rollout) === "fails-late")
     return (
@@ -216,7 +217,7 @@ export class HistoryRules {
         if (isHeld && isBlocked) this.#blockedAt = this.#world.timeline.now
         const isExcused = isHeld && this.#world.timeline.now - this.#blockedAt < reaction
         add("I39", what, isExcused ? Number.POSITIVE_INFINITY : maxStep + reaction, reaction)
-      } else if ((suspicion || isHeld) && !isBlocked && !this.isFailing(state.app, region.name)) {
+      } else if ((suspicion || isHeld) && !isBlocked && !this.#isHarmed(state, rollout)) {
         const isFinding = suspicion?.cause === "release" && rollout === active
         if (!isFinding) add("L6", `rollout ${number} is suspected or held without any harm`, recovery)
       }
@@ -233,13 +234,29 @@ export class HistoryRules {
     return limits
   }
 
+  #isHarmed({ app }: Application, rollout: Rollout): boolean {
+    const hasBrokenEndpoint = usageSuspicionOf(rollout) && this.#natureOf(rollout) === "broken-endpoint"
+    return hasBrokenEndpoint || this.isFailing(app, rollout.region)
+  }
+
   #delaysNewer(state: Application, region: Region, active: Rollout): boolean {
     if (active.phase.name === "queued") {
       const isSuspect = state.regions.some((other) => {
         const serving = stableIn(state, other)
         return other !== region && serving?.release === active.release && serving.suspicion
       })
-      return !isSuspect && !state.releaseJob && (!active.phase.gate || active.approval !== undefined)
+      const isChecked =
+        queueHaltOf(active) !== undefined ||
+        active.phase.exploration !== undefined ||
+        dataJobs(state).length > 0
+      const isRestored = (state.snapshotRestore?.step ?? "ended") !== "ended"
+      return (
+        !isSuspect &&
+        !isChecked &&
+        !isRestored &&
+        !state.releaseJob &&
+        (!active.phase.gate || active.approval !== undefined)
+      )
     }
     // An operator may have selected an older release.
     if (!isHeldForHarm(active) || this.#world.scenario.happenings.some(({ kind }) => kind === "operator"))

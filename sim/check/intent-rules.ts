@@ -2,7 +2,7 @@ import { commitOf } from "../../src/core/model/configuration.ts"
 import type { InstanceSpec, RouteSpec } from "../../src/core/state/effects.ts"
 import type { Event } from "../../src/core/state/events.ts"
 import type { Command } from "../../src/core/state/input.ts"
-import type { Append, StoredEvent } from "../../src/ports/journal.ts"
+import type { StoredEvent } from "../../src/ports/journal.ts"
 import type { World } from "../world.ts"
 import type { Findings } from "./findings.ts"
 
@@ -13,22 +13,18 @@ type Intent = { commit?: string; setting?: string; size?: number; maintenance?: 
 export class IntentRules {
   readonly #world: World
   readonly #findings: Findings
-  readonly #commands = new Map<string, Command>()
+  readonly #isClosedForRestore: (region: string) => boolean
   readonly #intents = new Map<string, Intent>()
 
-  constructor(world: World, findings: Findings) {
+  constructor(world: World, findings: Findings, isClosedForRestore: (region: string) => boolean) {
+    this.#isClosedForRestore = isClosedForRestore
     this.#world = world
     this.#findings = findings
   }
 
-  submitted(id: string, command: Command): void {
-    this.#commands.set(id, command)
-  }
-
   /** Call it after the events have been added to the log. */
-  appended({ stream: app, command: sent }: Append, stored: readonly StoredEvent[]): void {
+  appended(app: string, command: Command | undefined, stored: readonly StoredEvent[]): void {
     const events = stored.map(({ event }) => event)
-    const command = sent && this.#commands.get(sent.id)
     const intent = this.#intents.get(app) ?? {}
     for (const event of events) for (const key of this.#reportedBy(app, event, intent)) delete intent[key]
     this.#intents.set(app, { ...intent, ...(command && this.#intentOf(app, command, events)) })
@@ -62,8 +58,11 @@ export class IntentRules {
       case "scale":
         return { size: command.sizes.web }
       case "start-maintenance":
+        return { maintenance: true }
       case "end-maintenance":
-        return { maintenance: command.type === "start-maintenance" }
+        return events.some((event) => event.type === "maintenance-ended" && event.region === "prod")
+          ? { maintenance: false }
+          : {}
       default:
         return {}
     }
@@ -73,6 +72,8 @@ export class IntentRules {
     switch (event.type) {
       case "app-removed":
         return ["commit", "setting", "size", "maintenance"]
+      case "snapshot-restore-ended":
+        return event.restored?.length ? ["commit"] : []
       case "build-succeeded":
         return event.commit === commit ? [] : ["commit"]
       case "build-failed":
@@ -105,6 +106,7 @@ export class IntentRules {
   tableSent(app: string, version: number | undefined, routes: readonly RouteSpec[]): void {
     const route = routes.find((known) => known.route === `${app}/prod`)
     const wanted = this.#intents.get(app)?.maintenance ?? false
+    if (!wanted && this.#isClosedForRestore("prod")) return
     if (
       route &&
       version === this.#world.store.streams.get(app)?.length &&

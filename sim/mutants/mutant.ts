@@ -7,6 +7,8 @@ type How = {
   readonly also?: readonly Edit[]
   /** Texts that a world's JSON must contain for the bug to matter; other worlds are not tried. */
   readonly needs?: readonly string[]
+  /** Its seeds are those with the file that `init` writes. */
+  readonly usesDefaults?: boolean
   /** The directed scenario that reveals it, which is tried first. */
   readonly scenario?: DirectedScenarioName
   /** The reason why it behaves like the original; such mutants are counted separately. */

@@ -1,4 +1,5 @@
 import { coreMutants } from "./core.ts"
+import { dataMutants } from "./data.ts"
 import { engineMutants } from "./engine.ts"
 import { historyMutants } from "./history.ts"
 import { modelMutants } from "./models.ts"
@@ -9,5 +10,6 @@ export const mutants: readonly Mutant[] = [
   ...engineMutants,
   ...coreMutants,
   ...historyMutants,
+  ...dataMutants,
   ...modelMutants,
 ]

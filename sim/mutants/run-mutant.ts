@@ -17,7 +17,9 @@ if (!mutant) throw new Error(`there is no mutant "${name}"`)
 loadMutant(mutant)
 
 // Imported after `loadMutant`, because they load the mutated file.
-const { generate } = await import("../generate.ts")
+const generate = mutant.usesDefaults
+  ? (await import("../generate-defaults.ts")).generateWithDefaults
+  : (await import("../generate.ts")).generate
 const { run } = await import("../run.ts")
 const { directedScenarios } = await import("./directed-scenarios.ts")
 const { variationsOf } = await import("./variations.ts")

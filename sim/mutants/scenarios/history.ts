@@ -41,7 +41,7 @@ export const historyScenarios = {
   "a client keeps sending a revoked key": { scenario: defaultWorld(stories.rotation()) },
   "a later commit carries a hotfix": { scenario: defaultWorld(stories.carriedHotfix()) },
   "errors follow an undeclared migration": {
-    scenario: defaultWorld(stories.lateErrors(), { init: { migrates: true, requestsPerSecond: 20 } }),
+    scenario: defaultWorld(stories.lateErrors(), { init: { traits: ["migrates"], requestsPerSecond: 20 } }),
   },
   "the baseline fails only its probes": { scenario: defaultWorld(stories.failingProbes("good")) },
   "an instance hangs": {

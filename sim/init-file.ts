@@ -1,0 +1,64 @@
+import { parse, stringify } from "yaml"
+import { type Described, pipelineFile } from "../src/tools/init/pipeline-file.ts"
+import type { AppPlan, InitPlan, Trait } from "./scenario.ts"
+
+export const releaseCommand = "migrate"
+
+/** What `init` finds in a project with each trait. */
+const findings: Readonly<Record<Trait, Partial<Described>>> = {
+  migrates: { release: releaseCommand },
+  copies: { copiesData: true, data: ["data"] },
+  explores: { explore: { services: [], env: {} } },
+  "explores-with-database": {
+    explore: { services: ["postgresql"], env: { DATABASE_URL: "{{postgresql}}" } },
+  },
+  builds: { root: "..", build: "npm ci", buildEnv: { CI: "1" }, buildConfig: ["LEVEL"] },
+  tests: { test: "node test.js", browser: true },
+  "needs-settings": {
+    env: { NODE_ENV: "production" },
+    health: "/",
+    healthHost: "shop.example",
+    writable: ["tmp"],
+    drift: "report",
+    readsForwardedFor: true,
+  },
+  image: { start: { dockerfile: "Dockerfile" } },
+  static: { start: { static: "dist" } },
+  worker: { worker: { isSingleton: false } },
+}
+
+/** The file that `init` writes for a plan's project, with the additions of its owner. */
+export function initFile(plan: AppPlan, { traits, hasSchedule }: InitPlan, notify: unknown): string {
+  const file = parse(pipelineFile(projectOf(plan, traits)))
+  const production = { ...file.regions.pop(), name: "prod", ...(plan.gate && { gate: "button" }) }
+  const first = { ...production, traffic: "production" }
+  const second = { ...first, name: "prod2", listen: first.listen && 8103 }
+  file.regions.push(...(plan.secondRegion ? [first, second] : [production]))
+  if (hasSchedule) file.processes = { ...file.processes, report: { start: "report", schedule: "* * * * *" } }
+  return stringify({ ...file, notify })
+}
+
+function projectOf({ name, strategy, sandbox, procfile }: AppPlan, traits: readonly Trait[]): Described {
+  const isSingleton = strategy === "recreate"
+  const plain: Described = {
+    app: name,
+    start: "node server.js",
+    build: undefined,
+    env: {},
+    health: undefined,
+    test: undefined,
+    config: "env",
+    keepFor: "1h",
+    ports: [8101, 8102],
+    ...(isSingleton && { singleton: { scope: "region", because: "it locks its data" } }),
+    ...(sandbox === false && { services: [{ name: "postgresql", variables: [], fixedIn: "code" }] }),
+    ...(procfile && {
+      processes: [
+        { name: "worker", start: "worker", isSingleton: false },
+        { name: "clock", start: "clock", isSingleton: true },
+      ],
+    }),
+  }
+  const project: Described = Object.assign(plain, ...traits.map((trait) => findings[trait]))
+  return project.worker ? { ...project, worker: { isSingleton } } : project
+}

@@ -9,7 +9,7 @@ import type { Duration, Instant } from "../model/time.ts"
 import { originOf, pendingRollback, retainedRollouts } from "../releases/rollback-target.ts"
 import { supersede } from "../rollout/supersede.ts"
 import { snapshotResultOf } from "../rollout/try-migration.ts"
-import type { Application, Instance, Region } from "../state/application.ts"
+import type { Application, Instance, Quarantine, Region } from "../state/application.ts"
 import { dataJobs } from "../state/data-jobs.ts"
 import type { Effect } from "../state/effects.ts"
 import type { Command, JobOutcome } from "../state/input.ts"
@@ -128,12 +128,17 @@ function unreachableWriter(app: Application, snapshot: KeptSnapshot): string | u
 /** The rollout to return to with the data; undefined if its commit is serving, or can no longer be started. */
 export function releaseFor(
   app: Application,
-  { region: name, release = "" }: KeptSnapshot,
+  { region: name, release = "", before }: KeptSnapshot,
 ): Rollout | undefined {
   const region = app.regions.find((one) => one.name === name)
   const serving = region && stableIn(app, region)
   if (!serving || commitOf(serving.release) === commitOf(release)) return undefined
-  return retainedRollouts(app, [region]).find((one) => commitOf(one.release) === commitOf(release))
+  // A restore in production quarantines the release that was serving, and its undo needs that one.
+  const isExcused = ({ rollout = 0 }: Quarantine): boolean =>
+    before === "restore" &&
+    productionRegions(app).includes(region) &&
+    app.rollouts[rollout]?.phase.name === "succeeded"
+  return retainedRollouts(app, [region], isExcused).find((one) => commitOf(one.release) === commitOf(release))
 }
 
 /** Ends a restore whose instances are back, or whose time is up. */

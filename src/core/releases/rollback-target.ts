@@ -1,7 +1,7 @@
 import { type Refusal, refuse } from "../evolve/draft.ts"
 import { commitOf } from "../model/configuration.ts"
 import { type ReleaseId, type RolloutNumber, shortCommit } from "../model/ids.ts"
-import type { Application, Region } from "../state/application.ts"
+import type { Application, Quarantine, Region } from "../state/application.ts"
 import { productionRegions, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { receivedTraffic } from "../state/soundness.ts"
@@ -15,12 +15,14 @@ export const originOf = (rollout: Rollout): RolloutNumber =>
 export function retainedRollouts(
   app: Application,
   regions: readonly Region[] = productionRegions(app),
+  isExcused: (block: Quarantine) => boolean = () => false,
 ): readonly Rollout[] {
   const stored = pinnedArtifacts(app)
   return Object.values(app.rollouts)
     .filter(({ phase, region, release, stopgap }) => {
       const [digest, block] = [app.releases[release]?.digest, app.quarantine[release]]
-      const wasGood = phase.name === "succeeded" && !stopgap && !(block && receivedTraffic(app, block))
+      const wasGood =
+        phase.name === "succeeded" && !stopgap && !(block && receivedTraffic(app, block) && !isExcused(block))
       return (
         wasGood &&
         regions.some(({ name }) => name === region) &&

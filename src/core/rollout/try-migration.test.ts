@@ -368,6 +368,24 @@ describe("a restore", () => {
     expect(jobs()[0]?.kind).toBe("migration-trial")
   })
 
+  it("is undone with the release that it has rolled back, and with today's secrets", () => {
+    const { restoreInPlace, save, act, end, live, world, status } = migrated()
+    act({
+      type: "configure",
+      changes: [{ key: "KEY", region: undefined, value: { sealed: "new" } }],
+      reason: "leaked",
+    })
+    restoreInPlace()
+    const undo = save({ restored: ["data/app.db"] })
+    expect(live()).toBe("a1")
+    act({ type: "restore-snapshot", snapshot: undo, inPlace: true, reason: "mistaken" })
+    end({ kind: "passed" })
+    save({ restored: ["data/app.db"] })
+    expect([live(), status().name, world.routes()[0]?.maintenance]).toEqual(["b2", "Locked", undefined])
+    const { configuration } = world.state.releases[world.stableRelease("prod") ?? ""] ?? {}
+    expect(configuration?.common).toEqual({ KEY: { sealed: "new" } })
+  })
+
   it("in place stops nothing before its check, nor after one that fails", () => {
     const { restore, world, jobs, end, status } = migrated()
     const instances = world.instances("prod")
@@ -441,8 +459,10 @@ describe("a restore", () => {
     expect([live(), world.region("prod")?.maintenance?.reason]).toEqual(["a1", "to check the data first"])
   })
 
-  it("keeps users out if the release of the data is quarantined, as after an undo", () => {
+  it("keeps users out if no release is known to fit the restored data", () => {
     const { restoreInPlace, act, end, save, world, live } = migrated()
+    restoreInPlace()
+    end({ kind: "failed", because: "the connection ended" })
     restoreInPlace()
     const snapshot = save({ restored: ["data/app.db"] })
     act({ type: "restore-snapshot", snapshot, inPlace: true, reason: "undo" })

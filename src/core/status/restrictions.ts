@@ -6,7 +6,7 @@ import { addAgain } from "../operations/remove.ts"
 import { recoveryAdvice, whyBehind } from "../operations/stale-journal.ts"
 import { acceptAdvice } from "../releases/intended-changes.ts"
 import type { Application, Lock } from "../state/application.ts"
-import { mustNotWrite } from "../state/data-jobs.ts"
+import { isReplacingData, mustNotWrite } from "../state/data-jobs.ts"
 import { placesOf, stableIn } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { clause, type Description, joinSentences, type Situation, withReminder } from "./description.ts"
@@ -53,8 +53,13 @@ export const removed = ({ app: { app, removed } }: Situation): Description | und
     action: `Its history can still be read. ${addAgain(app)}`,
   }
 
-export function maintenance({ app: { app, regions } }: Situation): Description | undefined {
-  const closed = regions.filter((region) => region.maintenance && !region.uncertainRestore)
+export function maintenance({ app: state }: Situation): Description | undefined {
+  const { app, regions } = state
+  // A restore has states of its own, in which the usual command does not end it.
+  const closed = regions.filter(
+    ({ name, maintenance, uncertainRestore }) =>
+      maintenance && !uncertainRestore && !isReplacingData(state, name),
+  )
   const { by, reason } = closed[0]?.maintenance ?? {}
   if (by === undefined) return undefined
   return withReminder({

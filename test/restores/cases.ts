@@ -135,6 +135,26 @@ const cases: Record<string, Case> = {
     byAdmin: "CREATE TABLE payments (id int); GRANT ALL ON payments TO shop",
     refused: /can write to payments \(role immunity\), but does not own/,
   },
+  "objects of a second role": {
+    byAdmin:
+      "CREATE ROLE reports; GRANT reports TO shop; ALTER SCHEMA public OWNER TO shop; REVOKE CREATE ON SCHEMA public FROM PUBLIC",
+    byOwner:
+      "GRANT CREATE ON SCHEMA public TO reports; CREATE VIEW report AS SELECT 1; ALTER VIEW report OWNER TO reports",
+    change: `${migration}; ALTER TABLE added_table OWNER TO reports; REVOKE CREATE ON SCHEMA public FROM reports`,
+  },
+  "a role without temporary tables": {
+    prepare: (site) => site.sql(`REVOKE TEMPORARY ON DATABASE ${site.database} FROM PUBLIC, shop`),
+    refused: /run GRANT TEMPORARY ON DATABASE site\d+ TO shop$/,
+  },
+  "a migration that changes the search path": {
+    change: `CREATE SCHEMA app; ALTER TABLE users SET SCHEMA app;
+      DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET search_path = app', current_database()); END $$`,
+    refused: /the schema public is no longer on the search path/,
+  },
+  "a tenant who signs up after the snapshot": {
+    byOwner: "CREATE SCHEMA first; CREATE TABLE first.notes (id serial)",
+    change: "CREATE SCHEMA second; CREATE TABLE second.notes (id serial)",
+  },
   "a newer schema of unknown origin": {
     change: "CREATE SCHEMA billing; CREATE TABLE billing.invoices AS SELECT 1 AS id",
     refused: /the schema billing is newer than the snapshot/,

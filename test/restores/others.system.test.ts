@@ -69,22 +69,29 @@ describe.skipIf(!postgresBin)("a database", () => {
   })
 
   it.each([
-    ["the application selects its schema", "shop", false],
-    ["a neighbour on this server selects another", "public", true],
-  ])("keeps the other schemas as they are if %s", async (_, schema, isKnown) => {
+    ["the application selects its schema", "shop", "selected"],
+    ["the application selects public", "public", "selected"],
+    ["a neighbour on this server selects another", "public", "neighbour"],
+    ["they belong to a role with which others sign in", "public", "role"],
+  ])("keeps the other schemas as they are if %s", async (_, schema, evidence) => {
     const site = await open()
     const { server } = site
     site.sql(`CREATE SCHEMA IF NOT EXISTS ${schema}; CREATE SCHEMA billing;
       CREATE TABLE ${schema}.orders (id serial); CREATE TABLE billing.invoices (id serial)`)
-    server.variables.DATABASE_URL += `?options=-csearch_path%3D${schema}`
-    if (isKnown) server.neighbours = [neighbourAt(`${site.url()}?schema=billing`)]
+    if (evidence === "selected") server.variables.DATABASE_URL += `?options=-csearch_path%3D${schema}`
+    if (evidence === "role")
+      site.sql(
+        "CREATE ROLE billing LOGIN ROLE shop; ALTER SCHEMA billing OWNER TO billing; ALTER TABLE billing.invoices OWNER TO billing",
+        admin,
+      )
+    if (evidence === "neighbour") server.neighbours = [neighbourAt(`${site.url()}?schema=billing`)]
     const { taken = "", snapshots } = await server.snapshot()
     expect(snapshots[0]?.databases[0]?.location).toMatchObject({
       schemas: [schema],
       otherSchemas: ["billing"],
     })
     site.sql(
-      `INSERT INTO ${schema}.orders DEFAULT VALUES; INSERT INTO billing.invoices DEFAULT VALUES; CREATE TABLE billing.refunds ()`,
+      `INSERT INTO ${schema}.orders DEFAULT VALUES; INSERT INTO billing.invoices DEFAULT VALUES; CREATE TABLE billing.refunds ()${evidence === "role" ? "; ALTER TABLE billing.refunds OWNER TO billing" : ""}`,
     )
     expect([await server.check(taken), (await server.restore(taken, true)).failure]).toEqual([
       undefined,
@@ -153,6 +160,17 @@ describe.skipIf(!postgresBin)("a database", () => {
     )
     await site.server.restore(taken, true)
     expect(site.sql("INSERT INTO users (name) VALUES ('Cy') RETURNING id")).toBe("3")
+  })
+
+  it("is tried in its own encoding", async () => {
+    const site = await open("shop", "bytes")
+    site.sql(
+      "DROP DATABASE bytes; CREATE DATABASE bytes OWNER shop TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C'",
+      admin,
+      "postgres",
+    )
+    site.sql("CREATE TABLE notes AS SELECT convert_from('\\xe4', 'SQL_ASCII') AS text")
+    expect(await site.server.trial("SELECT 1")).toMatchObject({ compatibility: "unchanged" })
   })
 
   it("that is large has its rows checked on a disposable server", async () => {

@@ -18,7 +18,7 @@ import { type Containers, containerChanges, containersIn } from "./postgres-cont
 import { requireEqual, rowsIn } from "./postgres-description.ts"
 import type { LiveDatabase } from "./postgres-discovery.ts"
 import { largeObjectDataOf, load } from "./postgres-load.ts"
-import { intactDescription, presumedContainers } from "./postgres-plan.ts"
+import { intactDescription } from "./postgres-plan.ts"
 import { ownershipIn } from "./postgres-scope.ts"
 import type { Description } from "./postgres-snapshot.ts"
 import { beginTransaction } from "./postgres-transaction.ts"
@@ -92,7 +92,11 @@ async function fill(
     ...one,
     entries: one.entries.filter((entry) => !reachesOthers(entry)),
   }))
-  const { before, after } = containerChanges(now, containersBeside(now, scope.schemas, description), scope)
+  const { before, after } = containerChanges(
+    now,
+    containersBeside(now, scope.schemas, description, address.user),
+    scope,
+  )
 
   await using transaction = await beginTransaction(address, join(scratch, "list"), signal)
   await transaction.run(before.join(""))
@@ -123,23 +127,18 @@ function containersBeside(
   now: Containers,
   schemas: readonly string[],
   description: Description | undefined,
+  user: string,
 ): Containers {
-  const presumed = presumedContainers(
-    now,
-    schemas,
-    now.extensions.map(({ name }) => name),
-  )
-  if (!description) return presumed
   const isFixed = (name: string | null): boolean =>
     now.schemas.some((one) => one.name === name && one.owner === null)
-  const { containers } = description
-  const described = containers.schemas.filter(({ name, owner }) => owner !== null && !isFixed(name))
+  const { schemas: described, privileges } = description?.containers ?? now
+  const schemaOf = (name: string): Containers["schemas"][number] =>
+    (isFixed(name) ? undefined : described.find((one) => one.name === name && one.owner !== null)) ??
+    now.schemas.find((one) => one.name === name) ?? { name, owner: user, comment: null }
   return {
-    ...presumed,
-    schemas: presumed.schemas.map(
-      (schema) => described.find(({ name }) => name === schema.name) ?? { ...schema, owner: null },
-    ),
-    privileges: containers.privileges.filter(({ schema, isDefault }) => isDefault || !isFixed(schema)),
+    schemas: schemas.map(schemaOf),
+    extensions: now.extensions,
+    privileges: privileges.filter(({ schema, isDefault }) => isDefault || !isFixed(schema)),
   }
 }
 

@@ -63,7 +63,11 @@ export type ContainerChanges = { readonly before: readonly string[]; readonly af
  * pg_dump writes privileges as changes to PostgreSQL's own defaults, so the default privileges of the roles are
  * suspended while the objects are created.
  */
-export function containerChanges(live: Containers, saved: Containers, { isAlone }: Scope): ContainerChanges {
+export function containerChanges(
+  live: Containers,
+  saved: Containers,
+  { isAlone, roles }: Scope,
+): ContainerChanges {
   const has = (all: readonly { readonly name: string }[], name: string): boolean =>
     all.some((one) => one.name === name)
   const isReplaced = ({ schema }: Privileges): boolean => isAlone || schema !== null
@@ -74,6 +78,11 @@ export function containerChanges(live: Containers, saved: Containers, { isAlone 
     ...saved.privileges.filter(isReplaced),
     ...live.privileges.filter((one) => !isReplaced(one)),
   ]
+  // A role can be given an object only in a schema in which it may create one.
+  const access = saved.schemas.flatMap(({ name, owner }) => {
+    const others = roles.filter((role) => role !== owner).map(quoted)
+    return owner === null || others.length === 0 ? [] : { schema: `SCHEMA ${quoted(name)}`, others }
+  })
   return {
     before: [
       ...live.privileges.filter(isDescribed).map(({ reset }) => reset),
@@ -89,7 +98,11 @@ export function containerChanges(live: Containers, saved: Containers, { isAlone 
             : []),
         ]
       }),
+      ...access.map(({ schema, others }) => `GRANT ALL ON ${schema} TO ${others};`),
     ],
-    after: wanted.map(({ grant }) => grant),
+    after: [
+      ...access.map(({ schema, others }) => `REVOKE ALL ON ${schema} FROM ${others};`),
+      ...wanted.map(({ grant }) => grant),
+    ],
   }
 }

@@ -104,12 +104,15 @@ async function databaseOf(
       `its server has version ${version}, and pg_dump only ${installed}; install the package postgresql-${version}`,
     )
   // The default path of a role for migrations says less than the schema that another address selects.
-  const selective = same.filter(({ path }) => path[0] !== "public")
+  const selective = same.filter(
+    ({ path, searchPath }) => path[0] !== "public" || !searchPath.includes("$user"),
+  )
   const deciding = selective.length > 0 ? selective : same
   const usage = {
     logins: same.map(({ login }) => login),
     path: deciding.flatMap(({ path }) => path),
     primary: deciding.map(({ path }) => path[0] ?? ""),
+    isSelective: selective.length > 0,
     migrated: migrated[keyOf(chosen)] ?? [],
     neighbours: await usersOf(same, neighbours, signal),
   }

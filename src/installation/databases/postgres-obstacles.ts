@@ -15,6 +15,9 @@ import {
 /** `query` follows `objectsOf`, and selects the names of the objects that are in the way. */
 type Obstacle = { readonly query: (scope: Scope) => string; readonly explain: (names: string) => string }
 
+const lockSlots =
+  "current_setting('max_locks_per_transaction')::int8 * current_setting('max_connections')::int8"
+
 /** Their tables hold nothing that describes the application's tables. */
 const independentExtensions = [
   "address_standardizer_data_us",
@@ -25,6 +28,11 @@ const independentExtensions = [
 ]
 
 const obstacles: readonly Obstacle[] = [
+  {
+    query: () =>
+      "SELECT format('DATABASE %I TO %I', current_database(), current_user) WHERE NOT has_database_privilege(current_database(), 'TEMPORARY')",
+    explain: (target) => `the role may not create temporary tables; run GRANT TEMPORARY ON ${target}`,
+  },
   {
     query: ({ schemas, roles }) => `
       SELECT format('%s (role %s)', c.oid::regclass, relowner::regrole) FROM pg_class c
@@ -72,11 +80,27 @@ const obstacles: readonly Obstacle[] = [
   {
     query: ({ roles }) => `
       SELECT count(*) FROM pg_largeobject_metadata WHERE ${isRoleOf("lomowner", roles)}
-      HAVING count(*) > current_setting('max_locks_per_transaction')::int8 * current_setting('max_connections')::int8`,
+      HAVING count(*) > ${lockSlots}`,
     explain: (count) =>
       `one transaction cannot lock all ${count} large objects; raise the server's setting max_locks_per_transaction`,
   },
 ]
+
+/**
+ * A restore locks each object that it drops, and each relation that it creates. The server has about twice the locks
+ * that it promises, so this is an estimate for a warning; a rehearsal shows the truth.
+ */
+export async function requireEnoughLocks(session: Queries, scope: Scope): Promise<void> {
+  const needed = "count(*) + count(*) FILTER (WHERE classid = 'pg_class'::regclass)"
+  const [setting] = await textsOf(
+    session,
+    `${objectsOf(scope)} SELECT (${needed}) / current_setting('max_connections')::int8 FROM own HAVING ${needed} > 2 * ${lockSlots}`,
+  )
+  if (setting !== undefined)
+    throw new Error(
+      `one transaction probably cannot lock all of its objects; raise the server's setting max_locks_per_transaction to ${setting}`,
+    )
+}
 
 export function requireUnshared(usage: Usage, { schemas }: Scope): void {
   for (const schema of schemas) {

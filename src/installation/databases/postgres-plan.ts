@@ -34,6 +34,13 @@ export async function planRestore(live: LiveDatabase, file: string, signal: Abor
   await using session = await connect(live.address, signal)
   const ownership = await ownershipIn(session, live.usage.logins)
   const { covered, added } = schemasToReplace(live.usage, ownership, description, entries)
+  const lost = ownership.schemas.find(
+    ({ name }) => description?.path.includes(name) && !live.usage.path.includes(name),
+  )
+  if (lost)
+    throw new Error(
+      `the schema ${lost.name} is no longer on the search path, so the restored tables would not be found; a restore does not change the settings of a database or a role, so set search_path back to ${description?.searchPath} first`,
+    )
   const scope = scopeOf([...covered, ...added], ownership, live.usage)
   requireUnshared(live.usage, scope)
   await requireIsolated(session, scope)
@@ -66,18 +73,25 @@ function schemasToReplace(
     description?.schemas ??
     ownSchemas(usage, [
       ...ownership.schemas.filter(({ name }) => existing.includes(name)),
-      ...gone.map((name) => ({ name, isOwned: true, hasTables: true })),
+      ...gone.map((name) => ({ name, isOwned: true, hasTables: true, layout: "" })),
     ])
   const added = ownSchemas(usage, ownership.schemas).filter(
     (name) => !existing.includes(name) && !covered.includes(name),
   )
   const { path, migrated } = usage
-  const strange = ownership.schemas.flatMap(({ name, hasTables }) =>
-    hasTables && added.includes(name) && !path.includes(name) && !migrated.includes(name) ? name : [],
+  const isUsed = (name: string): boolean => path.includes(name) || migrated.includes(name)
+  // With a schema for each tenant, a new one has the same tables as the others.
+  const tenants = new Set(
+    ownership.schemas.flatMap(({ name, layout }) =>
+      covered.includes(name) && !path.includes(name) ? layout : [],
+    ),
+  )
+  const strange = ownership.schemas.flatMap(({ name, hasTables, layout }) =>
+    hasTables && added.includes(name) && !isUsed(name) && !tenants.has(layout) ? name : [],
   )
   if (strange.length > 0)
     throw new Error(
-      `the schema ${listOf(strange)} is newer than the snapshot and has tables, but no migration of this application is known to have created it; if it is this application's, drop it or add it to the search path`,
+      `the schema ${listOf(strange)} is newer than the snapshot, and nothing shows that it is this application's; set the search path in the database's URL, with that schema to have it saved and removed, or without it to leave it as it is`,
     )
   return { covered, added }
 }
@@ -104,7 +118,7 @@ export async function intactDescription(file: string, signal: AbortSignal): Prom
 }
 
 /** Without a description, the schemas and the default privileges stay as they are now. */
-export const presumedContainers = (
+const presumedContainers = (
   now: Containers,
   schemas: readonly string[],
   extensions: readonly string[],

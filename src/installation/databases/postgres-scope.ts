@@ -7,6 +7,8 @@ export type Usage = {
   /** The schemas on its search paths. Its tables go into those of `primary`. */
   readonly path: readonly string[]
   readonly primary: readonly string[]
+  /** It has chosen its schemas, instead of keeping PostgreSQL's default path. */
+  readonly isSelective: boolean
   /** The schemas that its migrations have been seen to change. */
   readonly migrated: readonly string[]
   /** The other applications and regions, each with the schemas on its search path. */
@@ -15,9 +17,11 @@ export type Usage = {
 
 export type SchemaFacts = {
   readonly name: string
-  /** One of the application's roles owns it, or something in it. */
+  /** A role of the application owns it or a table in it. One with which others sign in does not count. */
   readonly isOwned: boolean
   readonly hasTables: boolean
+  /** Equal for schemas whose tables have the same names. */
+  readonly layout: string
 }
 
 /** The part of a database that a restore in place replaces: the objects of these roles in these schemas. */
@@ -33,8 +37,8 @@ export type Scope = {
  * all that its roles own. Otherwise it must use them or have migrated them.
  */
 export function ownSchemas(usage: Usage, schemas: readonly SchemaFacts[]): readonly string[] {
-  const { path, primary, migrated, neighbours } = usage
-  const hasAll = neighbours.length === 0 && primary.every((name) => name === "public")
+  const { path, primary, isSelective, migrated, neighbours } = usage
+  const hasAll = neighbours.length === 0 && !isSelective
   return schemas
     .filter(({ name, isOwned }) => path.includes(name) || migrated.includes(name) || (hasAll && isOwned))
     .filter(({ name }) => primary.includes(name) || userOf(usage, name) === undefined)
@@ -58,18 +62,20 @@ export type Ownership = { readonly roles: readonly string[]; readonly schemas: r
 
 /** A superuser may act for every role, but that does not make their objects its own. */
 export async function ownershipIn(session: Queries, logins: readonly string[]): Promise<Ownership> {
-  const members = await session.rows<{ readonly name: string }>(`
+  const members = await session.rows<{ readonly name: string; readonly canLogin: boolean }>(`
     WITH RECURSIVE granted(oid) AS (
       SELECT oid FROM pg_roles WHERE rolname = ANY (${textArray(logins)})
       UNION SELECT roleid FROM pg_auth_members JOIN granted ON member = granted.oid)
-    SELECT rolname::text AS name FROM pg_roles
+    SELECT rolname::text AS name, rolcanlogin AS "canLogin" FROM pg_roles
     WHERE (oid IN (TABLE granted) OR rolname = 'pg_database_owner') AND pg_has_role(oid, 'USAGE') ORDER BY 1`)
   const roles = members.map(({ name }) => name)
+  const exclusive = members.flatMap(({ name, canLogin }) => (canLogin && !logins.includes(name) ? [] : name))
   const tables = `FROM pg_class c WHERE relnamespace = n.oid AND relkind = 'r' AND ${isOutsideExtensions("pg_class", "c.oid")}`
   const schemas = await session.rows<SchemaFacts>(`
     SELECT nspname::text AS name, EXISTS (SELECT ${tables}) AS "hasTables",
-      (${isRoleOf("nspowner", roles)} AND ${isOutsideExtensions("pg_namespace", "n.oid")})
-        OR EXISTS (SELECT ${tables} AND ${isRoleOf("relowner", roles)}) AS "isOwned"
+      md5(ARRAY(SELECT relname ${tables} ORDER BY 1)::text) AS layout,
+      (${isRoleOf("nspowner", exclusive)} AND ${isOutsideExtensions("pg_namespace", "n.oid")})
+        OR EXISTS (SELECT ${tables} AND ${isRoleOf("relowner", exclusive)}) AS "isOwned"
     FROM pg_namespace n WHERE nspname !~ '^pg_' AND nspname <> 'information_schema' ORDER BY 1`)
   return { roles, schemas }
 }

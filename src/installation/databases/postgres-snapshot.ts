@@ -15,6 +15,8 @@ export type Description = Described & {
   /** The size of the tables and indexes on the server. */
   readonly bytes: number
   readonly searchPath: string
+  /** The schemas in which the application looked for its tables first. */
+  readonly path: readonly string[]
   readonly containers: Containers
   readonly objects: Facts
   readonly rows: Facts
@@ -25,7 +27,12 @@ export type Description = Described & {
 export async function save(
   address: Address,
   scope: Scope,
-  { file, bytes, searchPath }: Pick<Description, "bytes" | "searchPath"> & { readonly file: string },
+  {
+    file,
+    bytes,
+    searchPath,
+    path,
+  }: Pick<Description, "bytes" | "searchPath" | "path"> & { readonly file: string },
   signal: AbortSignal,
 ): Promise<string> {
   const { all, content } = await dump(
@@ -46,6 +53,7 @@ export async function save(
     existingSchemas: all.map(({ name }) => name),
     bytes,
     searchPath,
+    path,
     ...content,
   }
   const { checksums } = await describeFiles(file, archiveFilesOf(file), about)

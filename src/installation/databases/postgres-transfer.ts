@@ -7,7 +7,7 @@ import type { Address } from "./addresses.ts"
 import { quoted } from "./database.ts"
 import { archiveFilesOf } from "./postgres-archive.ts"
 import type { Storage } from "./postgres-catalog.ts"
-import { connect, programOf, type Session, toolOptions } from "./postgres-client.ts"
+import { connect, literal, programOf, type Session, toolOptions } from "./postgres-client.ts"
 import { dump, givingWay } from "./postgres-dump.ts"
 import { withSearchPath } from "./postgres-load.ts"
 import { ownershipIn } from "./postgres-scope.ts"
@@ -20,6 +20,7 @@ export type Source = {
   readonly storage: readonly Storage[]
   readonly roles: readonly string[]
   readonly searchPath: string
+  readonly encoding: string
 }
 
 /** Immunity's own work on the copy uses one core. */
@@ -54,7 +55,7 @@ export async function reachCopy(
 /** Creates the database and the roles that are missing. Policies and migrations may name any role. */
 export async function createDatabase(
   observer: Session,
-  { address, roles, searchPath }: Source,
+  { address, roles, searchPath, encoding }: Source,
 ): Promise<void> {
   const [known] = (await observer.values("SELECT ARRAY(SELECT rolname::text FROM pg_roles)")) as readonly [
     string[],
@@ -62,7 +63,10 @@ export async function createDatabase(
   for (const role of new Set([address.user, ...roles]))
     if (!known.includes(role)) await observer.rows(`CREATE ROLE ${quoted(role)} SUPERUSER LOGIN`)
   const existing = await observer.rows("SELECT FROM pg_database WHERE datname = $1", [address.database])
-  if (existing.length === 0) await observer.rows(`CREATE DATABASE ${quoted(address.database)}`)
+  if (existing.length === 0)
+    await observer.rows(
+      `CREATE DATABASE ${quoted(address.database)} TEMPLATE template0 ENCODING ${literal(encoding)}`,
+    )
   await observer.rows("SELECT set_config('search_path', $1, false)", [searchPath])
   await observer.rows(`ALTER DATABASE ${quoted(address.database)} SET search_path FROM CURRENT`)
 }

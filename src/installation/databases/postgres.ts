@@ -10,7 +10,7 @@ import { copyOf } from "./postgres-copy.ts"
 import { textOf, textsOf } from "./postgres-description.ts"
 import type { LiveDatabase } from "./postgres-discovery.ts"
 import { dump, givingWay, requireAllRows } from "./postgres-dump.ts"
-import { requireIsolated, requireUnshared } from "./postgres-obstacles.ts"
+import { requireEnoughLocks, requireIsolated, requireUnshared } from "./postgres-obstacles.ts"
 import { planRestore } from "./postgres-plan.ts"
 import { beginRestore, rehearse } from "./postgres-restore.ts"
 import { otherSchemas, ownershipIn, ownSchemas, type Scope, scopeOf } from "./postgres-scope.ts"
@@ -39,7 +39,16 @@ export async function postgresDatabase(
       ...{ schemas, otherSchemas: otherSchemas(schemas, ownership.schemas) },
     },
   })
-  const source = { live: address, address: { ...address, database: copyName }, storage, roles, searchPath }
+  const about = { bytes, searchPath, path: usage.primary }
+  const encoding = await textOf(session, "SELECT getdatabaseencoding()")
+  const source = {
+    live: address,
+    address: { ...address, database: copyName },
+    storage,
+    roles,
+    searchPath,
+    encoding,
+  }
   return {
     ...scopeWith(scope),
     bytes,
@@ -52,7 +61,7 @@ export async function postgresDatabase(
     save: async (file, limit) => ({
       scope: scopeWith(scope),
       content: await givingWay(address, limit, (reader, within) =>
-        save(reader, scope, { file, bytes, searchPath }, within),
+        save(reader, scope, { file, ...about }, within),
       ),
     }),
     async checkSnapshot(limit) {
@@ -63,6 +72,7 @@ export async function postgresDatabase(
       requireUnshared(usage, scope)
       await using checking = await connect(address, limit)
       await requireIsolated(checking, scope)
+      await requireEnoughLocks(checking, scope)
     },
     restoreBeside: (file, snapshot, context) => restoreBeside(live, file, snapshot, context),
     async rehearse(file, context) {
@@ -84,7 +94,7 @@ export async function postgresDatabase(
         ...(await beginRestore(plan, context)),
         save: async (undo, limit) => ({
           scope: scopeWith(plan.scope),
-          content: await save(address, plan.scope, { file: undo, bytes, searchPath }, limit),
+          content: await save(address, plan.scope, { file: undo, ...about }, limit),
         }),
       }
     },

@@ -35,9 +35,9 @@ export function startTool(argv: readonly string[], { env = {}, isUrgent, signal 
     child.on("close", (code, killedBy) => {
       const lines = errors.split("\n")
       const first = lines.find((one) => /\berror:/i.test(one)) ?? lines[0]
-      // When it reads a table, pg_dump names the cause in a line of its own.
-      const cause = /^pg_dump: \w+: Error message from server: (.*)/m.exec(errors)?.[1]
-      const line = (cause === undefined ? first : `${first} ${cause}`)?.replaceAll("ERROR:  ", "")
+      // The cause of pg_dump's failure and the server's hint have lines of their own.
+      const cause = /^(?:pg_dump: \w+: Error message from server|HINT): +(.*)/m.exec(errors)?.[1]
+      const line = (cause === undefined ? first : `${first} (${cause})`)?.replaceAll("ERROR:  ", "")
       if (code === 0) resolve()
       else
         reject(

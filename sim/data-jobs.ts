@@ -183,7 +183,7 @@ const explored = (isFaulty: boolean): JobOutcome => ({
   ...{ differences: 0, comparedSteps: 20, skippedSteps: 0, signIn: "none" },
 })
 
-/** What a complete trial finds in a migration. */
+/** The finding of a complete trial of a migration. */
 export function findingOf({ commit, kind }: NumberedMigration): MigrationFinding | undefined {
   const rule = ruleOf[kind]
   return rule && migrationFinding(rule, `t${commit}`, `is ${kind}`)

@@ -93,7 +93,7 @@ it("the simulated files have every key and option that init can write", () => {
   expect(missing, "add a trait for each in sim/init-file.ts, and model its effects").toEqual([])
 })
 
-it("those values make init write every key that its source names", () => {
+it("the sample projects make init write every key that its source names", () => {
   const written = new Set([...keysThatInitWrites()].flatMap((key) => key.split(/[.=]/)))
   const named: string[] = []
   const visit = (node: ts.Node): void => {

@@ -4,7 +4,7 @@ import type { AppPlan, InitPlan, Trait } from "./scenario.ts"
 
 export const releaseCommand = "migrate"
 
-/** What `init` finds in a project with each trait. */
+/** The facts that `init` finds in a project with each trait. */
 const findings: Readonly<Record<Trait, Partial<Described>>> = {
   migrates: { release: releaseCommand },
   copies: { copiesData: true, data: ["data"] },

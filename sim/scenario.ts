@@ -96,7 +96,7 @@ export type InitPlan = {
   readonly hasSchedule?: boolean | undefined
   /** The time from which on a few clients use a rare endpoint again; absent: it has no such clients. */
   readonly clientsReturnAt?: number | undefined
-  /** What becomes of the first, second and further jobs of each kind. The rest are normal. */
+  /** The fates of the first, second and further jobs of each kind. The rest are normal. */
   readonly fates?: Readonly<Partial<Record<FatedKind, readonly Fate[]>>> | undefined
   /** Whether the operators on duty accept findings and repeat a failed restore, or else cancel and serve. */
   readonly isPersistent?: boolean | undefined

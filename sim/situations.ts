@@ -6,7 +6,7 @@ import type { EndedJob } from "./data-jobs.ts"
 import type { SimJob } from "./job.ts"
 import { moments } from "./moments.ts"
 
-/** What the seeds with the file that `init` writes must reach for their invariants to mean something. */
+/** The seeds with the file that `init` writes must reach these situations, or their invariants prove nothing. */
 export const situations = [
   "exploration passed",
   "exploration with a finding",

@@ -16,10 +16,10 @@ import { openStore } from "../src/store/store.ts"
 import { testFolder } from "../src/testing/folders.ts"
 
 // Written under traffic by 73b371d, a87d8e2, 42252ea and ebfbc7d9 (formats 2 to 5): two good releases and a rollback.
-// Format 3 adds a secret, release commands, scaling, maintenance and a one-off command; format 4 has rehearsals and
-// early ends; format 5 has a halted migration, snapshots, both kinds of restore and a queued fourth rollout.
 const fixture = (format: number, name: string) =>
   gunzipSync(readFileSync(new URL(`fixtures/format-${format}/${name}.gz`, import.meta.url)))
+// Format 3 adds a secret, release commands, scaling, maintenance and a one-off command; format 4 has rehearsals and
+// early ends; format 5 has a halted migration, snapshots, both kinds of restore and a queued fourth rollout.
 const backupRows: Record<number, number> = { 2: 144, 3: 288, 4: 1_118, 5: 298 }
 const clock = { now: () => 1_800_000_000_000, mono: () => 0, sleep: async () => {} }
 

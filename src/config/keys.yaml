@@ -100,7 +100,7 @@ release.copy.maxLock:
   default: 5s
   example: 30s
 release.copy.snapshots:
-  about: The number of snapshots that are kept of each region. Those of migrations that were not tried are counted apart.
+  about: The number of snapshots that are kept of each region. Snapshots of migrations that were not tried are counted apart.
   default: 5
   example: 2
 release.copy.keepFor:

@@ -2,7 +2,7 @@ import { expect, it } from "vitest"
 import type { Snapshot } from "./migration-trial.ts"
 import { surplusSnapshots } from "./snapshot-retention.ts"
 
-/** The times of the snapshots that are left after each was added in turn. Those with content are untried. */
+/** The times of the snapshots that are left after each was added in turn. A snapshot with content is untried. */
 function kept(count: number, ...taken: readonly (readonly [takenAt: number, content?: string])[]): number[] {
   let all: Snapshot[] = []
   for (const [takenAt, untriedContent] of taken) {

@@ -1,8 +1,8 @@
 import type { Snapshot } from "./migration-trial.ts"
 
 /**
- * The snapshots of a region to remove; `all` has the newest first. Those of untried commands may precede no change at
- * all, so they are counted apart, and are not removed by age: the first of a series may be the only useful one.
+ * The snapshots of a region to remove; `all` has the newest first. Snapshots of untried commands may precede no
+ * change, so they are counted apart, and are not removed by age: the first of a series may be the only useful one.
  */
 export function surplusSnapshots(all: readonly Snapshot[], count: number): readonly Snapshot[] {
   const tried = all.filter(({ untriedContent }) => untriedContent === undefined)

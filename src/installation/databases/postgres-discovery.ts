@@ -29,7 +29,7 @@ export type DiscoveryOptions = {
 export const keyOf = ({ serverId, database }: Pick<LiveDatabase, "serverId" | "database">): string =>
   `${serverId}/${database}`
 
-/** What a connection to an address shows. */
+/** The server and the database to which an address leads. */
 type Endpoint = Pick<LiveDatabase, "address" | "serverId" | "database" | "searchPath"> & {
   readonly version: number
   /** It tells a server from its clones. */

@@ -1,6 +1,6 @@
 import { type Queries, textArray } from "./postgres-client.ts"
 
-/** What is known of the applications that use a database. */
+/** The known facts about the applications that use a database. */
 export type Usage = {
   /** The roles with which this application signs in. */
   readonly logins: readonly string[]

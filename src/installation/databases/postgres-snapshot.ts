@@ -7,7 +7,7 @@ import { dump } from "./postgres-dump.ts"
 import { otherSchemas, ownershipIn, type Scope } from "./postgres-scope.ts"
 import { type Described, describeFiles } from "./saved-files.ts"
 
-/** What a restore must reproduce. It is stored beside the archive, and holds no value of a row. */
+/** The state that a restore must reproduce. It is stored beside the archive, and holds no value of a row. */
 export type Description = Described & {
   /** The schemas that it describes, of which some may not exist. The archive also has the other readable ones. */
   readonly schemas: readonly string[]

@@ -27,9 +27,8 @@ type Constraint = Pick<SchemaObject, "kind" | "definition" | "condition"> & {
 }
 
 /**
- * Describes a table so that it is the same after a rebuild, which may spell its statement differently. The pragmas
- * report most of SQLite's grammar for it, and the rest is read from the statement, except for AUTOINCREMENT, which several
- * tools lose in a rebuild, and without which an insert works as before.
+ * Describes a table so that it is the same after a rebuild, which may spell its statement differently.
+ * AUTOINCREMENT is left out, because several tools lose it in a rebuild, and an insert works as before without it.
  */
 export function describeTable(db: DatabaseSync, entry: Entry): Description {
   const { name: table, sql } = entry

@@ -1,15 +1,15 @@
-import { execFileSync, spawn } from "node:child_process"
-import { once } from "node:events"
+import { execFileSync } from "node:child_process"
 import { mkdirSync, readdirSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from "node:fs"
-import { dirname, join, resolve } from "node:path"
+import { dirname, join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { setTimeout } from "node:timers/promises"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { SnapshotStore } from "../src/agent/snapshot-store.ts"
 import { sharedFolder } from "../src/testing/folders.ts"
 import { DataServer } from "./support/data-server.ts"
+import { killDuring } from "./support/kill-data-server.ts"
 import { postgresBin } from "./support/postgres.ts"
-import { engines, manyEvents, type Shop, shopsForTests } from "./support/shop-databases.ts"
+import { engines, manyEvents, shopsForTests } from "./support/shop-databases.ts"
 
 const shops = shopsForTests()
 const folder = sharedFolder()
@@ -18,17 +18,6 @@ const newFolder = () => join(folder, String(folders++))
 
 const migration = `UPDATE orders SET note = ''; DELETE FROM users WHERE id < 3; ALTER TABLE users DROP COLUMN phone;
   CREATE TABLE coupons (user_id integer REFERENCES users); CREATE VIEW everyone AS SELECT * FROM users`
-
-/** Runs a method of the shop's server in another process, and kills that a while after it has reported a step. */
-async function killDuring({ server }: Shop, call: string, step: string, delayMs: number): Promise<void> {
-  const script = `const { DataServer } = await import(${JSON.stringify(resolve("test/support/data-server.ts"))})
-    const server = Object.assign(new DataServer(${JSON.stringify(server.dir)}), { variables: ${JSON.stringify(server.variables)} })
-    server.progress.push = (text) => text.startsWith("${step}") && setTimeout(() => process.kill(process.pid, "SIGKILL"), ${delayMs})
-    await server.${call}`
-  const child = spawn(process.execPath, ["--input-type=module", "-e", script], { stdio: "inherit" })
-  expect(await once(child, "exit")).toEqual([null, "SIGKILL"])
-  await expect.poll(() => server.copies).toEqual([])
-}
 
 describe.skipIf(!postgresBin).each(engines)("a snapshot of %s", (engine) => {
   it("is restored row for row, beside the database and in its place, and that can be undone", async () => {
@@ -57,17 +46,16 @@ describe.skipIf(!postgresBin).each(engines)("a snapshot of %s", (engine) => {
   })
 
   it("leaves the database whole, and no copy behind, when the agent is killed", async () => {
-    const shop = await shops.open(engine, newFolder())
-    const { server, sql, dump } = shop
+    const { server, sql, dump } = await shops.open(engine, newFolder())
     sql(manyEvents)
     const original = dump()
-    for (const delayMs of [0, 250]) await killDuring(shop, "snapshot()", "Saving", delayMs)
-    await killDuring(shop, 'trial("DELETE FROM events")', "Trying it on all rows", 2_000)
+    for (const delayMs of [0, 250]) await killDuring(server, "snapshot()", "Saving", delayMs)
+    await killDuring(server, 'trial("DELETE FROM events")', "Trying it on all rows", 2_000)
     const { taken = "", snapshots } = await server.snapshot()
     sql(migration)
     const migrated = dump()
     for (const delayMs of [0, 150, 300, 450]) {
-      await killDuring(shop, `restore("${taken}", true)`, "Restoring", delayMs)
+      await killDuring(server, `restore("${taken}", true)`, "Restoring", delayMs)
       expect([original, migrated].includes(dump())).toBe(true)
     }
     for (const { id } of snapshots) {

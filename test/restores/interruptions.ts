@@ -1,8 +1,7 @@
-import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { connect, createServer, type Socket } from "node:net"
-import { resolve } from "node:path"
 import { expect, it, onTestFinished } from "vitest"
+import { killDuring } from "../support/kill-data-server.ts"
 import { shop } from "./cases.ts"
 import { expectDump, migration, writes } from "./round-trip.ts"
 import { admin, type Site } from "./site.ts"
@@ -43,17 +42,6 @@ class Cable {
   cut(): void {
     for (const socket of this.#sockets) socket.destroy()
   }
-}
-
-/** Runs a method of the site's server in another process, which is killed a while after it has reported a step. */
-async function killDuring({ server }: Site, call: string, step: string, delayMs: number): Promise<void> {
-  const script = `const { DataServer } = await import(${JSON.stringify(resolve("test/support/data-server.ts"))})
-    const server = Object.assign(new DataServer(${JSON.stringify(server.dir)}), { variables: ${JSON.stringify(server.variables)} })
-    const kill = () => process.kill(process.pid, "SIGKILL")
-    server.progress.push = (text) => text.startsWith("${step}") && (${delayMs} ? setTimeout(kill, ${delayMs}) : kill())
-    await server.${call}`
-  const child = spawn(process.execPath, ["--input-type=module", "-e", script], { stdio: "inherit" })
-  expect(await once(child, "exit")).toEqual([null, "SIGKILL"])
 }
 
 /** Defines the tests that interrupt each step of a restore. */
@@ -134,20 +122,19 @@ export function testInterruptions(open: () => Promise<Site>): void {
 
   it("is completed by a repetition of its job after SIGKILL at any step, and can still be undone", async () => {
     const { site, server, original, migrated, taken } = await migratedSite()
-    for (const step of checkSteps) await killDuring(site, `check("${taken}")`, step, 50)
+    for (const step of checkSteps) await killDuring(server, `check("${taken}")`, step, 50)
     expectDump(site, migrated)
     for (const step of restoreSteps) {
-      await killDuring(site, `restore("${taken}", true, "killed")`, step, 0)
+      await killDuring(server, `restore("${taken}", true, "killed")`, step)
       expectDump(site, migrated)
     }
-    await killDuring(site, `restore("${taken}", true, "killed")`, "Restored", 0)
+    await killDuring(server, `restore("${taken}", true, "killed")`, "Restored")
     expectDump(site, original)
     const repeated = await server.restore(taken, true, "killed")
     expect(repeated.failure).toBeUndefined()
     expectDump(site, original)
     await server.restore(repeated.taken ?? "", true)
     expectDump(site, migrated)
-    await expect.poll(() => server.copies).toEqual([])
   })
 
   it("is not committed if its result differs from the snapshot", async () => {

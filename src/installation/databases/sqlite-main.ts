@@ -3,9 +3,9 @@
 import { errorText } from "../../lib/error-text.ts"
 import { compare } from "./sqlite-compare.ts"
 import { checkReadable, copy, duplicate } from "./sqlite-copy.ts"
-import { prepare, replace } from "./sqlite-restore.ts"
+import { prepare, recover, replace } from "./sqlite-restore.ts"
 
-const operations = { checkReadable, copy, duplicate, prepare, replace, compare }
+const operations = { checkReadable, copy, duplicate, recover, prepare, replace, compare }
 export type SqliteOperations = typeof operations
 
 const [name = "", args = "[]"] = process.argv.slice(2)

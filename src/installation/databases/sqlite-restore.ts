@@ -1,10 +1,49 @@
-import { accessSync, closeSync, constants } from "node:fs"
+import { accessSync, closeSync, constants, fstatSync, readSync } from "node:fs"
 import { basename } from "node:path"
 import { backup, DatabaseSync } from "node:sqlite"
+import { setTimeout } from "node:timers/promises"
 import { errorText } from "../../lib/error-text.ts"
 import { openExactly } from "./data-files.ts"
 import { quoted } from "./database.ts"
-import { connectTo, duplicate, scalarOf, uriOf } from "./sqlite-copy.ts"
+import { attach, checkReadable, connectTo, duplicate, scalarOf, uriOf } from "./sqlite-copy.ts"
+
+const lockTimeoutMs = 10_000
+
+/** SQLite's result codes. The lowest byte of an extended code is its primary one. */
+const codes = { ok: 0, error: 1, busy: 5, corrupt: 11, notADatabase: 26, needsRollback: 776 }
+const codeOf = (error: unknown): number => (error as { readonly errcode?: number }).errcode ?? -1
+const hasCode = (error: unknown, ...primary: readonly number[]): boolean =>
+  primary.includes(codeOf(error) & 0xff)
+
+/**
+ * Makes a live file readable. Without a WAL, a killed writer leaves a transaction that only the next writer can roll
+ * back, and there is none while the application is stopped.
+ */
+export function recover(live: string): void {
+  try {
+    checkReadable(live)
+  } catch (error) {
+    if (hasCode(error, codes.corrupt, codes.notADatabase))
+      throw new Error(
+        `${live} is damaged, so it cannot be saved for an undo; start maintenance mode, move it and its -wal, -shm and -journal files to another folder, and repeat the restore`,
+      )
+    if (codeOf(error) !== codes.needsRollback) throw error
+    if (spansSeveralFiles(`${live}-journal`))
+      throw new Error(
+        `${live} has an unfinished transaction that spans several files; let the application open it, for example with immunity run`,
+      )
+    using db = new DatabaseSync(":memory:", { timeout: lockTimeoutMs })
+    attach(db, live, "live", "rw")
+  }
+}
+
+/** Such a journal ends with a path and these bytes. Outside the application's container, the path is another file's. */
+function spansSeveralFiles(journal: string): boolean {
+  const [file, end] = [openExactly(journal), Buffer.alloc(8)]
+  readSync(file, end, 0, end.length, Math.max(0, fstatSync(file).size - end.length))
+  closeSync(file)
+  return end.toString("hex") === "d9d505f920a163d7"
+}
 
 /** Writes the content that a live file is to get, and throws unless that is intact and can replace it. */
 export function prepare(saved: string, result: string, live: string | undefined): void {
@@ -23,14 +62,12 @@ export function prepare(saved: string, result: string, live: string | undefined)
   advanceCounters(db)
 }
 
-/** SQLITE_ERROR: the check needs a collation or a module of the application, which says nothing against the file. */
-const [genericError, errorMask] = [1, 0xff]
-
 function isIntact(db: DatabaseSync): boolean {
   try {
     return scalarOf(db, "PRAGMA main.quick_check(1)") === "ok"
   } catch (error) {
-    return (((error as { readonly errcode?: number }).errcode ?? 0) & errorMask) === genericError
+    // The check needs a collation or a module of the application, which says nothing against the file.
+    return hasCode(error, codes.error)
   }
 }
 
@@ -68,12 +105,19 @@ const idOf = (db: DatabaseSync, table: string): string =>
 
 /** Replaces the content of a live file in one transaction. Returns the reason if SQLite has rolled that back. */
 export async function replace(result: string, live: string): Promise<string | null> {
-  try {
-    closeSync(openExactly(live))
-    using db = new DatabaseSync(uriOf(result, "immutable=1"), { readOnly: true })
-    await backup(db, live)
-    return null
-  } catch (error) {
-    return errorText(error)
-  }
+  for (
+    const deadline = performance.now() + lockTimeoutMs;
+    performance.now() < deadline;
+    await setTimeout(200)
+  )
+    try {
+      closeSync(openExactly(live))
+      using db = new DatabaseSync(uriOf(result, "immutable=1"), { readOnly: true })
+      await backup(db, live)
+      return null
+    } catch (error) {
+      // Node does not wait for a lock, and reports one without its code.
+      if (!hasCode(error, codes.ok, codes.busy)) return errorText(error)
+    }
+  return `another program keeps ${live} locked; stop that program, and repeat the restore`
 }

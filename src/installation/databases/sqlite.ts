@@ -52,6 +52,9 @@ export function sqliteDatabase(
         `${sharing.who} uses ${name} too, and would lose its writes; give each a data folder of its own`,
       )
   }
+  async function recover({ signal }: RestoreContext): Promise<void> {
+    if (existsSync(path)) await run("recover", signal, path)
+  }
   /** Returns a file with the content that the live one gets. */
   async function prepare(file: string, { scratch, signal }: RestoreContext): Promise<string> {
     await checkRestore()
@@ -94,9 +97,13 @@ export function sqliteDatabase(
       await placeBeside(file, path, restoredName(basename(path), snapshot), signal)
       return restoredName(path, snapshot)
     },
-    rehearse: async (file, context) => rm(await prepare(file, context)),
+    async rehearse(file, context) {
+      await recover(context)
+      await rm(await prepare(file, context))
+    },
     // Only the region's own instances can reach the file, and they have stopped.
     async beginReplacement(file, context) {
+      await recover(context)
       let result = ""
       return {
         save: existsSync(path) ? save : undefined,

@@ -47,18 +47,27 @@ const overtakeHotfix = (commits: number) => (world: CoreWorld) => {
   for (let i = 0; i < commits; i++) world.push(`c3${i}f`, gated)
 }
 
+/** A rotation goes ahead of a commit, unless an operator chooses the commit while both wait at the gate. */
+function rotateWithCommit(world: CoreWorld) {
+  const regions = gated.regions.flatMap((prod) => [
+    { ...prod, name: "sandbox", production: false, gate: undefined, watch: 0 },
+    prod,
+  ])
+  world.push("a2", { ...gated, regions })
+  world.allTheWay()
+  const commit = world.push("b2", { ...gated, regions })
+  setSecret(world, "new")
+  for (let step = 0; step < 30; step++) {
+    world.settle()
+    world.evaluate([verdict("ok", true)])
+  }
+  world.dispatch({ type: "deploy", commit, hotfix: false, reason: "it needs the new key" })
+}
+
 describe.each<[string, (world: CoreWorld) => void, string]>([
   ["a rotated secret", (world) => setSecret(world, "new"), "has the replaced value of API_KEY"],
   ["a removed secret", (world) => setSecret(world, undefined), "has the replaced value of API_KEY"],
-  [
-    "a secret that arrived with a commit",
-    (world) => {
-      world.push("b2", gated)
-      world.settle()
-      setSecret(world, "new")
-    },
-    "immunity rollback papi --keep-config",
-  ],
+  ["a secret that arrived with a commit", rotateWithCommit, "immunity rollback papi --keep-config"],
   ["a hotfix that a later commit overtook", overtakeHotfix(1), "releases before b200000 were closed"],
   ["a hotfix behind sixty later commits", overtakeHotfix(60), "releases before b200000 were closed"],
   [

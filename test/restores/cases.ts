@@ -1,7 +1,7 @@
 import { dirname, join } from "node:path"
 import { expect, it, onTestFinished } from "vitest"
 import { pgbouncer, poolerOf } from "../support/pgbouncer.ts"
-import { migration, roundTrip, writes } from "./round-trip.ts"
+import { migration, type Refusals, roundTrip, writes } from "./round-trip.ts"
 import { admin, type Site } from "./site.ts"
 
 export const shop = `
@@ -9,7 +9,7 @@ CREATE TABLE users (id serial PRIMARY KEY, name varchar(40) NOT NULL CHECK (name
 CREATE TABLE orders (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, user_id int NOT NULL REFERENCES users, note text);
 CREATE TABLE visits (path text);`
 
-/** `byAdmin` runs before `byOwner`. Without `refused`, the restore and its undo must be exact. */
+/** `byAdmin` runs before `byOwner`. Without `refused`, both restores and the undo must be exact. */
 type Case = {
   readonly owner?: string
   readonly extension?: string
@@ -17,7 +17,7 @@ type Case = {
   readonly byOwner?: string
   readonly change?: string
   readonly prepare?: (site: Site) => unknown
-  readonly refused?: RegExp
+  readonly refused?: Refusals<RegExp>
 }
 
 const forcedRowSecurity = `ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
@@ -90,7 +90,7 @@ const cases: Record<string, Case> = {
   },
   "forced row security": {
     byOwner: forcedRowSecurity,
-    refused: /row security hides rows of orders .* BYPASSRLS/,
+    refused: { snapshot: /row security hides rows of orders .* BYPASSRLS/ },
   },
   "forced row security, and a role that bypasses it": {
     byOwner: forcedRowSecurity,
@@ -99,7 +99,10 @@ const cases: Record<string, Case> = {
       site.server.variables.SNAPSHOT_URL = site.url("shop_snapshots")
     },
   },
-  "row security that the migration forces": { change: forcedRowSecurity, refused: /row security hides/ },
+  "row security that the migration forces": {
+    change: forcedRowSecurity,
+    refused: { inPlace: /row security hides/ },
+  },
   pg_stat_statements: { extension: "pg_stat_statements" },
   PostGIS: {
     extension: "postgis",
@@ -116,12 +119,12 @@ const cases: Record<string, Case> = {
   "its own publication": { byOwner: "CREATE PUBLICATION own FOR TABLE users, orders" },
   "an administrator's publication of one table": {
     prepare: (site) => site.sql("CREATE PUBLICATION warehouse FOR TABLE users", admin),
-    refused: /^publication relation public.users in publication warehouse depends on/,
+    refused: { inPlace: /^publication relation public.users in publication warehouse depends on/ },
   },
   "a publication with a subscriber": {
     byAdmin:
       "CREATE PUBLICATION warehouse FOR ALL TABLES; SELECT pg_create_logical_replication_slot('warehouse', 'pgoutput')",
-    refused: /replication slot warehouse/,
+    refused: { inPlace: /replication slot warehouse/ },
   },
   "an administrator's objects in its schema": {
     byAdmin: `CREATE TABLE private (id serial); INSERT INTO private DEFAULT VALUES; CREATE TABLE rates (rate int); GRANT SELECT ON rates TO shop;
@@ -129,11 +132,11 @@ const cases: Record<string, Case> = {
   },
   "an administrator's view of its table": {
     prepare: (site) => site.sql("CREATE VIEW report AS TABLE users", admin),
-    refused: /public.report depends on the application's objects/,
+    refused: { inPlace: /public.report depends on the application's objects/ },
   },
   "a table that it writes to but does not own": {
     byAdmin: "CREATE TABLE payments (id int); GRANT ALL ON payments TO shop",
-    refused: /can write to payments \(role immunity\), but does not own/,
+    refused: { inPlace: /can write to payments \(role immunity\), but does not own/ },
   },
   "objects of a second role": {
     byAdmin:
@@ -144,12 +147,12 @@ const cases: Record<string, Case> = {
   },
   "a role without temporary tables": {
     prepare: (site) => site.sql(`REVOKE TEMPORARY ON DATABASE ${site.database} FROM PUBLIC, shop`),
-    refused: /run GRANT TEMPORARY ON DATABASE site\d+ TO shop$/,
+    refused: { inPlace: /run GRANT TEMPORARY ON DATABASE site\d+ TO shop$/ },
   },
   "a migration that changes the search path": {
     change: `CREATE SCHEMA app; ALTER TABLE users SET SCHEMA app;
       DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET search_path = app', current_database()); END $$`,
-    refused: /the schema public is no longer on the search path/,
+    refused: { inPlace: /the schema public is no longer on the search path/ },
   },
   "a tenant who signs up after the snapshot": {
     byOwner: "CREATE SCHEMA first; CREATE TABLE first.notes (id serial)",
@@ -157,12 +160,12 @@ const cases: Record<string, Case> = {
   },
   "a newer schema of unknown origin": {
     change: "CREATE SCHEMA billing; CREATE TABLE billing.invoices AS SELECT 1 AS id",
-    refused: /the schema billing is newer than the snapshot/,
+    refused: { inPlace: /the schema billing is newer than the snapshot/ },
   },
   "rows that break a constraint": {
     byOwner: `CREATE FUNCTION is_valid(text) RETURNS boolean LANGUAGE sql AS 'SELECT true'; ALTER TABLE visits ADD CHECK (is_valid(path));
       INSERT INTO visits VALUES ('/'); CREATE OR REPLACE FUNCTION is_valid(text) RETURNS boolean LANGUAGE sql AS 'SELECT false'`,
-    refused: /violates check constraint/,
+    refused: { beside: /violates check constraint/, inPlace: /violates check constraint/ },
   },
   TLS: {
     prepare({ server, postgres, port, database }) {
@@ -173,11 +176,12 @@ const cases: Record<string, Case> = {
   "PgBouncer for sessions": {
     prepare: async (site) =>
       Object.assign(site.server.variables, { DATABASE_URL: await behindPooler(site, "session") }),
+    refused: { beside: /behind a pooler, set DIRECT_URL/ },
   },
   "PgBouncer for transactions": {
     prepare: async (site) =>
       Object.assign(site.server.variables, { DATABASE_URL: await behindPooler(site, "transaction") }),
-    refused: /set DIRECT_URL/,
+    refused: { snapshot: /set DIRECT_URL/ },
   },
   "PgBouncer for transactions, and a direct address": {
     prepare: async (site) =>
@@ -193,13 +197,15 @@ export function testCases(open: (owner?: string) => Promise<Site>, without: read
   const chosen = Object.entries(cases).filter(([, { extension = "" }]) => !without.includes(extension))
   it.for(chosen)("with %s is exact or refused", async ([name, one], { skip }) => {
     skip(name.includes("PgBouncer") && !pgbouncer)
-    const { owner, extension, byAdmin = "", byOwner = "", change, prepare, refused } = one
+    const { owner, extension, byAdmin = "", byOwner = "", change, prepare, refused = {} } = one
     const site = await open(owner)
     site.sql(`${extension ? `CREATE EXTENSION ${extension};` : ""}${byAdmin}`, admin)
     site.sql(`${shop}${writes(1)}${byOwner}`)
     await prepare?.(site)
     expect(await roundTrip(site, change)).toEqual(
-      refused ? { refused: expect.stringMatching(refused) } : "restored",
+      Object.fromEntries(
+        Object.entries(refused).map(([step, reason]) => [step, expect.stringMatching(reason as RegExp)]),
+      ),
     )
   })
 }

@@ -37,9 +37,9 @@ describe.each([
         const size = site.sql(
           "SELECT count(*) || ' tables, ' || count(*) FILTER (WHERE reltuples > 0) || ' with rows' FROM pg_class WHERE relkind = 'r' AND relowner = 'shop'::regrole",
         )
-        const outcome = await roundTrip(site)
+        const refusals = await roundTrip(site)
         progress(
-          `${version} ${basename(file)}: ${size}, ${errors} statements not loaded: ${JSON.stringify(outcome)}`,
+          `${version} ${basename(file)}: ${size}, ${errors} statements not loaded, refusals: ${JSON.stringify(refusals)}`,
         )
       })
   })
@@ -49,7 +49,7 @@ describe.skipIf(!binOf(9))("PostgreSQL 9.5", () => {
   const open = sitesForTests(binOf(9))
   it("is refused", async () => {
     expect(await roundTrip(await open())).toEqual({
-      refused: expect.stringContaining("upgrade it to PostgreSQL 12"),
+      snapshot: expect.stringContaining("upgrade it to PostgreSQL 12"),
     })
   })
 })

@@ -40,28 +40,32 @@ END $$;
 CREATE TYPE added_kind AS ENUM ('a'); CREATE TABLE added_table (id serial PRIMARY KEY, kind added_kind, note text);
 CREATE FUNCTION added_function() RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM added_table';`
 
-export type Outcome = "restored" | { readonly refused: string }
+/** The reason for each step that was refused. */
+export type Refusals<Reason = string> = Partial<Record<"snapshot" | "beside" | "inPlace", Reason | undefined>>
 
 /**
- * Takes a database through a snapshot, a migration, writes, a restore in place and its undo. It fails unless each restore
- * is exact and issues no ID again, or is refused by the check that precedes the stop, with nothing changed.
+ * Takes a database through a snapshot, a migration, writes, both kinds of restore and the undo. It fails unless each
+ * restore is exact and issues no ID again, or is refused before the application would stop, with nothing changed.
  */
-export async function roundTrip(site: Site, change = migration): Promise<Outcome> {
+export async function roundTrip(site: Site, change = migration): Promise<Refusals> {
   const original = site.dump()
   const { taken, failure } = await site.server
     .snapshot()
     .catch((error) => ({ taken: undefined, failure: error.message }))
   if (taken === undefined || failure !== undefined) {
     expectDump(site, original)
-    return { refused: String(failure) }
+    return { snapshot: String(failure) }
   }
+  const names = site.sql(`SET search_path = ''; SELECT name FROM (${tables}) t`).split("\n").filter(Boolean)
+  const rows = site.rows(names)
   site.sql(`${change}; ${writes(100)}`)
   const [migrated, issued] = [site.dump(), site.sequences()]
   expect(migrated === original).toBe(false)
 
-  const refused = await site.server.check(taken)
+  const beside = await restoreBeside(site, taken, (copy) => expect(site.rows(names, copy)).toBe(rows))
+  const inPlace = await site.server.check(taken)
   expect([site.dump() === migrated, site.sequences()]).toEqual([true, issued])
-  if (refused !== undefined) return { refused }
+  if (inPlace !== undefined) return { beside, inPlace }
   const restored = await site.server.restore(taken, true)
   expect(restored.failure).toBeUndefined()
   expectDump(site, original)
@@ -71,13 +75,29 @@ export async function roundTrip(site: Site, change = migration): Promise<Outcome
   expect((await site.server.restore(restored.taken ?? "", true)).failure).toBeUndefined()
   expectDump(site, migrated)
   expectNotRewound(site, issued)
-  expect(
+  return { beside }
+}
+
+/** Returns the reason for a refusal. If one asks for an administrator to create the database, it follows that advice. */
+async function restoreBeside(
+  site: Site,
+  snapshot: string,
+  verify: (copy: string) => void,
+): Promise<string | undefined> {
+  const copy = `${site.database}_restored_${snapshot.replace("-", "_")}`
+  let { failure } = await site.server.restore(snapshot, false)
+  if (failure !== undefined) expect(site.sql(`SELECT 1 FROM pg_database WHERE datname = '${copy}'`)).toBe("")
+  if (failure?.includes(`have an administrator create the database ${copy}`)) {
+    site.sql(`CREATE DATABASE ${copy} OWNER ${site.owner}`, admin)
     site.sql(
-      "SELECT count(*) FROM pg_database WHERE datname LIKE current_database() || '\\_restored%'",
+      site.sql("SELECT format('CREATE EXTENSION IF NOT EXISTS %I;', extname) FROM pg_extension"),
       admin,
-    ),
-  ).toBe("0")
-  return "restored"
+      copy,
+    )
+    failure = (await site.server.restore(snapshot, false)).failure
+  }
+  if (failure === undefined) verify(copy)
+  return failure
 }
 
 /** pg_dump orders objects of the same name by their age. */

@@ -54,6 +54,15 @@ export class Site {
     return text.replaceAll(/^(\\(un)?restrict |SELECT pg_catalog.setval\().*\n/gm, "")
   }
 
+  /** A hash of the rows of each of these tables. */
+  rows(tables: readonly string[], database = this.database): string {
+    const queries = tables.map(
+      (name) =>
+        `SELECT $$${name}$$, md5(ARRAY(SELECT to_jsonb(t.*)::text FROM ONLY ${name} t ORDER BY 1)::text);`,
+    )
+    return this.sql(queries.join("\n"), admin, database)
+  }
+
   /** The last value of each sequence. */
   sequences(): Record<string, number> {
     const query =
@@ -65,6 +74,13 @@ export class Site {
   reloaded(dump: string): string {
     const database = `${this.database}_reloaded`
     this.sql(`DROP DATABASE IF EXISTS ${database}; CREATE DATABASE ${database} OWNER ${this.owner}`, admin)
+    // Before version 15, a dump restores neither of these.
+    const owner = this.sql("SELECT nspowner::regrole FROM pg_namespace WHERE nspname = 'public'")
+    this.sql(
+      `ALTER SCHEMA public OWNER TO ${owner}; REVOKE CREATE ON SCHEMA public FROM PUBLIC`,
+      admin,
+      database,
+    )
     this.sql(dump.replace("'search_path', ''", "'search_path', 'public'"), admin, database)
     return this.dump(database)
   }
@@ -101,6 +117,10 @@ export function sitesForTests(bin: string | undefined): (owner?: string, databas
     }
     await postgres.start()
     await postgres.query("CREATE ROLE shop LOGIN CREATEDB; CREATE ROLE limited LOGIN; CREATE ROLE anon LOGIN")
+    // Before version 15, pg_dump would show the same privileges of public only once that schema has been recreated.
+    new Site(postgres, bin, join(folder, "template"), "template1", admin).load(
+      "DELETE FROM pg_init_privs WHERE objoid = 'public'::regnamespace",
+    )
   })
   afterAll(() => postgres?.close())
   return async (owner = "shop", database = `site${sites + 1}`) => {

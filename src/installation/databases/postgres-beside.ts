@@ -68,7 +68,11 @@ async function fill(
   description: Description | undefined,
   { scratch, signal }: RestoreContext,
 ): Promise<void> {
-  await using session = await connect(address, signal)
+  await using session = await connect(address, signal).catch((error: unknown) => {
+    throw new Error(
+      `the new database ${address.database} cannot be reached through ${address.variable} (${errorText(error)}); behind a pooler, set DIRECT_URL to the server's own address, and otherwise allow that name in pg_hba.conf`,
+    )
+  })
   // An interrupted restore leaves it empty.
   if ((await storageIn(session)).length > 0)
     throw new Error(`the database ${address.database} exists; use it, or drop it first`)

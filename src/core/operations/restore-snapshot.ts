@@ -164,7 +164,8 @@ export function awaitWriters(draft: Draft, reports: TaskReports): void {
   const { state } = draft
   const restore = state.snapshotRestore
   const region = restore?.step === "stopping" && draft.region(restore.region)
-  if (!region) return
+  // If the snapshot's own server is lost, it may return with its instances running, and then receive the job.
+  if (!region || reasonToAbandon(draft, restore) !== undefined) return
   const hasInstances = Object.values(region.instances).some((one) => mayWrite(state, restore.snapshot, one))
   if (!hasInstances && !mayRunSchedule(state, region, reports, draft.at))
     draft.conclude(

@@ -12,7 +12,7 @@ type RegionData = {
   unchecked?: string | undefined
   /** The snapshot whose check has passed since the latest request. */
   checked?: string | undefined
-  /** A check has passed, and maintenance has not ended since. */
+  /** A check has been recorded as passed, and maintenance has not ended since. */
   mayBeClosed: boolean
   /** A restore may have written, and has not reported that it succeeded. */
   isUnknown: boolean
@@ -25,6 +25,8 @@ export class RestoreRules {
   readonly #world: World
   readonly #findings: Findings
   readonly #regions = new Map<string, RegionData>()
+  /** The region of the latest request. */
+  #latest: RegionData | undefined
   /** The number of ended jobs that have been read. */
   #read = 0
   /** Each commit with the migrations that its data had when it was the serving one. */
@@ -43,7 +45,11 @@ export class RestoreRules {
   appended(command: Command | undefined, stored: readonly StoredEvent[]): void {
     for (const { event, stream } of stored) {
       if (event.type === "snapshot-restore-requested" && event.inPlace)
-        Object.assign(this.#of(event.region), { unchecked: event.snapshot.id, checked: undefined })
+        this.#latest = Object.assign(this.#of(event.region), {
+          unchecked: event.snapshot.id,
+          checked: undefined,
+        })
+      if (event.type === "snapshot-restore-checked" && this.#latest?.checked) this.#latest.mayBeClosed = true
       if (event.type === "snapshot-restore-ended")
         for (const data of this.#regions.values()) data.unchecked = undefined
       if (event.type !== "maintenance-ended") continue
@@ -67,7 +73,6 @@ export class RestoreRules {
         Object.assign(this.#of(job.instance.region), {
           unchecked: undefined,
           checked: job.snapshot,
-          mayBeClosed: true,
         })
       if (job.kind !== "restore-snapshot" || !job.inPlace || outcome?.kind !== "snapshots") continue
       const data = this.#of(job.instance.region)

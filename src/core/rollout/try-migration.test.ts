@@ -457,6 +457,7 @@ describe("a restore", () => {
     act({ type: "start-maintenance", reason: "to check the data first" })
     save({ restored: ["data/app.db"] })
     expect([live(), world.region("prod")?.maintenance?.reason]).toEqual(["a1", "to check the data first"])
+    expect(locked({ app: world.state, conditions: [], at: world.now })?.action).toMatch(/^Review the change/)
   })
 
   it("keeps users out if no release is known to fit the restored data", () => {

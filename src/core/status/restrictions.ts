@@ -81,7 +81,7 @@ export function locked(situation: Situation): Description | undefined {
       ? acceptable(app, [{ type: "rollback", rollout: rollout.number, reason: "WHY" }], at)
       : []
   const accept = rollout && acceptAdvice(app, rollout)
-  const isStopped = app.regions.some(({ name }) => mustNotWrite(app, name))
+  const isStopped = app.regions.some((region) => region.maintenance || mustNotWrite(app, region.name))
   const first = accept ? `${accept}. Otherwise` : "Review the change, then"
   const steps = joinSentences([
     `${first} unlock with a reason: ${unlockCommand(app, lock)}`,

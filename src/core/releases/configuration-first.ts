@@ -36,8 +36,9 @@ export function configurationFirst(
     return undefined
   if (blockOf(app, { id }) || (next && commitOf(next.id) === commitOf(base.id))) return undefined
   const waiting = next ?? (isQueued ? present : undefined)
-  // Later regions follow the earlier ones, but the first one starts a rollout only for a release that is waiting.
-  if (!waiting && region === app.regions[0]) return undefined
+  // Later regions follow the earlier ones. The first one starts a rollout only for a release that is waiting, or
+  // because it has lost the values by returning to an older release.
+  if (!waiting && region === app.regions[0] && !hasServedCurrent(app, region)) return undefined
   const attempts = rolloutsIn(app, region).filter(
     (one) => one.release === id && one !== active && one.phase.name !== "superseded" && !one.repeatable,
   )
@@ -91,6 +92,13 @@ function isStuck(app: Application, rollout: Rollout, at: Instant): boolean {
 
 const isCurrent = (app: Application, { configuration }: Release): boolean =>
   sameValues(configuration, app.configuration)
+
+const hasServedCurrent = (app: Application, region: Region): boolean =>
+  rolloutsIn(app, region).some(
+    ({ release, phase }) =>
+      phase.name === "succeeded" &&
+      app.releases[release]?.configuration.version === app.configuration.version,
+  )
 
 const lists = ({ policy }: Release, { name }: Region): boolean =>
   policy.regions.some((listed) => listed.name === name)

@@ -77,7 +77,7 @@ export const dataMutants: readonly Mutant[] = [
     "data: a region opens with a release that has not served its data": [
       "|| isMismatched",
       "|| releaseFor(state, restore.snapshot)",
-      { scenario: "a restore is undone" },
+      { scenario: "the data of a failed restore is restored" },
     ],
     "data: the data that a failed restore has left belongs to the serving release": [
       "!isUnknown &&",

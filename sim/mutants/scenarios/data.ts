@@ -32,7 +32,6 @@ export const dataScenarios = {
     orderAt("writing", "run", 5_000),
     orderAt("writing", "maintenance", 10_000),
   ]),
-  "a restore is undone": worldOf(dataStories.restore([], []), [orderAt("restored", "undo-restore")]),
   "the data of a failed restore is restored": worldOf(dataStories.restore([], ["partial", "unchanged"]), [
     orderAt("uncertain", "restore-in-place"),
     orderAt("uncertain", "undo-restore", 40_000),

@@ -84,6 +84,9 @@ function advanceExploration(draft: Draft, rollout: Rollout, region: Region, expl
   const hurry = reasonToHurry(state, rollout, reference)
   if (known?.job && !known.result && state.rollouts[known.job.rollout]?.phase.name === "queued") {
     if (hurry !== undefined) return skip(hurry, known.baseline)
+    // Production has been rolled back to this commit meanwhile, and the rollout may carry a rotated secret.
+    if (known.job.rollout === rollout.number && commitOf(baseline?.id ?? "") === commitOf(rollout.release))
+      return skip("production already serves this commit")
     const isLate = draft.at >= known.job.deadline
     return isLate && skip(`it did not finish within ${formatDuration(timeLimitOf(explore))}`, known.baseline)
   }

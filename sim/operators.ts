@@ -15,7 +15,7 @@ const patience = 10_000
 const tries = 4
 /** Operators leave a hold for shared harm to the control plane for this long. */
 const harmPatience = 15 * 60_000
-/** The same for a report about a few clients, which ends by itself only if their requests work again. */
+/** The same for a report about a few clients, which ends automatically only if their requests work again. */
 const usagePatience = 2 * 60_000
 /** These can make their sender an author of a release, who may then not approve it. */
 const configuring: readonly OperatorCommand[] = [

@@ -127,13 +127,13 @@ export class RestoreRules {
       )
   }
 
-  /** A region opens by itself only with a release that has served its data. */
+  /** A region reopens automatically only with a release that has served its data. */
   #reopened(app: string, region: string): void {
     const serving = this.#servingCommit(app, region)
     if (!this.#served.has(this.#pairOf(region, serving)))
       this.#findings.violated(
         "I48",
-        `${region} opens by itself with ${serving}, which has never served its data`,
+        `${region} reopens automatically with ${serving}, which has never served its data`,
       )
   }
 

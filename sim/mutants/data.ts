@@ -64,7 +64,7 @@ export const dataMutants: readonly Mutant[] = [
       "",
       inDefaults("restore-in-place"),
     ],
-    "data: a restore goes on after its check has refused it": [
+    "data: a restore continues after its check has refused it": [
       'if (restore.step === "checking" && outcome.kind === "passed" && obstacle === undefined)',
       'if (restore.step === "checking" && obstacle === undefined)',
       inDefaults('"restore-check":["failed"'),

@@ -7,7 +7,7 @@ const wire = [...base, "src/protocol/"]
 const parts = ["agent", "api", "config", "engine", "providers", "router", "store"].map(
   (name) => `src/${name}/`,
 )
-const server = [...wire, ...parts, "src/auth/", "src/installation/", "src/telemetry/"]
+const server = [...wire, ...parts, "src/auth/", "src/installation/", "src/preflight/", "src/telemetry/"]
 const storedNames = "src/protocol/legacy/stored-names"
 const terminal = "src/cli/(?!program)[^/]+$"
 
@@ -39,6 +39,7 @@ const layers = {
   "src/providers/notify/": [...base, "src/providers/git-host/"],
   "src/api/": [...base, storedNames, "src/engine/"],
   "src/installation/": [...base, "src/agent/", "src/providers/", "src/store/"],
+  "src/preflight/": [...base, "src/agent/", "src/providers/", "src/installation/"],
   "src/auth/": [...base, "src/api/", "src/installation/"],
   "src/telemetry/": [...base, storedNames, "src/api/", "src/engine/", "src/router/", "src/store/"],
   "src/main/": [...server, "web/"],

@@ -12,7 +12,7 @@ const staticChecks = "test/static-checks.test.ts"
 
 /** These tests leave no global state behind, so they share workers and load each module only once. */
 const stateless = [
-  plain("src/{api,auth,cli,config,core,engine,installation,store,telemetry,testing}"),
+  plain("src/{api,auth,cli,config,core,engine,installation,preflight,store,telemetry,testing}"),
   plain("src/providers/{aws,builder,clock,containers,git-host,notify,sealer}"),
   plain("src/tools/{doctor,import,init,judge-stream}"),
   plain("web"),

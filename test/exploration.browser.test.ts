@@ -7,7 +7,7 @@ import { artifactFolder } from "../src/agent/artifacts.ts"
 import { readPolicy } from "../src/config/read-policy.ts"
 import { explorationSpec } from "../src/core/exploration/spec.ts"
 import type { Digest } from "../src/core/model/ids.ts"
-import { explore } from "../src/installation/exploration/explore.ts"
+import { explore } from "../src/preflight/exploration/explore.ts"
 import { sharedFolder } from "../src/testing/folders.ts"
 import { noBrowser } from "./support/browser.ts"
 

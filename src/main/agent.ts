@@ -12,7 +12,6 @@ import { containerProviders } from "../installation/container-providers.ts"
 import { agentFolderMode, keyIn, makeFolder, ownArgv, toolPath } from "../installation/folders.ts"
 import { engineSocket, localProviders } from "../installation/local-providers.ts"
 import { recordPlatform } from "../installation/platform-record.ts"
-import type { ServerAccess } from "../installation/throwaway/lend-artifact.ts"
 import { dataDir } from "../lib/api-client.ts"
 import { errorText } from "../lib/error-text.ts"
 import { exit, Stop } from "../lib/exit.ts"
@@ -20,6 +19,7 @@ import { program } from "../lib/version.ts"
 import type { Builder } from "../ports/builder.ts"
 import type { RouterConnection } from "../ports/router.ts"
 import type { JobPriority } from "../ports/sandbox.ts"
+import type { ServerAccess } from "../preflight/throwaway/lend-artifact.ts"
 import { machineImageBuilder, processBuilder } from "../providers/builder/index.ts"
 import { systemClock } from "../providers/clock/system.ts"
 import {
@@ -145,15 +145,15 @@ function throwawayUsers({
   })
   return {
     async explorer(spec, options) {
-      const { explore } = await import("../installation/exploration/explore.ts")
+      const { explore } = await import("../preflight/exploration/explore.ts")
       return explore(spec, { ...options, ...(await access()), priority: jobPriority })
     },
     async dataJobRunner(job, context) {
-      const { runDataJob } = await import("../installation/databases/run-data-job.ts")
+      const { runDataJob } = await import("../preflight/databases/run-data-job.ts")
       return runDataJob(job, { ...context, ...(await access()) })
     },
     async protectionRunner(check, context) {
-      const { checkProtection } = await import("../installation/databases/check-protection.ts")
+      const { checkProtection } = await import("../preflight/databases/check-protection.ts")
       return checkProtection(check, { ...context, ...(await access()) })
     },
   }

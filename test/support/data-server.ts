@@ -8,9 +8,9 @@ import { healthyWhileRunning } from "../../src/core/instances/instance-spec.ts"
 import type { Digest } from "../../src/core/model/ids.ts"
 import type { MigrationSummary, SnapshotResult } from "../../src/core/model/migration-trial.ts"
 import type { InstanceSpec, JobOfKind } from "../../src/core/state/effects.ts"
-import { runDataJob } from "../../src/installation/databases/run-data-job.ts"
-import { explore } from "../../src/installation/exploration/explore.ts"
 import { errorText } from "../../src/lib/error-text.ts"
+import { runDataJob } from "../../src/preflight/databases/run-data-job.ts"
+import { explore } from "../../src/preflight/exploration/explore.ts"
 import { systemClock } from "../../src/providers/clock/system.ts"
 
 /** A release command that runs the statements of $SQL: on PostgreSQL if there is an address, or else on SQLite. */

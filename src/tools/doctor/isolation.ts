@@ -1,5 +1,5 @@
 import { statSync } from "node:fs"
-import { findNamespaces } from "../../installation/throwaway/namespaces.ts"
+import { findNamespaces } from "../../preflight/throwaway/namespaces.ts"
 import type { Diagnosis } from "./diagnosis.ts"
 
 const subject = "migration trials and explorations of processes"

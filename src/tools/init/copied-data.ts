@@ -1,4 +1,4 @@
-import { services } from "../../installation/throwaway/services.ts"
+import { services } from "../../preflight/throwaway/services.ts"
 import type { Found } from "./found.ts"
 
 /** The data that `release.copy` would protect, or the reason to leave it out. */

@@ -2,10 +2,10 @@ import { spawnSync } from "node:child_process"
 import { existsSync } from "node:fs"
 import { basename, dirname } from "node:path"
 import { shellQuoted } from "../../../core/model/shell.ts"
-import { launcherOf } from "../../../installation/throwaway/namespace-refusal.ts"
-import { findNamespaces } from "../../../installation/throwaway/namespaces.ts"
 import { exit, Stop } from "../../../lib/exit.ts"
 import { line } from "../../../lib/terminal.ts"
+import { launcherOf } from "../../../preflight/throwaway/namespace-refusal.ts"
+import { findNamespaces } from "../../../preflight/throwaway/namespaces.ts"
 import { consent } from "../../consent.ts"
 
 /** The files that let one user create user namespaces. */

@@ -1,7 +1,7 @@
 import { findBrowser, installBrowser } from "../../../agent/browser/find-browser.ts"
 import { type Built, explorationSpec } from "../../../core/exploration/spec.ts"
-import { Stage, type StageOptions } from "../../../installation/exploration/stage.ts"
 import { errorText } from "../../../lib/error-text.ts"
+import { Stage, type StageOptions } from "../../../preflight/exploration/stage.ts"
 import type { Found } from "../found.ts"
 
 const trialSteps = 30

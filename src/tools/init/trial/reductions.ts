@@ -1,4 +1,4 @@
-import { services } from "../../../installation/throwaway/services.ts"
+import { services } from "../../../preflight/throwaway/services.ts"
 import type { Found, ServiceUse } from "../found.ts"
 import { isImage } from "../found.ts"
 import type { Catalog } from "../variables/catalog.ts"

@@ -1,4 +1,4 @@
-import type { Connection } from "../../../installation/throwaway/throwaway.ts"
+import type { Connection } from "../../../preflight/throwaway/throwaway.ts"
 import type { Found } from "../found.ts"
 import type { Project } from "../project.ts"
 import type { Catalog } from "../variables/catalog.ts"

@@ -4,7 +4,7 @@ import { dirname, join, resolve } from "node:path"
 import { promisify } from "node:util"
 import { expect } from "vitest"
 import { parse } from "yaml"
-import { findNamespaces } from "../../../installation/throwaway/namespaces.ts"
+import { findNamespaces } from "../../../preflight/throwaway/namespaces.ts"
 import { testFolder } from "../../../testing/folders.ts"
 import { processesOf } from "../../demo/leftovers.ts"
 

@@ -5,15 +5,15 @@ import { nodeVariable } from "../../../core/model/node-variable.ts"
 import type { Policy } from "../../../core/model/policy.ts"
 import { toolPath } from "../../../installation/folders.ts"
 import { localProviders } from "../../../installation/local-providers.ts"
-import { throwawayFolder } from "../../../installation/throwaway/folder.ts"
-import { hostSockets } from "../../../installation/throwaway/host-sockets.ts"
+import { dataDir } from "../../../lib/api-client.ts"
+import type { Sandbox } from "../../../ports/sandbox.ts"
+import { throwawayFolder } from "../../../preflight/throwaway/folder.ts"
+import { hostSockets } from "../../../preflight/throwaway/host-sockets.ts"
 import {
   openThrowaway,
   openUnisolated,
   ThrowawayUnavailable,
-} from "../../../installation/throwaway/throwaway.ts"
-import { dataDir } from "../../../lib/api-client.ts"
-import type { Sandbox } from "../../../ports/sandbox.ts"
+} from "../../../preflight/throwaway/throwaway.ts"
 import { databaseFolder } from "../folders.ts"
 import { type Found, isImage, union } from "../found.ts"
 import type { Project } from "../project.ts"

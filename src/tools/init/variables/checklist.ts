@@ -1,4 +1,4 @@
-import { services } from "../../../installation/throwaway/services.ts"
+import { services } from "../../../preflight/throwaway/services.ts"
 import { type ConnectionVariable, type Found, type ServiceUse, variablesToSet } from "../found.ts"
 import type { Catalog, Variable } from "./catalog.ts"
 import { variableNamed } from "./catalog.ts"

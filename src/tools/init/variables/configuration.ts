@@ -1,4 +1,4 @@
-import { services } from "../../../installation/throwaway/services.ts"
+import { services } from "../../../preflight/throwaway/services.ts"
 import type { ServiceUse } from "../found.ts"
 import { type Found, isStatic, union, variablesToSet } from "../found.ts"
 import type { Project } from "../project.ts"

@@ -1,4 +1,4 @@
-import { secretStandIn } from "../../../installation/throwaway/stand-ins.ts"
+import { secretStandIn } from "../../../preflight/throwaway/stand-ins.ts"
 import type { Catalog, Variable } from "./catalog.ts"
 import { connectionOf } from "./connections.ts"
 

@@ -1,9 +1,9 @@
 import { existsSync, globSync, readdirSync, realpathSync } from "node:fs"
 import { homedir, tmpdir } from "node:os"
 import { basename, dirname, join } from "node:path"
+import { toolPath } from "../../installation/folders.ts"
+import { packageFolder } from "../../installation/server-nodes.ts"
 import { isWithin } from "../../lib/file-trees.ts"
-import { toolPath } from "../folders.ts"
-import { packageFolder } from "../server-nodes.ts"
 
 const systemFolders = "/usr /etc /opt /bin /sbin /lib /lib32 /lib64 /nix /var/lib/gems".split(" ")
 

@@ -1,9 +1,9 @@
 // Runs the processes of a throwaway environment, on calls from its parent. It ends when the parent disconnects.
 
 import { spawn } from "node:child_process"
+import { toolPath } from "../../installation/folders.ts"
+import { localProviders } from "../../installation/local-providers.ts"
 import { errorText } from "../../lib/error-text.ts"
-import { toolPath } from "../folders.ts"
-import { localProviders } from "../local-providers.ts"
 import { runGateway } from "./gateway.ts"
 import type { Call, Reply, SupervisorCalls } from "./supervisor.ts"
 

@@ -2,10 +2,10 @@ import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import type { Digest } from "../../core/model/ids.ts"
+import { keyIn } from "../../installation/folders.ts"
+import { engineFile } from "../../installation/local-providers.ts"
 import { discard } from "../../lib/file-trees.ts"
 import { dockerEngine, Sidecars } from "../../providers/containers/index.ts"
-import { keyIn } from "../folders.ts"
-import { engineFile } from "../local-providers.ts"
 import { withOwnNode } from "./own-node.ts"
 
 const maxAttempts = 50

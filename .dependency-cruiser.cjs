@@ -70,6 +70,7 @@ const core = [
   "hooks/",
   "instances/",
   "rollout/",
+  "watch/",
   "analysis/",
   "drills/",
   "operations/",

@@ -2,7 +2,7 @@ import { type Mutant, mutantsOf } from "./mutant.ts"
 
 /** Mutants of the rules for shared harm, late faults and default rollouts. Only their directed scenarios have a history. */
 export const historyMutants: readonly Mutant[] = [
-  ...mutantsOf("src/core/analysis/follow-watch.ts", {
+  ...mutantsOf("src/core/watch/follow-watch.ts", {
     "history: an experiment starts during maintenance": [
       "region.maintenance || isHeldForOutage(rollout) || since !==",
       "since !==",
@@ -14,14 +14,14 @@ export const historyMutants: readonly Mutant[] = [
       { scenario: "a release fails after its rollout" },
     ],
   }),
-  ...mutantsOf("src/core/analysis/suspicions.ts", {
+  ...mutantsOf("src/core/watch/suspicions.ts", {
     "history: experiments are not limited": [
       ">= maxExperiments",
       ">= 100 * maxExperiments",
       { scenario: "five outages follow a rollout" },
     ],
   }),
-  ...mutantsOf("src/core/analysis/shared-harm.ts", {
+  ...mutantsOf("src/core/watch/shared-harm.ts", {
     "history: one recovery is taken for proof": [
       "if (remedy) {",
       "if (remedy || step) {",

@@ -1,8 +1,8 @@
 // Generates files, and runs those that the pins accept through the real decisions.
 import fc from "fast-check"
 import { expect, it } from "vitest"
-import { watchedIn } from "../core/analysis/watch.ts"
 import type { Policy } from "../core/model/policy.ts"
+import { watchedIn } from "../core/watch/watch.ts"
 import { newest, served, weights } from "../testing/core-scenarios.ts"
 import { type CoreWorld, verdict } from "../testing/core-world.ts"
 import { readPolicy } from "./read-policy.ts"

@@ -1,8 +1,5 @@
-import { handleAssessment } from "./analysis/follow-watch.ts"
 import { handleAnalysis } from "./analysis/handle-analysis.ts"
 import { handleRehearsal } from "./analysis/handle-rehearsal.ts"
-import { handleComparison } from "./analysis/late-comparison.ts"
-import { handleUsage } from "./analysis/usage-faults.ts"
 import { drillTestEnded } from "./drills/drill.ts"
 import { orderBetween } from "./evolve/bisection.ts"
 import type { Draft } from "./evolve/draft.ts"
@@ -34,6 +31,9 @@ import type { Difference } from "./state/events.ts"
 import { type Fact, type InstanceFacts, poolNumber, routeName, type ServerFacts } from "./state/input.ts"
 import { placesOf } from "./state/places.ts"
 import { underway } from "./state/rollout.ts"
+import { handleAssessment } from "./watch/follow-watch.ts"
+import { handleComparison } from "./watch/late-comparison.ts"
+import { handleUsage } from "./watch/usage-faults.ts"
 
 /** Applies a reported fact. A fact that is known already or no longer matters adds no events. */
 export function handleFact(draft: Draft, fact: Fact): undefined {

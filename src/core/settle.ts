@@ -1,4 +1,3 @@
-import { limitSuspicions } from "./analysis/follow-watch.ts"
 import { blockerOf } from "./conditions/blockers.ts"
 import { rehearse } from "./drills/drill.ts"
 import { planFailures } from "./drills/planned-failures.ts"
@@ -29,6 +28,7 @@ import { isReplacingData, mustNotWrite } from "./state/data-jobs.ts"
 import { activeIn } from "./state/places.ts"
 import { type Rollout, regionPolicy } from "./state/rollout.ts"
 import { blockOf } from "./state/soundness.ts"
+import { limitSuspicions } from "./watch/follow-watch.ts"
 
 /** More rounds than any real state needs; past this, a loop between rules is reported as an error. */
 const enoughRounds = 200

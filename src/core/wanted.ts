@@ -1,4 +1,3 @@
-import { suspicionTimes } from "./analysis/follow-watch.ts"
 import { lateMeasurements, measurements, rehearsals } from "./analysis/measurements.ts"
 import { drillDeadline } from "./drills/drill.ts"
 import { hookEffects } from "./hooks/hook-effects.ts"
@@ -59,6 +58,7 @@ import { typeOf, web } from "./state/process-types.ts"
 import { restartAt } from "./state/restarts.ts"
 import { type Rollout, regionPolicy, terminal, underway } from "./state/rollout.ts"
 import { isHotfix } from "./state/soundness.ts"
+import { suspicionTimes } from "./watch/follow-watch.ts"
 
 /**
  * The effects that follow from the state alone, so that a lost command is wanted again. `known`: the effects of

@@ -6,10 +6,10 @@ import { unreachable } from "../model/unreachable.ts"
 import { advanceStep } from "../rollout/advance.ts"
 import { cannotRollBack, endPassingHold, holdRollout, propose } from "../rollout/hold.ts"
 import { fallbackPool, rollBackInconclusive } from "../rollout/rollback.ts"
+import { stop } from "../rollout/stop.ts"
 import { type Decision, type Hold, type Rollout, regionPolicy } from "../state/rollout.ts"
 import type { Check } from "./check.ts"
 import type { Outcome } from "./choose-action.ts"
-import { stop } from "./stop.ts"
 import { leansTowardsWorse } from "./undecided.ts"
 
 /** For a region that has no comparison, and so no timeout of its own. */

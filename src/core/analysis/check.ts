@@ -14,8 +14,8 @@ import {
   underway,
   type Window,
 } from "../state/rollout.ts"
+import { judgeHistory } from "../watch/history-findings.ts"
 import { hintsOf, type Sufficiency, sufficiencyOf } from "./enough-evidence.ts"
-import { judgeHistory } from "./history-findings.ts"
 import { type Budget, budgetFor } from "./ramp.ts"
 import { markUnmeasured } from "./unmeasured.ts"
 

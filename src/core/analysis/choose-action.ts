@@ -8,8 +8,8 @@ import { stableAfter } from "../state/restarts.ts"
 import type { Decision } from "../state/rollout.ts"
 import { enoughEvidence } from "../state/rollout.ts"
 import { isExperimenting } from "../state/suspicion.ts"
+import { mayHaveBrokenBaseline } from "../watch/shared-harm.ts"
 import type { Check } from "./check.ts"
-import { mayHaveBrokenBaseline } from "./shared-harm.ts"
 import { undecided } from "./undecided.ts"
 
 /** `isDue`: an advance or an extension takes effect now. Other actions always do. */

@@ -4,9 +4,9 @@ import type { Draft } from "../evolve/draft.ts"
 import { type Verdict, worstRegression } from "../model/verdict.ts"
 import { isRehearsing } from "../rollout/rehearsal.ts"
 import { rollBack } from "../rollout/rollback.ts"
+import { stop } from "../rollout/stop.ts"
 import type { AnalysisFact } from "../state/input.ts"
 import type { Decision, Rollout } from "../state/rollout.ts"
-import { stop } from "./stop.ts"
 
 /** Acts on the result of a rehearsal. Without a proven regression, the rollout goes on to its live analysis. */
 export function handleRehearsal(draft: Draft, fact: AnalysisFact): void {

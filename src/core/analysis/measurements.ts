@@ -12,9 +12,9 @@ import type { Effect, JudgedBy, MeasureSpec } from "../state/effects.ts"
 import { poolName, routeName } from "../state/input.ts"
 import { stableIn, webInstances } from "../state/places.ts"
 import { isHeldForOutage, type Rollout, regionPolicy, type Stage, underway } from "../state/rollout.ts"
+import { maxStepDuration } from "../watch/suspicions.ts"
 import { baselineRegion } from "./baseline.ts"
 import { stageOf } from "./check.ts"
-import { maxStepDuration } from "./suspicions.ts"
 import { addedMetrics } from "./unmeasured.ts"
 
 /** The measurement that a rollout needs now; none while it receives no requests. */

@@ -1,8 +1,8 @@
 import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
-import { halt, propose } from "../rollout/hold.ts"
-import { rollBack } from "../rollout/rollback.ts"
 import type { Decision, Rollout } from "../state/rollout.ts"
+import { halt, propose } from "./hold.ts"
+import { rollBack } from "./rollback.ts"
 
 /** Halts or rolls back, or proposes that to an operator. */
 export function stop(draft: Draft, rollout: Rollout, decision: Decision): void {

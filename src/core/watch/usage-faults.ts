@@ -18,11 +18,11 @@ import {
 } from "../model/usage.ts"
 import { acceptedChanges } from "../releases/intended-changes.ts"
 import { acceptEntry, isAccepted } from "../responses/accepted.ts"
+import { stop } from "../rollout/stop.ts"
 import { isHeldForOutage, type Rollout, regionPolicy } from "../state/rollout.ts"
 import { type UsageSuspicion, usageSuspicionOf } from "../state/suspicion.ts"
 import { actionForHarm } from "./history-findings.ts"
 import { blameLate, obstacleToLateAction } from "./late-faults.ts"
-import { stop } from "./stop.ts"
 import {
   endSuspicion,
   isPreviousRunning,

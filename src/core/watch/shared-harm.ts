@@ -9,11 +9,11 @@ import type { Duration } from "../model/time.ts"
 import { startProvisioning } from "../rollout/advance.ts"
 import { halt, holdRollout } from "../rollout/hold.ts"
 import { rollBack } from "../rollout/rollback.ts"
+import { stop } from "../rollout/stop.ts"
 import { type Hold, isHeldForHarm, type Rollout, type Underway, underway } from "../state/rollout.ts"
 import { isHotfix } from "../state/soundness.ts"
 import { type Experiment, regionSuspicionOf, type Suspicion } from "../state/suspicion.ts"
 import { actionForHarm } from "./history-findings.ts"
-import { stop } from "./stop.ts"
 import { attribute, endSuspicion, obstacleToExperiment, reportHarm, startExperiment } from "./suspicions.ts"
 
 /** Caches and locks that the release left behind usually expire within this time. */

@@ -4,7 +4,7 @@ const { readdirSync } = require("node:fs")
 const test = "\\.(test|fixture)\\.tsx?$"
 const base = ["src/core/", "src/ports/", "src/lib/"]
 const wire = [...base, "src/protocol/"]
-const parts = ["agent", "api", "config", "engine", "providers", "router", "store"].map(
+const parts = ["agent", "api", "browser", "config", "engine", "providers", "router", "store"].map(
   (name) => `src/${name}/`,
 )
 const server = [...wire, ...parts, "src/auth/", "src/installation/", "src/preflight/", "src/telemetry/"]
@@ -22,7 +22,8 @@ const layers = {
     "src/lib/",
     "src/protocol/",
   ],
-  "src/agent/": wire,
+  "src/browser/": base,
+  "src/agent/": [...wire, "src/browser/"],
   "src/config/": base,
   "src/engine/": [...base, storedNames],
   "src/store/": [...base, storedNames],
@@ -39,7 +40,7 @@ const layers = {
   "src/providers/notify/": [...base, "src/providers/git-host/"],
   "src/api/": [...base, storedNames, "src/engine/"],
   "src/installation/": [...base, "src/agent/", "src/providers/", "src/store/"],
-  "src/preflight/": [...base, "src/agent/", "src/providers/", "src/installation/"],
+  "src/preflight/": [...base, "src/agent/", "src/browser/", "src/providers/", "src/installation/"],
   "src/auth/": [...base, "src/api/", "src/installation/"],
   "src/telemetry/": [...base, storedNames, "src/api/", "src/engine/", "src/router/", "src/store/"],
   "src/main/": [...server, "web/"],

@@ -4,7 +4,7 @@ import { expect, it } from "vitest"
 const checks = [
   "tsc -p . --noEmit --incremental --tsBuildInfoFile node_modules/.cache/types.tsbuildinfo",
   "tsc -p tsconfig.core.json",
-  "tsc -p src/agent/browser/runner",
+  "tsc -p src/browser/runner",
   "tsc -p web/live --noEmit",
   "biome check --error-on-warnings .",
   "depcruise --config .dependency-cruiser.cjs --output-type err src web sim conformance",

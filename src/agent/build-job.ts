@@ -12,12 +12,12 @@ import type { NodeRuntimes } from "../ports/node-runtimes.ts"
 import { walk } from "./artifacts.ts"
 import { createRepository, restoreRepository, withdrawRepository } from "./build-repository.ts"
 import { configVariables } from "./config-variables.ts"
+import { chownToConfinedUser } from "./confine.ts"
 import { failingLine, type LogFile } from "./log-file.ts"
 import type { ManagerStore } from "./node/manager-store.ts"
 import { installManagers, type PackageManagers, packageManagersFor } from "./node/package-managers.ts"
 import type { PackageCache } from "./package-cache.ts"
 import { packageSite } from "./static-site/package-site.ts"
-import { chownToConfinedUser } from "./workspace-owner.ts"
 
 type BuildContext = {
   readonly builder: Builder

@@ -1,8 +1,10 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process"
-import { mkdtempSync, rmSync } from "node:fs"
+import { chownSync, lchownSync, mkdtempSync, rmSync } from "node:fs"
 import { constants, tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
+import { onDisk } from "../lib/file-names.ts"
+import { visitTree } from "../lib/file-trees.ts"
 import { groupExit, killGroup } from "../lib/process-group.ts"
 import type { Sandbox, SandboxOutcome, SandboxSpec } from "../ports/sandbox.ts"
 import { coverSockets, socketVariables } from "./cover-sockets.ts"
@@ -145,10 +147,19 @@ export function hidesOtherJobs(): boolean {
 /** The user that runs confined commands and must own their workspace; undefined: the agent's own user. */
 export const confinedUser = (): number | undefined => confinement().uid
 
+/** Gives a folder to the user that runs confined commands. */
+export async function chownToConfinedUser(folder: string): Promise<void> {
+  const uid = confinedUser()
+  if (uid === undefined) return
+  chownSync(folder, uid, uid)
+  await visitTree(folder, (path) => lchownSync(onDisk(path), uid, uid))
+}
+
 /**
  * Runs commands in a PID namespace of their own where possible, so that their child processes end with them.
  */
 export const processSandbox: Sandbox = {
+  grant: chownToConfinedUser,
   run(request, log, signal) {
     const { argv, hasNamespaces, name } = confinement()
     if (request.network === "none" && !hasNamespaces)

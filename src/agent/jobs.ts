@@ -5,6 +5,8 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type { Readable } from "node:stream"
 import { pipeline } from "node:stream/promises"
+import { type BrowserOutcome, runBrowserCheck } from "../browser/browser-check.ts"
+import { findBrowser, installBrowser } from "../browser/find-browser.ts"
 import { commitOf } from "../core/model/configuration.ts"
 import type { AppName, CommitId, Digest, JobId } from "../core/model/ids.ts"
 import { nodeVariable } from "../core/model/node-variable.ts"
@@ -22,10 +24,9 @@ import type { Log } from "../ports/log.ts"
 import type { NodeRuntimes } from "../ports/node-runtimes.ts"
 import type { JobPriority, Sandbox } from "../ports/sandbox.ts"
 import { discard } from "./artifacts.ts"
-import { type BrowserOutcome, runBrowserCheck } from "./browser/browser-check.ts"
-import { findBrowser, installBrowser } from "./browser/find-browser.ts"
 import { runBuild, untar } from "./build-job.ts"
 import { configVariables } from "./config-variables.ts"
+import { chownToConfinedUser } from "./confine.ts"
 import {
   type DataJob,
   type DataJobRunner,
@@ -40,7 +41,7 @@ import { JobRecords, logPath } from "./job-records.ts"
 import { failingLine, LogFile } from "./log-file.ts"
 import { ManagerStore } from "./node/manager-store.ts"
 import { PackageCache } from "./package-cache.ts"
-import { chownToConfinedUser, createJobFolder, createWorkFolder } from "./workspace-owner.ts"
+import { createJobFolder, createWorkFolder } from "./workspace-owner.ts"
 
 export type JobParts = {
   readonly dir: string

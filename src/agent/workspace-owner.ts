@@ -1,8 +1,6 @@
-import { chownSync, existsSync, lchownSync, mkdirSync } from "node:fs"
+import { existsSync, mkdirSync } from "node:fs"
 import { chmod, chown, mkdir } from "node:fs/promises"
 import { dirname } from "node:path"
-import { onDisk } from "../lib/file-names.ts"
-import { visitTree } from "../lib/file-trees.ts"
 import { confinedUser, hidesOtherJobs } from "./confine.ts"
 
 /** The parent of all jobs' folders. It is closed if each job can get its own view of it. */
@@ -17,12 +15,4 @@ export async function createJobFolder(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true })
   await chmod(folder, 0o750)
   await chown(folder, -1, confinedUser() ?? -1)
-}
-
-/** Gives a folder to the user that runs confined commands. */
-export async function chownToConfinedUser(folder: string): Promise<void> {
-  const uid = confinedUser()
-  if (uid === undefined) return
-  chownSync(folder, uid, uid)
-  await visitTree(folder, (path) => lchownSync(onDisk(path), uid, uid))
 }

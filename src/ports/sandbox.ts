@@ -27,5 +27,7 @@ export type SandboxOutcome =
 
 /** Runs a command from a repository with limits and in isolation; no process of it remains afterwards. */
 export interface Sandbox {
+  /** Gives a folder and its contents to the user that runs the commands. */
+  grant(folder: string): Promise<void>
   run(spec: SandboxSpec, log: (chunk: Uint8Array) => void, signal: AbortSignal): Promise<SandboxOutcome>
 }

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, readFileSync, realpathSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
 import { promisify } from "node:util"
 import { afterAll, expect, it } from "vitest"
-import { findBrowser } from "../../src/agent/browser/find-browser.ts"
+import { findBrowser } from "../../src/browser/find-browser.ts"
 import { removeFolder, temporaryFolder } from "../../src/tools/demo/leftovers.ts"
 import { progress } from "../support/steps.ts"
 

@@ -1,7 +1,7 @@
 import { accessSync, constants, readFileSync, statSync, writeFileSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
 import { comparisonReport } from "../../../web/comparison-report.tsx"
-import { findBrowser, installBrowser } from "../../agent/browser/find-browser.ts"
+import { findBrowser, installBrowser } from "../../browser/find-browser.ts"
 import { describeExploration } from "../../core/exploration/describe.ts"
 import { type Built, explorationSpec } from "../../core/exploration/spec.ts"
 import { type ExplorationReport, explorationRules } from "../../core/model/exploration.ts"

@@ -1,6 +1,6 @@
 import { isCancel, select } from "@clack/prompts"
-import { findBrowser, installBrowser } from "../../agent/browser/find-browser.ts"
 import type { RolloutView } from "../../api/contract/views.ts"
+import { findBrowser, installBrowser } from "../../browser/find-browser.ts"
 import { portOf } from "../../installation/port.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"

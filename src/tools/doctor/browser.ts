@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { runBrowserCheck } from "../../agent/browser/browser-check.ts"
-import { installBrowser } from "../../agent/browser/find-browser.ts"
 import { processSandbox } from "../../agent/confine.ts"
+import { runBrowserCheck } from "../../browser/browser-check.ts"
+import { installBrowser } from "../../browser/find-browser.ts"
 import { toolPath } from "../../installation/folders.ts"
 import type { Diagnosis } from "./diagnosis.ts"
 

@@ -1,6 +1,6 @@
 import { existsSync, writeFileSync } from "node:fs"
 import type { Command } from "commander"
-import { findBrowser, installBrowser } from "../../agent/browser/find-browser.ts"
+import { findBrowser, installBrowser } from "../../browser/find-browser.ts"
 import { publishedSchema } from "../../config/published-schema.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { safe } from "../../lib/terminal.ts"

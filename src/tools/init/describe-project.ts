@@ -1,6 +1,6 @@
 import { basename, resolve } from "node:path"
 import { isCancel, text } from "@clack/prompts"
-import { findBrowser } from "../../agent/browser/find-browser.ts"
+import { findBrowser } from "../../browser/find-browser.ts"
 import { readPolicy } from "../../config/read-policy.ts"
 import type { Policy } from "../../core/model/policy.ts"
 import { exit, Stop } from "../../lib/exit.ts"

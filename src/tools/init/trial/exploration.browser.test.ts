@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
-import { findBrowser } from "../../../agent/browser/find-browser.ts"
+import { findBrowser } from "../../../browser/find-browser.ts"
 import { canIsolate, init, server } from "./trial.fixture.ts"
 
 const manifest = { name: "notes", scripts: { start: "node server.mjs" } }

@@ -1,4 +1,4 @@
-import { findBrowser, installBrowser } from "../../../agent/browser/find-browser.ts"
+import { findBrowser, installBrowser } from "../../../browser/find-browser.ts"
 import { type Built, explorationSpec } from "../../../core/exploration/spec.ts"
 import { errorText } from "../../../lib/error-text.ts"
 import { Stage, type StageOptions } from "../../../preflight/exploration/stage.ts"

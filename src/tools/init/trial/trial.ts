@@ -58,6 +58,7 @@ const usualPaths: readonly string[] =
 
 /** For builds, which need the network for their packages, but no database of this machine. */
 export const withoutHostSockets: Sandbox = {
+  ...processSandbox,
   run: (spec, log, signal) => processSandbox.run({ ...spec, coveredSockets: hostSockets() }, log, signal),
 }
 

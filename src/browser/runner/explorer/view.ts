@@ -1,4 +1,4 @@
-import type { Control } from "../../../../core/exploration/run.ts"
+import type { Control } from "../../../core/exploration/run.ts"
 import type { PageContent, PageElement, PageField, PageForm } from "../in-page/types.ts"
 import type { Site } from "../protocol.ts"
 import { belongsTo, pathOf, shapeOf } from "./site.ts"

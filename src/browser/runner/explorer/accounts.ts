@@ -1,4 +1,4 @@
-import type { Control, Observation } from "../../../../core/exploration/run.ts"
+import type { Control, Observation } from "../../../core/exploration/run.ts"
 import type { Route } from "./frontier.ts"
 import type { Journey } from "./journey.ts"
 import { type Form, type Found, isText, passwordsIn, type View, wordsOf } from "./view.ts"

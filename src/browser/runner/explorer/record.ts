@@ -1,5 +1,5 @@
 import type { Browser } from "playwright-core"
-import type { Attempt, Observation, Recording } from "../../../../core/exploration/run.ts"
+import type { Attempt, Observation, Recording } from "../../../core/exploration/run.ts"
 import type { RecordRequest } from "../protocol.ts"
 import { Accounts, hasFailed } from "./accounts.ts"
 import type { Task } from "./frontier.ts"

@@ -1,5 +1,5 @@
 import type { Browser } from "playwright-core"
-import type { Run, Step } from "../../../../core/exploration/run.ts"
+import type { Run, Step } from "../../../core/exploration/run.ts"
 import type { ReplayRequest } from "../protocol.ts"
 import { Journey } from "./journey.ts"
 import { matchForm } from "./match.ts"

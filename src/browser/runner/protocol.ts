@@ -1,5 +1,5 @@
-import type { Plan } from "../../../core/exploration/run.ts"
-import type { ExplorePolicy } from "../../../core/model/policy.ts"
+import type { Plan } from "../../core/exploration/run.ts"
+import type { ExplorePolicy } from "../../core/model/policy.ts"
 
 export type CheckRequest = {
   readonly kind: "check"

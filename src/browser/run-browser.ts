@@ -2,10 +2,9 @@ import { constants, existsSync } from "node:fs"
 import { cp, open, rm, writeFile } from "node:fs/promises"
 import { createRequire } from "node:module"
 import { dirname, extname, join } from "node:path"
-import type { Recording, Run } from "../../core/exploration/run.ts"
-import type { Duration } from "../../core/model/time.ts"
-import type { JobPriority, Sandbox } from "../../ports/sandbox.ts"
-import { chownToConfinedUser } from "../workspace-owner.ts"
+import type { Recording, Run } from "../core/exploration/run.ts"
+import type { Duration } from "../core/model/time.ts"
+import type { JobPriority, Sandbox } from "../ports/sandbox.ts"
 import { findBrowser } from "./find-browser.ts"
 import {
   type CheckResult,
@@ -42,7 +41,7 @@ export async function runBrowser<Request extends RunnerRequest>(
   if (!existsSync(join(workspace, "package.json"))) await copyRunner(workspace)
   for (const file of [requestFile, resultFile]) await rm(join(workspace, file), { force: true })
   await writeFile(join(workspace, requestFile), JSON.stringify(request), { flag: "wx" })
-  await chownToConfinedUser(workspace)
+  await sandbox.grant(workspace)
   const env = { PATH: path, HOME: workspace, TMPDIR: workspace, IMMUNITY_BROWSER: browser.executable }
   const command = `node main${extname(import.meta.filename)}`
   let tail = Buffer.alloc(0)

@@ -1,4 +1,4 @@
-import type { Action, Control } from "../../../../core/exploration/run.ts"
+import type { Action, Control } from "../../../core/exploration/run.ts"
 import { hasMarker } from "./values.ts"
 import { controlsIn, type Form, type Found, isText, passwordsIn, type View, wordsOf } from "./view.ts"
 import { hints } from "./vocabulary.ts"

@@ -1,4 +1,4 @@
-import type { Box } from "../../../../core/exploration/run.ts"
+import type { Box } from "../../../core/exploration/run.ts"
 import { pageState } from "./activity.ts"
 import { allElements, captionOf, describe, isVisible, markersIn, tidy } from "./describe.ts"
 import { readForms } from "./forms.ts"

@@ -1,4 +1,4 @@
-import type { Box } from "../../../../core/exploration/run.ts"
+import type { Box } from "../../../core/exploration/run.ts"
 
 /** `handle` names the element until the page is read again. */
 export type PageElement = {

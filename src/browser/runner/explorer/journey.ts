@@ -10,7 +10,7 @@ import type {
   Step,
   Submission,
   Visitor,
-} from "../../../../core/exploration/run.ts"
+} from "../../../core/exploration/run.ts"
 import { markersIn } from "../in-page/describe.ts"
 import type { Site } from "../protocol.ts"
 import { type Match, matchControl, matchFields, matchForm } from "./match.ts"

@@ -1,5 +1,5 @@
 import type { Page, Request } from "playwright-core"
-import type { Observation, SeenRequest } from "../../../../core/exploration/run.ts"
+import type { Observation, SeenRequest } from "../../../core/exploration/run.ts"
 import { signature } from "../problems.ts"
 import { type Site, singleLine } from "../protocol.ts"
 import { watchProblems } from "../watch-problems.ts"

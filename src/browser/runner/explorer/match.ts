@@ -1,4 +1,4 @@
-import type { Control } from "../../../../core/exploration/run.ts"
+import type { Control } from "../../../core/exploration/run.ts"
 import { type Field, type Form, type Found, generalized } from "./view.ts"
 
 /** `isSame`: it is surely the same control. Otherwise it is new, and resembles the one that is gone. */

@@ -1,4 +1,4 @@
-import { errorText } from "../../lib/error-text.ts"
+import { errorText } from "../lib/error-text.ts"
 import { type BrowserEnvironment, runBrowser } from "./run-browser.ts"
 import { type CheckRequest, singleLine } from "./runner/protocol.ts"
 

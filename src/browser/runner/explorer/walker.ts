@@ -5,7 +5,7 @@ import type {
   Observation,
   Submission,
   Visitor,
-} from "../../../../core/exploration/run.ts"
+} from "../../../core/exploration/run.ts"
 import { Frontier, type Route } from "./frontier.ts"
 import type { Journey } from "./journey.ts"
 import { controlsIn, type Form, type View } from "./view.ts"

@@ -1,4 +1,4 @@
-import type { Submission, Visitor } from "../../../../core/exploration/run.ts"
+import type { Submission, Visitor } from "../../../core/exploration/run.ts"
 import type { Site } from "../protocol.ts"
 import { type Field, type Form, isText, passwordsIn } from "./view.ts"
 

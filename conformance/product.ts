@@ -75,7 +75,7 @@ export interface Product {
 }
 
 /** The product and tools that an item is checked with. */
-export type Stage = {
+export type CheckContext = {
   readonly product: Product
   readonly cleanup: Cleanup
   /** The factor for time limits: 1, and more where other work shares the machine. */
@@ -89,5 +89,5 @@ export type Item = {
   /** Its number in the checklist. */
   readonly id: string
   readonly title: string
-  readonly check: (stage: Stage) => Promise<void>
+  readonly check: (context: CheckContext) => Promise<void>
 }

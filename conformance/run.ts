@@ -1,5 +1,5 @@
 import { plainTimeouts } from "./items/plain.ts"
-import type { Item, Product, Site, Stage } from "./product.ts"
+import type { CheckContext, Item, Product, Site } from "./product.ts"
 import { Backend } from "./stage/backend.ts"
 import { Visitor } from "./stage/load.ts"
 import { Broken, Cleanup } from "./stage/waiting.ts"
@@ -59,11 +59,11 @@ export async function runItems(
 async function runItem(
   item: Item,
   product: Product,
-  plain: Stage["plain"],
+  plain: CheckContext["plain"],
   patience: number,
 ): Promise<string | undefined> {
   const cleanup = new Cleanup()
-  let mine: ReturnType<Stage["plain"]> | undefined
+  let mine: ReturnType<CheckContext["plain"]> | undefined
   const emptied = async () => {
     const shared = await plain()
     shared.backend.reset()
@@ -72,7 +72,7 @@ async function runItem(
     shared.backend.reset()
     return shared
   }
-  const stage: Stage = {
+  const context: CheckContext = {
     product,
     cleanup,
     patience,
@@ -87,7 +87,7 @@ async function runItem(
     timer = setTimeout(() => reject(new Broken(`not done after ${maxTimeMs / 1_000} s`)), maxTimeMs)
   })
   try {
-    await Promise.race([item.check(stage), late])
+    await Promise.race([item.check(context), late])
     return undefined
   } catch (error) {
     if (error instanceof Broken) return error.message
@@ -99,7 +99,7 @@ async function runItem(
 }
 
 /** One site and one backend, shared by all items without special needs. */
-function sharedPlain(product: Product, cleanup: Cleanup): Stage["plain"] {
+function sharedPlain(product: Product, cleanup: Cleanup): CheckContext["plain"] {
   let opened: Promise<{ site: Site; backend: Backend }> | undefined
   const open = async () => {
     const backend = await Backend.open(cleanup)

@@ -22,7 +22,7 @@ type Catches = Readonly<Record<string, Readonly<Record<string, string>>>>
 const catchesFile = new URL("mutants/catches.json", import.meta.url)
 const catches = JSON.parse(readFileSync(catchesFile, "utf8")) as Catches
 
-type Found = MutantResult & { readonly mutant: Mutant; readonly seconds: number }
+type MutantRun = MutantResult & { readonly mutant: Mutant; readonly seconds: number }
 
 /**
  * The CPU seconds of a mutant, after which it counts as an endless loop. Wall-clock time would also catch
@@ -36,7 +36,7 @@ const seedsOf = ({ name }: Mutant): string =>
 /** Mutants whose text is no longer in the code and has to be adapted. */
 const stale: string[] = []
 
-const runMutant = (mutant: Mutant): Promise<Found> =>
+const runMutant = (mutant: Mutant): Promise<MutantRun> =>
   new Promise((resolve) => {
     const file = new URL("mutants/run-mutant.ts", import.meta.url).pathname
     const max = mutant.equivalent === undefined ? options.worlds : "15"
@@ -63,11 +63,11 @@ const runMutant = (mutant: Mutant): Promise<Found> =>
   })
 
 const rulesOf = ({ broken }: MutantResult): readonly string[] => Object.keys(broken).sort()
-const isCaught = (found: Found): boolean => rulesOf(found).length > 0
+const isCaught = (found: MutantRun): boolean => rulesOf(found).length > 0
 
 const began = performance.now()
 const waiting = mutants.filter(({ name }) => name.includes(options.only))
-const found: Found[] = []
+const found: MutantRun[] = []
 const worker = async (): Promise<void> => {
   for (let next = waiting.shift(); next; next = waiting.shift()) {
     const one = await runMutant(next)

@@ -9,7 +9,7 @@ import { cpuSeconds } from "./cpu.ts"
 import { median, ratios, rounded } from "./figures.ts"
 import { install } from "./install.ts"
 import { type Loaded, load, type Workload, workloads } from "./load.ts"
-import { type Contestant, proxyNames, Stage } from "./stage.ts"
+import { type Contestant, proxyNames, Testbed } from "./testbed.ts"
 
 const { values } = parseArgs({
   options: {
@@ -71,9 +71,9 @@ async function compare(contestants: readonly Contestant[], workload: Workload) {
 
 await install(console.error)
 const dir = temporaryFolder("bench-router")
-const stage = new Stage(dir)
+const testbed = new Testbed(dir)
 try {
-  const start = await stage.open()
+  const start = await testbed.open()
   const started = new Map<boolean, Contestant[]>()
   const report: Record<string, unknown> = { rounds, seconds, connections }
   for (const workload of chosen("workloads", workloads)) {
@@ -92,6 +92,6 @@ try {
   }
   if (values.json) console.log(JSON.stringify(report))
 } finally {
-  await stage.close()
+  await testbed.close()
   await rm(dir, { recursive: true, force: true })
 }

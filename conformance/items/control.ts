@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises"
-import type { Item, PoolSetup, Stage } from "../product.ts"
+import type { CheckContext, Item, PoolSetup } from "../product.ts"
 import { Embedded } from "../products/embedded.ts"
 import { Backend } from "../stage/backend.ts"
 import { Client } from "../stage/client.ts"
@@ -15,13 +15,13 @@ export const poolOf = (name: string, weight: number, ...backends: readonly Backe
   instances: backends.map(({ address }, at) => ({ id: `${name}-${at}`, address })),
 })
 
-async function twoPools(stage: Stage): Promise<{
+async function twoPools(context: CheckContext): Promise<{
   readonly stable: Backend
   readonly canary: Backend
   readonly split: (share: number) => readonly PoolSetup[]
 }> {
-  const stable = await Backend.open(stage.cleanup, "stable")
-  const canary = await Backend.open(stage.cleanup, "canary")
+  const stable = await Backend.open(context.cleanup, "stable")
+  const canary = await Backend.open(context.cleanup, "canary")
   const split = (share: number) => [poolOf("stable", 100 - share, stable), poolOf("canary", share, canary)]
   return { stable, canary, split }
 }
@@ -33,9 +33,9 @@ export const control: readonly Item[] = [
   {
     id: "46",
     title: "a slow request, an event stream and a WebSocket drain or close at the deadline",
-    async check(stage) {
-      const leaving = await Backend.open(stage.cleanup, "leaving")
-      const staying = await Backend.open(stage.cleanup, "staying")
+    async check(context) {
+      const leaving = await Backend.open(context.cleanup, "leaving")
+      const staying = await Backend.open(context.cleanup, "staying")
       for (const backend of [leaving, staying]) {
         const usual = backend.onRequest
         backend.onHead = (seen) => {
@@ -57,11 +57,11 @@ export const control: readonly Item[] = [
           } else if (seen.target !== "/ws") usual(seen)
         }
       }
-      const site = await stage.open({ pools: [poolOf("all", 100, leaving, staying)], drainDeadline })
+      const site = await context.open({ pools: [poolOf("all", 100, leaving, staying)], drainDeadline })
       const onLeaving = async (target: string, fields: readonly string[] = []) => {
         for (;;) {
           const before = leaving.requests.length
-          const client = await Client.connect(site.address, stage.cleanup)
+          const client = await Client.connect(site.address, context.cleanup)
           client.send(request("GET", target, fields), "GET")
           const count = leaving.requests.length + staying.requests.length
           await soon("the request", () => leaving.requests.length + staying.requests.length > count)
@@ -76,7 +76,7 @@ export const control: readonly Item[] = [
       await site.drain("all-0")
       const drainedAt = performance.now()
       const before = leaving.requests.length
-      const after = await sendTimes(site, stage.cleanup, 40)
+      const after = await sendTimes(site, context.cleanup, 40)
       must(
         after.every((one) => one.status === 200),
         "requests failed after the drain",
@@ -100,7 +100,7 @@ export const control: readonly Item[] = [
         ["the WebSocket", socketEnd],
       ] as const) {
         must(end > drainDeadline - 300, `${name} was cut after ${Math.round(end)} of ${drainDeadline} ms`)
-        must(end < drainDeadline + 3_000 * stage.patience, `${name} lived on for ${Math.round(end)} ms`)
+        must(end < drainDeadline + 3_000 * context.patience, `${name} lived on for ${Math.round(end)} ms`)
       }
     },
   },
@@ -108,10 +108,10 @@ export const control: readonly Item[] = [
     id: "47",
     title:
       "traffic switches under load cause no failures or stale responses, and a rollback takes under 50ms",
-    async check(stage) {
-      const { split } = await twoPools(stage)
-      const site = await stage.open({ pools: split(0), workers: 2 })
-      const crowd = new Crowd(site, stage.cleanup, 8)
+    async check(context) {
+      const { split } = await twoPools(context)
+      const site = await context.open({ pools: split(0), workers: 2 })
+      const crowd = new Crowd(site, context.cleanup, 8)
       await sleep(100)
       const times: number[] = []
       const acks: { readonly at: number; readonly until: number; readonly wanted: string }[] = []
@@ -133,7 +133,7 @@ export const control: readonly Item[] = [
       must(stale.length === 0, `${stale.length} answers of the wrong pool after the ack`)
       // The best of ten: on a busy machine the others measure the machine.
       must(
-        Math.min(...times) < 50 * stage.patience,
+        Math.min(...times) < 50 * context.patience,
         `the quickest way back took ${Math.round(Math.min(...times))} ms`,
       )
     },
@@ -141,11 +141,11 @@ export const control: readonly Item[] = [
   {
     id: "48",
     title: "stickiness survives workers, restarts and growing weights, and changes with the salt",
-    async check(stage) {
-      const { split } = await twoPools(stage)
-      const site = await stage.open({ pools: split(5), sticky: true, salt: "one", workers: 2 })
+    async check(context) {
+      const { split } = await twoPools(context)
+      const site = await context.open({ pools: split(5), sticky: true, salt: "one", workers: 2 })
       const users = Array.from({ length: 1_000 }, (_, at) => ({ fields: [`Cookie: a=b; user=user-${at}`] }))
-      const sides = async () => (await sendAll(site, stage.cleanup, users)).map((one) => one.body)
+      const sides = async () => (await sendAll(site, context.cleanup, users)).map((one) => one.body)
       const few = await sides()
       must(JSON.stringify(await sides()) === JSON.stringify(few), "users change sides on other connections")
       const inCanary = (all: readonly string[]) => all.filter((side) => side === "canary").length
@@ -165,7 +165,7 @@ export const control: readonly Item[] = [
       const others = await sides()
       const both = others.filter((side, at) => side === "canary" && more[at] === "canary").length
       must(both < inCanary(more) / 2, "another salt chooses the same users")
-      const visitor = new Visitor(site, stage.cleanup)
+      const visitor = new Visitor(site, context.cleanup)
       const anonymous = new Set<string>()
       for (let turn = 0; turn < 20; turn += 1) {
         const { response, body } = await visitor.get()
@@ -183,12 +183,12 @@ export const control: readonly Item[] = [
   {
     id: "49",
     title: "weights of 1%, 5% and 25% hold within three standard deviations",
-    async check(stage) {
-      const { split } = await twoPools(stage)
-      const site = await stage.open({ pools: split(1), workers: 2 })
+    async check(context) {
+      const { split } = await twoPools(context)
+      const site = await context.open({ pools: split(1), workers: 2 })
       for (const share of [1, 5, 25]) {
         await site.apply(split(share))
-        const responses = await sendTimes(site, stage.cleanup, 2_000)
+        const responses = await sendTimes(site, context.cleanup, 2_000)
         const hits = responses.filter((one) => one.body === "canary").length
         must(
           responses.every((one) => one.status === 200),
@@ -201,20 +201,20 @@ export const control: readonly Item[] = [
   {
     id: "55",
     title: "traffic and weights survive a control plane crash, and its successor takes over",
-    async check(stage) {
-      const { split } = await twoPools(stage)
-      const site = await stage.open({ pools: split(0) })
-      const plane = start(site.controlBy(split(25)), stage.cleanup)
+    async check(context) {
+      const { split } = await twoPools(context)
+      const site = await context.open({ pools: split(0) })
+      const plane = start(site.controlBy(split(25)), context.cleanup)
       await soon(
         "the order to be true",
-        async () => (await sendTimes(site, stage.cleanup, 50)).some((one) => one.body === "canary"),
+        async () => (await sendTimes(site, context.cleanup, 50)).some((one) => one.body === "canary"),
         20_000,
       )
       // A reload does not reach all workers at the same moment.
       await sleep(500)
       killGroup(plane.pid)
       await plane.over
-      const responses = await sendTimes(site, stage.cleanup, 1_000)
+      const responses = await sendTimes(site, context.cleanup, 1_000)
       must(
         responses.every((one) => one.status === 200),
         "requests failed without a control plane",
@@ -229,7 +229,7 @@ export const control: readonly Item[] = [
         must(known === site.generation, `the router remembers generation ${known}, not ${site.generation}`)
       }
       await site.apply(split(100))
-      const after = await sendTimes(site, stage.cleanup, 50)
+      const after = await sendTimes(site, context.cleanup, 50)
       must(
         after.every((one) => one.body === "canary"),
         "the next control plane's order is not true",
@@ -239,11 +239,11 @@ export const control: readonly Item[] = [
   {
     id: "56",
     title: "a killed worker is replaced within a second while another serves",
-    async check(stage) {
-      const { split } = await twoPools(stage)
+    async check(context) {
+      const { split } = await twoPools(context)
       const times: number[] = []
       for (let turn = 0; turn < 3; turn += 1) {
-        const site = await stage.open({ pools: split(0), workers: 2 })
+        const site = await context.open({ pools: split(0), workers: 2 })
         await soon("workers", async () => (await site.workers()).length > 0)
         const before = await site.workers()
         const [victim] = before
@@ -252,7 +252,7 @@ export const control: readonly Item[] = [
         process.kill(victim, "SIGKILL")
         // The requests that a worker has when it dies are lost, so the count begins after its end.
         await soon("its end", async () => (await isThere(victim)) === false)
-        const responses = await sendTimes(site, stage.cleanup, 30)
+        const responses = await sendTimes(site, context.cleanup, 30)
         const failed = responses.filter((one) => one.status !== 200).length
         must(failed === 0, `${failed} of 30 new requests failed after a worker had gone`)
         const isBack = await becomes(async () => (await site.workers()).length >= before.length, 20_000)
@@ -261,7 +261,7 @@ export const control: readonly Item[] = [
       }
       // The best of three: on a busy machine the others measure the machine.
       must(
-        Math.min(...times) < 1_000 * stage.patience,
+        Math.min(...times) < 1_000 * context.patience,
         `the quickest new worker took ${Math.round(Math.min(...times))} ms`,
       )
     },
@@ -269,9 +269,9 @@ export const control: readonly Item[] = [
   {
     id: "57",
     title: "a command with a stale generation is rejected",
-    async check(stage) {
-      const { split } = await twoPools(stage)
-      const site = await stage.open({ pools: split(0) })
+    async check(context) {
+      const { split } = await twoPools(context)
+      const site = await context.open({ pools: split(0) })
       must(site instanceof Embedded, "there is nothing to ask")
       await site.apply(split(0))
       await site.apply(split(0))
@@ -279,7 +279,7 @@ export const control: readonly Item[] = [
         const update = await site.setTableWith(generation, split(100))
         must(update.status === 409, `generation ${generation} was answered ${update.status}`)
       }
-      const responses = await sendTimes(site, stage.cleanup, 50)
+      const responses = await sendTimes(site, context.cleanup, 50)
       must(
         responses.every((one) => one.body === "stable"),
         "an order that was refused is true",

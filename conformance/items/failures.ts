@@ -10,10 +10,10 @@ export const failures: readonly Item[] = [
   {
     id: "26",
     title: "the backend crashes before responding to a GET",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => seen.socket.destroy()
-      const { client, responses } = await exchange(stage, site, request("GET", "/dies"))
+      const { client, responses } = await exchange(context, site, request("GET", "/dies"))
       const [first] = responses
       must(first !== undefined, `no answer, the connection is ${client.state}`)
       must([502, 503, 504].includes(first.status), `answered ${first.status} instead of 502`)
@@ -23,10 +23,10 @@ export const failures: readonly Item[] = [
   {
     id: "27",
     title: "a POST is not retried when the backend crashes before responding",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       for (const warm of [false, true]) {
-        const client = await Client.connect(site.address, stage.cleanup)
+        const client = await Client.connect(site.address, context.cleanup)
         backend.onRequest = (seen) => respond(seen, "ok")
         let count = 0
         if (warm) {
@@ -50,18 +50,18 @@ export const failures: readonly Item[] = [
   {
     id: "28",
     title: "GET and POST requests succeed while the backend closes idle connections",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => {
         respond(seen, "ok")
         // The close and the next request cross in every order.
         setTimeout(() => seen.socket.end(), 30)
       }
-      let client = await Client.connect(site.address, stage.cleanup)
+      let client = await Client.connect(site.address, context.cleanup)
       const wrong: string[] = []
       for (let turn = 0; turn < 40; turn += 1) {
         const isGet = turn % 2 === 0
-        if (client.state !== "open") client = await Client.connect(site.address, stage.cleanup)
+        if (client.state !== "open") client = await Client.connect(site.address, context.cleanup)
         client.forget()
         if (isGet) client.send(request("GET", `/get-${turn}`), "GET")
         else client.send(request("POST", `/post-${turn}`, ["Content-Length: 2"], "ab"), "POST")
@@ -77,13 +77,13 @@ export const failures: readonly Item[] = [
   {
     id: "29",
     title: "the client detects a truncated response body",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => {
         seen.socket.write("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello")
         setTimeout(() => seen.socket.destroy(), 50)
       }
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       client.send(request("GET", "/"), "GET")
       await soon("the end of the connection", () => client.state !== "open")
       const [first] = client.finals
@@ -93,14 +93,14 @@ export const failures: readonly Item[] = [
   {
     id: "30",
     title: "a truncated chunked response has no final chunk",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => {
         seen.socket.write("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n")
         setTimeout(() => seen.socket.end(), 50)
       }
       for (const version of ["HTTP/1.1", "HTTP/1.0"]) {
-        const client = await Client.connect(site.address, stage.cleanup)
+        const client = await Client.connect(site.address, context.cleanup)
         client.send(request("GET", "/", [], "", version), "GET")
         await soon("the end of the connection", () => client.state !== "open")
         must(!client.text.includes("0\r\n\r\n"), "a last chunk was made up")
@@ -115,8 +115,8 @@ export const failures: readonly Item[] = [
   {
     id: "31",
     title: "malformed backend responses",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       const bad = {
         "two lengths": "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\nabc",
         "no number": "HTTP/1.1 200 OK\r\nContent-Length: +2\r\n\r\nab",
@@ -136,7 +136,7 @@ export const failures: readonly Item[] = [
           seen.socket.write(bytes, "latin1")
           setTimeout(() => seen.socket.end(), 50)
         }
-        const client = await Client.connect(site.address, stage.cleanup)
+        const client = await Client.connect(site.address, context.cleanup)
         client.send(request("GET", "/"), "GET")
         await soon("an answer", () => client.text.length > 0 || client.state !== "open")
         if (!client.text.startsWith("HTTP/1.1 ")) {
@@ -155,8 +155,8 @@ export const failures: readonly Item[] = [
   {
     id: "32",
     title: "bytes after the end of a response are discarded",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       const evil = "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nevil"
       let isEvil = true
       backend.onRequest = (seen) => {
@@ -173,13 +173,13 @@ export const failures: readonly Item[] = [
       }
       for (const target of ["/at-once", "/later"]) {
         isEvil = true
-        const first = await Client.connect(site.address, stage.cleanup)
+        const first = await Client.connect(site.address, context.cleanup)
         first.send(request("GET", target), "GET")
         await first.settled(1)
         isEvil = false
         if (target === "/later") await sleep(80)
         for (let next = 0; next < 5; next += 1) {
-          must((await ok(stage, site, request("GET", "/next"))) === "good", "the next client got it")
+          must((await ok(context, site, request("GET", "/next"))) === "good", "the next client got it")
           first.send(request("GET", "/again"), "GET")
         }
         const own = await first.settled(6)
@@ -190,15 +190,15 @@ export const failures: readonly Item[] = [
   {
     id: "33",
     title: "an early response during an upload",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onHead = (seen) => {
         if (seen.method === "POST") respond(seen, "too large", "Connection: close\r\n", "413 Too Large")
       }
       backend.onRequest = (seen) => {
         if (seen.method !== "POST") respond(seen, "ok")
       }
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       client.send(request("POST", "/", ["Content-Length: 10000000"]), "POST")
       const piece = "x".repeat(10_000)
       let sent = 0
@@ -210,17 +210,17 @@ export const failures: readonly Item[] = [
       clearInterval(sending)
       must(first?.status === 413, `got ${first?.status ?? "nothing"} instead of 413`)
       must(first.isWhole && first.body === "too large", "the answer is not whole")
-      await ok(stage, site, request("GET", "/after"))
+      await ok(context, site, request("GET", "/after"))
     },
   },
   {
     id: "38",
     title: "an unresponsive backend causes a 504",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = () => {}
       const before = performance.now()
-      const { responses } = await exchange(stage, site, request("GET", "/"))
+      const { responses } = await exchange(context, site, request("GET", "/"))
       must(responses[0]?.status === 504, `got ${responses[0]?.status ?? "nothing"} instead of 504`)
       must(performance.now() - before > 1_000, "sooner than the timeout")
     },
@@ -228,14 +228,14 @@ export const failures: readonly Item[] = [
   {
     id: "39",
     title: "a client disconnect aborts the backend request",
-    async check(stage) {
-      const { backend } = await stage.plain()
+    async check(context) {
+      const { backend } = await context.plain()
       // A long response timeout, which would otherwise end the request as well.
-      const site = await stage.open({
+      const site = await context.open({
         pools: [{ name: "all", weight: 100, instances: [{ id: "all-0", address: backend.address }] }],
         responseTimeout: 60_000,
       })
-      const ms = Math.min(3_000 * stage.patience, 30_000)
+      const ms = Math.min(3_000 * context.patience, 30_000)
       const ended = new Set<string>()
       backend.onRequest = (seen) => {
         seen.socket.on("close", () => {
@@ -250,18 +250,18 @@ export const failures: readonly Item[] = [
           seen.socket.on("close", () => clearInterval(timer))
         }
       }
-      const waiting = await Client.connect(site.address, stage.cleanup)
+      const waiting = await Client.connect(site.address, context.cleanup)
       waiting.send(request("GET", "/waiting"), "GET")
       await soon("the request at the backend", () => backend.requests.length === 1)
       waiting.socket.resetAndDestroy()
       must(await becomes(() => ended.has("/waiting"), ms), "a reset while waiting ended nothing")
       // Closing sends no reset as long as nothing is written to the client.
-      const closing = await Client.connect(site.address, stage.cleanup)
+      const closing = await Client.connect(site.address, context.cleanup)
       closing.send(request("GET", "/closing"), "GET")
       await soon("the request at the backend", () => backend.requests.length === 2)
       closing.socket.destroy()
       must(await becomes(() => ended.has("/closing"), ms), "a close while waiting ended nothing")
-      const reading = await Client.connect(site.address, stage.cleanup)
+      const reading = await Client.connect(site.address, context.cleanup)
       reading.send(request("GET", "/streaming"), "GET")
       await soon("the stream", () => reading.text.includes("hello"))
       reading.socket.destroy()

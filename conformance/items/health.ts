@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises"
-import type { Item, PoolSetup, Site, Stage } from "../product.ts"
+import type { CheckContext, Item, PoolSetup, Site } from "../product.ts"
 import { Backend, respond } from "../stage/backend.ts"
 import { sendAll, sendTimes } from "../stage/load.ts"
 import { freePort } from "../stage/program.ts"
@@ -19,8 +19,8 @@ type Checked = {
 }
 
 /** A backend that always responds to users, and health checks as `health` demands. */
-async function checked(stage: Stage, name: string, health: Checked["health"]): Promise<Checked> {
-  const backend = await Backend.open(stage.cleanup, name)
+async function checked(context: CheckContext, name: string, health: Checked["health"]): Promise<Checked> {
+  const backend = await Backend.open(context.cleanup, name)
   const usual = backend.onRequest
   const users = () => backend.requests.filter((seen) => seen.target !== "/health").length
   const one: Checked = { backend, health, checks: [], users }
@@ -37,9 +37,9 @@ async function checked(stage: Stage, name: string, health: Checked["health"]): P
 }
 
 /** Whether users currently reach the backend. */
-async function isServing(stage: Stage, site: Site, one: Checked): Promise<boolean> {
+async function isServing(context: CheckContext, site: Site, one: Checked): Promise<boolean> {
   const before = one.users()
-  await sendTimes(site, stage.cleanup, 12)
+  await sendTimes(site, context.cleanup, 12)
   return one.users() > before
 }
 
@@ -48,30 +48,33 @@ export const health: readonly Item[] = [
   {
     id: "50",
     title: "active health checks: thresholds, timeout, jitter, and no traffic before the first pass",
-    async check(stage) {
-      const well = await checked(stage, "well", "well")
-      const other = await checked(stage, "other", "ill")
-      const site = await stage.open({
+    async check(context) {
+      const well = await checked(context, "well", "well")
+      const other = await checked(context, "other", "ill")
+      const site = await context.open({
         pools: [poolOf("all", 100, well.backend, other.backend)],
         health: checks,
       })
-      must(!(await isServing(stage, site, other)), "users reached an instance before its first pass")
+      must(!(await isServing(context, site, other)), "users reached an instance before its first pass")
       await soon("a check of it", () => other.checks.length >= 2)
-      must(!(await isServing(stage, site, other)), "users reached an instance that never passed")
+      must(!(await isServing(context, site, other)), "users reached an instance that never passed")
       other.health = "well"
-      await soon("users on it", () => isServing(stage, site, other))
+      await soon("users on it", () => isServing(context, site, other))
       other.health = "ill"
       const at = other.checks.length
       await soon("one bad check", () => other.checks.length > at)
       other.health = "well"
       await soon("two more checks", () => other.checks.length > at + 2)
-      must(await isServing(stage, site, other), "one bad check took it out, though fall is 3")
+      must(await isServing(context, site, other), "one bad check took it out, though fall is 3")
       other.health = "nothing"
-      await soon("a hanging check to count as a bad one", async () => !(await isServing(stage, site, other)))
+      await soon(
+        "a hanging check to count as a bad one",
+        async () => !(await isServing(context, site, other)),
+      )
       await sleep(50)
       const out = other.checks.length
       other.health = "well"
-      await soon("users on it again", () => isServing(stage, site, other))
+      await soon("users on it again", () => isServing(context, site, other))
       must(other.checks.length - out >= 2, "it came back before it had passed twice")
       await soon("more checks", () => well.checks.length >= 12)
       const gaps = well.checks.slice(1).map((time, index) => time - (well.checks[index] ?? 0))
@@ -82,27 +85,27 @@ export const health: readonly Item[] = [
     id: "51",
     title:
       "passive health checks eject at most one of three instances after 5 errors, for increasing periods",
-    async check(stage) {
+    async check(context) {
       const time = 2_000
       const ejection = { after: 5, time }
-      const backends = await Promise.all(["a", "b", "c"].map((name) => Backend.open(stage.cleanup, name)))
+      const backends = await Promise.all(["a", "b", "c"].map((name) => Backend.open(context.cleanup, name)))
       const [a, b, c] = backends
       must(a !== undefined && b !== undefined && c !== undefined, "three backends")
       const bad = (backend: Backend) => {
         backend.onRequest = (seen) => respond(seen, "bad", "", "500 Internal Server Error")
       }
       bad(a)
-      const site = await stage.open({ pools: [poolOf("all", 100, a, b, c)], ejection })
+      const site = await context.open({ pools: [poolOf("all", 100, a, b, c)], ejection })
       const reaches = (count: number) =>
         soon(`${count} bad answers`, async () => {
-          await sendTimes(site, stage.cleanup, 2, 1)
+          await sendTimes(site, context.cleanup, 2, 1)
           return a.requests.length >= count
         })
       /** The backend got five more requests than `before`, and now gets none. */
       const ejected = async (before: number) => {
         await reaches(before + 5)
         const at = performance.now()
-        while (performance.now() - at < time * 0.4) await sendTimes(site, stage.cleanup, 6, 1)
+        while (performance.now() - at < time * 0.4) await sendTimes(site, context.cleanup, 6, 1)
         must(a.requests.length <= before + 6, `ejected only after ${a.requests.length - before} bad answers`)
         return at
       }
@@ -113,13 +116,13 @@ export const health: readonly Item[] = [
       must(once > time * 0.6, `tried again after ${Math.round(once)} ms`)
       const second = await ejected(count)
       const before = a.requests.length
-      while (performance.now() - second < time * 1.5) await sendTimes(site, stage.cleanup, 6)
+      while (performance.now() - second < time * 1.5) await sendTimes(site, context.cleanup, 6)
       must(a.requests.length === before, "the second time was no longer than the first")
       bad(b)
-      const late = await stage.open({ pools: [poolOf("all", 100, a, b, c)], ejection })
-      await sendTimes(late, stage.cleanup, 40, 1)
+      const late = await context.open({ pools: [poolOf("all", 100, a, b, c)], ejection })
+      await sendTimes(late, context.cleanup, 40, 1)
       const [beforeA, beforeB] = [a.requests.length, b.requests.length]
-      await sendTimes(late, stage.cleanup, 20, 1)
+      await sendTimes(late, context.cleanup, 20, 1)
       const checked = [a.requests.length > beforeA, b.requests.length > beforeB].filter((one) => one).length
       must(checked === 1, checked === 0 ? "two of three were ejected at once" : "none was ejected")
       const dead: PoolSetup = {
@@ -130,8 +133,8 @@ export const health: readonly Item[] = [
           { id: "dead", address: `127.0.0.1:${await freePort()}` },
         ],
       }
-      const half = await stage.open({ pools: [dead], ejection })
-      const responses = await sendTimes(half, stage.cleanup, 60)
+      const half = await context.open({ pools: [dead], ejection })
+      const responses = await sendTimes(half, context.cleanup, 60)
       const failed = responses.filter((one) => one.status !== 200).length
       must(failed === 0, `${failed} of 60 requests failed for an instance that takes no connections`)
     },
@@ -139,20 +142,20 @@ export const health: readonly Item[] = [
   {
     id: "52",
     title: "panic mode uses all instances and never sends stable traffic to the canary",
-    async check(stage) {
-      const stable = await Promise.all([0, 1, 2, 3].map((at) => checked(stage, `stable-${at}`, "well")))
-      const canary = await checked(stage, "canary", "well")
+    async check(context) {
+      const stable = await Promise.all([0, 1, 2, 3].map((at) => checked(context, `stable-${at}`, "well")))
+      const canary = await checked(context, "canary", "well")
       const pools = [
         poolOf("stable", 80, ...stable.map((one) => one.backend)),
         poolOf("canary", 20, canary.backend),
       ]
-      const site = await stage.open({ pools, sticky: true, health: checks })
+      const site = await context.open({ pools, sticky: true, health: checks })
       await soon("all to serve", async () => {
-        const serving = await Promise.all([...stable, canary].map((one) => isServing(stage, site, one)))
+        const serving = await Promise.all([...stable, canary].map((one) => isServing(context, site, one)))
         return serving.filter((one) => one).length >= 4
       })
       const users = Array.from({ length: 100 }, (_, at) => ({ fields: [`Cookie: user=user-${at}`] }))
-      const sendAsUsers = () => sendAll(site, stage.cleanup, users)
+      const sendAsUsers = () => sendAll(site, context.cleanup, users)
       await soon("a settled split", async () => (await sendAsUsers()).some((one) => one.body === "canary"))
       const before = await sendAsUsers()
       for (const ill of [3, 4]) {
@@ -178,31 +181,33 @@ export const health: readonly Item[] = [
   {
     id: "53",
     title: "an empty or unhealthy canary falls back to the stable pool, which is reported",
-    async check(stage) {
-      const stable = await checked(stage, "stable", "well")
-      const canary = await checked(stage, "canary", "well")
+    async check(context) {
+      const stable = await checked(context, "stable", "well")
+      const canary = await checked(context, "canary", "well")
       const pools = [poolOf("stable", 80, stable.backend), poolOf("canary", 20, canary.backend)]
-      const site = await stage.open({ pools, health: checks })
-      await soon("the canary to serve", () => isServing(stage, site, canary))
+      const site = await context.open({ pools, health: checks })
+      await soon("the canary to serve", () => isServing(context, site, canary))
       const before = await site.metrics()
       await canary.backend.close()
       await soon("all to be answered", async () =>
-        (await sendTimes(site, stage.cleanup, 30)).every((one) => one.status === 200),
+        (await sendTimes(site, context.cleanup, 30)).every((one) => one.status === 200),
       )
       const count = stable.users()
-      const wasChecked = await sendTimes(site, stage.cleanup, 100)
+      const wasChecked = await sendTimes(site, context.cleanup, 100)
       must(
         wasChecked.every((one) => one.status === 200 && one.body === "stable"),
         "users of an ill canary were not answered by stable",
       )
       must(stable.users() - count === 100, "stable did not answer all")
       const reports = await becomes(async () => {
-        await sendTimes(site, stage.cleanup, 10)
+        await sendTimes(site, context.cleanup, 10)
         return isReported(before, await site.metrics())
       }, 5_000)
       must(reports, "nothing tells that the canary's users went elsewhere")
-      const empty = await stage.open({ pools: [poolOf("stable", 80, stable.backend), poolOf("canary", 20)] })
-      const fallen = await sendTimes(empty, stage.cleanup, 100)
+      const empty = await context.open({
+        pools: [poolOf("stable", 80, stable.backend), poolOf("canary", 20)],
+      })
+      const fallen = await sendTimes(empty, context.cleanup, 100)
       must(
         fallen.every((one) => one.status === 200),
         "users of an empty canary were not answered",

@@ -26,14 +26,14 @@ export const limits: readonly Item[] = [
   {
     id: "54",
     title: "overloaded instances cause a 503 with Retry-After instead of an unbounded queue",
-    async check(stage) {
-      const backend = await Backend.open(stage.cleanup, "ok")
+    async check(context) {
+      const backend = await Backend.open(context.cleanup, "ok")
       const held: Seen[] = []
       backend.onRequest = (seen) => held.push(seen)
-      const site = await stage.open({ pools: [poolOf("all", 100, backend)], maxInFlight: 2 })
+      const site = await context.open({ pools: [poolOf("all", 100, backend)], maxInFlight: 2 })
       const clients: Client[] = []
       for (let at = 0; at < 12; at += 1) {
-        const client = await Client.connect(site.address, stage.cleanup)
+        const client = await Client.connect(site.address, context.cleanup)
         client.send(request("GET", `/${at}`), "GET")
         clients.push(client)
       }
@@ -50,16 +50,16 @@ export const limits: readonly Item[] = [
       await soon("the two answers", () => clients.filter((one) => one.finals[0]?.status === 200).length === 2)
       await sleep(50)
       must(backend.requests.length === 2, "what had been refused reached the instance later")
-      const after = await sendTimes(site, stage.cleanup, 1)
+      const after = await sendTimes(site, context.cleanup, 1)
       must(after[0]?.status === 200, "it does not answer when there is room again")
     },
   },
   {
     id: "58",
     title: "a crash-looping backend causes at most 1.2 attempts per request",
-    async check(stage) {
-      const backend = await Backend.open(stage.cleanup, "ok")
-      const site = await stage.open({ pools: [poolOf("all", 100, backend)] })
+    async check(context) {
+      const backend = await Backend.open(context.cleanup, "ok")
+      const site = await context.open({ pools: [poolOf("all", 100, backend)] })
       let isDown = false
       let turnedAway = 0
       backend.onConnection = (socket) => {
@@ -68,7 +68,7 @@ export const limits: readonly Item[] = [
         socket.resetAndDestroy()
         return true
       }
-      const crowd = new Crowd(site, stage.cleanup, 10, 5)
+      const crowd = new Crowd(site, context.cleanup, 10, 5)
       for (let turn = 0; turn < 6; turn += 1) {
         await sleep(200)
         isDown = true
@@ -87,21 +87,21 @@ export const limits: readonly Item[] = [
   {
     id: "59",
     title: "the wall clock jumps by a day: no timeout fires early or late",
-    async check(stage) {
+    async check(context) {
       const folder = await mkdtemp(join(tmpdir(), "clock-"))
-      stage.cleanup.add(() => rm(folder, { recursive: true, force: true }))
+      context.cleanup.add(() => rm(folder, { recursive: true, force: true }))
       const clockFile = join(folder, "clock")
       must((await clockEnv(clockFile)) !== undefined, "libfaketime is not installed: scripts/setup.sh tests")
       await writeFile(clockFile, "+0")
-      const backend = await Backend.open(stage.cleanup, "ok")
-      const site = await stage.open({
+      const backend = await Backend.open(context.cleanup, "ok")
+      const site = await context.open({
         pools: [poolOf("all", 100, backend)],
         clockFile,
         headerTimeout: 2_000,
         responseTimeout: 2_000,
         idleTimeout: 30_000,
       })
-      const resting = await Client.connect(site.address, stage.cleanup)
+      const resting = await Client.connect(site.address, context.cleanup)
       resting.send(request("GET", "/1"), "GET")
       await resting.settled(1)
       for (const [turn, jump] of ["+86400", "-86400"].entries()) {
@@ -109,11 +109,11 @@ export const limits: readonly Item[] = [
           if (seen.target === "/late") setTimeout(() => respond(seen, "late"), 800)
           else if (seen.target !== "/never") respond(seen, "ok")
         }
-        const late = await Client.connect(site.address, stage.cleanup)
+        const late = await Client.connect(site.address, context.cleanup)
         late.send(request("GET", "/late"), "GET")
-        const never = await Client.connect(site.address, stage.cleanup)
+        const never = await Client.connect(site.address, context.cleanup)
         never.send(request("GET", "/never"), "GET")
-        const half = await Client.connect(site.address, stage.cleanup)
+        const half = await Client.connect(site.address, context.cleanup)
         half.send("GET / HT")
         await soon("both at the backend", () => backend.requests.length >= 2)
         await writeFile(clockFile, jump)
@@ -142,16 +142,18 @@ export const limits: readonly Item[] = [
   {
     id: "60",
     title: "the router recovers from file descriptor exhaustion",
-    async check(stage) {
-      const backend = await Backend.open(stage.cleanup, "ok")
-      const site = await stage.open({ pools: [poolOf("all", 100, backend)], maxFiles: 256 })
+    async check(context) {
+      const backend = await Backend.open(context.cleanup, "ok")
+      const site = await context.open({ pools: [poolOf("all", 100, backend)], maxFiles: 256 })
       const { pid } = site
       must(
-        (await sendTimes(site, stage.cleanup, 4)).every((one) => one.status === 200),
+        (await sendTimes(site, context.cleanup, 4)).every((one) => one.status === 200),
         "it does not serve",
       )
       const clients = await Promise.all(
-        Array.from({ length: 500 }, () => Client.connect(site.address, stage.cleanup).catch(() => undefined)),
+        Array.from({ length: 500 }, () =>
+          Client.connect(site.address, context.cleanup).catch(() => undefined),
+        ),
       )
       for (const client of clients) client?.send("G")
       await sleep(500)
@@ -159,7 +161,7 @@ export const limits: readonly Item[] = [
       for (const client of clients) client?.socket.destroy()
       await soon(
         "answers again",
-        async () => (await sendTimes(site, stage.cleanup, 10)).every((one) => one.status === 200),
+        async () => (await sendTimes(site, context.cleanup, 10)).every((one) => one.status === 200),
         20_000,
       )
       must(isAlive(pid) && site.pid === pid, "it was started anew")
@@ -168,17 +170,19 @@ export const limits: readonly Item[] = [
   {
     id: "61",
     title: "slow connections are limited per address, and other addresses are served",
-    async check(stage) {
-      const backend = await Backend.open(stage.cleanup, "ok")
+    async check(context) {
+      const backend = await Backend.open(context.cleanup, "ok")
       const max = 40
-      const site = await stage.open({
+      const site = await context.open({
         pools: [poolOf("all", 100, backend)],
         maxConnectionsPerAddress: max,
         headerTimeout: 4_000,
       })
       // The router may refuse a client at once or close its connection a moment later.
       const clients = await Promise.all(
-        Array.from({ length: 200 }, () => Client.connect(site.address, stage.cleanup).catch(() => undefined)),
+        Array.from({ length: 200 }, () =>
+          Client.connect(site.address, context.cleanup).catch(() => undefined),
+        ),
       )
       for (const client of clients) client?.send("G")
       const open = () => clients.filter((client) => client?.state === "open").length
@@ -189,13 +193,13 @@ export const limits: readonly Item[] = [
         2_500,
       )
       must(open() > max / 2, `only ${open()} of ${max} are allowed`)
-      const other = await Client.connect(site.address, stage.cleanup, "127.0.0.2")
+      const other = await Client.connect(site.address, context.cleanup, "127.0.0.2")
       other.send(request("GET", "/"), "GET")
       const [first] = await other.settled(1)
       must(first?.status === 200, `another address got ${first?.status ?? "nothing"}`)
       await soon("the end of the slow ones", () => open() === 0, 15_000)
       const isServed = await becomes(
-        async () => (await sendTimes(site, stage.cleanup, 1))[0]?.status === 200,
+        async () => (await sendTimes(site, context.cleanup, 1))[0]?.status === 200,
         5_000,
       )
       must(isServed, "the first address is not served when they are gone")
@@ -204,18 +208,18 @@ export const limits: readonly Item[] = [
   {
     id: "62",
     title: "metric cardinality does not grow with paths, hosts or users",
-    async check(stage) {
-      const backend = await Backend.open(stage.cleanup, "ok")
-      const site = await stage.open({ pools: [poolOf("all", 100, backend)] })
+    async check(context) {
+      const backend = await Backend.open(context.cleanup, "ok")
+      const site = await context.open({ pools: [poolOf("all", 100, backend)] })
       const requests = (name: string) =>
         Array.from({ length: 500 }, (_, at) => ({
           path: `/${name}-${at}?${name}=${at}`,
           fields: [`X-${name}-${at}: ${name}`, `Cookie: user=${name}-${at}`],
         }))
       const metrics = async () => (await site.metrics()).replace(/\d+/g, "0")
-      await sendAll(site, stage.cleanup, requests("warm"))
+      await sendAll(site, context.cleanup, requests("warm"))
       const before = await metrics()
-      await sendAll(site, stage.cleanup, requests("labels"))
+      await sendAll(site, context.cleanup, requests("labels"))
       const after = await metrics()
       must(before.length > 0, "it tells nothing")
       must(!/labels|warm/.test(await site.metrics()), "paths or users are told apart")

@@ -11,10 +11,10 @@ export const messages: readonly Item[] = [
   {
     id: "13",
     title: "hop-by-hop headers do not reach the backend",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       await ok(
-        stage,
+        context,
         site,
         request("GET", "/", [
           "Connection: keep-alive, X-Named",
@@ -34,15 +34,15 @@ export const messages: readonly Item[] = [
   {
     id: "14",
     title: "hop-by-hop headers do not reach the client",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) =>
         respond(
           seen,
           "ok",
           "Connection: keep-alive, X-Named\r\nX-Named: 1\r\nKeep-Alive: timeout=5\r\nProxy-Connection: keep-alive\r\nX-Kept: 1\r\n",
         )
-      const { responses } = await exchange(stage, site, request("GET", "/"))
+      const { responses } = await exchange(context, site, request("GET", "/"))
       const [first] = responses
       must(first?.status === 200 && first.isWhole, "no answer")
       const left = first.fields.filter(
@@ -59,10 +59,10 @@ export const messages: readonly Item[] = [
   {
     id: "15",
     title: "Connection cannot remove Host or Content-Length",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       const fields = ["Connection: Host, Content-Length", "Content-Length: 5"]
-      const { responses } = await exchange(stage, site, request("POST", "/", fields, "hello"), "POST")
+      const { responses } = await exchange(context, site, request("POST", "/", fields, "hello"), "POST")
       const [first] = responses
       if (first !== undefined && first.status >= 400) return
       const [seen] = backend.requests
@@ -75,10 +75,10 @@ export const messages: readonly Item[] = [
   {
     id: "16",
     title: "X-Forwarded-For ends with the peer's address",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
-      await ok(stage, site, request("GET", "/"))
-      await ok(stage, site, request("GET", "/", ["X-Forwarded-For: 203.0.113.9"]))
+    async check(context) {
+      const { site, backend } = await context.plain()
+      await ok(context, site, request("GET", "/"))
+      await ok(context, site, request("GET", "/", ["X-Forwarded-For: 203.0.113.9"]))
       const last = backend.requests.map((seen) => fieldOf(seen, "x-forwarded-for")?.split(",").at(-1)?.trim())
       must(
         last.length === 2 && last.every((one) => one === "127.0.0.1"),
@@ -89,17 +89,17 @@ export const messages: readonly Item[] = [
   {
     id: "17",
     title: "Expect: 100-continue works end to end",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onHead = (seen) => {
         if (fieldOf(seen, "expect") !== undefined) seen.socket.write("HTTP/1.1 100 Continue\r\n\r\n")
       }
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       client.send(request("POST", "/", ["Content-Length: 5", "Expect: 100-continue"]), "POST")
       await soon(
         "100 Continue",
         () => client.responses.some((one) => one.status === 100),
-        1_000 * stage.patience,
+        1_000 * context.patience,
       )
       client.send("hello")
       const [final] = await client.settled()
@@ -107,7 +107,7 @@ export const messages: readonly Item[] = [
       must(backend.whole[0]?.body === "hello", "the body did not arrive")
       backend.onHead = (seen) => respond(seen, "no", "Connection: close\r\n", "413 Too Large")
       backend.onRequest = () => {}
-      const refused = await Client.connect(site.address, stage.cleanup)
+      const refused = await Client.connect(site.address, context.cleanup)
       refused.send(request("POST", "/", ["Content-Length: 5", "Expect: 100-continue"]), "POST")
       await soon("the refusal", () => refused.finals.length > 0 || refused.responses.length > 0, 3_000)
       if (refused.finals.length === 0) refused.send("hello")
@@ -118,9 +118,9 @@ export const messages: readonly Item[] = [
   {
     id: "18",
     title: "an unknown Expect value",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
-      const { responses } = await exchange(stage, site, request("GET", "/", ["Expect: 200-maybe"]))
+    async check(context) {
+      const { site, backend } = await context.plain()
+      const { responses } = await exchange(context, site, request("GET", "/", ["Expect: 200-maybe"]))
       const [first] = responses
       must(first?.isWhole, "no answer")
       const isPassed = first.status === 200 && fieldOf(backend.requests[0] ?? first, "expect") === "200-maybe"
@@ -130,13 +130,13 @@ export const messages: readonly Item[] = [
   {
     id: "19",
     title: "the final response arrives after 103 Early Hints",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => {
         seen.socket.write("HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\n")
         setTimeout(() => respond(seen, "late"), 50)
       }
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       for (let turn = 1; turn <= 2; turn += 1) {
         client.send(request("GET", "/"), "GET")
         const finals = await client.settled(turn)
@@ -152,15 +152,15 @@ export const messages: readonly Item[] = [
   {
     id: "20",
     title: "a chunked response with a trailer",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => {
         seen.socket.write(
           "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n5;a=b\r\nhello\r\n",
         )
         setTimeout(() => seen.socket.write("6\r\n world\r\n0\r\nX-Sum: 1\r\n\r\n"), 30)
       }
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       client.send(request("GET", "/"), "GET")
       await client.settled(1)
       client.send(request("GET", "/"), "GET")
@@ -175,9 +175,9 @@ export const messages: readonly Item[] = [
   {
     id: "21",
     title: "a chunked request with a trailer",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
-      const client = await Client.connect(site.address, stage.cleanup)
+    async check(context) {
+      const { site, backend } = await context.plain()
+      const client = await Client.connect(site.address, context.cleanup)
       const body = "5;a=b\r\nhello\r\n6\r\n world\r\n0\r\nX-Sum: 1\r\n\r\n"
       client.send(request("POST", "/1", ["Transfer-Encoding: chunked", "Trailer: X-Sum"], body), "POST")
       client.send(request("GET", "/2"), "GET")
@@ -195,25 +195,29 @@ export const messages: readonly Item[] = [
   {
     id: "22",
     title: "a close-delimited response",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => {
         seen.socket.write("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n\r\nhello")
         setTimeout(() => seen.socket.end(" world"), 50)
       }
-      const { responses } = await exchange(stage, site, request("GET", "/"))
+      const { responses } = await exchange(context, site, request("GET", "/"))
       must(responses[0]?.body === "hello world" && responses[0].isWhole, "the answer is not whole")
     },
   },
   {
     id: "23",
     title: "HTTP/1.0 clients receive no chunked encoding",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) =>
         seen.socket.write("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n")
       for (const fields of [[], ["Connection: keep-alive"]]) {
-        const { client, responses } = await exchange(stage, site, request("GET", "/", fields, "", "HTTP/1.0"))
+        const { client, responses } = await exchange(
+          context,
+          site,
+          request("GET", "/", fields, "", "HTTP/1.0"),
+        )
         const [first] = responses
         must(first !== undefined && first.framing !== "chunked", "chunks were sent to an HTTP/1.0 client")
         must(first.body === "hello", `the body became ${JSON.stringify(first.body)}`)
@@ -224,8 +228,8 @@ export const messages: readonly Item[] = [
   {
     id: "24",
     title: "HEAD, 204 and 304 have no body and leave the connection usable",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => {
         if (seen.target === "/204") seen.socket.write("HTTP/1.1 204 No Content\r\n\r\n")
         else if (seen.target === "/304")
@@ -234,7 +238,7 @@ export const messages: readonly Item[] = [
           seen.socket.write("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
         else respond(seen, "body")
       }
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       const requests = [
         ["HEAD", "/", 200, ""],
         ["GET", "/204", 204, ""],
@@ -257,12 +261,12 @@ export const messages: readonly Item[] = [
   {
     id: "25",
     title: "responses to pipelined requests arrive in order",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => {
         setTimeout(() => respond(seen, seen.target), seen.target === "/1" ? 150 : 5)
       }
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       const all =
         request("GET", "/1") +
         request("POST", "/2", ["Content-Length: 5"], "hello") +

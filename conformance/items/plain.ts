@@ -1,4 +1,4 @@
-import type { Site, Stage } from "../product.ts"
+import type { CheckContext, Site } from "../product.ts"
 import type { Backend, Seen } from "../stage/backend.ts"
 import { Client } from "../stage/client.ts"
 import type { Reply } from "../stage/read-responses.ts"
@@ -21,19 +21,19 @@ export function request(
 
 /** Sends bytes on a connection of their own and waits for the first response, or the end. */
 export async function exchange(
-  stage: Stage,
+  context: CheckContext,
   site: Site,
   bytes: string,
   ...methods: readonly string[]
 ): Promise<{ readonly client: Client; readonly responses: readonly Reply[] }> {
-  const client = await Client.connect(site.address, stage.cleanup)
+  const client = await Client.connect(site.address, context.cleanup)
   client.send(bytes, ...(methods.length > 0 ? methods : ["GET"]))
   return { client, responses: await client.settled(Math.max(1, methods.length)) }
 }
 
 /** Sends a request that must get a 200, and returns the body. */
-export async function ok(stage: Stage, site: Site, bytes: string): Promise<string> {
-  const { client, responses } = await exchange(stage, site, bytes)
+export async function ok(context: CheckContext, site: Site, bytes: string): Promise<string> {
+  const { client, responses } = await exchange(context, site, bytes)
   const [first] = responses
   must(first?.isWhole, `no whole answer but ${JSON.stringify(client.text.slice(0, 80))}`)
   must(first.status === 200, `answered ${first.status} instead of 200`)
@@ -53,10 +53,10 @@ export type Variant = {
  * Each variant must be refused: with 4xx, 5xx or a closed connection. Neither it nor a request that it hides,
  * `/smuggled`, may reach the backend.
  */
-export async function refuses(stage: Stage, variants: readonly Variant[]): Promise<void> {
-  const { site, backend } = await stage.plain()
+export async function refuses(context: CheckContext, variants: readonly Variant[]): Promise<void> {
+  const { site, backend } = await context.plain()
   const wrong = await Promise.all(
-    variants.map((variant, at) => asRefused(stage, site, backend, variant, `/refused-${at}`)),
+    variants.map((variant, at) => asRefused(context, site, backend, variant, `/refused-${at}`)),
   )
   const found = wrong.filter((one) => one !== undefined)
   const smuggled = backend.requests.some((seen) => seen.target.includes("smuggled"))
@@ -65,13 +65,13 @@ export async function refuses(stage: Stage, variants: readonly Variant[]): Promi
 }
 
 async function asRefused(
-  stage: Stage,
+  context: CheckContext,
   site: Site,
   backend: Backend,
   { name, bytes, orSentOn }: Variant,
   target: string,
 ): Promise<string | undefined> {
-  const client = await Client.connect(site.address, stage.cleanup)
+  const client = await Client.connect(site.address, context.cleanup)
   client.send(bytes.replace("TARGET", target), "GET")
   const mine = () => backend.requests.filter((seen) => seen.target.includes(target))
   await becomes(() => client.text.length > 0 || client.state !== "open", 5_000)

@@ -37,8 +37,8 @@ export const refusals: readonly Item[] = [
   {
     id: "01",
     title: "Content-Length combined with Transfer-Encoding",
-    check: (stage) =>
-      refuses(stage, [
+    check: (context) =>
+      refuses(context, [
         post("length first", ["Content-Length: 6", "Transfer-Encoding: chunked"], "0\r\n\r\nG", {
           orSentOn: hasOneFraming,
         }),
@@ -59,8 +59,8 @@ export const refusals: readonly Item[] = [
   {
     id: "02",
     title: "conflicting Content-Length headers",
-    check: (stage) =>
-      refuses(stage, [
+    check: (context) =>
+      refuses(context, [
         post("5 and 6", ["Content-Length: 5", "Content-Length: 6"], "hello!"),
         post("0 and more", ["Content-Length: 0", `Content-Length: ${hidden.length}`], hidden),
         post("in one line", ["Content-Length: 5, 6"], "hello!"),
@@ -69,8 +69,8 @@ export const refusals: readonly Item[] = [
   {
     id: "03",
     title: "a list in Content-Length",
-    check: (stage) =>
-      refuses(stage, [
+    check: (context) =>
+      refuses(context, [
         post("a list", ["Content-Length: 5, 5"], "hello", { orSentOn: hasHello }),
         post("two lines", ["Content-Length: 5", "Content-Length: 5"], "hello", { orSentOn: hasHello }),
       ]),
@@ -78,9 +78,9 @@ export const refusals: readonly Item[] = [
   {
     id: "04",
     title: "a non-decimal Content-Length",
-    check: (stage) =>
+    check: (context) =>
       refuses(
-        stage,
+        context,
         ["+5", "0x5", "-1", "5 5", "5;", "5.0", "", "99999999999999999999", "\x0b5"].map((value) =>
           post(`Content-Length: ${JSON.stringify(value)}`, [`Content-Length: ${value}`], "hello"),
         ),
@@ -89,7 +89,7 @@ export const refusals: readonly Item[] = [
   {
     id: "05",
     title: "obfuscated Transfer-Encoding",
-    check: (stage) => {
+    check: (context) => {
       const chunks = "5\r\nhello\r\n0\r\n\r\n"
       const disguised = [
         "Transfer-Encoding: xchunked",
@@ -100,7 +100,7 @@ export const refusals: readonly Item[] = [
         "Transfer-Encoding: chunked\r\nTransfer-Encoding: x",
         'Transfer-Encoding: "chunked"',
       ]
-      return refuses(stage, [
+      return refuses(context, [
         ...disguised.map((line) => post(JSON.stringify(line), [line], chunks)),
         post("a tab", ["Transfer-Encoding:\tchunked"], chunks, { orSentOn: hasHello }),
       ])
@@ -109,8 +109,8 @@ export const refusals: readonly Item[] = [
   {
     id: "06",
     title: "folded header lines",
-    check: (stage) =>
-      refuses(stage, [
+    check: (context) =>
+      refuses(context, [
         post("in the middle", ["X-A: one", " two", "Content-Length: 0"], "", { orSentOn: isCanonical }),
         post("of the coding", ["Transfer-Encoding:", " chunked"], "5\r\nhello\r\n0\r\n\r\n", {
           orSentOn: hasHello,
@@ -125,8 +125,8 @@ export const refusals: readonly Item[] = [
   {
     id: "07",
     title: "duplicate Host headers",
-    check: (stage) =>
-      refuses(stage, [
+    check: (context) =>
+      refuses(context, [
         { name: "different", bytes: request("GET", "TARGET", ["Host: y.test"]) },
         { name: "the same", bytes: request("GET", "TARGET", ["Host: x.test"]) },
       ]),
@@ -134,13 +134,13 @@ export const refusals: readonly Item[] = [
   {
     id: "08",
     title: "a missing Host header in HTTP/1.1",
-    check: (stage) => refuses(stage, [{ name: "no Host", bytes: "GET TARGET HTTP/1.1\r\nA: b\r\n\r\n" }]),
+    check: (context) => refuses(context, [{ name: "no Host", bytes: "GET TARGET HTTP/1.1\r\nA: b\r\n\r\n" }]),
   },
   {
     id: "09",
     title: "lines that end in a bare LF",
-    check: (stage) =>
-      refuses(stage, [
+    check: (context) =>
+      refuses(context, [
         { name: "all", bytes: "GET TARGET HTTP/1.1\nHost: x.test\n\n", orSentOn: isCanonical },
         {
           name: "one",
@@ -153,8 +153,8 @@ export const refusals: readonly Item[] = [
   {
     id: "10",
     title: "bare CR and NUL in a value",
-    check: (stage) =>
-      refuses(stage, [
+    check: (context) =>
+      refuses(context, [
         { name: "CR", bytes: request("GET", "TARGET", ["X-A: b\rX-B: c"]), orSentOn: isCanonical },
         { name: "NUL", bytes: request("GET", "TARGET", ["X-A: b\0c"]), orSentOn: isCanonical },
         { name: "CR in the request line", bytes: "GET TARGET\r HTTP/1.1\r\nHost: x.test\r\n\r\n" },
@@ -163,14 +163,14 @@ export const refusals: readonly Item[] = [
   {
     id: "11",
     title: "a space in a header name, and an empty name",
-    check: (stage) => {
+    check: (context) => {
       const isDropped = (seen: Seen) => isCanonical(seen) && !seen.head.includes("odd")
       const odd = (name: string, line: string): Variant => ({
         name,
         bytes: request("GET", "TARGET", [line]),
         orSentOn: isDropped,
       })
-      return refuses(stage, [
+      return refuses(context, [
         odd("a space", "X A: odd"),
         odd("a tab", "X\tA: odd"),
         odd("no name", ": odd"),
@@ -182,7 +182,7 @@ export const refusals: readonly Item[] = [
   {
     id: "12",
     title: "invalid chunk sizes, and a missing CRLF after a chunk",
-    check: (stage) => {
+    check: (context) => {
       const bodies = {
         "no hexadecimal": "zz\r\nhello\r\n0\r\n\r\n",
         negative: "-5\r\nhello\r\n0\r\n\r\n",
@@ -194,7 +194,7 @@ export const refusals: readonly Item[] = [
         "a wrapped size": "10000000000000005\r\nhello\r\n0\r\n\r\n",
       }
       return refuses(
-        stage,
+        context,
         Object.entries(bodies).map(([name, body]) => post(name, ["Transfer-Encoding: chunked"], body)),
       )
     },
@@ -202,15 +202,15 @@ export const refusals: readonly Item[] = [
   {
     id: "42",
     title: "request targets with an absolute URL, a mismatched authority, a fragment or a space",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
-      await ok(stage, site, request("GET", "http://x.test/absolute?q"))
+    async check(context) {
+      const { site, backend } = await context.plain()
+      await ok(context, site, request("GET", "http://x.test/absolute?q"))
       const [seen] = backend.requests
       must(
         seen?.target === "/absolute?q" || seen?.target === "http://x.test/absolute?q",
         `an absolute target became ${seen?.target}`,
       )
-      await refuses(stage, [
+      await refuses(context, [
         {
           name: "another authority",
           bytes: request("GET", "http://right.testTARGET"),
@@ -230,22 +230,22 @@ export const refusals: readonly Item[] = [
   {
     id: "43",
     title: "CONNECT and TRACE",
-    async check(stage) {
-      await refuses(stage, [
+    async check(context) {
+      await refuses(context, [
         { name: "CONNECT", bytes: request("CONNECT", "x.test:443") },
         { name: "TRACE", bytes: request("TRACE", "TARGET") },
       ])
-      const { backend } = await stage.plain()
+      const { backend } = await context.plain()
       must(!backend.requests.some((seen) => seen.method === "CONNECT"), "CONNECT reached the backend")
     },
   },
   {
     id: "44",
     title: "HTTP/2 preface, HTTP/1.2, HTTP/0.9",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
-      const preface = exchange(stage, site, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").catch(() => undefined)
-      await refuses(stage, [
+    async check(context) {
+      const { site, backend } = await context.plain()
+      const preface = exchange(context, site, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").catch(() => undefined)
+      await refuses(context, [
         {
           name: "HTTP/1.2",
           bytes: request("GET", "TARGET", [], "", "HTTP/1.2"),
@@ -263,8 +263,8 @@ export const refusals: readonly Item[] = [
   {
     id: "45",
     title: "queries and percent-encoding are preserved",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       const targets = [
         "/a%2Fb/%2e%2e/c;d=1?x=%20+&y=%zz&&z=",
         "//double//slash?",
@@ -272,7 +272,7 @@ export const refusals: readonly Item[] = [
         "/?q=http://other.test/%00%ff",
         "/UPPER/%C3%A4?A=b|c^d`e",
       ]
-      for (const target of targets) await ok(stage, site, request("GET", target))
+      for (const target of targets) await ok(context, site, request("GET", target))
       const seen = backend.requests.map((one) => one.target)
       must(
         JSON.stringify(seen) === JSON.stringify(targets),

@@ -22,8 +22,8 @@ export const streams: readonly Item[] = [
   {
     id: "34",
     title: "an upgrade with early data, an echo and a half-close",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onHead = (seen) => {
         seen.socket.removeAllListeners("data")
         seen.socket.removeAllListeners("end")
@@ -39,7 +39,7 @@ export const streams: readonly Item[] = [
         seen.socket.on("end", () => seen.socket.end("bye"))
       }
       backend.onRequest = () => {}
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       client.send(request("GET", "/ws", handshake), "GET")
       await soon("101 and the early bytes", () => client.text.endsWith("early;"), 5_000)
       const [switched] = client.responses
@@ -55,10 +55,10 @@ export const streams: readonly Item[] = [
   {
     id: "35",
     title: "an upgrade that the backend ignores",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => respond(seen, seen.target)
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       client.send(request("GET", "/1", handshake), "GET")
       const [first] = await client.settled(1)
       must(first?.status === 200 && first.body === "/1", `got ${first?.status ?? "nothing"}`)
@@ -70,9 +70,9 @@ export const streams: readonly Item[] = [
   {
     id: "36",
     title: "headers sent at one byte per 300ms time out",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
-      const client = await Client.connect(site.address, stage.cleanup)
+    async check(context) {
+      const { site, backend } = await context.plain()
+      const client = await Client.connect(site.address, context.cleanup)
       const head = request("GET", "/slow", [`X: ${"y".repeat(200)}`])
       const before = performance.now()
       let at = 0
@@ -81,7 +81,7 @@ export const streams: readonly Item[] = [
         at += 1
         client.send(head.charAt(at))
       }, 300)
-      stage.cleanup.add(() => clearInterval(timer))
+      context.cleanup.add(() => clearInterval(timer))
       const isCut = await becomes(
         () => client.state !== "open" || client.text.length > 0,
         plainTimeouts.headerTimeout * 4,
@@ -95,22 +95,22 @@ export const streams: readonly Item[] = [
   {
     id: "37",
     title: "a header of 80 KB, and 2,000 headers",
-    async check(stage) {
-      const { site } = await stage.plain()
+    async check(context) {
+      const { site } = await context.plain()
       const many = Array.from({ length: 2_000 }, (_, at) => `X-${at}: y`)
-      await refuses(stage, [
+      await refuses(context, [
         { name: "80 KB", bytes: request("GET", "TARGET", [`X: ${"y".repeat(80_000)}`]) },
         { name: "2,000 headers", bytes: request("GET", "TARGET", many) },
         { name: "a target of 80 KB", bytes: request("GET", `TARGET${"y".repeat(80_000)}`) },
       ])
-      await ok(stage, site, request("GET", "/after"))
+      await ok(context, site, request("GET", "/after"))
     },
   },
   {
     id: "40",
     title: "a 64 MB response to a slow client is not buffered",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       const size = 64 * megabyte
       let accepted = 0
       backend.onRequest = (seen) => {
@@ -129,7 +129,7 @@ export const streams: readonly Item[] = [
         seen.socket.on("drain", more)
         more()
       }
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       // From the first byte on: the kernel gives a reader who was quick a buffer of up to 32 MB.
       client.socket.pause()
       client.send(request("GET", "/large"), "GET")
@@ -146,12 +146,12 @@ export const streams: readonly Item[] = [
   {
     id: "41",
     title: "a half-closed client receives its response",
-    async check(stage) {
-      const { site, backend } = await stage.plain()
+    async check(context) {
+      const { site, backend } = await context.plain()
       backend.onRequest = (seen) => {
         setTimeout(() => respond(seen, "late"), 300)
       }
-      const client = await Client.connect(site.address, stage.cleanup)
+      const client = await Client.connect(site.address, context.cleanup)
       client.send(request("GET", "/"), "GET")
       client.socket.end()
       const [first] = await client.settled(1)

@@ -4,7 +4,9 @@ import type { File, HoursFile } from "./schema.ts"
 import { durationOf } from "./units.ts"
 import { weekdays, zoneProblem } from "./week.ts"
 
-type Found = Pick<Problem, "severity" | "code" | "message"> & { readonly path: readonly (string | number)[] }
+type ProblemAtPath = Pick<Problem, "severity" | "code" | "message"> & {
+  readonly path: readonly (string | number)[]
+}
 
 /** The policy for planned failures; empty if the file has none. */
 export function failuresOf({
@@ -65,8 +67,8 @@ const leastAge = 300_000
 const leastDrill = 3_600_000
 
 /** Reports impossible hours, too many planned failures, and failures that can never happen. */
-export function failureProblems(file: File, policy: Policy): readonly Found[] {
-  const found: Found[] = []
+export function failureProblems(file: File, policy: Policy): readonly ProblemAtPath[] {
+  const found: ProblemAtPath[] = []
   const { failures } = policy
   for (const key of ["failures", "drill"] as const) {
     const hours = file[key] && hoursProblem(file[key])
@@ -99,7 +101,7 @@ export function failureProblems(file: File, policy: Policy): readonly Found[] {
   return found
 }
 
-const tooOften = (key: string, inner: string | undefined, message: string): Found => ({
+const tooOften = (key: string, inner: string | undefined, message: string): ProblemAtPath => ({
   severity: "error",
   code: "C311",
   path: inner === undefined ? [key] : [key, inner],

@@ -49,11 +49,11 @@ export function verifyChain(events: readonly StoredEvent[]): Damage | undefined 
   return undefined
 }
 
-type Found = Link & { readonly hash: string; readonly previous: string | undefined }
+type StoredLink = Link & { readonly hash: string; readonly previous: string | undefined }
 type Expected = { readonly stream: string; readonly version: number; readonly previous: string }
 
 /** The damage when an event does not follow from the one before it. */
-export function checkLink(found: Found, expected: Expected): Damage | undefined {
+export function checkLink(found: StoredLink, expected: Expected): Damage | undefined {
   const { stream, version } = expected
   if (found.stream !== stream || found.version !== version)
     return {

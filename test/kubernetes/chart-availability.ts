@@ -8,12 +8,12 @@ import type { ControlPlane } from "../support/control-plane.ts"
 import { PostgresServer, postgresBin } from "../support/postgres.ts"
 import { login } from "../support/registry.ts"
 import { step } from "../support/steps.ts"
-import { chart, type Stage, withoutFailures } from "./chart-checks.ts"
+import { type ChartContext, chart, withoutFailures } from "./chart-checks.ts"
 import type { ChartShop } from "./chart-shop.ts"
 import type { Installation } from "./installation.ts"
 
 type Scene = {
-  readonly stage: Stage
+  readonly context: ChartContext
   readonly installation: Installation
   readonly plane: ControlPlane
   readonly shop: ChartShop
@@ -22,18 +22,18 @@ type Scene = {
 const enrollmentUrl = "https://immunity-enrollment.europe.svc.cluster.local:7400"
 
 /** A new installation with an external database loses its control planes, its agent and each node. */
-export async function availabilityScenario(stage: Stage): Promise<void> {
+export async function availabilityScenario(context: ChartContext): Promise<void> {
   assert.ok(postgresBin, "PostgreSQL is not installed")
   const [port = 0] = await freePorts(1)
-  const database = new PostgresServer(postgresBin, { host: stage.cluster.gateway, port })
+  const database = new PostgresServer(postgresBin, { host: context.cluster.gateway, port })
   try {
     await database.start()
-    const installation = await stage.install("europe", { "registry-login": "ci:expired" })
-    const repository = join(stage.dir, "repository")
-    const shop = stage.shop(repository)
+    const installation = await context.install("europe", { "registry-login": "ci:expired" })
+    const repository = join(context.dir, "repository")
+    const shop = context.shop(repository)
     await step("a new installation spreads over both nodes", async () => {
       await installation.deploy(chart, {
-        database: { url: `postgres://immunity@${stage.cluster.gateway}:${port}/postgres` },
+        database: { url: `postgres://immunity@${context.cluster.gateway}:${port}/postgres` },
         controlPlane: await installation.mountRepository(repository),
         agent: { sidecars: [installation.registrySidecar("localhost/immunity")] },
         enrollment: { url: enrollmentUrl, service: { type: "ClusterIP" } },
@@ -41,7 +41,7 @@ export async function availabilityScenario(stage: Stage): Promise<void> {
       })
       await assertSpread(installation)
     })
-    const scene = { stage, installation, plane: await installation.plane(), shop }
+    const scene = { context, installation, plane: await installation.plane(), shop }
     await step("users, tokens and keys of one control plane work on the other", () => shareSettings(scene))
     await step("the agent uses a registry password that changed after its start", () => rotateLogin(scene))
     await step("without control planes and agent, new routers serve new pods", () => serveUnattended(scene))
@@ -124,7 +124,7 @@ async function serveUnattended({ installation }: Scene): Promise<string> {
 
 /** The agent moves to the surviving node, so that the second round loses the other one. */
 async function loseAgentNode(scene: Scene, round: number): Promise<void> {
-  const { stage, installation, plane, shop } = scene
+  const { context, installation, plane, shop } = scene
   const [previous] = await servingInstances(plane)
   await step(`release ${round} is promoted`, () =>
     withoutFailures(installation, () => shop.release(plane, `good ${round}`)),
@@ -135,7 +135,7 @@ async function loseAgentNode(scene: Scene, round: number): Promise<void> {
     const lostAt = Date.now()
     const since = (at: number): string => `${Math.round((at - lostAt) / 1_000)}s`
     try {
-      await stage.cluster.loseNode(node, installation.api)
+      await context.cluster.loseNode(node, installation.api)
       await installation.component("control-plane", 1)
       await until("the rollback to be accepted", () =>
         plane.call("POST", "/v1/apps/shop/rollback", { reason: "a test" }, `rollback-${round}`),
@@ -165,7 +165,7 @@ async function loseAgentNode(scene: Scene, round: number): Promise<void> {
       await users.stop()
     }
   })
-  await stage.cluster.reviveNode(node)
+  await context.cluster.reviveNode(node)
   await assertSpread(installation)
   const [pod] = await installation.component("control-plane", 2)
   await installation.immunity(pod?.name ?? "", "lock release shop --reason investigated --yes")
@@ -190,10 +190,10 @@ async function isInAccessLog(plane: ControlPlane, instances: readonly InstanceVi
   return instances.some(({ id }) => latest.includes(`"${id}"`))
 }
 
-async function joinCluster({ stage, installation, plane, shop }: Scene): Promise<string> {
+async function joinCluster({ context, installation, plane, shop }: Scene): Promise<string> {
   const invited = await plane.call<InvitationView>("POST", "/v1/servers/invitations", { server: "america" })
   assert.equal(invited.to, enrollmentUrl)
-  const america = await stage.install("america", { "join-token": invited.token })
+  const america = await context.install("america", { "join-token": invited.token })
   await america.deploy(chart, {
     join: { to: invited.to, address: "immunity-agent.america.svc.cluster.local:7301" },
     agent: { sidecars: [america.registrySidecar("localhost/immunity")] },

@@ -6,7 +6,7 @@ import type { Installation } from "./installation.ts"
 export const chart = "deploy/kubernetes"
 
 /** The surroundings of a scenario. */
-export type Stage = Builder & {
+export type ChartContext = Builder & {
   readonly install: (namespace: string, secrets?: Readonly<Record<string, string>>) => Promise<Installation>
   readonly shop: (repository: string) => ChartShop
 }

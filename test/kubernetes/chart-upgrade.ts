@@ -7,7 +7,7 @@ import { freePorts } from "../../src/tools/demo/free-ports.ts"
 import { imageUser } from "../image/story.ts"
 import { programs } from "../support/kubernetes.ts"
 import { step } from "../support/steps.ts"
-import { chart, type Stage, withoutFailures } from "./chart-checks.ts"
+import { type ChartContext, chart, withoutFailures } from "./chart-checks.ts"
 import { loadOldImages, oldCommit } from "./chart-images.ts"
 import type { ChartShop } from "./chart-shop.ts"
 import type { Installation } from "./installation.ts"
@@ -15,16 +15,16 @@ import type { Installation } from "./installation.ts"
 const secret = "a secret from before the upgrade"
 
 /** Upgrades an installation of chart version 1 under traffic, and then upgrades it again. */
-export async function upgradeScenario(stage: Stage): Promise<void> {
-  await step(`the images of ${oldCommit} are loaded`, () => loadOldImages(stage))
-  const installation = await stage.install("shop")
+export async function upgradeScenario(context: ChartContext): Promise<void> {
+  await step(`the images of ${oldCommit} are loaded`, () => loadOldImages(context))
+  const installation = await context.install("shop")
   await installation.addVolume("data-immunity-postgres-0", 999, "b")
   const repository = join(await installation.addVolume("immunity", imageUser, "a"), "repository")
-  const shop = stage.shop(repository)
+  const shop = context.shop(repository)
   const controlPlane = await installation.mountRepository(repository)
   let token = ""
   await step(`the chart of ${oldCommit} serves a release`, async () => {
-    token = await installOldChart(stage, installation, shop)
+    token = await installOldChart(context, installation, shop)
   })
   const ciToken = await installation.immunity("immunity-1", "token create ci --role look")
   const before = await installation.pods("immunity.app=shop", 2)
@@ -79,7 +79,7 @@ export async function upgradeScenario(stage: Stage): Promise<void> {
 
 /** Returns the API token. */
 async function installOldChart(
-  { cluster, dir }: Stage,
+  { cluster, dir }: ChartContext,
   installation: Installation,
   shop: ChartShop,
 ): Promise<string> {

@@ -8,7 +8,7 @@ import { realRegistry } from "../support/registry.ts"
 import { progress, step } from "../support/steps.ts"
 import { runAnalysisJob } from "./analysis-job.ts"
 import { availabilityScenario } from "./chart-availability.ts"
-import type { Stage } from "./chart-checks.ts"
+import type { ChartContext } from "./chart-checks.ts"
 import { loadImages } from "./chart-images.ts"
 import { ChartShop } from "./chart-shop.ts"
 import { upgradeScenario } from "./chart-upgrade.ts"
@@ -18,7 +18,7 @@ import { onCluster } from "./place.ts"
 async function testChart(
   cluster: RealCluster,
   dir: string,
-  scenario: (stage: Stage) => Promise<void>,
+  scenario: (context: ChartContext) => Promise<void>,
 ): Promise<void> {
   const engine = await startEngine(join(dir, "engine"))
   if ("impossible" in engine) throw new Error(engine.impossible)
@@ -29,7 +29,7 @@ async function testChart(
     if (!registry) throw new Error("there is no registry")
     forwarder = exposeToPods(Number(registry.host.split(":")[1]), cluster.gateway)
     await step("the images are built", () => loadImages({ engine, cluster, dir }))
-    const stage: Stage = {
+    const context: ChartContext = {
       engine,
       cluster,
       dir,
@@ -44,7 +44,7 @@ async function testChart(
       },
       shop: (repository) => new ChartShop(repository, engine, registry.host),
     }
-    await scenario(stage)
+    await scenario(context)
   } catch (error) {
     progress(`${errorText(error)}\nThe pods at that time:`)
     for (const installation of installations) progress(await installation.describe())
@@ -66,9 +66,9 @@ function exposeToPods(port: number, gateway: string): Server {
 }
 
 /** The Job shares this cluster, because building and loading the image takes minutes. */
-async function withAnalysisJob(stage: Stage): Promise<void> {
-  await step("a restricted namespace runs the Job for Argo Rollouts", () => runAnalysisJob(stage.cluster))
-  await availabilityScenario(stage)
+async function withAnalysisJob(context: ChartContext): Promise<void> {
+  await step("a restricted namespace runs the Job for Argo Rollouts", () => runAnalysisJob(context.cluster))
+  await availabilityScenario(context)
 }
 
 const twoNodes = { nodes: ["a", "b"], hasClusterIps: true }

@@ -75,13 +75,13 @@ const AppRow = ({ app }: { readonly app: AppSummary }): VNode => (
     </div>
     <ol class="stages inline" aria-label={`Pipeline of ${app.app}`}>
       {app.pipeline.map((stage) => (
-        <Stage app={app.app} stage={stage} />
+        <RegionSummary app={app.app} stage={stage} />
       ))}
     </ol>
   </li>
 )
 
-function Stage({ app, stage }: { readonly app: string; readonly stage: StageView }): VNode {
+function RegionSummary({ app, stage }: { readonly app: string; readonly stage: StageView }): VNode {
   // Trouble with the traffic of a region matters more than a rollout to it.
   const { tone, word } = stage.tone === "bad" ? stage : (stage.rollout ?? stage)
   const rollout = stage.rollout ?? stage.serving

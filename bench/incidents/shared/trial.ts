@@ -9,7 +9,7 @@ import type { SharedCase } from "./cases.ts"
 import { changedFiles, configsOf, firstFiles } from "./files.ts"
 import { readJournal } from "./journal.ts"
 import { SharedTraffic } from "./traffic.ts"
-import { maxTrialMs, type Observation, type SharedSettings, watch } from "./watch.ts"
+import { maxTrialMs, type RolloutState, type SharedSettings, watch } from "./watch.ts"
 
 /** Deploys the service on backends of its own, then the commit of a case, and watches beyond the rollout's end. */
 export async function runSharedTrial(
@@ -80,7 +80,7 @@ async function hasEnded(plane: ControlPlane, app: string, deadline: number): Pro
   return Date.now() > deadline || rollouts.some(({ phase, asks }) => asks || finalPhases.includes(phase))
 }
 
-async function observe(plane: ControlPlane, app: string): Promise<Observation> {
+async function observe(plane: ControlPlane, app: string): Promise<RolloutState> {
   const { rollouts, locks, quarantined } = await plane.app(app)
   const { phase, weight = 0, asks = false } = rollouts.find(({ number }) => number === 2) ?? {}
   const events = phase === "holding" ? await readJournal(plane, app) : []

@@ -8,7 +8,7 @@ import type { SharedTraffic } from "./traffic.ts"
 export type SharedSettings = Settings & { readonly windowMs: number | undefined }
 
 /** The state of the case's rollout. `weight` is the new release's share of the traffic. */
-export type Observation = {
+export type RolloutState = {
   readonly phase: string | undefined
   readonly weight: number
   readonly hold: { readonly why: string; readonly weight: string } | undefined
@@ -23,7 +23,7 @@ type Trial = {
   readonly traffic: SharedTraffic
   readonly settings: SharedSettings
   readonly deadline: number
-  readonly observe: () => Promise<Observation>
+  readonly observe: () => Promise<RolloutState>
 }
 
 const minuteMs = 60_000
@@ -60,7 +60,7 @@ export async function watch(trial: Trial): Promise<string> {
 }
 
 /** The outcome if the trial ended now. */
-function outcomeOf({ isBad }: SharedCase, observation: Observation): string {
+function outcomeOf({ isBad }: SharedCase, observation: RolloutState): string {
   const { phase = "no rollout", hold, needsOperator, isLocked, isQuarantined } = observation
   if (phase === "succeeded" && !isBad && isLocked) return "locked"
   if (phase === "succeeded" && !isBad && isQuarantined) return "quarantined"

@@ -4,7 +4,7 @@ import { sleep } from "../../../src/testing/wait.ts"
 import type { SharedCase } from "../../incidents/shared/cases.ts"
 import { changedFiles, configsOf, firstData } from "../../incidents/shared/files.ts"
 import { SharedTraffic } from "../../incidents/shared/traffic.ts"
-import { maxTrialMs, type Observation, watch } from "../../incidents/shared/watch.ts"
+import { maxTrialMs, type RolloutState, watch } from "../../incidents/shared/watch.ts"
 import { app, type ControlPlane, port, startControlPlane } from "../control-plane.ts"
 import { Repository } from "../repository.ts"
 import { decidedAt, outcomeOf, timeOf } from "../rollout.ts"
@@ -66,7 +66,7 @@ export async function replaySharedTrial(of: SharedCase, settings: Settings): Pro
 const weightOf = (plane: ControlPlane, rollout: number): number =>
   plane.state().regions[0]?.weights[rollout] ?? 0
 
-function observe(plane: ControlPlane): Observation {
+function observe(plane: ControlPlane): RolloutState {
   const { rollouts, locks, quarantine } = plane.state()
   const rollout = rollouts[2]
   return {

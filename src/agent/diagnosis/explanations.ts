@@ -24,15 +24,15 @@ type Parts = {
   readonly clock: Clock
 }
 
-type Stage = "ended" | "unhealthy" | "healthy"
+type InstanceHealth = "ended" | "unhealthy" | "healthy"
 type Explanation = { readonly text: string; readonly hasRemedy: boolean; readonly cause?: Cause | undefined }
 type Entry = Pick<Explained, "logSize"> & {
-  readonly stage: Stage
+  readonly health: InstanceHealth
   readonly at: number
   readonly found: Explanation | undefined
 }
 
-const rereadAfterMs: Readonly<Record<Stage, number>> = {
+const rereadAfterMs: Readonly<Record<InstanceHealth, number>> = {
   ended: Number.POSITIVE_INFINITY,
   unhealthy: 2_000,
   healthy: 15_000,
@@ -44,7 +44,7 @@ const maxHealthyReads = 4
 /** Spares the logs of healthy instances the search for every cause. */
 const mayAffectRequests = /denied|read-?only|HTTP_HOST|blocked host|not allowed/i
 
-const stageOf = ({ state, isUnhealthy }: Explained): Stage =>
+const healthOf = ({ state, isUnhealthy }: Explained): InstanceHealth =>
   state === "ended" ? "ended" : isUnhealthy ? "unhealthy" : "healthy"
 
 const keyOf = ({ id, run = 0 }: Pick<Explained, "id" | "run">): string => `${id} ${run}`
@@ -64,7 +64,7 @@ export class Explanations {
     const at = this.#parts.clock.mono()
     const due = instances.filter((one) => this.#isDue(one, at))
     const readAt = (one: Explained): number => this.#lastOf(one)?.at ?? -1
-    const healthy = due.filter((one) => stageOf(one) === "healthy").sort((a, b) => readAt(a) - readAt(b))
+    const healthy = due.filter((one) => healthOf(one) === "healthy").sort((a, b) => readAt(a) - readAt(b))
     const deferred = new Set(healthy.slice(maxHealthyReads))
     // An instance that has recovered must not keep the explanation of its failure.
     for (const one of deferred) if (!this.#lastOf(one)) this.#entries.delete(keyOf(one))
@@ -74,21 +74,21 @@ export class Explanations {
   #isDue(one: Explained, at: number): boolean {
     const last = this.#lastOf(one)
     if (!last) return true
-    const isUnchanged = last.stage === "healthy" && one.logSize !== undefined && one.logSize === last.logSize
-    return !isUnchanged && at >= last.at + rereadAfterMs[last.stage]
+    const isUnchanged = last.health === "healthy" && one.logSize !== undefined && one.logSize === last.logSize
+    return !isUnchanged && at >= last.at + rereadAfterMs[last.health]
   }
 
   async #read(one: Explained, at: number): Promise<void> {
-    const stage = stageOf(one)
+    const health = healthOf(one)
     // A warning stays after its line has left the end of the log.
-    const warning = stage === "healthy" ? this.#lastOf(one)?.found : undefined
-    const found = warning ?? (await this.#explain(one, stage).catch(() => undefined))
-    this.#entries.set(keyOf(one), { stage, at, logSize: one.logSize, found })
+    const warning = health === "healthy" ? this.#lastOf(one)?.found : undefined
+    const found = warning ?? (await this.#explain(one, health).catch(() => undefined))
+    this.#entries.set(keyOf(one), { health, at, logSize: one.logSize, found })
   }
 
   #lastOf(one: Explained): Entry | undefined {
     const entry = this.#entries.get(keyOf(one))
-    return entry?.stage === stageOf(one) ? entry : undefined
+    return entry?.health === healthOf(one) ? entry : undefined
   }
 
   /** The reason for an exit; undefined if the log adds nothing. */
@@ -113,17 +113,20 @@ export class Explanations {
     return found ? [`An instance logged: ${found.text}.`] : []
   }
 
-  #found(one: Pick<Explained, "id" | "run">, stage: Stage): Explanation | undefined {
+  #found(one: Pick<Explained, "id" | "run">, health: InstanceHealth): Explanation | undefined {
     const entry = this.#entries.get(keyOf(one))
-    return entry?.stage === stage ? entry.found : undefined
+    return entry?.health === health ? entry.found : undefined
   }
 
-  async #explain({ id, app, isImage, exit }: Explained, stage: Stage): Promise<Explanation | undefined> {
-    if (stage === "ended" && !isFailure(exit)) return undefined
-    const sockets = stage === "unhealthy" ? await this.#parts.compute.listeners?.(id) : undefined
+  async #explain(
+    { id, app, isImage, exit }: Explained,
+    health: InstanceHealth,
+  ): Promise<Explanation | undefined> {
+    if (health === "ended" && !isFailure(exit)) return undefined
+    const sockets = health === "unhealthy" ? await this.#parts.compute.listeners?.(id) : undefined
     const misplaced = sockets && listeningProblem(sockets, isImage)
     if (misplaced) return { text: misplaced, hasRemedy: true }
-    const diagnosis = diagnosisIn[stage](await this.#logOf(id))
+    const diagnosis = diagnosisIn[health](await this.#logOf(id))
     return (
       diagnosis && {
         text: explanationOf(diagnosis, { app, isImage }),
@@ -140,7 +143,7 @@ export class Explanations {
   }
 }
 
-const diagnosisIn: Readonly<Record<Stage, (log: string) => Diagnosis | undefined>> = {
+const diagnosisIn: Readonly<Record<InstanceHealth, (log: string) => Diagnosis | undefined>> = {
   ended: (log) => diagnose(log),
   unhealthy: (log) => [diagnose(log)].find((diagnosis) => diagnosis?.isError),
   healthy: (log) => (mayAffectRequests.test(log) ? causesIn(log).find(affectsRequests) : undefined),

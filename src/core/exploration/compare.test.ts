@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest"
 import { compareRuns } from "./compare.ts"
 import { mask } from "./mask.ts"
-import type { Observation, Run, Step, Visitor } from "./run.ts"
+import type { Run, Step, StepResult, Visitor } from "./run.ts"
 
-const page: Observation = {
+const page: StepResult = {
   outcome: "done",
   path: "/",
   page: "/",
@@ -31,12 +31,12 @@ const error = (message: string) => ({
 
 /** Compares runs of one step. */
 function compare(
-  before: readonly Partial<Observation>[],
-  after: readonly Partial<Observation>[],
+  before: readonly Partial<StepResult>[],
+  after: readonly Partial<StepResult>[],
   { visitor = "first" as Visitor, blockedHosts = [] as string[] } = {},
 ) {
   const steps: Step[] = [{ visitor, action: { kind: "open", path: "/" } }]
-  const run = (more: Partial<Observation>): Run => ({
+  const run = (more: Partial<StepResult>): Run => ({
     observations: [{ ...page, ...more }],
     controls: [],
     blockedHosts: [],

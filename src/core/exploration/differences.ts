@@ -1,7 +1,7 @@
 import { type ChangedValue, differenceKinds } from "../model/exploration.ts"
 import { hasFailed, pageBefore, quoted, wasDone } from "./failure.ts"
 import { mask, withoutMarkers, withoutNumbers } from "./mask.ts"
-import type { Box, Observation, Run, Step } from "./run.ts"
+import type { Box, Run, Step, StepResult } from "./run.ts"
 
 /** All runs of both releases. */
 export type Runs = {
@@ -17,7 +17,7 @@ export type StepDifferences = {
   readonly otherSteps: readonly number[]
 }
 
-type Sides = readonly [before: readonly Observation[], after: readonly Observation[]]
+type Sides = readonly [before: readonly StepResult[], after: readonly StepResult[]]
 type Kind = "text" | "data" | "link"
 
 const maxLinesToPair = 80
@@ -58,11 +58,11 @@ export function differencesIn(runs: Runs, end: number): readonly StepDifferences
 }
 
 function sidesAt({ baselines, candidates }: Runs, step: number): Sides | undefined {
-  const of = (runs: readonly Run[]): readonly Observation[] =>
+  const of = (runs: readonly Run[]): readonly StepResult[] =>
     runs.flatMap((run) => run.observations[step] ?? [])
   const sides = [of(baselines), of(candidates)] as const
   // A third run may end early, but a step that has only one of two runs would not have repeated.
-  const isComplete = (side: readonly Observation[]): boolean =>
+  const isComplete = (side: readonly StepResult[]): boolean =>
     side.length >= Math.min(2, candidates.length) && side.every(wasDone)
   return sides.every(isComplete) ? sides : undefined
 }
@@ -83,7 +83,7 @@ function missingControl({ steps, baselines, candidates }: Runs, step: number): r
     : []
 }
 
-function linesOf(observation: Observation, kind: Kind): readonly string[] {
+function linesOf(observation: StepResult, kind: Kind): readonly string[] {
   const { page, title, text, fields, requests, links, data } = observation
   if (kind === "link") return links.map(mask)
   // The number of requests, and so of repeated values, depends on timing.
@@ -203,7 +203,7 @@ function changedLayout([before, after]: Sides):
     (a.style !== b.style ||
       a.bounds.some((value, at) => Math.abs(value - (b.bounds[at] ?? 0)) >= minShiftPixels))
   for (const { name } of before[0]?.boxes ?? []) {
-    const boxesIn = (side: readonly Observation[]) =>
+    const boxesIn = (side: readonly StepResult[]) =>
       side.map(({ boxes }) => boxes.find((box) => box.name === name))
     const [old, own] = [boxesIn(before), boxesIn(after)]
     const [[a], [b]] = [old, own]

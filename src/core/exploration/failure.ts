@@ -1,5 +1,5 @@
 import type { ExplorationRule } from "../model/exploration.ts"
-import type { Observation, Run, SeenRequest, Step } from "./run.ts"
+import type { Run, SeenRequest, Step, StepResult } from "./run.ts"
 
 /** One run of each release, of the same steps. A repetition may end early. */
 export type Pair = { readonly steps: readonly Step[]; readonly baseline: Run; readonly candidate: Run }
@@ -7,8 +7,8 @@ export type Pair = { readonly steps: readonly Step[]; readonly baseline: Run; re
 /** One step that both runs of a pair have carried out. */
 export type Moment = Step & {
   readonly index: number
-  readonly before: Observation
-  readonly after: Observation
+  readonly before: StepResult
+  readonly after: StepResult
 }
 
 /** Something that worked in one run and not in the other. It becomes a finding if it repeats. */
@@ -26,7 +26,7 @@ export type Failure = {
   readonly evidence?: string | undefined
 }
 
-export const wasDone = (observation: Observation | undefined): observation is Observation =>
+export const wasDone = (observation: StepResult | undefined): observation is StepResult =>
   observation?.outcome === "done" || observation?.outcome === "substituted"
 
 export function momentsOf({ steps, baseline, candidate }: Pair): readonly Moment[] {
@@ -38,7 +38,7 @@ export function momentsOf({ steps, baseline, candidate }: Pair): readonly Moment
 
 export const isWrite = ({ endpoint }: SeenRequest): boolean => !/^(GET|HEAD|OPTIONS) /.test(endpoint)
 export const hasFailed = ({ status }: SeenRequest): boolean => status === 0 || status >= 400
-export const hasWritten = ({ requests }: Observation): boolean =>
+export const hasWritten = ({ requests }: StepResult): boolean =>
   requests.some((request) => isWrite(request) && !hasFailed(request))
 
 /** The observation of the page on which a step was taken. */
@@ -46,7 +46,7 @@ export function pageBefore(
   steps: readonly Step[],
   { observations }: Run,
   index: number,
-): Observation | undefined {
+): StepResult | undefined {
   return observations[
     steps.findLastIndex(({ visitor }, at) => at < index && visitor === steps[index]?.visitor)
   ]

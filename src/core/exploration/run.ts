@@ -66,7 +66,7 @@ export type Box = {
 }
 
 /** The requests that a step caused, and the page after it. */
-export type Observation = {
+export type StepResult = {
   /** `substituted`: another control stood in. `omitted`: the run was told to leave the step out. */
   readonly outcome: "done" | "substituted" | "missing" | "omitted"
   readonly path: string
@@ -101,7 +101,7 @@ export type Observation = {
 
 export type Run = {
   /** One for each step. A run that reaches its time limit has fewer. */
-  readonly observations: readonly Observation[]
+  readonly observations: readonly StepResult[]
   /** The keys of all controls that it met. */
   readonly controls: readonly string[]
   readonly blockedHosts: readonly string[]

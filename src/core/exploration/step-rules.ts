@@ -12,7 +12,7 @@ import {
 } from "./failure.ts"
 import type { SeenRequest } from "./run.ts"
 
-type Found = Omit<Failure, "step" | "shownAt" | "divides"> & Partial<Pick<Failure, "divides">>
+type RuleFailure = Omit<Failure, "step" | "shownAt" | "divides"> & Partial<Pick<Failure, "divides">>
 
 /** The failures that can be seen at the step that causes them. */
 export const failuresAt = (moment: Moment, pair: Pair): readonly Failure[] =>
@@ -29,7 +29,7 @@ const hasEntered = ({ visitor, index }: Moment, { steps }: Pair): boolean =>
       step.action.purpose !== "data",
   )
 
-function failedRequests(moment: Moment, pair: Pair): readonly Found[] {
+function failedRequests(moment: Moment, pair: Pair): readonly RuleFailure[] {
   const { before, after, visitor } = moment
   const hasWorked = (request: SeenRequest): boolean => {
     const same = before.requests.filter(({ endpoint }) => endpoint === request.endpoint)
@@ -65,7 +65,7 @@ function failedRequests(moment: Moment, pair: Pair): readonly Found[] {
 const isMissingGlobal = ({ message }: { readonly message: string }): boolean =>
   /ReferenceError: \S+ is not defined|TypeError: window\.\S+ is not a/.test(message)
 
-function scriptErrors({ after }: Moment, { baseline, candidate }: Pair): readonly Found[] {
+function scriptErrors({ after }: Moment, { baseline, candidate }: Pair): readonly RuleFailure[] {
   if (after.problems.length === 0) return []
   const known = baseline.observations.flatMap(({ problems }) => problems)
   // The browser reaches no CDN, so a release that relies on one lacks its globals.
@@ -85,7 +85,7 @@ function scriptErrors({ after }: Moment, { baseline, candidate }: Pair): readonl
 /** Longer lines with such words are usually prose about them, as in a changelog. */
 const maxGarbledLength = 60
 
-function brokenPage({ before, after }: Moment): readonly Found[] {
+function brokenPage({ before, after }: Moment): readonly RuleFailure[] {
   if (after.requests.some((request) => request.isPage && hasFailed(request))) return []
   const isBlank = ({ text, boxes, data }: Moment["after"]): boolean =>
     text.length + boxes.length + data.length === 0
@@ -105,7 +105,10 @@ function brokenPage({ before, after }: Moment): readonly Found[] {
   })
 }
 
-function deadButton({ action, before, after, index }: Moment, { steps, baseline }: Pair): readonly Found[] {
+function deadButton(
+  { action, before, after, index }: Moment,
+  { steps, baseline }: Pair,
+): readonly RuleFailure[] {
   if (action.kind !== "press" || after.outcome !== "done" || after.hasEffect) return []
   const earlier = pageBefore(steps, baseline, index)
   const hasShown = before.page !== earlier?.page || before.text.join() !== earlier.text.join()
@@ -115,7 +118,7 @@ function deadButton({ action, before, after, index }: Moment, { steps, baseline 
   return [{ rule: "button", subject: key, because, divides: hasWritten(before), evidence: label }]
 }
 
-function lostSignIn(moment: Moment, pair: Pair): readonly Found[] {
+function lostSignIn(moment: Moment, pair: Pair): readonly RuleFailure[] {
   const { action, before, after } = moment
   if (!after.isSignedOut || before.isSignedOut || after.needsOtherInput || !hasEntered(moment, pair))
     return []

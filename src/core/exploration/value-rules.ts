@@ -1,5 +1,5 @@
 import { type Failure, type Moment, quoted } from "./failure.ts"
-import type { FieldValue, Observation, Run } from "./run.ts"
+import type { FieldValue, Run, StepResult } from "./run.ts"
 
 /** The failures that a write followed by a read reveals. */
 export const failuresOfValues = (moments: readonly Moment[], candidate: Run): readonly Failure[] => [
@@ -72,7 +72,7 @@ function failuresOfSubmission(
 }
 
 /** A page that only repeats a search term does not count. */
-const shows = ({ markers, entered, path }: Observation, marker: string | undefined): boolean =>
+const shows = ({ markers, entered, path }: StepResult, marker: string | undefined): boolean =>
   marker !== undefined &&
   markers.includes(marker) &&
   !entered.some(({ value, marker: own }) => value === marker && own === undefined) &&
@@ -81,7 +81,7 @@ const shows = ({ markers, entered, path }: Observation, marker: string | undefin
 const normalized = (text: string): string => text.toLowerCase().replace(/[‘’]/g, "'")
 
 /** The value as the page shows it, if that is neither the whole value nor a shortened one. */
-function damagedText({ text, title }: Observation, { marker, value }: FieldValue): string | undefined {
+function damagedText({ text, title }: StepResult, { marker, value }: FieldValue): string | undefined {
   const expected = normalized(value)
   if (marker === undefined || !expected.startsWith(`${marker} `)) return undefined
   for (const line of [title, ...text]) {

@@ -14,7 +14,7 @@ import { type Rollout, regionPolicy, type Stage, type StageResult } from "../sta
 /** The analysis of a whole rollout, as the CLI, the dashboard and notifications report it. */
 export type Account = {
   /** Proven findings first. */
-  readonly found: readonly Found[]
+  readonly found: readonly AccountFinding[]
   /** Entries of `responses.accept` for changes that several endpoints share. They also cover endpoints not listed. */
   readonly widespread: readonly string[]
   /** Findings that are too weak to act on. */
@@ -24,7 +24,7 @@ export type Account = {
   readonly checked: readonly { readonly stage: Stage; readonly signal: string; readonly because: string }[]
 }
 
-export type Found = {
+export type AccountFinding = {
   readonly stage: Stage | "exploring" | "migrating"
   /** The name of a signal or a metric. */
   readonly signal: string
@@ -37,7 +37,7 @@ export type Found = {
 
 type Result = StageResult["verdicts"][number]
 
-const states: readonly Found["state"][] = ["proven", "suspected", "accepted"]
+const states: readonly AccountFinding["state"][] = ["proven", "suspected", "accepted"]
 
 export function accountOf(app: Application, rollout: Rollout): Account {
   const { earlierStages = [], lastEvaluation } = rollout
@@ -70,7 +70,7 @@ export function accountOf(app: Application, rollout: Rollout): Account {
   }
 }
 
-const foundByExploration = (app: Application, rollout: Rollout): readonly Found[] =>
+const foundByExploration = (app: Application, rollout: Rollout): readonly AccountFinding[] =>
   explorationFindings(app, rollout).map(({ rule, entry, because, isAccepted }) => ({
     stage: "exploring",
     signal: "exploration",
@@ -80,7 +80,7 @@ const foundByExploration = (app: Application, rollout: Rollout): readonly Found[
     mayExposeData: rule === "exposed",
   }))
 
-const foundByMigrationTrial = (app: Application, rollout: Rollout): readonly Found[] =>
+const foundByMigrationTrial = (app: Application, rollout: Rollout): readonly AccountFinding[] =>
   migrationFindings(app, rollout).map(({ entry, because, isAccepted }) => ({
     stage: "migrating",
     signal: "migration",
@@ -106,7 +106,7 @@ const isInconclusive = ({ policy }: Rollout, { metric, kind, canary }: Result): 
 
 const isSuspicion = ({ metric, pending }: Result): boolean => metric === historyName && pending === true
 
-function foundIn(stage: Stage, result: Result, accept: readonly string[]): readonly Found[] {
+function foundIn(stage: Stage, result: Result, accept: readonly string[]): readonly AccountFinding[] {
   const { metric: signal, kind, because, paths } = result
   if (paths?.length)
     return paths.map((path) => ({

@@ -32,7 +32,7 @@ export type Status = StateName & {
 
 export const noActionNeeded = "No action is needed."
 
-type Found<T> = T | readonly T[] | undefined
+type Matches<T> = T | readonly T[] | undefined
 export type State = StateName & Description
 type Rule = (situation: Situation) => readonly State[]
 
@@ -140,7 +140,7 @@ function compose(headline: State, outranked: readonly State[], notes: readonly s
 function named(
   name: string,
   tone: Tone,
-  find: (situation: Situation) => Found<Description>,
+  find: (situation: Situation) => Matches<Description>,
   announcement?: Announcement,
 ): Rule {
   return (situation) =>

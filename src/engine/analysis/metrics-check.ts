@@ -24,10 +24,10 @@ export type MetricReading = {
   /** Undefined where nothing runs. */
   readonly release: ReleaseId | undefined
   readonly instances: number
-  readonly found: Found
+  readonly found: MetricCheckResult
 }
 
-export type Found =
+export type MetricCheckResult =
   /** `over`: the time in which it was counted; absent: since the pool began, or the value is a level. */
   | {
       readonly kind: "read"
@@ -98,7 +98,7 @@ export async function checkMetrics(
   return readings.map((reading) => excused(state, reading, readings))
 }
 
-const onlyOne = ({ metric }: Question): Found => ({
+const onlyOne = ({ metric }: Question): MetricCheckResult => ({
   kind: "unreadable",
   because: `${metric.name} needs two samples, and only one has been collected`,
   remedy: "retry in a few seconds",
@@ -167,7 +167,7 @@ async function readMetric(
   { metric, running }: Question,
   counted: Counted | undefined,
   range: TimeRange,
-): Promise<Found | undefined> {
+): Promise<MetricCheckResult | undefined> {
   const { source } = metric
   if (source.type === "answers")
     return {
@@ -190,7 +190,7 @@ async function readMetric(
   }
 }
 
-function fromRouter(metric: MetricPolicy, cohort: Cohort, counted: Counted | undefined): Found {
+function fromRouter(metric: MetricPolicy, cohort: Cohort, counted: Counted | undefined): MetricCheckResult {
   if (!counted || "because" in counted)
     return {
       kind: "unreadable",
@@ -209,7 +209,7 @@ async function fromOutside(
   metric: MetricPolicy,
   running: Cohort,
   { to, before }: TimeRange,
-): Promise<Found | undefined> {
+): Promise<MetricCheckResult | undefined> {
   // A separate pool name leaves the pushed values for the judge.
   const cohort = { ...running, pool: `check-${to}` }
   const addresses = addressesOf(state, cohort)

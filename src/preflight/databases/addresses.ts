@@ -57,13 +57,13 @@ const rankOf = (address: Address): number =>
   /DIRECT|UNPOOLED|NON_POOLING|MIGRAT/.test(address.variable) ? 0 : namesReplica(address) ? 2 : 1
 
 /** `copy`: the name of the database on the disposable server. */
-type Found = {
+type ServiceReference = {
   readonly service: ServiceName
   readonly addresses?: readonly Address[]
   readonly redirect?: (copy: string | undefined) => Variables
 }
 
-function inUrl(variables: Variables, variable: string): Found | undefined {
+function inUrl(variables: Variables, variable: string): ServiceReference | undefined {
   const url = splitUrl(variables[variable] ?? "")
   const service = serviceNames.find((name) => services[name].schemes.includes(url?.kind ?? ""))
   if (!url || !service) return undefined
@@ -86,7 +86,7 @@ function redirected({ scheme, login, path, parameters }: SplitUrl, copy: string 
   return `${scheme}://${login}${serviceHost}:${services.postgresql.port}/${database}${kept.length > 0 ? `?${kept.join("&")}` : ""}`
 }
 
-function inGroup(variables: Variables, variable: string): Found | undefined {
+function inGroup(variables: Variables, variable: string): ServiceReference | undefined {
   const group = groupOf(variables, variable)
   const { database } = group
   if (group.host !== variable || !namesDatabase(variable) || !database || group.url) return undefined

@@ -7,7 +7,7 @@ import { compareRuns, reportOf, screenshotsFor, stepsToOmit } from "../../core/e
 import type { ExplorationReport, ExplorationSpec } from "../../core/model/exploration.ts"
 import type { ExplorerOptions } from "../../ports/explorer.ts"
 import { Recordings } from "./recordings.ts"
-import { Stage, type StageOptions } from "./stage.ts"
+import { ReleaseBrowser, type ReleaseBrowserOptions } from "./release-browser.ts"
 
 const maxScreenshotBytes = 400_000
 const maxScreenshotsBytes = 8_000_000
@@ -18,15 +18,15 @@ const maxScreenshotsBytes = 8_000_000
  */
 export async function explore(
   spec: ExplorationSpec,
-  options: StageOptions & ExplorerOptions,
+  options: ReleaseBrowserOptions & ExplorerOptions,
 ): Promise<ExplorationReport> {
   const browser = findBrowser()
   if ("problem" in browser) throw new Error(`${browser.problem}; ${installBrowser}`)
   const { report, recordingsIn } = options
   const baseline = { ...spec.baseline, name: "the previous release" }
   const candidate = { ...spec.candidate, name: spec.candidate.migratedBy ? baseline.name : "the new release" }
-  await using before = new Stage(spec.settings, options)
-  await using after = new Stage(spec.settings, options)
+  await using before = new ReleaseBrowser(spec.settings, options)
+  await using after = new ReleaseBrowser(spec.settings, options)
   const recordings = recordingsIn === undefined ? undefined : new Recordings(recordingsIn, spec.settings)
 
   let recording = await recordings?.of(baseline)

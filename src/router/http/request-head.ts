@@ -175,15 +175,15 @@ function readTarget(method: string, sent: string): { target: string; authority: 
   return { target: rest.startsWith("/") ? rest : `/${rest}`, authority }
 }
 
-type Found = {
+type KnownHeaders = {
   host: string | undefined
   framing: Framing
   connection: readonly string[]
   upgrade: string | undefined
 }
 
-function gather(headers: readonly Header[], minor: 0 | 1): Found {
-  const found: Found = { host: undefined, framing: noBody, connection: [], upgrade: undefined }
+function gather(headers: readonly Header[], minor: 0 | 1): KnownHeaders {
+  const found: KnownHeaders = { host: undefined, framing: noBody, connection: [], upgrade: undefined }
   let length: number | undefined
   let coding: string | undefined
   for (const { lower, value, isPlain } of headers) {

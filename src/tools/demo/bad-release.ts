@@ -1,10 +1,10 @@
 import { chmodSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { RolloutView, TimelineEntry } from "../../api/contract/views.ts"
+import type { DemoServer } from "./demo-server.ts"
 import type { Display } from "./display.ts"
 import { follow, hasEnded } from "./follow.ts"
 import type { Kind } from "./repository.ts"
-import type { Stage } from "./stage.ts"
 
 /** The result of the bad release. */
 export type BadReleaseResult = {
@@ -38,28 +38,28 @@ const subjects: Readonly<Record<Kind, string>> = {
 }
 
 /** Causes one kind of damage and waits for the system's reaction. */
-export function runBadRelease(stage: Stage, kind: Kind, display: Display): Promise<BadReleaseResult> {
+export function runBadRelease(server: DemoServer, kind: Kind, display: Display): Promise<BadReleaseResult> {
   switch (kind) {
     case "drift":
-      return editFiles(stage, display)
+      return editFiles(server, display)
     case "blind":
-      return breakMetrics(stage, display)
+      return breakMetrics(server, display)
     case "button":
-      return breakButton(stage, display)
+      return breakButton(server, display)
     case "form":
-      return breakForm(stage, display)
+      return breakForm(server, display)
     default:
-      return badCommit(stage, kind, display)
+      return badCommit(server, kind, display)
   }
 }
 
-async function badCommit(stage: Stage, kind: Kind, display: Display): Promise<BadReleaseResult> {
-  const commit = stage.repository.commit(subjects[kind], "Tom", kind, 3)
+async function badCommit(server: DemoServer, kind: Kind, display: Display): Promise<BadReleaseResult> {
+  const commit = server.repository.commit(subjects[kind], "Tom", kind, 3)
   display.line(`Pushed a bad commit (${kind}): ${commit.slice(0, 7)} "${subjects[kind]}"`)
-  const rollout = await follow(stage, commit, display)
-  const view = await stage.rollout(rollout.number)
+  const rollout = await follow(server, commit, display)
+  const view = await server.rollout(rollout.number)
   const pool = `r${rollout.number}`
-  const hurt = stage.traffic.seen.filter(
+  const hurt = server.traffic.seen.filter(
     (request) => (request.release === commit || request.pool === pool) && isBad(request, kind),
   )
   const first = hurt.reduce<number | undefined>(
@@ -67,7 +67,7 @@ async function badCommit(stage: Stage, kind: Kind, display: Display): Promise<Ba
       least === undefined || request.at + request.ms < least ? request.at + request.ms : least,
     undefined,
   )
-  const app = await stage.app()
+  const app = await server.app()
   const back = rollout.phase === "rolled-back"
   return {
     kind,
@@ -101,25 +101,25 @@ function secondsSince(first: number | undefined, view: RolloutView, type: string
 const visitorsPerSecond = 40
 
 /** Deploys a Buy button whose handler throws. No request fails, so only the visitors' behaviour shows it. */
-async function breakButton(stage: Stage, display: Display): Promise<BadReleaseResult> {
-  const { repository, visitors } = stage
+async function breakButton(server: DemoServer, display: Display): Promise<BadReleaseResult> {
+  const { repository, visitors } = server
   repository.enableSignal("visitors")
   const commit = repository.commit(subjects.button, "Tom", "button", 3)
   display.line(`Pushed a bad commit (button): ${commit.slice(0, 7)} "${subjects.button}"`)
   // Mirrored to sandbox2, the visitors' requests would reveal the changed page before production.
-  await follow(stage, commit, display, (known) => known.region === "prod3" || hasEnded(known))
-  visitors.start(stage.address("prod3"), visitorsPerSecond)
-  display.line(`Sending ${visitorsPerSecond} visitors per second to http://${stage.address("prod3")}/shop.`)
+  await follow(server, commit, display, (known) => known.region === "prod3" || hasEnded(known))
+  visitors.start(server.address("prod3"), visitorsPerSecond)
+  display.line(`Sending ${visitorsPerSecond} visitors per second to http://${server.address("prod3")}/shop.`)
   const rollout = await follow(
-    stage,
+    server,
     commit,
     display,
     (known) => (known.phase === "holding" && known.asks) || hasEnded(known),
   )
   await visitors.stop()
   display.line(`${visitors.deadClicks.length} visitors pressed Buy, and nothing happened.`)
-  const view = await stage.rollout(rollout.number)
-  const app = await stage.app()
+  const view = await server.rollout(rollout.number)
+  const app = await server.app()
   const metric = view.look?.verdicts.find(({ kind }) => kind === "worse")?.metric
   const isHalted = rollout.phase === "holding" && view.look?.decision.action === "halt"
   return {
@@ -140,24 +140,24 @@ async function breakButton(stage: Stage, display: Display): Promise<BadReleaseRe
 }
 
 /** Deploys a form that thanks the visitor and saves nothing. Only a write followed by a read shows it. */
-async function breakForm(stage: Stage, display: Display): Promise<BadReleaseResult> {
-  stage.repository.enableExploration()
-  const commit = stage.repository.commit(subjects.form, "Tom", "form", 3)
+async function breakForm(server: DemoServer, display: Display): Promise<BadReleaseResult> {
+  server.repository.enableExploration()
+  const commit = server.repository.commit(subjects.form, "Tom", "form", 3)
   display.line(`Pushed a bad commit (form): ${commit.slice(0, 7)} "${subjects.form}"`)
   const rollout = await follow(
-    stage,
+    server,
     commit,
     display,
     ({ phase, tone }) => phase !== "queued" || tone === "bad",
   )
-  const view = await stage.rollout(rollout.number)
+  const view = await server.rollout(rollout.number)
   const isHalted = rollout.phase === "queued"
   if (!isHalted) display.line(`${commit.slice(0, 7)} was ${view.exploration?.sentence}.`)
   return {
     kind: "form",
     outcome: isHalted ? "halted" : "not-found",
     region: rollout.region,
-    locked: (await stage.app()).locks.length > 0,
+    locked: (await server.app()).locks.length > 0,
     quarantined: false,
     metric: "exploration",
     harmedRequests: 0,
@@ -171,19 +171,19 @@ async function breakForm(stage: Stage, display: Display): Promise<BadReleaseResu
 }
 
 /** Edits a file on a running production server. */
-async function editFiles(stage: Stage, display: Display): Promise<BadReleaseResult> {
-  const victim = (await stage.instances()).find(
+async function editFiles(server: DemoServer, display: Display): Promise<BadReleaseResult> {
+  const victim = (await server.instances()).find(
     (instance) => instance.region === "prod4" && instance.weight > 0,
   )
   if (!victim) throw new Error("there is no instance in prod4 to edit")
-  const folder = await stage.filesOf(victim.id)
+  const folder = await server.filesOf(victim.id)
   const began = Date.now()
   chmodSync(folder, 0o755)
   chmodSync(join(folder, "papi.json"), 0o644)
   writeFileSync(join(folder, "papi.json"), '{ "flaw": "none", "speed": 1 }\n')
   display.line(`Editing papi.json on the running instance ${victim.id}`)
-  const timeline = await stage.until("the edited instance to be replaced", async () => {
-    const events = await stage.timeline()
+  const timeline = await server.until("the edited instance to be replaced", async () => {
+    const events = await server.timeline()
     return events.some((entry) => entry.type === "instance-stopped" && entry.title.includes(victim.id))
       ? events
       : undefined
@@ -212,28 +212,28 @@ async function editFiles(stage: Stage, display: Display): Promise<BadReleaseResu
 }
 
 /** Breaks the connection to the metrics during a comparison; the router goes on serving. */
-async function breakMetrics(stage: Stage, display: Display): Promise<BadReleaseResult> {
-  const commit = stage.repository.commit(subjects.blind, "Tom", "none", 3)
+async function breakMetrics(server: DemoServer, display: Display): Promise<BadReleaseResult> {
+  const commit = server.repository.commit(subjects.blind, "Tom", "none", 3)
   display.line(`Pushed a good commit: ${commit.slice(0, 7)} "${subjects.blind}"`)
   const rollout = await follow(
-    stage,
+    server,
     commit,
     display,
     (known) => known.region === "prod3" && known.phase === "shifting",
   )
-  const socket = join(stage.dir, "server", "router", "stats.sock")
+  const socket = join(server.dir, "server", "router", "stats.sock")
   const began = Date.now()
   renameSync(socket, `${socket}.gone`)
   display.line("Disconnected the router's metrics.")
-  await stage.until("the rollout to hold", async () => {
-    const view = await stage.rollout(rollout.number)
+  await server.until("the rollout to hold", async () => {
+    const view = await server.rollout(rollout.number)
     return view.summary.phase === "holding" ? view : undefined
   })
-  const before = (await stage.rollout(rollout.number)).summary
+  const before = (await server.rollout(rollout.number)).summary
   display.line(`${before.sentence} Checking that the rollout stays paused.`)
   await new Promise((resolve) => setTimeout(resolve, 8_000))
-  const view = await stage.rollout(rollout.number)
-  const app = await stage.app()
+  const view = await server.rollout(rollout.number)
+  const app = await server.app()
   const still = view.summary.phase === "holding" && view.summary.weight === before.weight
   return {
     kind: "blind",

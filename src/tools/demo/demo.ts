@@ -6,12 +6,12 @@ import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { findNamespaces } from "../../preflight/throwaway/namespaces.ts"
 import { type BadReleaseResult, runBadRelease } from "./bad-release.ts"
+import { DemoServer } from "./demo-server.ts"
 import { Display, regions } from "./display.ts"
 import { follow } from "./follow.ts"
 import { type RampSteps, rampStepsOf } from "./ramp-steps.ts"
 import { type DemoStrategy, type Kind, kinds, strategies } from "./repository.ts"
 import { openRuntime, type RuntimeFlags } from "./runtime.ts"
-import { Stage } from "./stage.ts"
 import { unexplainedFailures } from "./unexplained-failures.ts"
 
 export type DemoOptions = RuntimeFlags & {
@@ -49,39 +49,42 @@ export async function demo(options: DemoOptions): Promise<void> {
   display.line("Immunity demo, with shortened waiting times. Ctrl-C removes everything.")
   const runtime = await openRuntime(options, display.line)
   if ("impossible" in runtime) return skip(runtime.impossible, options, display)
-  const stage = await Stage.open(port, routerOf(options.router), runtime, strategyOf(options.strategy)).catch(
-    async (error: unknown) => {
-      await runtime.close()
-      throw error instanceof Stop && options.port !== "0"
-        ? new Stop(error.code, `${error.message} (the demo takes --port too)`)
-        : error
-    },
-  )
+  const server = await DemoServer.open(
+    port,
+    routerOf(options.router),
+    runtime,
+    strategyOf(options.strategy),
+  ).catch(async (error: unknown) => {
+    await runtime.close()
+    throw error instanceof Stop && options.port !== "0"
+      ? new Stop(error.code, `${error.message} (the demo takes --port too)`)
+      : error
+  })
   try {
-    display.line(`Dashboard: ${stage.served.url}/a/papi`)
-    const good = await promoteGoodRelease(stage, display)
+    display.line(`Dashboard: ${server.served.url}/a/papi`)
+    const good = await promoteGoodRelease(server, display)
     const kind = requested ?? (interactive ? await choose(countsVisitors, obstacle === undefined) : "errors")
-    const bad = await runBadRelease(stage, kind, display)
-    const ramp = bad.rollout === undefined ? undefined : rampStepsOf(await stage.rollout(bad.rollout))
-    if (bad.rollout !== undefined) await why(stage, bad.rollout, display)
+    const bad = await runBadRelease(server, kind, display)
+    const ramp = bad.rollout === undefined ? undefined : rampStepsOf(await server.rollout(bad.rollout))
+    if (bad.rollout !== undefined) await why(server, bad.rollout, display)
     printRampSteps(ramp, display)
-    if (options.keep) await leave(stage, display)
-    await finish(stage, good, { ...bad, ramp }, options, display)
+    if (options.keep) await leave(server, display)
+    await finish(server, good, { ...bad, ramp }, options, display)
   } catch (error) {
-    if (stage.isInterrupted) await new Promise(() => undefined)
+    if (server.isInterrupted) await new Promise(() => undefined)
     if (options.keep) {
       display.line(`The demo failed: ${errorText(error)}`)
-      await leave(stage, display)
+      await leave(server, display)
     }
-    await stage.close()
+    await server.close()
     throw error
   }
 }
 
 /** Keeps the demo running until it is interrupted. */
-async function leave(stage: Stage, display: Display): Promise<never> {
+async function leave(server: DemoServer, display: Display): Promise<never> {
   display.line(
-    `left running for you: ${stage.served.url}/a/papi   token in ${stage.dir}/server/token   Ctrl-C removes everything`,
+    `left running for you: ${server.served.url}/a/papi   token in ${server.dir}/server/token   Ctrl-C removes everything`,
   )
   return new Promise(() => undefined)
 }
@@ -153,23 +156,23 @@ async function choose(countsVisitors: boolean, canExplore: boolean): Promise<Kin
 }
 
 /** The first release fills the regions; the second replaces it with a comparison. */
-async function promoteGoodRelease(stage: Stage, display: Display): Promise<Good> {
+async function promoteGoodRelease(server: DemoServer, display: Display): Promise<Good> {
   display.line("Deploying the first version of the sample application, papi.")
-  const first = stage.repository.commit("first version", "Ana", "none", 4)
-  await stage.post("/v1/apps", { url: `${stage.dir}/repository`, app: "papi" })
-  await waitUntilServed(stage, first, display)
-  stage.traffic.start([stage.address("prod3"), stage.address("prod4")], 2 * perSecond)
+  const first = server.repository.commit("first version", "Ana", "none", 4)
+  await server.post("/v1/apps", { url: `${server.dir}/repository`, app: "papi" })
+  await waitUntilServed(server, first, display)
+  server.traffic.start([server.address("prod3"), server.address("prod4")], 2 * perSecond)
   display.line(`Sending ${perSecond} requests per second to each of prod3 and prod4.`)
   const began = Date.now()
-  const release = stage.repository.commit("faster JSON", "Mira", "none", 3)
+  const release = server.repository.commit("faster JSON", "Mira", "none", 3)
   display.line(`Pushed a good commit: ${release.slice(0, 7)} "faster JSON"`)
-  await waitUntilServed(stage, release, display)
+  await waitUntilServed(server, release, display)
   const seconds = Math.round((Date.now() - began) / 100) / 10
   display.line(`${release.slice(0, 7)} reached production after ${seconds}s.`)
-  const { rollouts } = await stage.app()
+  const { rollouts } = await server.app()
   const mine = rollouts.filter(({ commit }) => release.startsWith(commit)).reverse()
   const states = Object.fromEntries(mine.map(({ region, phase }) => [region, phase]))
-  const ramp = await Promise.all(mine.map(async ({ number }) => rampStepsOf(await stage.rollout(number))))
+  const ramp = await Promise.all(mine.map(async ({ number }) => rampStepsOf(await server.rollout(number))))
   return {
     release,
     regions: states,
@@ -178,8 +181,8 @@ async function promoteGoodRelease(stage: Stage, display: Display): Promise<Good>
   }
 }
 
-async function waitUntilServed(stage: Stage, commit: string, display: Display): Promise<void> {
-  const { phase, sentence } = await follow(stage, commit, display)
+async function waitUntilServed(server: DemoServer, commit: string, display: Display): Promise<void> {
+  const { phase, sentence } = await follow(server, commit, display)
   if (phase !== "succeeded") throw new Error(sentence)
 }
 
@@ -193,21 +196,21 @@ function printRampSteps(progress: RampSteps | undefined, display: Display): read
   return [progress]
 }
 
-async function why(stage: Stage, number: number, display: Display): Promise<void> {
-  const view: RolloutView = await stage.rollout(number)
+async function why(server: DemoServer, number: number, display: Display): Promise<void> {
+  const view: RolloutView = await server.rollout(number)
   display.line(view.summary.sentence)
-  display.line(`Details: ${stage.served.url}/a/papi/r/${number}`)
+  display.line(`Details: ${server.served.url}/a/papi/r/${number}`)
 }
 
 async function finish(
-  stage: Stage,
+  server: DemoServer,
   good: Good,
   bad: BadReleaseResult & { readonly ramp: RampSteps | undefined },
   options: DemoOptions,
   display: Display,
 ): Promise<void> {
-  const left = await stage.close()
-  const { seen } = stage.traffic
+  const left = await server.close()
+  const { seen } = server.traffic
   const failed = seen.filter((request) => !request.ok)
   const unexplained = unexplainedFailures(failed, {
     ...bad,

@@ -6,7 +6,7 @@ import { exit, Stop } from "../../lib/exit.ts"
 import { safe } from "../../lib/terminal.ts"
 import { copiedData } from "./copied-data.ts"
 import { describeProject, type InitOptions } from "./describe-project.ts"
-import type { Found } from "./found.ts"
+import type { Guess } from "./guess.ts"
 import { nextSteps } from "./next-steps.ts"
 import { catalogOf } from "./variables/catalog.ts"
 import { checklist } from "./variables/checklist.ts"
@@ -64,7 +64,7 @@ async function init(options: InitOptions & { readonly explore: boolean }): Promi
   process.stdout.write(`${safe(lines.join("\n"))}\n`)
 }
 
-function whatIsCopied(found: Found): string {
+function whatIsCopied(found: Guess): string {
   const copied = copiedData(found)
   return "what" in copied
     ? `Each migration is first tried on a copy of ${copied.what}, and a snapshot from before it stays on the server for 7 days. To turn that off, remove release.copy.`

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest"
 import { copiedData } from "./copied-data.ts"
 import { found } from "./detect.fixture.ts"
-import type { Found, ServiceUse } from "./found.ts"
+import type { Guess, ServiceUse } from "./guess.ts"
 import { pipelineFile } from "./pipeline-file.ts"
 
-const app: Found = {
+const app: Guess = {
   by: "",
   start: "node .",
   release: "migrate",
@@ -16,7 +16,7 @@ const app: Found = {
 const server = (name: ServiceUse["name"]): ServiceUse => ({ name, variables: [{ name: "URL", part: "url" }] })
 const sqlite = { data: ["data"], hasSqlite: true }
 
-it.each<[string, Partial<Found>, boolean]>([
+it.each<[string, Partial<Guess>, boolean]>([
   ["PostgreSQL", { services: [server("redis"), server("postgresql")] }, true],
   ["SQLite", { ...sqlite, services: [server("redis")] }, true],
   ["PostgreSQL at a fixed address", { services: [{ ...server("postgresql"), fixedIn: "code" }] }, false],

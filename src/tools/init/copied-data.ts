@@ -1,11 +1,11 @@
 import { services } from "../../preflight/throwaway/services.ts"
-import type { Found } from "./found.ts"
+import type { Guess } from "./guess.ts"
 
 /** The data that `release.copy` would protect, or the reason to leave it out. */
 export type CopiedData = { readonly what: string } | { readonly notCopiedBecause: string }
 
 /** With `release.copy`, a migration that cannot be copied waits for an acceptance, so it needs evidence that it can. */
-export function copiedData({ services: uses = [], data = [], hasSqlite }: Found): CopiedData {
+export function copiedData({ services: uses = [], data = [], hasSqlite }: Guess): CopiedData {
   const server = uses.find(({ name }) => name !== "redis")
   if (server && server.name !== "postgresql")
     return { notCopiedBecause: `${services[server.name].title} cannot be copied` }

@@ -7,8 +7,8 @@ import { exit, Stop } from "../../lib/exit.ts"
 import { buildRootOf } from "./build-root.ts"
 import { copiedData } from "./copied-data.ts"
 import { guessesFor, withoutGuess } from "./detect.ts"
-import type { Found } from "./found.ts"
 import { freePair } from "./free-addresses.ts"
+import type { Guess } from "./guess.ts"
 import { packageProblem } from "./package-json.ts"
 import { pipelineFile } from "./pipeline-file.ts"
 import { type Project, projectIn } from "./project.ts"
@@ -54,7 +54,7 @@ export async function describeProject(
     ports: await freePair(app),
   } as const
   const hasBrowser = "executable" in findBrowser()
-  const fileOf = (found: Found): string => {
+  const fileOf = (found: Guess): string => {
     const copied = copiedData(found)
     const browser = found.isFrontend && hasBrowser && !found.explore
     return pipelineFile({
@@ -64,11 +64,11 @@ export async function describeProject(
       ...("what" in copied ? { copiesData: true } : copied),
     })
   }
-  const policyOf = (found: Found): Policy | string => {
+  const policyOf = (found: Guess): Policy | string => {
     const read = readPolicy(fileOf(found), { file: "immunity.yaml" })
     return "problems" in read ? (read.problems[0]?.message ?? "") : read.policy
   }
-  const withBuild = (found: Found): Found => ({
+  const withBuild = (found: Guess): Guess => ({
     ...found,
     build: (options.build ?? found.build) || undefined,
   })
@@ -99,7 +99,7 @@ async function guessesOf(
   project: Project,
   start: string | undefined,
   folder: string | undefined,
-): Promise<readonly Found[]> {
+): Promise<readonly Guess[]> {
   const guesses = guessesFor(project, start, folder)
   if (guesses.length > 0 || !process.stdin.isTTY || !process.stdout.isTTY) return guesses
   const usual = "node server.js"

@@ -1,7 +1,7 @@
 import { isWithin } from "../../lib/file-trees.ts"
 import { withDjango } from "./django-project.ts"
 import { withUploadFolders } from "./folders.ts"
-import { type Found, isImage, isStatic, missingStart, type ProcessType, union } from "./found.ts"
+import { type Guess, isImage, isStatic, missingStart, type ProcessType, union } from "./guess.ts"
 import { listening } from "./listening.ts"
 import { nodeProject, startScriptOf } from "./node-project.ts"
 import { delegates } from "./node-scripts.ts"
@@ -21,13 +21,13 @@ import { withConfiguration } from "./variables/configuration.ts"
  * The ways in which a project may be built and started, the most likely first. `start`: a command that the
  * user specified, which is kept. `folder`: the application's, in a workspace.
  */
-export function guessesFor(project: Project, start?: string, folder?: string): readonly Found[] {
+export function guessesFor(project: Project, start?: string, folder?: string): readonly Guess[] {
   const guesses =
     folder === undefined ? guessesAnywhere(project, start) : guessesBelow(project, folder, start)
   return guesses.map((found) => withConfiguration(project, withSubprojects(project, found)))
 }
 
-function guessesBelow(project: Project, folder: string, start?: string): readonly Found[] {
+function guessesBelow(project: Project, folder: string, start?: string): readonly Guess[] {
   return guessesAtTop(below(project, folder), start).map((found) =>
     isImage(found)
       ? { ...found, start: { dockerfile: `${folder}/Dockerfile` } }
@@ -36,7 +36,7 @@ function guessesBelow(project: Project, folder: string, start?: string): readonl
 }
 
 /** A repository may keep its server in a folder such as `backend`, with a root that only holds shared tools. */
-function guessesAnywhere(project: Project, start: string | undefined): readonly Found[] {
+function guessesAnywhere(project: Project, start: string | undefined): readonly Guess[] {
   const folders = start === undefined ? subprojectsOf(project) : []
   const own = guessesAtTop(withoutPythonIn(folders, project), start)
   const first = own.find((found) => !isImage(found))
@@ -47,7 +47,7 @@ function guessesAnywhere(project: Project, start: string | undefined): readonly 
     .map((folder) => guessesBelow(project, folder).filter((found) => !isImage(found)))
     .filter(([best]) => best && (!best.isConjecture || serverName.test(best.folder ?? "")))
     .toSorted((a, b) => Number(a.some(isStatic)) - Number(b.some(isStatic)))
-  const withOthersNamed = (found: Found): Found => {
+  const withOthersNamed = (found: Guess): Guess => {
     const included = [found.folder, ...(withSubprojects(project, found).packages ?? [])]
     const separate = applications.flatMap(([best]) => (included.includes(best?.folder) ? [] : [best?.folder]))
     const notes = separate.map(
@@ -76,7 +76,7 @@ function startsOtherPackages(project: Project): boolean {
   return delegates(command) || delegates(script ?? "")
 }
 
-function guessesAtTop(project: Project, start?: string): readonly Found[] {
+function guessesAtTop(project: Project, start?: string): readonly Guess[] {
   const { web } = parseProcfile(project.read("Procfile"))
   const named = detect(project, start, web)
   if (start !== undefined) return named ? [named] : []
@@ -93,7 +93,7 @@ function guessesAtTop(project: Project, start?: string): readonly Found[] {
 }
 
 /** The file of a project whose start command is unknown. Only one without code may still become a Node server. */
-export function withoutGuess(project: Project): Found {
+export function withoutGuess(project: Project): Guess {
   const isEmpty = project.files.every((file) => /^(\.|README|LICENSE|package(-lock)?\.json$)/i.test(file))
   const start = isEmpty ? "node server.js" : missingStart
   const note = isEmpty
@@ -102,7 +102,7 @@ export function withoutGuess(project: Project): Found {
   return withProcfile(project, { by: "", start, env: {}, build: undefined, health: undefined, notes: [note] })
 }
 
-const fromImage: Found = {
+const fromImage: Guess = {
   by: "Dockerfile",
   start: { dockerfile: "Dockerfile" },
   env: {},
@@ -111,7 +111,7 @@ const fromImage: Found = {
   notes: [],
 }
 
-function detect(project: Project, start: string | undefined, web: string | undefined): Found | undefined {
+function detect(project: Project, start: string | undefined, web: string | undefined): Guess | undefined {
   const server = detectStart(project, start, web)
   const { web: listed, processes } = parseProcfile(project.read("Procfile"))
   const [worker] = listed === undefined ? processes : []
@@ -120,14 +120,14 @@ function detect(project: Project, start: string | undefined, web: string | undef
   return withProcfile(project, typeof found.start === "string" ? withUploadFolders(found, project) : found)
 }
 
-const asConjecture = (found: Found | undefined): Found | undefined =>
+const asConjecture = (found: Guess | undefined): Guess | undefined =>
   found && {
     ...found,
     isConjecture: true,
     doubts: [`no file names the start command; "${found.start}" is a guess`],
   }
 
-function withProcfile(project: Project, found: Found): Found {
+function withProcfile(project: Project, found: Guess): Guess {
   const { release, processes, notes } = parseProcfile(project.read("Procfile"))
   const { adapt = (command: string): string => command } = found
   return {
@@ -141,7 +141,7 @@ function withProcfile(project: Project, found: Found): Found {
   }
 }
 
-function detectStart(project: Project, start: string | undefined, web?: string): Found | undefined {
+function detectStart(project: Project, start: string | undefined, web?: string): Guess | undefined {
   const declared = start ?? web
   const node = nodeProject(project, declared)
   const found =
@@ -166,7 +166,7 @@ const isServerCode = (path: string): boolean =>
   /^(artisan|wp-login\.php|config\/application\.rb|pom\.xml|build\.gradle(\.kts)?)$/.test(path)
 
 /** Without a web process, the first process type becomes `start`. */
-function asWorker(project: Project, { name, start, isSingleton }: ProcessType): Found | undefined {
+function asWorker(project: Project, { name, start, isSingleton }: ProcessType): Guess | undefined {
   const found = detectStart(project, start)
   const notes = [`the Procfile has no web process, so start runs ${name} and nothing receives traffic`]
   return (
@@ -181,7 +181,7 @@ function asWorker(project: Project, { name, start, isSingleton }: ProcessType): 
 }
 
 /** A project with server code is never taken for a site, since that would publish the code. */
-const plainSite = ({ files }: Project): Found | undefined =>
+const plainSite = ({ files }: Project): Guess | undefined =>
   files.includes("index.html") &&
   !files.some((path) => /^(package\.json|server\.\w+)$|\.(php|py|rb|go)$/.test(path))
     ? {

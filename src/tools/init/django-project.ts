@@ -1,6 +1,6 @@
 import { posix } from "node:path"
 import { databaseFolder, withLinkedFile } from "./folders.ts"
-import type { Found } from "./found.ts"
+import type { Guess } from "./guess.ts"
 import type { Project } from "./project.ts"
 
 export const settingsFile = /(^|\/)(\w+_)?settings([/_]\w+)?\.py$/
@@ -10,7 +10,7 @@ export const findManagePy = ({ files }: Project): string | undefined =>
   files.find((path) => path === "manage.py") ?? files.find((path) => /^\w[\w-]*\/manage\.py$/.test(path))
 
 /** Adds migrations, static files and persistent folders, as far as the settings state them literally. */
-export function withDjango(project: Project, found: Found): Found {
+export function withDjango(project: Project, found: Guess): Guess {
   const manage = findManagePy(project)
   const settings = codeOf(project, settingsFile)
   if (manage === undefined || found.env.PYTHONPATH === undefined || !settings.includes("INSTALLED_APPS"))
@@ -35,7 +35,7 @@ export function withDjango(project: Project, found: Found): Found {
       ? `PYTHONPATH=${found.env.PYTHONPATH} python3 ${manage} compress`
       : [],
   ].flat()
-  const withFolders: Found = {
+  const withFolders: Guess = {
     ...found,
     build: steps.length > 0 ? steps.join(" && ") : undefined,
     env: { ...found.env, ...module },

@@ -1,7 +1,7 @@
 // Django has no variables for its settings, so the build writes a module that imports the project's and changes them.
 
 import { codeOf, findManagePy, settingsFile } from "./django-project.ts"
-import { type Found, union } from "./found.ts"
+import { type Guess, union } from "./guess.ts"
 import { below, type Project } from "./project.ts"
 import { pipInstall, pythonPackages } from "./python-packages.ts"
 import { inSubshell } from "./subfolders.ts"
@@ -9,16 +9,16 @@ import { inSubshell } from "./subfolders.ts"
 const generated = "immunity_settings"
 const generatedFile = `${pythonPackages}/${generated}.py`
 
-const ownPart = (project: Project, { folder }: Found): Project =>
+const ownPart = (project: Project, { folder }: Guess): Project =>
   folder === undefined ? project : below(project, folder)
 
 /** Undefined if it is no Django project, or already has these lines. `steps` run after they are written. */
 function withSettings(
-  found: Found,
+  found: Guess,
   project: Project,
   lines: readonly string[],
   steps: readonly string[] = [],
-): Found | undefined {
+): Guess | undefined {
   const declared = /SETTINGS_MODULE["'],\s*["']([\w.]+)/.exec(
     project.read(findManagePy(project) ?? "") ?? "",
   )?.[1]
@@ -41,7 +41,7 @@ function withSettings(
 }
 
 /** Serves static files with WhiteNoise, in a project that leaves them to a web server. */
-export function withWhiteNoise(found: Found, project: Project): Found | undefined {
+export function withWhiteNoise(found: Guess, project: Project): Guess | undefined {
   const own = ownPart(project, found)
   const collect = `DJANGO_SETTINGS_MODULE=${generated} PYTHONPATH=${found.env.PYTHONPATH} python3 ${findManagePy(own)} collectstatic --noinput`
   const lines = [
@@ -55,7 +55,7 @@ export function withWhiteNoise(found: Found, project: Project): Found | undefine
  * Turns off a literal `DEBUG = True`, and replaces the secret key and the host names that come with it. Undefined if
  * uploads are served only in debug mode, since they would disappear.
  */
-export function withoutDjangoDebug(found: Found, project: Project): Found | undefined {
+export function withoutDjangoDebug(found: Guess, project: Project): Guess | undefined {
   const own = ownPart(project, found)
   if (/\bstatic\(\s*settings\.MEDIA_URL/.test(codeOf(own, /(^|\/)urls\.py$/))) return undefined
   const settings = codeOf(own, settingsFile)

@@ -2,7 +2,7 @@ import { posix } from "node:path"
 import type { FolderKind } from "../../agent/diagnosis/folder-kinds.ts"
 import { shellQuoted } from "../../core/model/shell.ts"
 import { isWithin } from "../../lib/file-trees.ts"
-import type { Found } from "./found.ts"
+import type { Guess } from "./guess.ts"
 import type { Project } from "./project.ts"
 
 export const databaseFolder = "sqlite-data"
@@ -12,7 +12,7 @@ export const isPlaceholder = (path: string): boolean =>
   /(^|\/)(\.(git)?keep|\.gitignore|\.htaccess|README(\.\w+)?)$/i.test(path)
 
 /** Adds a folder. Where the two kinds would overlap, the outer folder becomes data, so that nothing is lost. */
-export function withFolder(found: Found, kind: FolderKind, folder: string): Found {
+export function withFolder(found: Guess, kind: FolderKind, folder: string): Guess {
   const add = (key: FolderKind): readonly string[] => [
     ...(found[key] ?? []),
     ...(key === kind ? [folder] : []),
@@ -30,12 +30,12 @@ const outermost = (folders: readonly string[]): readonly string[] =>
  * journal and WAL files are created in that folder too.
  */
 export function withLinkedFile(
-  found: Found,
+  found: Guess,
   kind: FolderKind,
   folder: string,
   file: string,
   exists = false,
-): Found {
+): Guess {
   if (found.afterBuild?.some((step) => step.endsWith(` ${word(file)}`))) return found
   const parent = posix.dirname(file)
   const name = found.afterBuild?.some((step) => step.includes(`${folder}/${posix.basename(file)} `))
@@ -56,7 +56,7 @@ const word = (path: string): string => (/^[\w.][\w./-]*$/.test(path) ? path : sh
 const uploads = /^([\w-]+\/){0,2}(uploads?|media|attachments|storage|data)$/
 
 /** No trial run uploads a file, but projects ignore or reserve the folder for them. */
-export function withUploadFolders(found: Found, project: Project): Found {
+export function withUploadFolders(found: Guess, project: Project): Guess {
   const ignored = (project.read(".gitignore") ?? "")
     .split(/\r?\n/)
     .map((line) => line.trim().replace(/^\/|\/\*{0,2}$/g, ""))

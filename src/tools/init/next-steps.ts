@@ -1,11 +1,11 @@
 import { execFileSync } from "node:child_process"
 import { basename } from "node:path"
 import { databaseFolder } from "./folders.ts"
-import { type Found, variablesToSet } from "./found.ts"
+import { type Guess, variablesToSet } from "./guess.ts"
 import type { Project } from "./project.ts"
 
 /** Committing the file starts the first release, so any configuration has to be in place before that. */
-export function nextSteps(project: Project, app: string, found: Found): string {
+export function nextSteps(project: Project, app: string, found: Guess): string {
   const { release, processes = [], buildConfig = [], services = [], data = [], worker } = found
   const hasSandbox =
     !worker && found.singleton?.scope !== "server" && !services.some(({ fixedIn }) => fixedIn)

@@ -1,4 +1,4 @@
-import type { Found } from "./found.ts"
+import type { Guess } from "./guess.ts"
 import { buildScriptOf, dependenciesOf, type Package } from "./package-json.ts"
 import { lockFileNotes, packageManagerOf } from "./package-manager.ts"
 import type { Project } from "./project.ts"
@@ -11,7 +11,7 @@ export type BuildNeeds = {
 }
 
 /** Packages' tools build for production, but development dependencies are still installed. */
-export const productionBuild = (manager: string): Found["env"] => ({
+export const productionBuild = (manager: string): Guess["env"] => ({
   NODE_ENV: "production",
   // The scripts of any project may call npm.
   NPM_CONFIG_INCLUDE: "dev",
@@ -23,7 +23,7 @@ export function nodeBuildOf(
   project: Project,
   manifest: Package,
   { needsAllPackages, isBuilt = false }: BuildNeeds,
-): Pick<Found, "build" | "buildEnv" | "notes"> {
+): Pick<Guess, "build" | "buildEnv" | "notes"> {
   const { scripts = {}, dependencies = {} } = manifest
   const script = isBuilt ? undefined : buildScriptOf(manifest)
   // Prisma's own hook generates a client from the commit's schema.

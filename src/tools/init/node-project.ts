@@ -1,6 +1,6 @@
 import { posix } from "node:path"
 import { shellPath } from "../../core/model/shell.ts"
-import type { Found } from "./found.ts"
+import type { Guess } from "./guess.ts"
 import { listening } from "./listening.ts"
 import { nodeBuildOf } from "./node-build.ts"
 import { compound, forProduction, migrationScripts, type Steps, stepsOf, textOf } from "./node-scripts.ts"
@@ -32,7 +32,7 @@ const migrationTools: readonly (readonly [dependency: string, file: RegExp, comm
 ]
 
 /** `given`: a command from a Procfile or the user, which takes precedence over the package's. */
-export function nodeProject(project: Project, given?: string): Found | undefined {
+export function nodeProject(project: Project, given?: string): Guess | undefined {
   const manifest = readPackage(project)
   if (!manifest) return undefined
   const steps = startOf(project, manifest, given)
@@ -79,7 +79,7 @@ export function nodeProject(project: Project, given?: string): Found | undefined
 }
 
 /** How to install a project's packages and run its `build` script. */
-export function nodeBuild(project: Project): Partial<Found> | undefined {
+export function nodeBuild(project: Project): Partial<Guess> | undefined {
   const manifest = readPackage(project)
   if (!manifest) return undefined
   return {
@@ -89,7 +89,7 @@ export function nodeBuild(project: Project): Partial<Found> | undefined {
 }
 
 /** The build, the mode and the migrations of a project whose framework decides how it starts. */
-export function nodeFramework(project: Project): Partial<Found> {
+export function nodeFramework(project: Project): Partial<Guess> {
   const manifest = readPackage(project) ?? {}
   const script = startScripts.find((name) => manifest.scripts?.[name] !== undefined)
   const migrations = migrationsOf(project, manifest, stepsOf(script ?? "", manifest.scripts ?? {}).release)
@@ -99,7 +99,7 @@ export function nodeFramework(project: Project): Partial<Found> {
 const packageParts = (
   project: Project,
   manifest: Package,
-): Pick<Found, "buildConfig" | "adapt" | "isFrontend"> => ({
+): Pick<Guess, "buildConfig" | "adapt" | "isFrontend"> => ({
   buildConfig: buildScriptOf(manifest) ? publicVariables(project) : [],
   adapt: (command) => withInstalledPrograms(viaNpm(command, manifest)),
   isFrontend: frontendPackages.some((name) => name in dependenciesOf(manifest)),
@@ -110,7 +110,7 @@ function migrationsOf(
   project: Project,
   manifest: Package,
   ofStart: readonly string[] = [],
-): Pick<Found, "release" | "otherReleases"> {
+): Pick<Guess, "release" | "otherReleases"> {
   const scripts = manifest.scripts ?? {}
   const tools = migrationTools.flatMap(([name, pattern, command]) => {
     const file =

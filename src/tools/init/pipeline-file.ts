@@ -1,6 +1,6 @@
 import { parse } from "yaml"
 import { shellPath } from "../../core/model/shell.ts"
-import { type Found, isImage, isStatic, type ProcessType } from "./found.ts"
+import { type Guess, isImage, isStatic, type ProcessType } from "./guess.ts"
 import { isHealthRoute } from "./routes.ts"
 
 /** The keys that do not depend on how the project runs. */
@@ -16,7 +16,7 @@ export type Settings = {
   readonly ports: readonly [number, number]
 }
 
-export type Described = Omit<Found, "by" | "notes"> & Settings
+export type Described = Omit<Guess, "by" | "notes"> & Settings
 
 type Lines = readonly (string | false | undefined)[]
 
@@ -69,7 +69,7 @@ export function pipelineFile(described: Described): string {
   return `${lines.filter(Boolean).join("\n")}\n`
 }
 
-function withExports({ exports = {}, folder }: Pick<Found, "exports" | "folder">, own: string): string {
+function withExports({ exports = {}, folder }: Pick<Guess, "exports" | "folder">, own: string): string {
   const command = folder === undefined ? own : `cd ${shellPath(folder)} && ${own}`
   const assignments = Object.entries(exports).map(([variable, code]) => `${variable}=${code}`)
   return assignments.length === 0 ? command : `export ${assignments.join(" ")}; ${command}`
@@ -150,7 +150,7 @@ const name = (text: string): string => (isPlain(text) ? text : quoted(text))
 const isPlain = (name: string): boolean => /^[a-z][a-z0-9-]*$/.test(name) && parse(name) === name
 
 const quoted = (text: string): string => JSON.stringify(text)
-const entries = (env: Found["env"]): string =>
+const entries = (env: Guess["env"]): string =>
   Object.entries(env)
     .map(([name, value]) => `${name}: ${quoted(value)}`)
     .join(", ")

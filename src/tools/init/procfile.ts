@@ -1,4 +1,4 @@
-import type { ProcessType } from "./found.ts"
+import type { ProcessType } from "./guess.ts"
 
 export type Procfile = {
   readonly web: string | undefined

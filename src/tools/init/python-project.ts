@@ -1,7 +1,7 @@
 import { posix } from "node:path"
 import { shellQuoted } from "../../core/model/shell.ts"
 import { findManagePy } from "./django-project.ts"
-import type { Found } from "./found.ts"
+import type { Guess } from "./guess.ts"
 import { hostVariable as address, listening } from "./listening.ts"
 import { nodeBuild } from "./node-project.ts"
 import type { Project } from "./project.ts"
@@ -10,7 +10,7 @@ import { healthPath } from "./routes.ts"
 import { sourceOf } from "./source.ts"
 
 /** `given`: a command from a Procfile or a stack; without one, only a project with a WSGI module is recognized. */
-export function pythonProject(project: Project, given?: string): Found | undefined {
+export function pythonProject(project: Project, given?: string): Guess | undefined {
   const declared = pythonInstall(project)
   const isDeclared = declared !== undefined
   const isDjango = findManagePy(project) !== undefined

@@ -1,5 +1,5 @@
 import { isRepeatable } from "../../core/responses/repeatable.ts"
-import { union } from "./found.ts"
+import { union } from "./guess.ts"
 
 const healthRoute =
   /["'`\s](\/(?:[\w-]+\/)*(?:healthz?|health[-_]?check|livez|readyz|alive|heartbeat|ping))\/?["'`]/g

@@ -1,4 +1,4 @@
-import type { Found } from "./found.ts"
+import type { Guess } from "./guess.ts"
 import { listening } from "./listening.ts"
 import { nodeBuild, nodeFramework } from "./node-project.ts"
 import type { Project } from "./project.ts"
@@ -8,7 +8,7 @@ import { isTest, sourceOf } from "./source.ts"
 import type { Marker, Stack } from "./stacks.ts"
 
 /** Applies the first stack that the project matches. `given`: a command that takes precedence over the stack's. */
-export function stackProject(stacks: readonly Stack[], project: Project, given?: string): Found | undefined {
+export function stackProject(stacks: readonly Stack[], project: Project, given?: string): Guess | undefined {
   for (const stack of stacks) {
     const marker = markerOf(stack, project)
     if (marker) return apply(stack, marker, project, given)
@@ -30,7 +30,7 @@ function markerOf({ file: path, text, beside, prefers }: Stack, project: Project
   return undefined
 }
 
-function apply(stack: Stack, marker: Marker, project: Project, given: string | undefined): Found {
+function apply(stack: Stack, marker: Marker, project: Project, given: string | undefined): Guess {
   const {
     name,
     file,
@@ -53,11 +53,11 @@ function apply(stack: Stack, marker: Marker, project: Project, given: string | u
     node: () => nodeFramework(project),
     assets: () => nodeBuild(project),
   }
-  const installed: Partial<Found> = (packages && installers[packages]()) ?? {}
+  const installed: Partial<Guess> = (packages && installers[packages]()) ?? {}
   const steps = [installed.build ?? [], build ? command(build) : []]
   const readsOwnPort = given !== undefined || /^\.\/\S+$/.test(own)
   const listener = readsOwnPort ? listening(installed.adapt?.(own) ?? own, source) : undefined
-  const found: Found = {
+  const found: Guess = {
     health: healthPath(source),
     ...installed,
     ...keys,

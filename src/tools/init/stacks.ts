@@ -1,5 +1,5 @@
 import { posix } from "node:path"
-import type { Found } from "./found.ts"
+import type { Guess } from "./guess.ts"
 import { hostVariable as host } from "./listening.ts"
 import { readPackage } from "./package-json.ts"
 import type { Project } from "./project.ts"
@@ -13,7 +13,7 @@ type Command = string | ((marker: Marker, given?: string) => string)
 /** A first guess for a framework or a language. The trial run corrects what it gets wrong. */
 export type Stack = Partial<
   Pick<
-    Found,
+    Guess,
     | "afterBuild"
     | "readsForwardedFor"
     | "buildEnv"
@@ -36,7 +36,7 @@ export type Stack = Partial<
   readonly prefers?: RegExp
   /** Installs the project's packages, and runs its `build` script. That comes before `build`, except for `assets`. */
   readonly packages?: "node" | "python" | "assets"
-  readonly adjust?: (found: Found, project: Project) => Found
+  readonly adjust?: (found: Guess, project: Project) => Guess
   readonly build?: Command
   readonly start: Command
   /** Shown unless the project's code matches `unless`. */
@@ -101,13 +101,13 @@ const jvm: Pick<Stack, "file" | "build" | "start" | "exports"> = {
 }
 
 /** Many projects use Composer only for their development tools. */
-const withComposerIfNeeded = (found: Found, project: Project): Found =>
+const withComposerIfNeeded = (found: Guess, project: Project): Guess =>
   /"autoload"|"require"\s*:\s*\{[^{}]*"[\w.-]+\/[\w.-]+"\s*:/.test(project.read("composer.json") ?? "")
     ? found
     : { ...found, build: undefined }
 
 /** With TypeScript files outside of src, the compiler keeps the folder's name. The trial finds other places. */
-function withNestOutput(found: Found, project: Project): Found {
+function withNestOutput(found: Guess, project: Project): Guess {
   const { scripts = {} } = readPackage(project) ?? {}
   const declared = /\bnode (?:\.\/)?(dist\/[\w./-]+)$/.exec(scripts["start:prod"] ?? "")?.[1]
   return {
@@ -121,7 +121,7 @@ function withNestOutput(found: Found, project: Project): Found {
 }
 
 /** Without a worker, jobs such as sending mail are stored but never run. A Procfile's process types replace this. */
-function withRailsJobs(found: Found, project: Project): Found {
+function withRailsJobs(found: Guess, project: Project): Guess {
   const gems = project.read("Gemfile") ?? ""
   if (
     /^\s*gem ["']solid_queue/m.test(gems) &&
@@ -135,7 +135,7 @@ function withRailsJobs(found: Found, project: Project): Found {
   return { ...found, processes: processes.slice(0, 1) }
 }
 
-function railsDatabase(project: Project): Pick<Found, "hasSqlite"> {
+function railsDatabase(project: Project): Pick<Guess, "hasSqlite"> {
   const [, production = ""] = (project.read("config/database.yml") ?? "").split(/^production:/m)
   return /^\s*database:\s*["']?storage\/.*\.sqlite3?\b/m.test(production) ? { hasSqlite: true } : {}
 }

@@ -1,7 +1,7 @@
 import { posix } from "node:path"
 import { shellPath } from "../../core/model/shell.ts"
 import { isWithin } from "../../lib/file-trees.ts"
-import { type Found, isImage, isStatic, union } from "./found.ts"
+import { type Guess, isImage, isStatic, union } from "./guess.ts"
 import { exportInstalledPrograms, nodeBuild, nodeProject } from "./node-project.ts"
 import { buildScriptOf, readPackage } from "./package-json.ts"
 import { below, type Project } from "./project.ts"
@@ -29,10 +29,10 @@ export const inSubshell = (folder: string | undefined, command: string | undefin
     : [folder === undefined ? command : `(cd ${shellPath(folder)} && { ${command}; })`]
 
 /** Turns a guess for a subfolder into one for the project that contains it. */
-export function inFolder(project: Project, folder: string, found: Found): Found {
+export function inFolder(project: Project, folder: string, found: Guess): Guess {
   const within = (path: string): string => posix.join(folder, path)
   const { start, data, writable, afterBuild = [] } = found
-  const moved: Found = {
+  const moved: Guess = {
     ...found,
     by: found.by.includes(".") ? within(found.by) : `${found.by} in ${folder}`,
     folder,
@@ -67,7 +67,7 @@ export function inFolder(project: Project, folder: string, found: Found): Found 
 }
 
 /** The subfolders whose build the server publishes: it names their output, or they write into another folder. */
-function servedFrontends(project: Project, found: Found): readonly string[] {
+function servedFrontends(project: Project, found: Guess): readonly string[] {
   if (typeof found.start !== "string") return []
   const frontends = subprojectsOf(project).filter(
     (folder) => folder !== found.folder && buildScriptOf(readPackage(project, `${folder}/package.json`)),
@@ -101,8 +101,8 @@ const publishedFolder =
 /** A front end whose build belongs into a folder that the server publishes, but that nothing else fills. */
 function copiedFrontend(
   project: Project,
-  found: Found,
-): { folder: string; part: Found; step: string } | undefined {
+  found: Guess,
+): { folder: string; part: Guess; step: string } | undefined {
   const others = subprojectsOf(project).filter((folder) => folder !== found.folder)
   const base = found.folder ?? "."
   const files = project.files.filter(
@@ -122,7 +122,7 @@ function copiedFrontend(
 }
 
 /** Installs and builds the other folders that an application needs, unless the root's scripts do that. */
-export function withSubprojects(project: Project, found: Found): Found {
+export function withSubprojects(project: Project, found: Guess): Guess {
   if (isImage(found) || found.packages) return found
   const root = readPackage(project)
   const served = servedFrontends(project, found)
@@ -132,7 +132,7 @@ export function withSubprojects(project: Project, found: Found): Found {
   const rootScripts = isRootBuilt ? hooks.map((name) => expanded(name, root?.scripts ?? {})).join("\n") : ""
   const commands = `${typeof found.start === "string" ? found.start : ""}\n${rootScripts}`
   const [before, after]: [string[], string[]] = [[], []]
-  const parts: Partial<Found>[] = []
+  const parts: Partial<Guess>[] = []
   for (const folder of subprojectsOf(project).filter((one) => one !== found.folder)) {
     const part = nodeBuild(below(project, folder))
     const mention = new RegExp(`(?<![\\w-])${RegExp.escape(folder)}(?![\\w.:-])`)

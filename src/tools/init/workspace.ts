@@ -1,7 +1,7 @@
 import { dirname } from "node:path"
 import { shellPath, shellQuoted } from "../../core/model/shell.ts"
 import { membersOf } from "../../providers/source/unused-folders.ts"
-import type { Found } from "./found.ts"
+import type { Guess } from "./guess.ts"
 import { productionBuild } from "./node-build.ts"
 import { dependenciesOf, readPackage } from "./package-json.ts"
 import { lockFileNotes, packageManagerOf } from "./package-manager.ts"
@@ -31,7 +31,7 @@ function withDependencies(project: Project, folders: readonly string[]): readonl
 export function workspaceBuild(
   project: Project,
   folders: readonly string[],
-): Pick<Found, "build" | "buildEnv" | "packages" | "notes"> {
+): Pick<Guess, "build" | "buildEnv" | "packages" | "notes"> {
   const packageManager = packageManagerOf(project, readPackage(project)?.packageManager)
   const { manager, install } = packageManager
   const packages = withDependencies(project, folders)

@@ -14,13 +14,17 @@ import { workboxShop } from "./workbox.ts"
 
 export const shops: readonly Shop[] = [workboxShop, cachedShop, signInShop]
 
-type Stage = { readonly cluster: Cluster; readonly browser: Browser }
+type ShopContext = { readonly cluster: Cluster; readonly browser: Browser }
 
 /** Visits to each release while the traffic is split. */
 const visitsPerRelease = 5
 
 /** Takes a shop through a good release, a rollback and a security fix. Each canary waits for its visitors. */
-export async function shopScenario(shop: Shop, { cluster, browser }: Stage, settings: string): Promise<void> {
+export async function shopScenario(
+  shop: Shop,
+  { cluster, browser }: ShopContext,
+  settings: string,
+): Promise<void> {
   const { name } = shop
   const project = new Project(name, cluster)
   const [port = 0] = await freePorts(1)

@@ -12,13 +12,13 @@ export function Pipeline(props: PageProps<"app">): VNode | null {
   return (
     <ol class={`pipeline ${pipeline.length > maxBoxes ? "list" : "boxes"}`} aria-label={`Pipeline of ${app}`}>
       {pipeline.map((stage) => (
-        <Stage {...props} stage={stage} />
+        <PipelineRegion {...props} stage={stage} />
       ))}
     </ol>
   )
 }
 
-function Stage({ app, urls, now, stage }: PageProps<"app"> & { readonly stage: StageView }): VNode {
+function PipelineRegion({ app, urls, now, stage }: PageProps<"app"> & { readonly stage: StageView }): VNode {
   const { serving, rollout } = stage
   const url = urls.get(stage.region)
   const region = app.regions.find(({ name }) => name === stage.region)

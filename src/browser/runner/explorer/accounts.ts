@@ -1,7 +1,7 @@
-import type { Control, Observation } from "../../../core/exploration/run.ts"
+import type { Control, StepResult } from "../../../core/exploration/run.ts"
 import type { Route } from "./frontier.ts"
 import type { Journey } from "./journey.ts"
-import { type Form, type Found, isText, passwordsIn, type View, wordsOf } from "./view.ts"
+import { type Form, isText, type Located, passwordsIn, type View, wordsOf } from "./view.ts"
 import { hints } from "./vocabulary.ts"
 import type { Walker } from "./walker.ts"
 
@@ -56,7 +56,7 @@ export class Accounts {
   /** Follows the links and buttons that sound like the way in. Sign-up is often offered only beside the sign-in. */
   async #search(walker: Walker, purpose: Purpose): Promise<void> {
     const tried = new Set<string>()
-    const links = new Map<string, readonly [Found, number]>()
+    const links = new Map<string, readonly [Located, number]>()
     for (let steps = 0; walker.view; steps++) {
       const { view } = walker
       this.#notice(walker, view)
@@ -106,7 +106,7 @@ export class Accounts {
 }
 
 /** Whether the request that a submission sent was answered with an error. */
-export const hasFailed = ({ requests }: Observation): boolean =>
+export const hasFailed = ({ requests }: StepResult): boolean =>
   requests.some(({ endpoint, status }) => !endpoint.startsWith("GET ") && (status === 0 || status >= 400))
 
 function purposesOf(form: Form, view: View): readonly Purpose[] {

@@ -1,6 +1,6 @@
 import type { Action, Control } from "../../../core/exploration/run.ts"
 import { hasMarker } from "./values.ts"
-import { controlsIn, type Form, type Found, isText, passwordsIn, type View, wordsOf } from "./view.ts"
+import { controlsIn, type Form, isText, type Located, passwordsIn, type View, wordsOf } from "./view.ts"
 import { hints } from "./vocabulary.ts"
 
 /** The way to a state of a page: an address, and the buttons to press there. */
@@ -85,7 +85,7 @@ export class Frontier {
 }
 
 /** A form for an existing entry, and a link between two pages of one kind, each count as another control. */
-function keyOf(found: Found, view: View): string {
+function keyOf(found: Located, view: View): string {
   const { kind, key, address } = found.control
   if (kind === "form") return `${key} ${isEditing(found as Form)}`
   return kind === "link" && address === view.page && found.url !== view.url && view.page.includes(":id")
@@ -96,7 +96,7 @@ function keyOf(found: Found, view: View): string {
 const isEditing = ({ fields }: Form): boolean =>
   fields.some((field) => isText(field) && hasMarker(field.value))
 
-function worthOf(found: Found, view: View): number {
+function worthOf(found: Located, view: View): number {
   const { control, isVisible } = found
   if (control.kind === "form") return worthOfForm(found as Form)
   const words = wordsOf(control)

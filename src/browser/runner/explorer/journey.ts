@@ -4,10 +4,10 @@ import type {
   Action,
   Control,
   FieldValue,
-  Observation,
   Plan,
   Run,
   Step,
+  StepResult,
   Submission,
   Visitor,
 } from "../../../core/exploration/run.ts"
@@ -18,12 +18,12 @@ import { pathOf, shapeOf } from "./site.ts"
 import { Tab } from "./tab.ts"
 import type { Network } from "./traffic.ts"
 import { entriesFor } from "./values.ts"
-import { controlsIn, type Field, type Form, type Found, type View, wordsOf } from "./view.ts"
+import { controlsIn, type Field, type Form, type Located, type View, wordsOf } from "./view.ts"
 import { hints } from "./vocabulary.ts"
 
 /** The way in which an action was carried out. */
-type Done = Partial<Pick<Observation, "entered" | "needsOtherInput" | "data">> & {
-  readonly outcome: Observation["outcome"]
+type Done = Partial<Pick<StepResult, "entered" | "needsOtherInput" | "data">> & {
+  readonly outcome: StepResult["outcome"]
 }
 
 /** The longest timers that are waited for: after a page load, after an input, and in a patient run. */
@@ -34,7 +34,7 @@ const redirectTimerMs = 3_000
 /** Carries out steps and observes them, for a recording and a replay alike. */
 export class Journey {
   readonly steps: Step[] = []
-  readonly observations: Observation[] = []
+  readonly observations: StepResult[] = []
   /** The page after each step that was carried out. */
   readonly views: (View | undefined)[] = []
   readonly network: Network
@@ -80,7 +80,7 @@ export class Journey {
   }
 
   /** The control on the visitor's page that a press or a submission is about. */
-  locate({ visitor, action }: Step): Match<Found> | undefined {
+  locate({ visitor, action }: Step): Match<Located> | undefined {
     const view = this.viewOf(visitor)
     if (view && action.kind === "submit")
       return matchForm(action.form, action.fields, view.forms, this.#known)
@@ -100,7 +100,7 @@ export class Journey {
     )
   }
 
-  async perform(step: Step): Promise<Observation> {
+  async perform(step: Step): Promise<StepResult> {
     const { visitor, action } = step
     const { tab, view: before } = await this.#sessionOf(visitor)
     await tab.traffic.take()
@@ -137,7 +137,7 @@ export class Journey {
   }
 
   /** Records a step that was not carried out. */
-  skip(step: Step, outcome: "missing" | "omitted"): Observation {
+  skip(step: Step, outcome: "missing" | "omitted"): StepResult {
     const { path = "", page = "" } = this.viewOf(step.visitor) ?? {}
     const flags = { isFresh: false, hasEffect: false, isSignedOut: false, needsOtherInput: false }
     const lists = {
@@ -154,7 +154,7 @@ export class Journey {
   }
 
   /** Opens an address or presses a control of the present page, without a step. Without either, it looks again. */
-  async detour(visitor: Visitor, to?: string | Found): Promise<View> {
+  async detour(visitor: Visitor, to?: string | Located): Promise<View> {
     const { tab } = await this.#sessionOf(visitor)
     if (to === undefined) await sleep(inputTimerMs)
     else await (typeof to === "string" ? tab.load(to) : tab.call("press", to.handle))
@@ -169,11 +169,11 @@ export class Journey {
   /** Whether a form or a button has appeared that the recording does not know, such as a confirmation. */
   #offersMore(before: View, after: View): boolean {
     const earlier = new Set(controlsIn(before).map(({ control }) => control.key))
-    const isNew = ({ control: { key } }: Found): boolean => !this.#known.has(key) && !earlier.has(key)
+    const isNew = ({ control: { key } }: Located): boolean => !this.#known.has(key) && !earlier.has(key)
     return this.#known.size > 0 && [...after.forms, ...after.buttons].some(isNew)
   }
 
-  #add(step: Step, view: View | undefined, observation: Observation): Observation {
+  #add(step: Step, view: View | undefined, observation: StepResult): StepResult {
     this.steps.push(step)
     this.views.push(view)
     this.observations.push(observation)
@@ -219,7 +219,7 @@ export class Journey {
 
   /** A link on the present page is clicked, because a single-page application then takes another way. */
   async #follow(tab: Tab, view: View, { step, link }: Extract<Action, { kind: "follow" }>): Promise<Done> {
-    const isMoved = ({ control }: Found): boolean => control.key === link.key
+    const isMoved = ({ control }: Located): boolean => control.key === link.key
     const match =
       matchControl(link, this.views[step]?.links ?? [], this.#known) ??
       matchControl(

@@ -1,5 +1,5 @@
 import type { Control } from "../../../core/exploration/run.ts"
-import { type Field, type Form, type Found, generalized } from "./view.ts"
+import { type Field, type Form, generalized, type Located } from "./view.ts"
 
 /** `isSame`: it is surely the same control. Otherwise it is new, and resembles the one that is gone. */
 export type Match<Element> = { readonly found: Element; readonly isSame: boolean }
@@ -23,9 +23,9 @@ const best = <Element>(all: readonly Element[], score: (one: Element) => number)
 /** A control that the previous release also had never replaces another, so Delete is not taken for Edit. */
 export function matchControl(
   wanted: Control,
-  all: readonly Found[],
+  all: readonly Located[],
   known: ReadonlySet<string>,
-): Match<Found> | undefined {
+): Match<Located> | undefined {
   const candidates = all.filter(({ control }) => control.key === wanted.key || !known.has(control.key))
   const found = best(candidates, ({ control }) => {
     const isRelated = similarity(wanted, { ...control, entry: "" }) >= 1.5

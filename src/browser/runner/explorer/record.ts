@@ -1,5 +1,5 @@
 import type { Browser } from "playwright-core"
-import type { Attempt, Observation, Recording } from "../../../core/exploration/run.ts"
+import type { Attempt, Recording, StepResult } from "../../../core/exploration/run.ts"
 import type { RecordRequest } from "../protocol.ts"
 import { Accounts, hasFailed } from "./accounts.ts"
 import type { Task } from "./frontier.ts"
@@ -177,8 +177,8 @@ class Recorder {
     const pages = [...this.#pages.values()]
       .filter(({ step }) => step < lastWrite)
       .sort((a, b) => a.depth - b.depth)
-    const isForm = ({ fields, text }: Observation): boolean => fields.length * 3 > text.length
-    for (const { step } of pages.filter(({ step }) => !isForm(observations[step] as Observation))) {
+    const isForm = ({ fields, text }: StepResult): boolean => fields.length * 3 > text.length
+    for (const { step } of pages.filter(({ step }) => !isForm(observations[step] as StepResult))) {
       if (!this.#isBefore(ends.reread)) return
       await this.#first.step({ kind: "return", step })
     }
@@ -218,11 +218,11 @@ class Recorder {
 }
 
 /** The same for all orders and filters of a list. */
-const kindOf = ({ page, title }: Pick<Observation, "page" | "title">): string =>
+const kindOf = ({ page, title }: Pick<StepResult, "page" | "title">): string =>
   `${page.split("?")[0]} ${generalized(title)}`
 
 /** Whether the form is still on the page with something that was entered. */
-const stillHolds = ({ entered, fields }: Observation): boolean =>
+const stillHolds = ({ entered, fields }: StepResult): boolean =>
   entered.some(
     ({ form, name, value, marker }) =>
       (marker !== undefined || entered.every((one) => one.marker === undefined)) &&

@@ -3,7 +3,7 @@ import type { Run, Step } from "../../../core/exploration/run.ts"
 import type { ReplayRequest } from "../protocol.ts"
 import { Journey } from "./journey.ts"
 import { matchForm } from "./match.ts"
-import { type Found, wordsOf } from "./view.ts"
+import { type Located, wordsOf } from "./view.ts"
 import { hints } from "./vocabulary.ts"
 
 const [maxSearches, maxDetours] = [8, 4]
@@ -36,7 +36,7 @@ async function findAnotherWay(journey: Journey, step: Step, known: ReadonlySet<s
   const { visitor, action } = step
   const start = journey.viewOf(visitor)
   if (!start) return
-  const isNew = ({ control }: Found): boolean =>
+  const isNew = ({ control }: Located): boolean =>
     !known.has(control.key) && !hints.destroy.test(wordsOf(control)) && !hints.signOut.test(wordsOf(control))
   for (const { control } of start.buttons.filter(isNew).slice(0, maxDetours)) {
     const view =

@@ -1,5 +1,5 @@
 import type { Page, Request } from "playwright-core"
-import type { Observation, SeenRequest } from "../../../core/exploration/run.ts"
+import type { SeenRequest, StepResult } from "../../../core/exploration/run.ts"
 import { signature } from "../problems.ts"
 import { type Site, singleLine } from "../protocol.ts"
 import { watchProblems } from "../watch-problems.ts"
@@ -13,7 +13,7 @@ export type Network = {
   readonly blockedHosts: Set<string>
 }
 
-export type Activity = Pick<Observation, "requests" | "problems" | "data" | "isFresh"> & {
+export type Activity = Pick<StepResult, "requests" | "problems" | "data" | "isFresh"> & {
   /** The page opened a dialog or a window, started a download, or sent a message. */
   readonly hasOtherEffect: boolean
 }
@@ -35,7 +35,7 @@ export class Traffic {
   readonly #network: Network
   readonly #pending = new Map<Request, number>()
   #requests: SeenRequest[] = []
-  #problems: Observation["problems"][number][] = []
+  #problems: StepResult["problems"][number][] = []
   #bodies: Promise<readonly string[]>[] = []
   #isFresh = false
   #hasOtherEffect = false
@@ -144,7 +144,7 @@ export class Traffic {
       this.#bodies.push(jsonValues(request, this.#endpointOf(request)).catch(() => []))
   }
 
-  #report(kind: Observation["problems"][number]["kind"], text: string): void {
+  #report(kind: StepResult["problems"][number]["kind"], text: string): void {
     const message = singleLine(text.replaceAll(this.#site.url, "")).slice(0, 300)
     if (this.#problems.length < maxProblems)
       this.#problems.push({ kind, message, signature: signature({ kind, message }) })

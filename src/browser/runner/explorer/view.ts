@@ -4,18 +4,18 @@ import type { Site } from "../protocol.ts"
 import { belongsTo, pathOf, shapeOf } from "./site.ts"
 
 /** An element of the page as it was last read, with the description that a step can store. */
-export type Found<Element extends PageElement = PageElement> = Element & { readonly control: Control }
-export type Field = Found<PageField>
-export type Form = Found<Omit<PageForm, "fields"> & { readonly fields: readonly Field[] }>
+export type Located<Element extends PageElement = PageElement> = Element & { readonly control: Control }
+export type Field = Located<PageField>
+export type Form = Located<Omit<PageForm, "fields"> & { readonly fields: readonly Field[] }>
 
 export type View = Omit<PageContent, "links" | "buttons" | "forms"> & {
   readonly path: string
   readonly page: string
   /** Links within the site, and the others. */
-  readonly links: readonly Found[]
+  readonly links: readonly Located[]
   readonly otherLinks: readonly PageElement[]
   /** Without the buttons that submit text. */
-  readonly buttons: readonly Found[]
+  readonly buttons: readonly Located[]
   readonly forms: readonly Form[]
 }
 
@@ -57,7 +57,7 @@ export function viewOf(site: Site, content: PageContent): View {
   }
 }
 
-export const controlsIn = ({ links, buttons, forms }: View): readonly Found[] => [
+export const controlsIn = ({ links, buttons, forms }: View): readonly Located[] => [
   ...forms,
   ...buttons,
   ...links,

@@ -2,7 +2,7 @@ import type {
   Action,
   Attempt,
   Control,
-  Observation,
+  StepResult,
   Submission,
   Visitor,
 } from "../../../core/exploration/run.ts"
@@ -31,7 +31,7 @@ export class Walker {
     return this.#journey.viewOf(this.visitor)
   }
 
-  async step(action: Action): Promise<Observation> {
+  async step(action: Action): Promise<StepResult> {
     const [step, url] = [this.#journey.steps.length, this.view?.url]
     const observation = await this.#journey.perform({ visitor: this.visitor, action })
     const { view } = this
@@ -63,7 +63,7 @@ export class Walker {
     return forms.find((form) => form.control.place === control.place) ?? forms[0]
   }
 
-  submit(form: Form, purpose: Submission["purpose"], attempt: Attempt): Promise<Observation> {
+  submit(form: Form, purpose: Submission["purpose"], attempt: Attempt): Promise<StepResult> {
     const fields = form.fields.map(({ control }) => control)
     return this.step({ kind: "submit", form: form.control, fields, purpose, attempt })
   }

@@ -4,7 +4,7 @@ import type { UsageEvidence, UsageSymptom, Verification } from "../../model/usag
 import { responseRules } from "../../responses/rules.ts"
 import { excessLogE } from "../unpaired.ts"
 import { hasSucceeded } from "./behaviour.ts"
-import { type Observation, type Observed, shownIn } from "./observations.ts"
+import { type Observed, type ObservedUse, shownIn } from "./observations.ts"
 
 /** Compares both releases at the suspected endpoints. The uses that raised the suspicion are no evidence for it. */
 export function evidenceOn(
@@ -49,7 +49,7 @@ export function evidenceOn(
 function observationsOf(
   { changes, clients }: UsageSymptom,
   observed: readonly Observed[],
-): readonly Observation[] {
+): readonly ObservedUse[] {
   const [gravest] = changes
   const tested = changes.filter(({ severity }) => severity === gravest?.severity)
   return [...Map.groupBy(tested, ({ endpoint }) => endpoint).values()]
@@ -67,10 +67,10 @@ function observationsOf(
     .sort((a, b) => a.at - b.at)
 }
 
-const isAmong = (clients: readonly number[], { client, origin }: Observation): boolean =>
+const isAmong = (clients: readonly number[], { client, origin }: ObservedUse): boolean =>
   clients.includes(client) || clients.includes(origin)
 
 /** `since`: the release's uses after the last affected one. A fault that affects few requests needs more of them. */
-const hasRecovered = ({ rate, clients }: UsageSymptom, since: readonly Observation[]): boolean =>
+const hasRecovered = ({ rate, clients }: UsageSymptom, since: readonly ObservedUse[]): boolean =>
   since.length * rate >= thresholds.usage.verified ||
   (rate === 1 && clients.every((client) => since.some((one) => isAmong([client], one))))

@@ -13,8 +13,8 @@ import { hasSucceeded, isRefused } from "./behaviour.ts"
 import { rulesOf } from "./checks.ts"
 import {
   isRefusal,
-  type Observation,
   type Observed,
+  type ObservedUse,
   observedAt,
   occasionsOf,
   pastOf,
@@ -37,7 +37,7 @@ export type UsageFinding = {
 type Group = {
   readonly parts: readonly [Observed, ...Observed[]]
   readonly before: Proportion
-  readonly observations: readonly Observation[]
+  readonly observations: readonly ObservedUse[]
 }
 
 const { evidence, usage } = thresholds
@@ -108,7 +108,7 @@ function acrossEndpoints(all: readonly Observed[]): readonly Group[] {
   )
 }
 
-const stateOf = (observations: readonly Observation[]): string =>
+const stateOf = (observations: readonly ObservedUse[]): string =>
   observations.findLast(({ shown }) => shown !== undefined)?.shown ?? ""
 
 function findingOf(group: Group, record: UsageRecord, verification: Verification): UsageFinding | undefined {
@@ -159,7 +159,7 @@ function findingOf(group: Group, record: UsageRecord, verification: Verification
 
 /** An error that no release up to `lastGood` has logged, and that followed at least two of these uses. */
 function newErrorBeside(
-  affected: readonly Observation[],
+  affected: readonly ObservedUse[],
   { errors }: UsageRecord,
   lastGood: number,
 ): string | undefined {
@@ -173,7 +173,7 @@ function newErrorBeside(
 }
 
 /** One person may have forgotten a password or lost a permission, which matters only where nobody else comes. */
-function countsAlone({ parts }: Group, [use]: readonly Observation[]): boolean {
+function countsAlone({ parts }: Group, [use]: readonly ObservedUse[]): boolean {
   if (!use?.isBrowser || !isRefusal(parts[0].rule)) return true
   const own = [use.client, use.origin].map(String)
   return parts.every(({ record }) => Object.keys(record.clients).every((id) => own.includes(id)))

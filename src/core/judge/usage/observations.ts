@@ -11,7 +11,7 @@ import { checksOf } from "./checks.ts"
 import type { Behaviour, EndpointRecord, Trial } from "./usage-record.ts"
 
 /** A use that is evidence for one rule. */
-export type Observation = Use & {
+export type ObservedUse = Use & {
   /** The state that shows the change; undefined if the use was as before. */
   readonly shown: string | undefined
   /** Whether it is at least similar to the change, which is enough on the previous release. */
@@ -26,7 +26,7 @@ export type Observed = {
   readonly record: EndpointRecord
   readonly rule: ResponseRule
   readonly before: Proportion
-  readonly observations: readonly Observation[]
+  readonly observations: readonly ObservedUse[]
 }
 
 /** A refusal depends on the client and its request, so it need not be the fault of a release. */
@@ -41,7 +41,7 @@ export function observedAt(
 ): readonly Observed[] {
   return checksOf(rules, record, uses).map(({ rule, before, statesIn }) => {
     const hasWorked = (use: Use): boolean => hasSucceeded(use) && !use.states.some(isMishap(rule))
-    const all = uses.flatMap((use, index): readonly Observation[] => {
+    const all = uses.flatMap((use, index): readonly ObservedUse[] => {
       const states = statesIn(use)
       if (!states) return []
       const hasPast =
@@ -62,7 +62,7 @@ export function observedAt(
 const isSameClient = (one: Use, other: Use): boolean =>
   one.client === other.client || one.client === other.origin || one.origin === other.client
 
-const corrects = (later: Observation, refused: Observation): boolean =>
+const corrects = (later: ObservedUse, refused: ObservedUse): boolean =>
   later.pool === refused.pool && isSameClient(later, refused) && !later.isSimilar && hasSucceeded(later)
 
 /** The states of a request that did not work, as far as this rule is concerned. */
@@ -84,7 +84,7 @@ const mayFailAsNewcomer = (endpoint: string, { clients }: Behaviour, use: Use, r
   use.isBrowser && !(use.client in clients) && !(isRefusal(rule) && namesSignIn(endpoint))
 
 /** The observations that count as independent: one per client and minute, and only one of a newcomer's failures. */
-export function occasionsOf(observations: readonly Observation[]): readonly Observation[] {
+export function occasionsOf(observations: readonly ObservedUse[]): readonly ObservedUse[] {
   const latest = new Map<ClientId, Instant>()
   return observations
     .toSorted((a, b) => a.at - b.at)
@@ -97,7 +97,7 @@ export function occasionsOf(observations: readonly Observation[]): readonly Obse
     })
 }
 
-export const shownIn = (observations: readonly Observation[]): Proportion => ({
+export const shownIn = (observations: readonly ObservedUse[]): Proportion => ({
   k: observations.filter(({ shown }) => shown !== undefined).length,
   n: observations.length,
 })

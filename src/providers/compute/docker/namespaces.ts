@@ -17,14 +17,14 @@ export type Namespaces = {
   readonly of: (pid: number | undefined) => readonly Process[]
 }
 
-type Found = ResidentProcess & { readonly name: string; readonly parent: number }
+type ListedProcess = ResidentProcess & { readonly name: string; readonly parent: number }
 
 /**
  * Groups all processes by pid namespace, from /proc and without an engine. Needs root and an engine on this
  * machine; otherwise all results are empty.
  */
 export function processesByNamespace(): Namespaces {
-  const byNamespace = new Map<string, Found[]>()
+  const byNamespace = new Map<string, ListedProcess[]>()
   const own = namespaceOf("self")
   for (const pid of pids()) {
     const namespace = namespaceOf(pid)
@@ -65,7 +65,7 @@ function namespaceOf(pid: string): string | undefined {
   }
 }
 
-function statusOf(pid: string): Found | undefined {
+function statusOf(pid: string): ListedProcess | undefined {
   let text: string
   try {
     text = readFileSync(`/proc/${pid}/status`, "utf8")

@@ -17,7 +17,7 @@ const [deployments, replicaSets] = ["apis/apps/v1 deployments", "apis/apps/v1 re
 const [name, id] = ["app.kubernetes.io/name", "papi-prod-r1-1"]
 const by = { app: "papi", epoch: 1, generation: 1 }
 
-type Found = {
+type ClusterObject = {
   readonly metadata: {
     readonly name: string
     readonly labels: Readonly<Record<string, string>>
@@ -51,11 +51,15 @@ describe.skipIf(!world)("ReplicaSets in a real cluster", () => {
     ending.abort()
   })
 
-  const send = async (method: ClusterRequest["method"], path: string, body?: object): Promise<Found> =>
-    (await admin.call({ method, path, body, signal: ending.signal })) as Found
-  const list = async (path: string, labelSelector: string): Promise<readonly Found[]> => {
+  const send = async (
+    method: ClusterRequest["method"],
+    path: string,
+    body?: object,
+  ): Promise<ClusterObject> =>
+    (await admin.call({ method, path, body, signal: ending.signal })) as ClusterObject
+  const list = async (path: string, labelSelector: string): Promise<readonly ClusterObject[]> => {
     const found = await admin.call({ method: "GET", path, query: { labelSelector }, signal: ending.signal })
-    return (found as { readonly items: readonly Found[] }).items
+    return (found as { readonly items: readonly ClusterObject[] }).items
   }
   const group = async () => (await groupsOf(compute).list(ending.signal))?.[0]
   const readyMember = (): Promise<Member> =>

@@ -28,7 +28,7 @@ export type Located = Selection & { readonly histograms: readonly Stored[] }
 export type Location = Sides<Located> & { readonly preset: Preset; readonly spacing: Duration }
 
 /** `names`: the metrics that have series. */
-type Found = Selection & { readonly names: readonly string[] }
+type SelectedMetrics = Selection & { readonly names: readonly string[] }
 
 /** Finds the histograms and labels under which both sides report. Throws `NoData` with what exists instead. */
 export async function locate(spec: AnalysisSpec, scope: Scope): Promise<Location> {
@@ -39,7 +39,7 @@ export async function locate(spec: AnalysisSpec, scope: Scope): Promise<Location
         canary: matchersFor(preset, spec.canary),
         baseline: matchersFor(preset, spec.baseline),
       }))
-  let withoutCanary: { readonly preset: Preset; readonly baseline: Found } | undefined
+  let withoutCanary: { readonly preset: Preset; readonly baseline: SelectedMetrics } | undefined
   for (const { preset, ...matchers } of candidates) {
     const canary = await findSide(preset, matchers.canary, scope)
     const baseline = await findSide(preset, matchers.baseline, scope, canary)
@@ -74,7 +74,7 @@ async function findSide(
   matchers: readonly Matcher[],
   scope: Scope,
   except?: Selection,
-): Promise<Found | undefined> {
+): Promise<SelectedMetrics | undefined> {
   for (const selection of await selectionsOf(preset, matchers, scope)) {
     const series = latest(allTotals(preset), selection, scope.range, except)
     const found = await scope.query(countBy(["__name__", "job"], series))
@@ -115,7 +115,7 @@ async function selectionsOf(
 /** Processes that push without an instance ID overwrite each other's counters. */
 async function refuseSharedSeries(
   preset: Preset,
-  canary: Found,
+  canary: SelectedMetrics,
   baseline: readonly Matcher[],
   scope: Scope,
 ): Promise<void> {
@@ -127,15 +127,19 @@ async function refuseSharedSeries(
 }
 
 /** A side that has not served a protocol yet will probably report it as the other side does. */
-const histogramsOf = ({ protocols }: Preset, side: Found, other: Found): readonly Stored[] =>
+const histogramsOf = (
+  { protocols }: Preset,
+  side: SelectedMetrics,
+  other: SelectedMetrics,
+): readonly Stored[] =>
   protocols.flatMap((spellings) => {
     const stored = spellings.flatMap((one) => [false, true].map((isNative) => ({ ...one, isNative })))
-    const firstIn = ({ names }: Found) => stored.find((one) => names.includes(seriesName(one)))
+    const firstIn = ({ names }: SelectedMetrics) => stored.find((one) => names.includes(seriesName(one)))
     return firstIn(side) ?? firstIn(other) ?? []
   })
 
 /** The median time between two samples of the side's longest series; 0 if it has only one. */
-async function spacingOf(side: Found, { query, range }: Scope): Promise<Duration> {
+async function spacingOf(side: SelectedMetrics, { query, range }: Scope): Promise<Duration> {
   const metric = totalsOf(side.names.slice(0, 1))
   const counts = `count_over_time(${selectorOf([...metric, ...side.own])}[${range}ms])`
   const [longest] = await query(`topk(1, ${counts} and ${latest(metric, side, range)})`)

@@ -2,7 +2,7 @@ import { createServer } from "node:net"
 import type { RouteSpec } from "../../../core/state/effects.ts"
 import { allFrontends, type RoutingState, withTable } from "./routing-state.ts"
 
-export type Found =
+export type AddressLookup =
   | { readonly kind: "found"; readonly addresses: ReadonlyMap<string, string> }
   | { readonly kind: "in-use"; readonly because: string }
 
@@ -11,7 +11,7 @@ export async function addressesFor(
   routing: RoutingState,
   app: string,
   routes: readonly RouteSpec[],
-): Promise<Found> {
+): Promise<AddressLookup> {
   const mine = new Set((routing.apps[app]?.routes ?? []).map((route) => route.route))
   const next = withTable(routing, { app, epoch: 0, generation: 0 }, routes, new Map())
   const ours = new Map(Object.entries(routing.doors).map(([route, { address }]) => [address, route]))
@@ -61,4 +61,4 @@ const problemAt = (address: string): Promise<string | undefined> =>
     server.listen(Number(port), host, () => server.close(() => resolve(undefined)))
   })
 
-const inUse = (because: string): Found => ({ kind: "in-use", because })
+const inUse = (because: string): AddressLookup => ({ kind: "in-use", because })

@@ -46,12 +46,12 @@ export function argoStrategy(
   return { ...found.strategy, metrics }
 }
 
-type Found = {
+type ImportedStrategy = {
   readonly strategy: Strategy
   readonly analyses: readonly (Analysis & { readonly at: string })[]
 }
 
-function blueGreen(strategy: Manifest, report: Report): Found {
+function blueGreen(strategy: Manifest, report: Report): ImportedStrategy {
   report.mapped(strategy.path, "strategy: blue-green")
   const isManual = strategy.take("autoPromotionEnabled", Type.Boolean()) === false
   if (isManual)
@@ -69,7 +69,7 @@ function blueGreen(strategy: Manifest, report: Report): Found {
   }
 }
 
-function canary(strategy: Manifest, report: Report): Found {
+function canary(strategy: Manifest, report: Report): ImportedStrategy {
   const at = strategy.at("steps")
   const max = strategy.take("trafficRouting.maxTrafficWeight", Type.Integer({ minimum: 1 })) ?? 100
   const background = strategy.take("analysis", Analysis)
@@ -150,7 +150,7 @@ function secondsOf(written: string | number): number {
 }
 
 function metricsOf(
-  analyses: Found["analyses"],
+  analyses: ImportedStrategy["analyses"],
   objects: readonly KubernetesObject[],
   report: Report,
 ): MetricKeys | undefined {

@@ -1,12 +1,12 @@
 import { type Diagnosis, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf, listeningProblem } from "../../../agent/diagnosis/remedy.ts"
-import { type Found, isImage } from "../found.ts"
+import { type Guess, isImage } from "../guess.ts"
 import { builtOutputs } from "./built-outputs.ts"
 import { buildHost, withObservedServices } from "./connections.ts"
 import { correctionOf } from "./corrections.ts"
-import type { Observation } from "./observation.ts"
 import { otherStarts } from "./other-starts.ts"
 import { placeWrites } from "./place-writes.ts"
+import type { RunReport } from "./run-report.ts"
 import { missingSettings } from "./settings-template.ts"
 import { committedHost } from "./source-archive.ts"
 import {
@@ -20,12 +20,7 @@ import {
 } from "./trial-state.ts"
 
 /** Corrects the cause of a failed run, tries another variant, or stops with what is missing. */
-export function afterFailure(
-  trial: Trial,
-  observation: Observation,
-  problem: string,
-  context: Context,
-): Step {
+export function afterFailure(trial: Trial, observation: RunReport, problem: string, context: Context): Step {
   const { outcome, log, writes, help = "" } = observation
   const sockets = outcome.kind === "not-listening" ? outcome.sockets : undefined
   const listensElsewhere = sockets !== undefined && listeningProblem(sockets) !== undefined
@@ -78,7 +73,7 @@ export function afterFailure(
 }
 
 /** Stand-ins that did not help are nothing to ask the user for. */
-const withoutGuesses = (found: Found): Found => {
+const withoutGuesses = (found: Guess): Guess => {
   const isKnown = (name: string): boolean => !found.guessedVariables?.includes(name)
   return {
     ...found,
@@ -90,8 +85,8 @@ const withoutGuesses = (found: Found): Found => {
 function explained(
   problem: string,
   diagnosis: Diagnosis | undefined,
-  { outcome, log, connections }: Observation,
-  found: Found,
+  { outcome, log, connections }: RunReport,
+  found: Guess,
   { app, isIsolated, project }: Context,
 ): string {
   const settings = missingSettings(project, log)

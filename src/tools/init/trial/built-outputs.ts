@@ -1,12 +1,12 @@
 import { posix } from "node:path"
-import type { Found } from "../found.ts"
+import type { Guess } from "../guess.ts"
 import type { Context } from "./trial-state.ts"
 
 const maxOutputs = 3
 const entryFile = /^(dist[\w-]*|build|out|lib|\.output)\/([\w-]+\/){0,3}(main|server|index|app)\.[cm]?js$/
 
 /** Ways to run what a build has produced: its entry files, or else its pages as a static site. */
-export function builtOutputs(found: Found, { files, source }: Context): readonly Found[] {
+export function builtOutputs(found: Guess, { files, source }: Context): readonly Guess[] {
   const base = found.folder === undefined ? "" : `${found.folder}/`
   const committed = new Set(files.committed)
   const produced = files.built

@@ -2,7 +2,7 @@ import { existsSync, lstatSync } from "node:fs"
 import { dirname, join, relative } from "node:path"
 import { visitTree } from "../../../lib/file-trees.ts"
 import { headOf } from "../project.ts"
-import { databaseName, type Write } from "./observation.ts"
+import { databaseName, type Write } from "./run-report.ts"
 
 const maxWrites = 2_000
 

@@ -4,16 +4,16 @@ import { errorText } from "../../../lib/error-text.ts"
 import { safe } from "../../../lib/terminal.ts"
 import { findNamespaces } from "../../../preflight/throwaway/namespaces.ts"
 import { services } from "../../../preflight/throwaway/services.ts"
-import { type Found, isImage, missingStart } from "../found.ts"
+import { type Guess, isImage, missingStart } from "../guess.ts"
 import { isUsed } from "./connections.ts"
-import { isBroken } from "./observation.ts"
+import { isBroken } from "./run-report.ts"
 import { runTrial, type TrialOptions } from "./trial.ts"
 import type { Result } from "./trial-state.ts"
 
-type Guesses = readonly [Found, ...Found[]]
+type Guesses = readonly [Guess, ...Guess[]]
 
 /** The guess to write, and the lines that say how far it is proven. */
-export type Choice = { readonly found: Found; readonly verdict: readonly string[]; readonly works?: boolean }
+export type Choice = { readonly found: Guess; readonly verdict: readonly string[]; readonly works?: boolean }
 
 const logLines = 15
 
@@ -35,7 +35,7 @@ export const chooseWithoutTrial = (guesses: Guesses): Choice => ({
 /** `fallback` is written if only conjectures were tried, and all of them failed. */
 export async function chooseByTrial(
   guesses: Guesses,
-  fallback: Found,
+  fallback: Guess,
   options: Omit<TrialOptions, "engine" | "report">,
 ): Promise<Choice> {
   const report = (progress: string): void => void process.stderr.write(`${safe(progress)}\n`)

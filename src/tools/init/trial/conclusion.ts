@@ -1,18 +1,18 @@
 import { causesIn, diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import { explanationOf } from "../../../agent/diagnosis/remedy.ts"
-import { type Found, isImage } from "../found.ts"
+import { type Guess, isImage } from "../guess.ts"
 import { javaTemporaryFolder } from "../stacks.ts"
-import { type Coexistence, isBroken, type Observation, type Site } from "./observation.ts"
 import { singleWriterFile } from "./place-writes.ts"
 import { failureOf } from "./problems.ts"
+import { type Coexistence, isBroken, type RunReport, type Site } from "./run-report.ts"
 import { type Context, nextVariant, retry, type Step, type Trial } from "./trial-state.ts"
 
 /** The result of a read-only run that has served, and of the instances that followed it. */
 export function conclude(
   trial: Trial,
-  found: Found,
+  found: Guess,
   site: Site | undefined,
-  { coexistence, log, pagesLog = "", connections }: Observation,
+  { coexistence, log, pagesLog = "", connections }: RunReport,
   { app }: Context,
 ): Step {
   const { restartFailed, repeatFailed, sharedFiles: [shared] = [] } = coexistence ?? {}
@@ -68,7 +68,7 @@ export function conclude(
   return refused ? nextVariant(trial, result, `it logged: ${refused.line}`) : result
 }
 
-function singletonOf({ secondFailed, dataFiles }: Coexistence): Found["singleton"] {
+function singletonOf({ secondFailed, dataFiles }: Coexistence): Guess["singleton"] {
   if (secondFailed !== undefined)
     return diagnose(secondFailed)?.cause?.kind === "port-unavailable"
       ? { scope: "server", because: "it also listens on a fixed port" }

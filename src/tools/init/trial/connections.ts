@@ -3,17 +3,17 @@ import type { ServiceRequest } from "../../../preflight/throwaway/service-script
 import { services } from "../../../preflight/throwaway/services.ts"
 import { connectionStandIn } from "../../../preflight/throwaway/stand-ins.ts"
 import type { Connection } from "../../../preflight/throwaway/throwaway.ts"
-import type { Found, ServiceUse } from "../found.ts"
+import type { Guess, ServiceUse } from "../guess.ts"
 import type { Project } from "../project.ts"
 import { cutUrl, postgresqlVariables, serviceUse } from "../variables/connections.ts"
-import type { Observation } from "./observation.ts"
+import type { RunReport } from "./run-report.ts"
 import type { Context, Correction } from "./trial-state.ts"
 
 /** A build has the network, so it gets an address that leads nowhere. */
 export const buildHost = "database-of-the-build.invalid"
 
 export const serviceRequests = (
-  { services: uses = [] }: Found,
+  { services: uses = [] }: Guess,
   project: Project,
 ): readonly ServiceRequest[] =>
   uses.map(({ name, databases, users, schemaFile }) => ({
@@ -30,7 +30,7 @@ export const serviceRequests = (
   }))
 
 /** The values that lead an instance, or a build, to the disposable services. */
-export const connectionValues = ({ services: uses = [] }: Found, isBuild: boolean): Record<string, string> =>
+export const connectionValues = ({ services: uses = [] }: Guess, isBuild: boolean): Record<string, string> =>
   Object.fromEntries(
     uses.flatMap(({ name: service, variables, databases, fixedIn }) =>
       variables.map(({ name, part, scheme, endsWith }) => {
@@ -41,20 +41,20 @@ export const connectionValues = ({ services: uses = [] }: Found, isBuild: boolea
     ),
   )
 
-export const mainService = ({ services: uses = [] }: Found): ServiceUse | undefined =>
+export const mainService = ({ services: uses = [] }: Guess): ServiceUse | undefined =>
   uses.find(({ name }) => name !== "redis")
 
-export const sqlService = ({ services: uses = [] }: Found): ServiceUse | undefined =>
+export const sqlService = ({ services: uses = [] }: Guess): ServiceUse | undefined =>
   uses.find(({ name }) => services[name].sql)
 
-export const withService = (found: Found, use: ServiceUse): Found => ({
+export const withService = (found: Guess, use: ServiceUse): Guess => ({
   ...found,
   services: found.services?.some(({ name }) => name === use.name)
     ? found.services.map((other) => (other.name === use.name ? use : other))
     : [...(found.services ?? []), use],
 })
 
-export const withoutService = (found: Found, use: ServiceUse | undefined): Found => ({
+export const withoutService = (found: Guess, use: ServiceUse | undefined): Guess => ({
   ...found,
   services: found.services?.filter(({ name }) => name !== use?.name),
   buildConfig: found.buildConfig?.filter((key) => !use?.variables.some(({ name }) => name === key)),
@@ -65,8 +65,8 @@ export const isUsed = ({ name }: ServiceUse, connections: readonly Connection[])
 
 /** Adds a service that the application called. It replaces a main database that was never called. */
 export function withCalledService(
-  found: Found,
-  { connections }: Observation,
+  found: Guess,
+  { connections }: RunReport,
   { catalog, project }: Context,
 ): Correction | undefined {
   const called = connections.find(({ service }) => !found.services?.some(({ name }) => name === service))
@@ -82,8 +82,8 @@ export function withCalledService(
 
 /** Removes the server of an application that offers a choice, and uses SQLite by default. */
 export function withoutUnusedServer(
-  found: Found,
-  { connections, writes }: Observation,
+  found: Guess,
+  { connections, writes }: RunReport,
 ): Correction | undefined {
   const main = mainService(found)
   return main && !isUsed(main, connections) && writes.some(({ isDatabase }) => isDatabase)
@@ -95,7 +95,7 @@ export function withoutUnusedServer(
 }
 
 /** Removes the variables that did not decide where the application connected. */
-export function withObservedServices(found: Found, { connections }: Observation): Found {
+export function withObservedServices(found: Guess, { connections }: RunReport): Guess {
   // Only a dependency suggested these variables.
   const known = found.services?.filter(
     (use) => use.variables !== postgresqlVariables || isUsed(use, connections),

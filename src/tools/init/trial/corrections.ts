@@ -5,7 +5,7 @@ import { shellPath } from "../../../core/model/shell.ts"
 import { isReservedVariable } from "../../../core/releases/job-variables.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
 import { withFolder } from "../folders.ts"
-import { type Found, isImage, union, variablesToSet } from "../found.ts"
+import { type Guess, isImage, union, variablesToSet } from "../guess.ts"
 import { readPackage } from "../package-json.ts"
 import { sourceOf } from "../source.ts"
 import { variableNamed } from "../variables/catalog.ts"
@@ -19,14 +19,14 @@ import {
   overriddenDefaults,
 } from "../variables/settings.ts"
 import { buildHost, isUsed, mainService, sqlService, withoutService, withService } from "./connections.ts"
-import type { Observation } from "./observation.ts"
+import type { RunReport } from "./run-report.ts"
 import { withOtherRelease, withSchemaFile } from "./tables.ts"
 import type { Context, Correction } from "./trial-state.ts"
 
 /** A run that failed. */
-type Failed = Observation &
+type Failed = RunReport &
   Context & {
-    readonly found: Found
+    readonly found: Guess
     readonly cause: Cause | undefined
     /** It has already served with these variables. */
     readonly hasServed: boolean
@@ -51,17 +51,17 @@ export const correctionOf = (failed: Failed): Correction | undefined =>
     otherRelease,
   ].reduce<Correction | undefined>((found, rule) => found ?? rule(failed), undefined)
 
-const withBuildEnv = (found: Found, env: Found["env"]): Found => ({
+const withBuildEnv = (found: Guess, env: Guess["env"]): Guess => ({
   ...found,
   buildEnv: { ...found.buildEnv, ...env },
 })
-const withBuildText = (found: Found, from: RegExp, to: string): Found => ({
+const withBuildText = (found: Guess, from: RegExp, to: string): Guess => ({
   ...found,
   build: found.build?.replaceAll(from, to),
 })
 
 /** Refusals of package managers and bundlers that a setting lifts. */
-const refusals: readonly (readonly [message: RegExp, because: string, change: (found: Found) => Found])[] = [
+const refusals: readonly (readonly [message: RegExp, because: string, change: (found: Guess) => Guess])[] = [
   [
     /ERESOLVE (could not|unable)/,
     "its packages disagree about their peers",
@@ -103,7 +103,7 @@ const toolSetting: Rule = ({ found, outcome, log }) =>
     .map(([, because, change]) => ({ found: change(found), because }))
     .find((changed) => JSON.stringify(changed.found) !== JSON.stringify(found))
 
-function withVariable(found: Found, name: string, { catalog }: Failed): Found {
+function withVariable(found: Guess, name: string, { catalog }: Failed): Guess {
   if (variablesToSet(found).includes(name))
     return { ...found, guessedVariables: found.guessedVariables?.filter((other) => other !== name) }
   const variable = variableNamed(catalog, name)
@@ -140,7 +140,7 @@ function withVariables(failed: Failed, names: readonly string[], because: string
     failed.outcome.kind === "build-failed"
       ? { ...added, buildConfig: union(added.buildConfig, required) }
       : added
-  const state = (one: Found): string =>
+  const state = (one: Guess): string =>
     JSON.stringify([variablesToSet(one), one.buildConfig ?? [], one.env, one.exports])
   return state(found) === state(failed.found) ? undefined : { found, because }
 }

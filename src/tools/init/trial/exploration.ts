@@ -1,16 +1,16 @@
 import { findBrowser, installBrowser } from "../../../browser/find-browser.ts"
 import { type Built, explorationSpec } from "../../../core/exploration/spec.ts"
 import { errorText } from "../../../lib/error-text.ts"
-import { Stage, type StageOptions } from "../../../preflight/exploration/stage.ts"
-import type { Found } from "../found.ts"
+import { ReleaseBrowser, type ReleaseBrowserOptions } from "../../../preflight/exploration/release-browser.ts"
+import type { Guess } from "../guess.ts"
 
 const trialSteps = 30
 
 /** The values are committed, so a random secret is replaced by one that nobody can take for a real one. */
 export const standInsOf = (
-  { services = [] }: Found,
+  { services = [] }: Guess,
   values: Readonly<Record<string, string>>,
-): Found["explore"] => ({
+): Guess["explore"] => ({
   services: services.map(({ name }) => name),
   env: Object.fromEntries(
     Object.entries(values).map(([name, value]) => [
@@ -25,7 +25,7 @@ export const standInsOf = (
 /** Explores the release briefly. `verdict` says how far that got, or why it is not enabled. */
 export async function tryExploration(
   built: Built,
-  options: Pick<StageOptions, "artifactsIn" | "engine" | "hidden">,
+  options: Pick<ReleaseBrowserOptions, "artifactsIn" | "engine" | "hidden">,
   report: (progress: string) => void,
 ): Promise<{ readonly works: boolean; readonly verdict: string }> {
   const { explore } = built.policy
@@ -36,12 +36,12 @@ export async function tryExploration(
   if (!explore || "problem" in findBrowser()) return disabled(`there is none; ${installBrowser}`)
   report("Exploring it in a browser")
   const { candidate, settings } = explorationSpec(built, built, { ...explore, steps: trialSteps })
-  await using stage = new Stage(settings, {
+  await using browser = new ReleaseBrowser(settings, {
     ...options,
     signal: new AbortController().signal,
   })
   try {
-    const { run, signIn, submittedForms } = await stage.record({ ...candidate, name: "the application" })
+    const { run, signIn, submittedForms } = await browser.record({ ...candidate, name: "the application" })
     const pages = new Set(run.observations.map(({ page }) => page)).size
     if (run.controls.length === 0 && run.observations.every(({ boxes }) => boxes.length === 0))
       return disabled("its first page has no link, button or form")

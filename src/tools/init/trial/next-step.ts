@@ -1,5 +1,5 @@
 import { type Cause, diagnose } from "../../../agent/diagnosis/diagnose.ts"
-import { type Found, isImage } from "../found.ts"
+import { type Guess, isImage } from "../guess.ts"
 import { afterFailure } from "./after-failure.ts"
 import { conclude } from "./conclusion.ts"
 import {
@@ -9,15 +9,15 @@ import {
   withObservedServices,
   withoutUnusedServer,
 } from "./connections.ts"
-import { isBroken, type Observation, type Site } from "./observation.ts"
 import { otherPlacements, placeWrites } from "./place-writes.ts"
 import { failureOf, problemOf } from "./problems.ts"
 import { unfitForProduction } from "./production-mode.ts"
+import { isBroken, type RunReport, type Site } from "./run-report.ts"
 import { withTables } from "./tables.ts"
 import { type Context, retry, type Step, type Trial } from "./trial-state.ts"
 
 /** Decides from one run whether the file works, how to correct it, or what the user must do. */
-export function nextStep(trial: Trial, observation: Observation, context: Context): Step {
+export function nextStep(trial: Trial, observation: RunReport, context: Context): Step {
   const { outcome, writes } = observation
   const { found } = trial
   const called = withCalledService(found, observation, context) ?? withoutUnusedServer(found, observation)
@@ -43,12 +43,7 @@ const setupCauses: readonly (Cause["kind"] | undefined)[] = [
   "missing-package",
 ]
 
-function afterServing(
-  trial: Trial,
-  site: Site | undefined,
-  observation: Observation,
-  context: Context,
-): Step {
+function afterServing(trial: Trial, site: Site | undefined, observation: RunReport, context: Context): Step {
   const { found } = trial
   const { writes, log, pagesLog = "", tableCount } = observation
   const broken = site?.otherPages.find(isBroken)
@@ -78,9 +73,9 @@ function afterServing(
 }
 
 function missingPart(
-  found: Found,
+  found: Guess,
   site: Site | undefined,
-  { tableCount, connections, writes }: Observation,
+  { tableCount, connections, writes }: RunReport,
 ): string | undefined {
   if (site && !site.health)
     return site.pages[0]?.status === 400

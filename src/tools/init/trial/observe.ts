@@ -7,8 +7,8 @@ import { errorText } from "../../../lib/error-text.ts"
 import { type Throwaway, ThrowawayUnavailable } from "../../../preflight/throwaway/throwaway.ts"
 import { runsScript } from "../listening.ts"
 import { changedFiles, hasSqliteFile } from "./changed-files.ts"
-import type { Coexistence, Failure, Observation, RunRequest, Site, Write } from "./observation.ts"
-import { isBroken } from "./observation.ts"
+import type { Coexistence, Failure, RunReport, RunRequest, Site, Write } from "./run-report.ts"
+import { isBroken } from "./run-report.ts"
 import { SiteClient } from "./site.ts"
 import { region, TrialInstances } from "./trial-instances.ts"
 
@@ -21,7 +21,7 @@ const countTables = `SELECT count(*) FROM information_schema.tables
 WHERE table_schema NOT IN ('information_schema', 'pg_catalog', 'mysql', 'performance_schema', 'sys');`
 
 /** Runs the release command and an instance as a deployment would, and reports what they did. */
-export async function observe(throwaway: Throwaway, request: RunRequest): Promise<Observation> {
+export async function observe(throwaway: Throwaway, request: RunRequest): Promise<RunReport> {
   try {
     const observed = await observeRun(new TrialInstances(throwaway.compute, request), request)
     const { sqlService } = request
@@ -47,7 +47,7 @@ const dataFolderOf = ({ dir, app }: RunRequest): string => join(dir, "data", app
 async function observeRun(
   instances: TrialInstances,
   request: RunRequest,
-): Promise<Omit<Observation, "connections">> {
+): Promise<Omit<RunReport, "connections">> {
   const run = request.purpose === "writes" ? await allWritable(request) : request.run
   const writes: Write[] = []
   if (request.release !== undefined) {

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest"
-import type { Found } from "../found.ts"
-import { databaseName, type Write } from "./observation.ts"
+import type { Guess } from "../guess.ts"
 import { otherPlacements, placeWrites } from "./place-writes.ts"
+import { databaseName, type Write } from "./run-report.ts"
 
-const found: Found = { by: "", start: "./app", env: {}, build: undefined, health: "/", notes: [] }
+const found: Guess = { by: "", start: "./app", env: {}, build: undefined, health: "/", notes: [] }
 const committed = [
   "app",
   "db/schema.sql",

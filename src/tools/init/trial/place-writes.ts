@@ -2,8 +2,8 @@ import { posix } from "node:path"
 import { folderByName } from "../../../agent/diagnosis/folder-kinds.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
 import { databaseFolder, isPlaceholder, withFolder, withLinkedFile } from "../folders.ts"
-import type { Found } from "../found.ts"
-import { databaseName, type Write } from "./observation.ts"
+import type { Guess } from "../guess.ts"
+import { databaseName, type Write } from "./run-report.ts"
 
 /** The files of the commit, and those of the built release. */
 export type Files = { readonly committed: readonly string[]; readonly built: readonly string[] }
@@ -28,7 +28,7 @@ const isBundle = (path: string): boolean =>
 
 /** A file which shows that the start command installs packages or builds bundles. */
 export function builtAtStart(
-  { writable = [], data = [] }: Found,
+  { writable = [], data = [] }: Guess,
   writes: readonly Write[],
 ): string | undefined {
   const bundles = writes
@@ -43,7 +43,7 @@ export function builtAtStart(
  * Gives each write a place. Only what is named like a cache or a log, or regenerates build output, is discarded.
  * A committed file stays read-only unless it holds data, since later commits must be able to change it.
  */
-export const placeWrites = (found: Found, writes: readonly Write[], files: Files): Found =>
+export const placeWrites = (found: Guess, writes: readonly Write[], files: Files): Guess =>
   writes
     .filter(({ path }) => !optional.test(path))
     // The other files in a bundle's folder are build output too.
@@ -55,7 +55,7 @@ export const placeWrites = (found: Found, writes: readonly Write[], files: Files
     )
 
 /** For an application that does not work with the result of `placeWrites`, in the order of preference. */
-export function otherPlacements(found: Found, writes: readonly Write[], files: Files): readonly Found[] {
+export function otherPlacements(found: Guess, writes: readonly Write[], files: Files): readonly Guess[] {
   const placed = placeWrites(found, writes, files)
   const inRelease = writes.filter(({ place, path }) => place === "release" && !optional.test(path))
   const holdsDatabase = ({ path, isFolder }: Write): boolean =>
@@ -89,7 +89,7 @@ export function otherPlacements(found: Found, writes: readonly Write[], files: F
   ]
 }
 
-function withPrivateCopy(found: Found, { path, isFolder }: Write): Found {
+function withPrivateCopy(found: Guess, { path, isFolder }: Write): Guess {
   const folder = isFolder ? path : posix.dirname(path)
   const notes = [
     ...found.notes,
@@ -104,7 +104,7 @@ function withPrivateCopy(found: Found, { path, isFolder }: Write): Found {
 }
 
 /** Runs it in a data folder with links to the release's files, for an application that writes into its top folder. */
-const inWorkFolder = (found: Found): Found => ({
+const inWorkFolder = (found: Guess): Guess => ({
   ...withFolder(found, "data", workFolder),
   start: `find ${workFolder}/ -maxdepth 1 -type l -delete; ln -s "$PWD"/* ${workFolder}/ 2>/dev/null; cd ${workFolder}; ${found.start}`,
   singleton: { scope: "region", because: "it keeps its state in its top folder" },
@@ -115,7 +115,7 @@ const inWorkFolder = (found: Found): Found => ({
 })
 
 /** HOME is discarded with the instance. Its new value is the folder's real path, which outlives the instance. */
-function placeInHome(found: Found, { path, isDatabase }: Write): Found {
+function placeInHome(found: Guess, { path, isDatabase }: Write): Guess {
   const isHidden = path.startsWith(".")
   const isState = isHidden && (isDatabase || (path.includes("/") && !toolState.test(path)))
   if (!isState || found.exports?.HOME !== undefined) return found
@@ -125,7 +125,7 @@ function placeInHome(found: Found, { path, isDatabase }: Write): Found {
   }
 }
 
-function placeInRelease(found: Found, { path, isFolder, isDatabase }: Write, files: Files): Found {
+function placeInRelease(found: Guess, { path, isFolder, isDatabase }: Write, files: Files): Guess {
   const isPrecious = isDatabase || uploads.test(path)
   if (isWithin(path, found.data ?? []) || (!isPrecious && isWithin(path, found.writable ?? []))) return found
   const names = path.split("/").slice(0, isFolder ? undefined : -1)

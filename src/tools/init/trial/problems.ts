@@ -1,5 +1,5 @@
 import { listeningProblem } from "../../../agent/diagnosis/remedy.ts"
-import { isBroken, type Outcome, type Page } from "./observation.ts"
+import { isBroken, type Outcome, type Page } from "./run-report.ts"
 
 export const failureOf = ({ path, status }: Page): string =>
   `${path} ${status === 0 ? "did not respond" : status < 500 ? "returned an error page" : `returned HTTP ${status}`}`

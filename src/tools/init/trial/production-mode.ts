@@ -1,9 +1,9 @@
 import { withoutDjangoDebug, withWhiteNoise } from "../django-settings.ts"
-import { type Found, missingStart } from "../found.ts"
+import { type Guess, missingStart } from "../guess.ts"
 import { offValues } from "../variables/settings.ts"
 import { builtOutputs } from "./built-outputs.ts"
-import type { Observation, Site } from "./observation.ts"
 import { builtAtStart } from "./place-writes.ts"
+import type { RunReport, Site } from "./run-report.ts"
 import {
   type Context,
   nextVariant,
@@ -18,7 +18,7 @@ import {
 export function unfitForProduction(
   trial: Trial,
   site: Site | undefined,
-  { writes, log }: Observation,
+  { writes, log }: RunReport,
   context: Context,
 ): Step | undefined {
   const { found } = trial
@@ -89,7 +89,7 @@ export function unfitForProduction(
       }
 }
 
-function withoutDebug(found: Found, { catalog }: Context): Found | undefined {
+function withoutDebug(found: Guess, { catalog }: Context): Guess | undefined {
   const changes = catalog.flatMap((variable) => {
     const { name, use } = variable
     const values = offValues(variable)

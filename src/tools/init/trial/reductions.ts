@@ -1,20 +1,20 @@
 import { services } from "../../../preflight/throwaway/services.ts"
-import type { Found, ServiceUse } from "../found.ts"
-import { isImage } from "../found.ts"
+import type { Guess, ServiceUse } from "../guess.ts"
+import { isImage } from "../guess.ts"
 import type { Catalog } from "../variables/catalog.ts"
 import { variableNamed } from "../variables/catalog.ts"
 import { isExample } from "../variables/settings.ts"
 import { isUsed, withoutService, withService } from "./connections.ts"
-import { isBroken, type Observation, type Site } from "./observation.ts"
 import { problemOf } from "./problems.ts"
+import { isBroken, type RunReport, type Site } from "./run-report.ts"
 import type { Works } from "./trial-state.ts"
 
 /** A way to ask the user for less. It is kept if the application still works. */
-export type Reduction = { readonly without: string; readonly apply: (found: Found) => Found }
+export type Reduction = { readonly without: string; readonly apply: (found: Guess) => Guess }
 
 const maxGroups = 8
 
-export function reductionsOf(found: Found, catalog: Catalog): readonly Reduction[] {
+export function reductionsOf(found: Guess, catalog: Catalog): readonly Reduction[] {
   // A variable of the build would need another build.
   const isRemovable = (name: string): boolean => !found.buildConfig?.includes(name)
   const guessed = (found.guessedVariables ?? []).filter(isRemovable)
@@ -77,11 +77,11 @@ function withOneUrl(use: ServiceUse, catalog: Catalog): readonly Reduction[] {
 }
 
 /** Whether a run with fewer variables or services did as well as the one that had them all. */
-export function worksAlike(found: Found, { outcome, connections }: Observation, before: Works): boolean {
+export function worksAlike(found: Guess, { outcome, connections }: RunReport, before: Works): boolean {
   if (outcome.kind !== "running" || problemOf(outcome, isImage(found)) !== undefined) return false
   const served = (site: Site | undefined): number =>
     site?.otherPages.filter((page) => !isBroken(page)).length ?? 0
-  const callsOf = (all: Observation["connections"]): string =>
+  const callsOf = (all: RunReport["connections"]): string =>
     all
       .map(({ service, isAtStandIn }) => `${service} ${isAtStandIn}`)
       .toSorted()

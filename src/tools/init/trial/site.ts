@@ -1,9 +1,9 @@
 import { setTimeout } from "node:timers/promises"
 import { request } from "undici"
-import { union } from "../found.ts"
+import { union } from "../guess.ts"
 import { isHarmless, isHealthRoute } from "../routes.ts"
 import { type DevelopmentSign, developmentSignIn } from "./development-mode.ts"
-import type { Page, Site } from "./observation.ts"
+import type { Page, Site } from "./run-report.ts"
 
 const requestTimeoutMs = 30_000
 /** Some routes never respond to a request without the right parameters. */

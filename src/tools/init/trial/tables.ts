@@ -1,11 +1,11 @@
-import { type Found, union } from "../found.ts"
+import { type Guess, union } from "../guess.ts"
 import type { Project } from "../project.ts"
 import { isTest } from "../source.ts"
 import { sqlService, withService } from "./connections.ts"
 import type { Correction } from "./trial-state.ts"
 
 /** The next migration to try, for a project that has several. */
-export function withOtherRelease(found: Found): Correction | undefined {
+export function withOtherRelease(found: Guess): Correction | undefined {
   const [release, ...otherReleases] = found.otherReleases ?? []
   return release === undefined
     ? undefined
@@ -13,7 +13,7 @@ export function withOtherRelease(found: Found): Correction | undefined {
 }
 
 /** Another way to create the tables, for an application that serves with none or few. */
-export function withTables(found: Found, project: Project, tableCount: number): Correction | undefined {
+export function withTables(found: Guess, project: Project, tableCount: number): Correction | undefined {
   return (
     (tableCount === 0 ? withOtherRelease(found) : undefined) ??
     (found.release === undefined ? withSchemaFile(found, project, tableCount) : undefined)
@@ -21,7 +21,7 @@ export function withTables(found: Found, project: Project, tableCount: number): 
 }
 
 /** Loads the project's file of `CREATE TABLE` statements, unless the database already has most of those tables. */
-export function withSchemaFile(found: Found, project: Project, tableCount = 0): Correction | undefined {
+export function withSchemaFile(found: Guess, project: Project, tableCount = 0): Correction | undefined {
   const use = sqlService(found)
   if (!use || use.schemaFile !== undefined) return undefined
   const other = use.name === "mysql" ? /sqlite|postgres|pgsql|migrat/i : /sqlite|mysql|maria|migrat/i

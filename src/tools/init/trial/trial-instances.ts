@@ -9,7 +9,7 @@ import type { RunPolicy } from "../../../core/model/policy.ts"
 import type { Compute, RunningInstance } from "../../../ports/compute.ts"
 import { systemClock } from "../../../providers/clock/system.ts"
 import { changedFiles } from "./changed-files.ts"
-import type { Failure, RunRequest, Write } from "./observation.ts"
+import type { Failure, RunRequest, Write } from "./run-report.ts"
 import { get } from "./site.ts"
 
 const pollMs = 150

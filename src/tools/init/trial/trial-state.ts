@@ -1,26 +1,26 @@
 import type { Connection } from "../../../preflight/throwaway/throwaway.ts"
-import type { Found } from "../found.ts"
+import type { Guess } from "../guess.ts"
 import type { Project } from "../project.ts"
 import type { Catalog } from "../variables/catalog.ts"
-import type { Site } from "./observation.ts"
 import type { Files } from "./place-writes.ts"
+import type { Site } from "./run-report.ts"
 
 /** The state of the trial of one guess. */
 export type Trial = {
-  readonly found: Found
+  readonly found: Guess
   /** False while the release is writable, to show where the application writes. */
   readonly isConfined: boolean
   /** Start commands that have failed. */
   readonly tried: readonly string[]
   /** Variants to try if this one fails: other commands at first, other folders once it is confined. */
-  readonly pending: readonly Found[]
+  readonly pending: readonly Guess[]
   /** The result if none of them is better. */
   readonly fallback?: Result | undefined
 }
 
 export type Stopped = {
   readonly kind: "stopped"
-  readonly found: Found
+  readonly found: Guess
   readonly problem: string
   readonly log: string
   /** Whether the problem suggests that the guess is right, so that another guess would not help. */
@@ -31,7 +31,7 @@ export type Stopped = {
 
 export type Works = {
   readonly kind: "works"
-  readonly found: Found
+  readonly found: Guess
   readonly site: Site | undefined
   readonly connections: readonly Connection[]
   /** A sentence about the trial of an exploration. */
@@ -42,9 +42,9 @@ export type Works = {
 export type Result =
   | Stopped
   | Works
-  | { readonly kind: "untried"; readonly found: Found; readonly because: string }
+  | { readonly kind: "untried"; readonly found: Guess; readonly because: string }
 
-export type Correction = { readonly found: Found; readonly because: string }
+export type Correction = { readonly found: Guess; readonly because: string }
 
 export type Step = Result | { readonly kind: "retry"; readonly trial: Trial; readonly because: string }
 
@@ -65,7 +65,7 @@ export type Context = {
 }
 
 /** Only a process can show its writes. A guess about its options is tried only if it fails without. */
-export const firstTrial = (found: Found): Trial => ({
+export const firstTrial = (found: Guess): Trial => ({
   found: { ...found, start: found.declaredStart ?? found.start, declaredStart: undefined },
   isConfined: typeof found.start !== "string",
   tried: [],
@@ -73,8 +73,8 @@ export const firstTrial = (found: Found): Trial => ({
 })
 
 /** Records the current command as failed, and makes those alternatives pending that are new. */
-export function withAlternatives(trial: Trial, alternatives: readonly Found[]): Trial {
-  const keyOf = ({ start }: Found): string => JSON.stringify(start)
+export function withAlternatives(trial: Trial, alternatives: readonly Guess[]): Trial {
+  const keyOf = ({ start }: Guess): string => JSON.stringify(start)
   const tried = [...trial.tried, keyOf(trial.found)]
   const pending = alternatives.filter(
     (one, index) =>

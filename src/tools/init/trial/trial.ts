@@ -15,7 +15,7 @@ import {
   ThrowawayUnavailable,
 } from "../../../preflight/throwaway/throwaway.ts"
 import { databaseFolder } from "../folders.ts"
-import { type Found, isImage, union } from "../found.ts"
+import { type Guess, isImage, union } from "../guess.ts"
 import type { Project } from "../project.ts"
 import { routesOf } from "../routes.ts"
 import { sourceOf } from "../source.ts"
@@ -25,9 +25,9 @@ import { standInFor } from "../variables/settings.ts"
 import { connectionValues, serviceRequests, sqlService } from "./connections.ts"
 import { standInsOf, tryExploration } from "./exploration.ts"
 import { nextStep } from "./next-step.ts"
-import type { Observation, RunRequest } from "./observation.ts"
 import { observe } from "./observe.ts"
 import { reductionsOf, worksAlike } from "./reductions.ts"
+import type { RunReport, RunRequest } from "./run-report.ts"
 import { archiveSource } from "./source-archive.ts"
 import { TrialBuilds } from "./trial-builds.ts"
 import { type Context, firstTrial, isSettled, type Result, type Trial, type Works } from "./trial-state.ts"
@@ -38,7 +38,7 @@ export type TrialOptions = {
   readonly folder: string
   readonly project: Project
   /** The policy of the file for a guess, or why that file is invalid. */
-  readonly policyOf: (found: Found) => Policy | string
+  readonly policyOf: (found: Guess) => Policy | string
   /** The socket of a container engine, if there is one. */
   readonly engine: string | undefined
   /** It runs in a throwaway environment. */
@@ -64,7 +64,7 @@ export const withoutHostSockets: Sandbox = {
 
 /** Tries the guesses in turn, each in a temporary copy of the project, until one works or is plausible. */
 export async function runTrial(
-  guesses: readonly [Found, ...Found[]],
+  guesses: readonly [Guess, ...Guess[]],
   options: TrialOptions,
 ): Promise<Result> {
   await using temporary = throwawayFolder()
@@ -77,7 +77,7 @@ export async function runTrial(
     ...(isIsolated && { sandbox: withoutHostSockets }),
   })
   const builds = new TrialBuilds(dir, archiveSource(folder, project, dir), app, providers)
-  const tryGuess = (guess: Found): Promise<Result> => new GuessTrial(dir, builds, guess, options).run()
+  const tryGuess = (guess: Guess): Promise<Result> => new GuessTrial(dir, builds, guess, options).run()
   let best = await tryGuess(guesses[0])
   for (const guess of guesses.slice(1)) {
     if (best.kind !== "stopped" || best.isPlausible) break
@@ -88,19 +88,19 @@ export async function runTrial(
   return best
 }
 
-type Run = { readonly observation: Observation; readonly context: Context }
+type Run = { readonly observation: RunReport; readonly context: Context }
 
 class GuessTrial {
   readonly #dir: string
   readonly #builds: TrialBuilds
-  readonly #guess: Found
+  readonly #guess: Guess
   readonly #options: TrialOptions
   readonly #known: Omit<Context, "files" | "buildLog" | "builtNode">
   readonly #routes: readonly string[]
   /** They stay the same, so that a build can be reused. */
   readonly #standIns = new Map<string, string>()
 
-  constructor(dir: string, builds: TrialBuilds, guess: Found, options: TrialOptions) {
+  constructor(dir: string, builds: TrialBuilds, guess: Guess, options: TrialOptions) {
     this.#dir = dir
     this.#builds = builds
     this.#guess = guess
@@ -182,7 +182,7 @@ class GuessTrial {
   }
 
   /** With a network, committed settings could lead the release command to a real database. */
-  #mayMigrate(found: Found): boolean {
+  #mayMigrate(found: Guess): boolean {
     return this.#options.isIsolated || (found.data ?? []).includes(databaseFolder)
   }
 
@@ -193,7 +193,7 @@ class GuessTrial {
     return { ...result, found: { ...found, notes: [...found.notes, note] } }
   }
 
-  #valuesOf(found: Found, isBuild: boolean): Readonly<Record<string, string>> {
+  #valuesOf(found: Guess, isBuild: boolean): Readonly<Record<string, string>> {
     const names = found.variables ?? []
     for (const name of names.filter((one) => !this.#standIns.has(one)))
       this.#standIns.set(name, standInFor(variableNamed(this.#known.catalog, name)))
@@ -258,7 +258,7 @@ class GuessTrial {
   }
 }
 
-function changesOf(before: Found, after: Found): readonly string[] {
+function changesOf(before: Guess, after: Guess): readonly string[] {
   const added = (key: "data" | "writable"): readonly string[] => {
     const folders = (after[key] ?? []).filter((folder) => !before[key]?.includes(folder))
     return folders.length === 0 ? [] : [`run.${key}: ${folders.join(", ")}`]

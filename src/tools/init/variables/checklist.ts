@@ -1,5 +1,5 @@
 import { services } from "../../../preflight/throwaway/services.ts"
-import { type ConnectionVariable, type Found, type ServiceUse, variablesToSet } from "../found.ts"
+import { type ConnectionVariable, type Guess, type ServiceUse, variablesToSet } from "../guess.ts"
 import type { Catalog, Variable } from "./catalog.ts"
 import { variableNamed } from "./catalog.ts"
 import { cutUrl } from "./connections.ts"
@@ -8,7 +8,7 @@ import { furtherVariables, kindOf, localHosts, ownAddress } from "./settings.ts"
 const maxFurther = 12
 
 /** The servers and variables to provide for production, the latter in the format of a `.env` file. */
-export function checklist(found: Found, catalog: Catalog, isTried: boolean): readonly string[] {
+export function checklist(found: Guess, catalog: Catalog, isTried: boolean): readonly string[] {
   const { services: uses = [], variables = [] } = found
   const lines = [
     ...uses.flatMap((use) => use.variables.map((variable) => connectionLine(use, variable))),

@@ -1,6 +1,6 @@
 import { services } from "../../../preflight/throwaway/services.ts"
-import type { ServiceUse } from "../found.ts"
-import { type Found, isStatic, union, variablesToSet } from "../found.ts"
+import type { ServiceUse } from "../guess.ts"
+import { type Guess, isStatic, union, variablesToSet } from "../guess.ts"
 import type { Project } from "../project.ts"
 import { sourceOf } from "../source.ts"
 import { type Catalog, catalogOf, variableNamed } from "./catalog.ts"
@@ -8,7 +8,7 @@ import { namesFile, servicesOf } from "./connections.ts"
 import { expectedVariables, isDevelopmentFlag, isModeVariable, isOnByDefault, offValues } from "./settings.ts"
 
 /** The files of the application in `folder`: its own, those of the packages it uses, and the root's examples. */
-export function scopeOf(project: Project, { folder, packages = [] }: Found): Project {
+export function scopeOf(project: Project, { folder, packages = [] }: Guess): Project {
   if (folder === undefined) return project
   const isShared = (file: string): boolean => !file.includes("/") && /env|compose|^package\.json$/.test(file)
   const isOwn = (file: string): boolean => [folder, ...packages].some((own) => file.startsWith(`${own}/`))
@@ -16,7 +16,7 @@ export function scopeOf(project: Project, { folder, packages = [] }: Found): Pro
 }
 
 /** Adds the services and the variables that the project's files name, and selects production mode. */
-export function withConfiguration(project: Project, found: Found): Found {
+export function withConfiguration(project: Project, found: Guess): Guess {
   const scope = scopeOf(project, found)
   const catalog = catalogOf(scope)
   const expected = expectedVariables(catalog)
@@ -33,7 +33,7 @@ export function withConfiguration(project: Project, found: Found): Found {
 
   // Django's build loads its settings.
   const loadsSettings = found.build?.includes("collectstatic")
-  const configured: Found = {
+  const configured: Guess = {
     ...found,
     env: { ...mode, ...engineVariables(catalog, uses, found), ...found.env },
     buildEnv: loadsSettings ? { ...mode, ...found.buildEnv } : found.buildEnv,
@@ -55,7 +55,7 @@ export function withConfiguration(project: Project, found: Found): Found {
 }
 
 /** Variables such as DB_DIALECT, for which the project has neither a default nor an example. */
-function engineVariables(catalog: Catalog, uses: readonly ServiceUse[], { env }: Found): Found["env"] {
+function engineVariables(catalog: Catalog, uses: readonly ServiceUse[], { env }: Guess): Guess["env"] {
   const sql = uses.find(({ name }) => services[name].sql)?.name
   const engine = env.PYTHONPATH ? `django.db.backends.${sql}` : sql && services[sql].schemes[0]
   const open = catalog.filter(
@@ -66,7 +66,7 @@ function engineVariables(catalog: Catalog, uses: readonly ServiceUse[], { env }:
 }
 
 /** The values that turn off a development mode which the project has by default, or in its example. */
-function productionMode(catalog: Catalog, source: string, isNode: boolean): Found["env"] {
+function productionMode(catalog: Catalog, source: string, isNode: boolean): Guess["env"] {
   const entries = catalog.flatMap((variable) => {
     const { name, example = "", use } = variable
     if (!isModeVariable(name) || use === "none" || /PORT$|HOST$/.test(name)) return []

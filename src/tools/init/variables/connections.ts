@@ -1,6 +1,6 @@
 import { type ServiceName, serviceNames, services } from "../../../preflight/throwaway/services.ts"
 import { type ConnectionPart, connectionParts } from "../../../preflight/throwaway/stand-ins.ts"
-import type { ConnectionVariable, ServiceUse } from "../found.ts"
+import type { ConnectionVariable, ServiceUse } from "../guess.ts"
 import type { Project } from "../project.ts"
 import { isTest } from "../source.ts"
 import { type Catalog, composeFile, type Variable, variableNamed } from "./catalog.ts"

@@ -20,7 +20,7 @@ const timeout = 240_000
 /**
  * All parts of a demo in one temporary folder: repository, control plane, agent, router and load generator.
  */
-export class Stage {
+export class DemoServer {
   readonly dir: string
   readonly repository: Repository
   readonly served: Served
@@ -45,12 +45,17 @@ export class Stage {
     this.ports = ports
   }
 
-  static open(port: number, router: string, runtime: DemoRuntime, strategy: DemoStrategy): Promise<Stage> {
-    const opened = Stage.#open(port, router, runtime, strategy)
+  static open(
+    port: number,
+    router: string,
+    runtime: DemoRuntime,
+    strategy: DemoStrategy,
+  ): Promise<DemoServer> {
+    const opened = DemoServer.#open(port, router, runtime, strategy)
     closeBeforeCleanup(async () => {
-      const stage = await opened
-      stage.#isInterrupted = true
-      await stage.close()
+      const server = await opened
+      server.#isInterrupted = true
+      await server.close()
     }, runtime.compute.kind === "kubernetes")
     return opened
   }
@@ -60,7 +65,7 @@ export class Stage {
     router: string,
     runtime: DemoRuntime,
     strategy: DemoStrategy,
-  ): Promise<Stage> {
+  ): Promise<DemoServer> {
     const dir = temporaryFolder("immunity-demo")
     chmodSync(dir, agentFolderMode())
     const ports = await freePorts(4)
@@ -73,7 +78,7 @@ export class Stage {
       compute: runtime.compute,
       pace: { poll: 500, measure: 500 },
     })
-    return new Stage(dir, repository, served, ports, runtime)
+    return new DemoServer(dir, repository, served, ports, runtime)
   }
 
   address(region: "prod3" | "prod4"): string {

@@ -71,7 +71,7 @@ export type Outcome =
   /** `site` is absent for a worker. */
   | { readonly kind: "running"; readonly site: Site | undefined }
 
-export type Observation = {
+export type RunReport = {
   readonly outcome: Outcome
   /** The end of the output of the step that the outcome is about. */
   readonly log: string

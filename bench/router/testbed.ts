@@ -31,7 +31,7 @@ type RouterOptions = { readonly program?: string; readonly isAtRest?: boolean }
 const immunity = fileURLToPath(new URL("../../bin/immunity", import.meta.url))
 
 /** The backends and all contestants, each in one process with one thread for traffic. */
-export class Stage {
+export class Testbed {
   readonly #dir: string
   readonly #children: ChildProcess[] = []
 

@@ -16,19 +16,19 @@ import { lendArtifact, type ServerAccess } from "../throwaway/lend-artifact.ts"
 import { openThrowaway, selfSigned } from "../throwaway/throwaway.ts"
 import { startRelease } from "./start-release.ts"
 
-export type StageOptions = Pick<BrowserEnvironment, "priority" | "signal"> & ServerAccess
+export type ReleaseBrowserOptions = Pick<BrowserEnvironment, "priority" | "signal"> & ServerAccess
 
 /** `name`: "the new release" or "the previous release", for messages. */
 export type NamedRelease = ExploredRelease & { readonly name: string }
 
 /** Runs one release at a time with a browser, each time in a new throwaway environment. */
-export class Stage implements AsyncDisposable {
+export class ReleaseBrowser implements AsyncDisposable {
   readonly #folder = throwawayFolder()
-  readonly #options: StageOptions
+  readonly #options: ReleaseBrowserOptions
   readonly #settings: ExplorationSpec["settings"]
   readonly #today = new Date().toISOString().slice(0, 10)
 
-  constructor(settings: ExplorationSpec["settings"], options: StageOptions) {
+  constructor(settings: ExplorationSpec["settings"], options: ReleaseBrowserOptions) {
     this.#settings = settings
     this.#options = options
   }

@@ -3,7 +3,7 @@ import type { ServiceName } from "../../preflight/throwaway/services.ts"
 import type { ConnectionPart } from "../../preflight/throwaway/stand-ins.ts"
 
 /** How to build and run a project, as guessed from its files and corrected by the trial run. */
-export type Found = {
+export type Guess = {
   /** The file or the stack that the guess is based on. */
   readonly by: string
   /** The way from the file up to the folder that is built. All paths are relative to that root. */
@@ -87,17 +87,17 @@ export type ServiceUse = {
   readonly fixedIn?: "code" | "build" | undefined
 }
 
-export const isImage = ({ start }: Pick<Found, "start">): boolean =>
+export const isImage = ({ start }: Pick<Guess, "start">): boolean =>
   typeof start === "object" && "dockerfile" in start
 
-export const isStatic = ({ start }: Pick<Found, "start">): boolean =>
+export const isStatic = ({ start }: Pick<Guess, "start">): boolean =>
   typeof start === "object" && "static" in start
 
 /** A start command that fails, for a file that the user must complete. */
 export const missingStart = "echo 'Set start in immunity.yaml' >&2; exit 1"
 
 /** All configuration keys that the user must set. */
-export const variablesToSet = ({ services = [], variables = [] }: Found): readonly string[] =>
+export const variablesToSet = ({ services = [], variables = [] }: Guess): readonly string[] =>
   union(
     services.flatMap((service) => service.variables.map(({ name }) => name)),
     variables,

@@ -113,7 +113,7 @@ module.exports = {
     rule(
       "main-is-only-wiring",
       "Only the entry points of main can be imported. A feature belongs in another folder.",
-      { pathNot: "^src/main/" },
+      { pathNot: "^(src/main|bench/replay)/" },
       { path: "^src/main/(?!(serve|agent|router)\\.ts)" },
     ),
     rule(

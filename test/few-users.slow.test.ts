@@ -8,7 +8,7 @@ import { runInWorkers } from "../bench/replay/workers.ts"
 
 const worker = join(import.meta.dirname, "../bench/replay/few-users/worker.ts")
 
-const trials: readonly (readonly [string, Timing, boolean])[] = [
+const runs: readonly (readonly [string, Timing, boolean])[] = [
   ["nobody can sign in", "weekend", true],
   ["every form returns 403", "in-use", true],
   ["saving returns 500", "weekend", true],
@@ -23,13 +23,13 @@ const trials: readonly (readonly [string, Timing, boolean])[] = [
 ]
 
 it("stops or announces the bad releases of an application with three users, and no good one", async () => {
-  const tasks = trials.map(([name, timing]) => {
+  const tasks = runs.map(([name, timing]) => {
     const [of] = chosenCases("tracker,tracker-held-out,tracker-harmless", name)
     return { name, of, users: 3, timing, seed: 1, isReference: false, measureMs: 2_500 }
   })
   const rows = await runInWorkers<Row>(worker, tasks, availableParallelism(), () => undefined)
   const outcomes = rows.map(({ name, outcome }) => [name, outcome === "announced" ? "stopped" : outcome])
   expect(Object.fromEntries(outcomes)).toEqual(
-    Object.fromEntries(tasks.map(({ of }, index) => [of?.name, trials[index]?.[2] ? "stopped" : "passed"])),
+    Object.fromEntries(tasks.map(({ of }, index) => [of?.name, runs[index]?.[2] ? "stopped" : "passed"])),
   )
 }, 900_000)

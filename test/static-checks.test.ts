@@ -7,7 +7,7 @@ const checks = [
   "tsc -p src/browser/runner",
   "tsc -p web/live --noEmit",
   "biome check --error-on-warnings .",
-  "depcruise --config .dependency-cruiser.cjs --output-type err src web sim conformance",
+  "depcruise --config .dependency-cruiser.cjs --output-type err src web sim conformance bench",
   "knip --no-progress",
 ]
 

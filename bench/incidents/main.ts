@@ -9,9 +9,9 @@ import { sleep } from "../../src/testing/wait.ts"
 import { Cluster } from "../../test/support/cluster.ts"
 import { median } from "../router/figures.ts"
 import { chosenCases, millisecondsOf, ratesOf } from "./flags.ts"
+import { type Row, runCase } from "./run-case.ts"
 import { type AnyCase, isStopped, sets } from "./sets.ts"
-import { runSharedTrial } from "./shared/trial.ts"
-import { type Row, runTrial } from "./trial.ts"
+import { runSharedCase } from "./shared/run-case.ts"
 
 const { values } = parseArgs({
   options: {
@@ -26,17 +26,17 @@ const { values } = parseArgs({
     window: { type: "string" },
     /** How long the first release serves; absent: the window, or else three minutes. */
     history: { type: "string" },
-    /** `on` rehearses releases; `only` stops the traffic at the commit, and each trial after its rehearsal. */
+    /** `on` rehearses releases; `only` stops the traffic at the commit, and each run after its rehearsal. */
     rehearse: { type: "string" },
     /** The longest wait for a change after the success of a bad release, a hold or a disturbance. */
     watch: { type: "string", default: "15m" },
-    /** The requests per second of all trials that run at once. The default occupies two cores. */
+    /** The requests per second of all cases that run at once. The default occupies two cores. */
     "total-rate": { type: "string" },
     json: { type: "string" },
   },
 })
 const rates = ratesOf(values.rates ?? "20,2")
-// Each trial of the set `shared` has a database, a cache and a worker too.
+// Each run of the set `shared` has a database, a cache and a worker too.
 const maxTotalRate = Number(values["total-rate"] ?? (values.sets === "shared" ? 260 : 400))
 if (!rates.every((rate) => rate <= maxTotalRate))
   throw new Error(
@@ -64,12 +64,12 @@ const groups = [...Map.groupBy(chosen, ({ set, isBad }) => `${set} ${isBad}`).va
   return [...Map.groupBy(same, (_, i) => i % Math.ceil(same.length / size)).values()]
 })
 
-/** Each trial has four instances, and a rehearsal is traffic too. */
-const maxTrials = rehearse ? 12 : 40
+/** Each run has four instances, and a rehearsal is traffic too. */
+const maxRuns = rehearse ? 12 : 40
 
 const rows: Row[] = []
 for (const rate of rates) {
-  const slots = new Semaphore(Math.min(maxTrials, Math.floor(maxTotalRate / rate)))
+  const slots = new Semaphore(Math.min(maxRuns, Math.floor(maxTotalRate / rate)))
   const due = groups.filter(([of]) => of?.set !== "shared" || values.rates !== undefined || rate === 20)
   const results = await Promise.all(due.map((group) => runGroup(group, rate, slots)))
   const ofRate = chosen.flatMap(({ name }) => results.flat().filter((row) => row.name === name))
@@ -82,12 +82,12 @@ for (const rate of rates) {
 async function runGroup(own: readonly AnyCase[], rate: number, slots: Semaphore): Promise<readonly Row[]> {
   const cluster = await Cluster.open(own.length, () => "version: 1\n")
   const start = (of: AnyCase, number: number): Promise<Row> => {
-    // The control plane starts with its first trial, and uses no CPU while the group waits for a slot.
+    // The control plane starts with its first run, and uses no CPU while the group waits for a slot.
     cluster.serve()
     const settings = { rate, size: values.size, window: values.window, rehearse, ...times } as const
     return "code" in of
-      ? runTrial(cluster, number, of, settings)
-      : runSharedTrial(cluster, number, of, settings)
+      ? runCase(cluster, number, of, settings)
+      : runSharedCase(cluster, number, of, settings)
   }
   try {
     return await Promise.all(

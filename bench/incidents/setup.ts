@@ -1,8 +1,8 @@
 import { type Case, sourceOf } from "./cases.ts"
+import type { Settings } from "./settings.ts"
 import { storefrontSourceOf } from "./storefront-case.ts"
 import { StorefrontTraffic } from "./storefront-traffic.ts"
 import { Traffic } from "./traffic.ts"
-import type { Settings } from "./trial.ts"
 
 /** The immunity.yaml of the first commit and of the case's commit. */
 export type Configs = { readonly firstFile: string; readonly file: string }

@@ -17,7 +17,7 @@ const scannedPaths = [
 ]
 const webhookEveryMs = 90_000
 
-/** The team, the build server and a scanner, behind a load balancer on loopback. It runs until the trial ends. */
+/** The team, the build server and a scanner, behind a load balancer on loopback. It runs until the run ends. */
 export class TrackerTraffic {
   /** When each request was sent whose response a patch changed, or that got no response. */
   readonly affectedAt: number[] = []

@@ -6,9 +6,9 @@ import { parseArgs } from "node:util"
 import { durationPattern } from "../../src/core/model/durations.ts"
 import { errorText } from "../../src/lib/error-text.ts"
 import { measureFixedCosts } from "./fixed-costs.ts"
+import { measureRate, type RateResult } from "./measure-rate.ts"
 import { printReport } from "./report.ts"
 import type { Settings } from "./shop.ts"
-import { runTrial, type Trial } from "./trial.ts"
 
 const { values } = parseArgs({
   options: {
@@ -37,23 +37,23 @@ const settings: Settings = {
   webhook: values.webhook,
 }
 
-// Measured first, while the trials do not compete for the processors.
+// Measured first, while the runs do not compete for the processors.
 const fixed = await measureFixedCosts(settings)
-const trials: Trial[] = []
+const runs: RateResult[] = []
 await Promise.all(
   values.rates.split(",").map(async (rate) => {
     try {
-      trials.push(await runTrial(Number(rate), settings, fixed.application))
+      runs.push(await measureRate(Number(rate), settings, fixed.application))
     } catch (error) {
       console.error(`${rate} requests per second: ${errorText(error)}`)
       process.exitCode = 1
     }
   }),
 )
-trials.sort((a, b) => a.rate - b.rate)
+runs.sort((a, b) => a.rate - b.rate)
 
-if (values.json) console.log(JSON.stringify({ ...fixed, trials }, undefined, 2))
-else printReport(fixed, trials)
-const isExpected = ({ outcome, rollback }: Trial): boolean =>
+if (values.json) console.log(JSON.stringify({ ...fixed, runs }, undefined, 2))
+else printReport(fixed, runs)
+const isExpected = ({ outcome, rollback }: RateResult): boolean =>
   outcome === "succeeded" && (rollback === undefined || rollback.outcome === "rolled-back")
-if (!trials.every(isExpected)) process.exitCode = 1
+if (!runs.every(isExpected)) process.exitCode = 1

@@ -1,14 +1,14 @@
 import type { FixedCosts } from "./fixed-costs.ts"
-import type { Trial } from "./trial.ts"
+import type { RateResult } from "./measure-rate.ts"
 
 /** Prints a Markdown table with a column for each rate. */
-export function printReport({ application, status }: FixedCosts, trials: readonly Trial[]): void {
-  const row = (name: string, cell: (trial: Trial) => string | number | undefined): void =>
-    console.log(`| ${name} | ${trials.map((trial) => cell(trial) ?? "-").join(" | ")} |`)
+export function printReport({ application, status }: FixedCosts, runs: readonly RateResult[]): void {
+  const row = (name: string, cell: (run: RateResult) => string | number | undefined): void =>
+    console.log(`| ${name} | ${runs.map((run) => cell(run) ?? "-").join(" | ")} |`)
   row("requests per second", ({ rate, measuredRate }) => `${rate} (measured: ${measuredRate})`)
-  console.log(`|${"---|".repeat(trials.length + 1)}`)
+  console.log(`|${"---|".repeat(runs.length + 1)}`)
   row("**harmless commit**", ({ outcome }) => outcome)
-  for (const name of phaseNames(trials))
+  for (const name of phaseNames(runs))
     row(name, ({ phases }) => seconds(phases.find((phase) => phase.name === name)?.ms))
   row("total", ({ totalMs }) => seconds(totalMs))
   row("total without the application's own build and start", ({ netMs }) => seconds(netMs))
@@ -25,9 +25,9 @@ export function printReport({ application, status }: FixedCosts, trials: readonl
 }
 
 /** Rollouts may have different steps, so each new name is placed after the phase that preceded it. */
-function phaseNames(trials: readonly Trial[]): readonly string[] {
+function phaseNames(runs: readonly RateResult[]): readonly string[] {
   const names: string[] = []
-  for (const { phases } of trials)
+  for (const { phases } of runs)
     for (const [at, { name }] of phases.entries())
       if (!names.includes(name)) names.splice(names.indexOf(phases[at - 1]?.name ?? "") + 1, 0, name)
   return names

@@ -24,7 +24,7 @@ export const app = "shop"
 export const port = 8080
 
 /**
- * For trials of many hours, in which polling would take most of the time. Events and deadlines still wake the
+ * For runs of many hours, in which polling would take most of the time. Events and deadlines still wake the
  * engine at once, and the routers' counters are read as often as in production.
  */
 const slowPolling = { busy: 5_000, idle: 10_000, poll: 10_000, push: 10_000 }

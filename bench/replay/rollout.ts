@@ -1,6 +1,6 @@
 import { needsOperator } from "../../src/core/status/operator-actions.ts"
 import { sleep } from "../../src/testing/wait.ts"
-import { finalPhases } from "../incidents/trial.ts"
+import { finalPhases } from "../incidents/run-case.ts"
 import type { ControlPlane } from "./control-plane.ts"
 
 /** Longer than every window with its extensions, and the bake. */

@@ -1,4 +1,5 @@
-import type { Row as LiveRow, Settings as LiveSettings } from "../incidents/trial.ts"
+import type { Row as LiveRow } from "../incidents/run-case.ts"
+import type { Settings as LiveSettings } from "../incidents/settings.ts"
 
 export type Settings = Omit<LiveSettings, "rehearse"> & {
   readonly seed: number
@@ -7,7 +8,7 @@ export type Settings = Omit<LiveSettings, "rehearse"> & {
   readonly measureMs: number
 }
 
-/** The result of one trial. */
+/** The result of one run. */
 export type Result = Pick<
   LiveRow,
   "outcome" | "seconds" | "affected" | "because" | "isLate" | "namesCause" | "experiments"

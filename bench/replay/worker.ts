@@ -1,14 +1,14 @@
-/** A child process that replays one trial per message. Its clocks, randomness and network are virtual. */
+/** A child process that replays one run per message. Its clocks, randomness and network are virtual. */
 import { errorText } from "../../src/lib/error-text.ts"
 import { allCases } from "../incidents/sets.ts"
+import { replayCase } from "./replay-case.ts"
 import type { Result, Row, Settings } from "./row.ts"
-import { replaySharedTrial } from "./shared/trial.ts"
-import { replayTrial } from "./trial.ts"
+import { replaySharedCase } from "./shared/replay-case.ts"
 import { installVirtualWorld, inVirtualWorld } from "./virtual/world.ts"
 
 export type Task = { readonly name: string; readonly settings: Settings }
 
-const maxTrialMs = 24 * 3_600_000
+const maxRunMs = 24 * 3_600_000
 
 await installVirtualWorld()
 process.on("message", async (task: Task) => process.send?.(await replay(task)))
@@ -17,8 +17,8 @@ async function replay({ name, settings }: Task): Promise<Row> {
   const of = allCases.find((known) => known.name === name)
   if (!of) throw new Error(`there is no case "${name}"`)
   const { rate, seed } = settings
-  const result = await inVirtualWorld(seed, name, maxTrialMs, () =>
-    "code" in of ? replayTrial(of, settings) : replaySharedTrial(of, settings),
+  const result = await inVirtualWorld(seed, name, maxRunMs, () =>
+    "code" in of ? replayCase(of, settings) : replaySharedCase(of, settings),
   ).catch(
     (error: unknown): Result => ({ outcome: "error", seconds: 0, affected: 0, because: errorText(error) }),
   )

@@ -140,7 +140,7 @@ function suits({ schedules = [] }: Application, { states }: NotifyPolicy, event:
   }
 }
 
-/** Bisection trials send no notifications; only the result does. */
+/** Bisection tests send no notifications; only the result does. */
 const isTried = (app: Application, event: Event): boolean =>
   "rollout" in event && event.rollout !== undefined && app.rollouts[event.rollout]?.purpose === "bisect"
 

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from "vitest"
 import { slowMinute } from "../../src/testing/wait.ts"
 import { killAtEveryStep } from "./campaign/f01-kill-at-every-step.ts"
-import { Findings, forTests } from "./campaign/stage/result.ts"
+import { Findings, forTests } from "./campaign/support/result.ts"
 
 vi.setConfig({ testTimeout: 10 * slowMinute })
 

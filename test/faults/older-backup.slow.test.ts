@@ -4,19 +4,19 @@ import { describe, expect, it, vi } from "vitest"
 import type { AppView } from "../../src/api/contract/views.ts"
 import { sleep, slowMinute } from "../../src/testing/wait.ts"
 import { immunity, type Ran } from "../support/run.ts"
-import { Findings, forTests } from "./campaign/stage/result.ts"
-import { withTrial } from "./campaign/stage/trial.ts"
+import { Findings, forTests } from "./campaign/support/result.ts"
+import { withTestbed } from "./campaign/support/testbed.ts"
 
 vi.setConfig({ testTimeout: 10 * slowMinute })
 
 describe("a backup that is older than what runs", () => {
   it("is reported and changes nothing until an operator accepts it, with no effect on traffic", async () => {
     const findings = new Findings()
-    await withTrial(findings, forTests, {}, async (trial) => {
-      const { cluster } = trial
+    await withTestbed(findings, forTests, {}, async (testbed) => {
+      const { cluster } = testbed
       const dir = join(cluster.dir, "server")
       const backup = join(cluster.dir, "first.backup")
-      await trial.begin()
+      await testbed.begin()
       await done(immunity(["backup", backup, "--dir", dir]))
       const second = cluster.commit("second", "none")
       await cluster.climb(second, "succeeded")
@@ -55,7 +55,7 @@ describe("a backup that is older than what runs", () => {
 
       await cluster.call("POST", "/v1/apps/papi/resume", { reason: "there is no later backup" })
       await cluster.climb(second, "succeeded")
-      await trial.checkForStrays()
+      await testbed.checkForStrays()
       const [newest] = (await cluster.app()).rollouts
       findings.expect((newest?.number ?? 0) > 1_000, `number ${newest?.number} may have been used before`)
     })

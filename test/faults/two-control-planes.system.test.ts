@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from "vitest"
 import { slowMinute } from "../../src/testing/wait.ts"
 import { postgresBin } from "../support/postgres.ts"
 import { freezeTheHolder } from "./campaign/f02-frozen-holder.ts"
-import { Findings, forTests } from "./campaign/stage/result.ts"
+import { Findings, forTests } from "./campaign/support/result.ts"
 
 vi.setConfig({ testTimeout: 6 * slowMinute })
 

@@ -9,7 +9,7 @@ import type { PostgresServer } from "../../../test/support/postgres.ts"
 import { carrierMs, type Disturber, disturberOf } from "./disturbances.ts"
 import { Redis } from "./service/redis.ts"
 
-/** The PostgreSQL, the Redis and the carrier's API of one trial, which both of its releases use. */
+/** The PostgreSQL, the Redis and the carrier's API of one run, which both of its releases use. */
 export interface Backends extends Disturber, AsyncDisposable {
   /** The environment of the service. */
   readonly env: Readonly<Record<string, string>>
@@ -26,7 +26,7 @@ export async function startBackends(): Promise<Backends> {
   const database = new PostgresServer(postgresBin, { host: "127.0.0.1", port: databasePort })
   started.defer(() => database.close())
   await database.start()
-  // Trials share a disk, and leaked connections must not reach the limit before the trial ends.
+  // Runs share a disk, and leaked connections must not reach the limit before the run ends.
   await database.set("fsync", "off")
   await database.set("max_connections", "300")
   await database.kill()

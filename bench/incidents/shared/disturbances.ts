@@ -3,7 +3,7 @@ import { sleep } from "../../../src/testing/wait.ts"
 import type { Disturbance } from "./cases.ts"
 import type { SharedTraffic } from "./traffic.ts"
 
-/** The changes that a trial makes to its backends. */
+/** The changes that a run makes to its backends. */
 export interface Disturber {
   expireToken(inMs: number): Promise<void>
   /** Resolves when the disturbance is over, which is early if the signal aborts. */

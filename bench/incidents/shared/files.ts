@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url"
 import { build } from "rolldown"
+import type { Settings } from "../settings.ts"
 import type { Configs } from "../setup.ts"
-import type { Settings } from "../trial.ts"
 import type { SharedCase } from "./cases.ts"
 
 export type Files = Readonly<Record<string, string>>

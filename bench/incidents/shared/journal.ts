@@ -1,6 +1,6 @@
 import type { ControlPlane } from "../../../test/support/control-plane.ts"
 
-/** The fields that a trial reads. The API's views do not show the kind of a hold. */
+/** The fields that a run reads. The API's views do not show the kind of a hold. */
 export type JournalEvent = {
   readonly type: string
   readonly rollout?: number

@@ -1,6 +1,7 @@
 import { sleep } from "../../../src/testing/wait.ts"
+import { finalPhases } from "../run-case.ts"
 import { withdrawn } from "../sets.ts"
-import { finalPhases, type Settings } from "../trial.ts"
+import type { Settings } from "../settings.ts"
 import type { SharedCase } from "./cases.ts"
 import type { Disturber } from "./disturbances.ts"
 import type { SharedTraffic } from "./traffic.ts"
@@ -17,7 +18,7 @@ export type RolloutState = {
   readonly isQuarantined: boolean
 }
 
-type Trial = {
+type CaseRun = {
   readonly of: SharedCase
   readonly backends: Disturber
   readonly traffic: SharedTraffic
@@ -28,14 +29,14 @@ type Trial = {
 
 const minuteMs = 60_000
 /** Leaves time for start and cleanup in a run of 30 minutes. */
-export const maxTrialMs = 28.5 * minuteMs
+export const maxRunMs = 28.5 * minuteMs
 
 /** Follows the second rollout until its outcome is certain, and starts the case's late fault or disturbance. */
-export async function watch(trial: Trial): Promise<string> {
-  const { of, backends, settings, deadline, observe } = trial
+export async function watch(run: CaseRun): Promise<string> {
+  const { of, backends, settings, deadline, observe } = run
   const hasPassed = (since: number | undefined, minutes: number): boolean =>
     since !== undefined && Date.now() >= since + Math.min(minutes * minuteMs, settings.maxWatchMs)
-  await using disturbance = scheduleDisturbance(trial)
+  await using disturbance = scheduleDisturbance(run)
   let succeededAt: number | undefined
   let current = { outcome: "", since: 0 }
   for (; ; await sleep(5_000)) {
@@ -59,7 +60,7 @@ export async function watch(trial: Trial): Promise<string> {
   }
 }
 
-/** The outcome if the trial ended now. */
+/** The outcome if the run ended now. */
 function outcomeOf({ isBad }: SharedCase, observation: RolloutState): string {
   const { phase = "no rollout", hold, needsOperator, isLocked, isQuarantined } = observation
   if (phase === "succeeded" && !isBad && isLocked) return "locked"
@@ -76,7 +77,7 @@ interface ScheduledDisturbance extends AsyncDisposable {
   endedAt(): number | undefined
 }
 
-function scheduleDisturbance({ of, backends, traffic, settings }: Trial): ScheduledDisturbance {
+function scheduleDisturbance({ of, backends, traffic, settings }: CaseRun): ScheduledDisturbance {
   const cancellation = new AbortController()
   const { signal } = cancellation
   let running: Promise<void> | undefined

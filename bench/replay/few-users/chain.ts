@@ -4,8 +4,8 @@ import type { TrackerCase } from "../../incidents/tracker-case.ts"
 import { trackerHarmlessCases } from "../../incidents/tracker-harmless-cases.ts"
 import { deploy } from "./deployment.ts"
 import { announcementOf, harmReportsOf, stopOf, watch } from "./reactions.ts"
+import { historyMs, maxUseMs } from "./run-case.ts"
 import { minute, pushAt, type Timing } from "./schedule.ts"
-import { historyMs, maxUseMs } from "./trial.ts"
 
 type Planned = { readonly position: number; readonly of: TrackerCase; readonly timing: Timing }
 

@@ -7,7 +7,7 @@ import { millisecondsOf, positiveOf } from "../../incidents/flags.ts"
 import { runInWorkers } from "../workers.ts"
 import { planChains } from "./chain.ts"
 import { readReference, referenceUsers, updateReference } from "./reference.ts"
-import { describeGood, describeTrial, summaryOfGood, summaryOfTrials } from "./report.ts"
+import { describeGood, describeRun, summaryOfGood, summaryOfRuns } from "./report.ts"
 import { type Timing, timings } from "./schedule.ts"
 import { chosenCases } from "./sets.ts"
 import type { ChainReply, Row, Task } from "./worker.ts"
@@ -64,9 +64,9 @@ async function replayCases(isReference: boolean): Promise<readonly object[]> {
       }),
     ),
   )
-  const rows = await runInWorkers<Row>(worker, tasks, processes, (row) => console.log(describeTrial(row)))
+  const rows = await runInWorkers<Row>(worker, tasks, processes, (row) => console.log(describeRun(row)))
   if (isReference) updateReference(rows)
-  console.log(`\n${summaryOfTrials(rows, readReference())}`)
+  console.log(`\n${summaryOfRuns(rows, readReference())}`)
   if (rows.some(({ outcome }) => outcome === "error")) process.exitCode = 1
   return rows
 }

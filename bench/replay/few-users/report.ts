@@ -7,7 +7,7 @@ type Cell = string | number
 
 const goodColumns = ["stopped", "warned", "external", "experiment", "alert", "unfinished", "error"] as const
 
-export function describeTrial(row: Row): string {
+export function describeRun(row: Row): string {
   const notes = [
     row.how,
     row.afterwards && `then ${row.afterwards}`,
@@ -20,7 +20,7 @@ export function describeTrial(row: Row): string {
 }
 
 /** The last two columns are the goal: they cover the cases that the reference stops. */
-export function summaryOfTrials(rows: readonly Row[], reference: Reference): string {
+export function summaryOfRuns(rows: readonly Row[], reference: Reference): string {
   const isCaught = ({ outcome }: Row): boolean => outcome === "stopped" || outcome === "announced"
   const middle = (some: readonly Row[], key: "affected" | "seconds"): Cell =>
     some.length === 0 ? "-" : median(some.map((row) => row[key]))
@@ -51,7 +51,7 @@ export function summaryOfTrials(rows: readonly Row[], reference: Reference): str
     "Set",
     "Users",
     "Timing",
-    "Trials",
+    "Runs",
     "Stopped",
     "Announced",
     "Then rolled back",

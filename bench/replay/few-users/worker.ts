@@ -1,15 +1,15 @@
-/** A child process that replays one trial or one chain per message. */
+/** A child process that replays one run or one chain per message. */
 import { errorText } from "../../../src/lib/error-text.ts"
 import { installVirtualWorld, inVirtualWorld } from "../virtual/world.ts"
 import { type Chain, continueChain, type GoodRow } from "./chain.ts"
-import { type Result, runTrial, type Trial } from "./trial.ts"
+import { type CaseRun, type Result, runCase } from "./run-case.ts"
 
 /** The name seeds the randomness, together with the seed. */
-export type Task = { readonly name: string; readonly measureMs: number } & (Trial | Chain)
+export type Task = { readonly name: string; readonly measureMs: number } & (CaseRun | Chain)
 
 export type Row = Result &
-  Pick<Trial, "users" | "timing" | "seed"> &
-  Pick<Trial["of"], "name" | "set" | "isBad">
+  Pick<CaseRun, "users" | "timing" | "seed"> &
+  Pick<CaseRun["of"], "name" | "set" | "isBad">
 
 export type ChainReply = { readonly rows: readonly GoodRow[]; readonly cpuSeconds: number }
 
@@ -17,12 +17,12 @@ const maxMs = 72 * 3_600_000
 
 await installVirtualWorld()
 process.on("message", async (task: Task) =>
-  process.send?.(await ("releases" in task ? replayChain(task) : replayTrial(task))),
+  process.send?.(await ("releases" in task ? replayChain(task) : replayCase(task))),
 )
 
-async function replayTrial(trial: Task & Trial): Promise<Row> {
-  const { name, measureMs, of, users, timing, seed } = trial
-  const result = await inVirtualWorld(seed, name, maxMs, () => runTrial(trial, measureMs)).catch(
+async function replayCase(run: Task & CaseRun): Promise<Row> {
+  const { name, measureMs, of, users, timing, seed } = run
+  const result = await inVirtualWorld(seed, name, maxMs, () => runCase(run, measureMs)).catch(
     (error: unknown): Result => ({
       outcome: "error",
       how: "no result",

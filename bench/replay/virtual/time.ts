@@ -2,14 +2,14 @@ import { syncBuiltinESMExports } from "node:module"
 import timers from "node:timers/promises"
 import { Timeline } from "../../../sim/timeline.ts"
 
-/** A Wednesday morning. Every trial starts at this time. */
+/** A Wednesday morning. Every run starts at this time. */
 const epoch = Date.UTC(2026, 2, 4, 10)
 
 const resolved = Promise.resolve()
 let timeline = new Timeline()
 let skippedMs = 0
 
-/** Milliseconds since the start of the trial. */
+/** Milliseconds since the start of the run. */
 export const elapsed = (): number => timeline.now
 
 export function after(ms: number, act: () => void): void {
@@ -64,7 +64,7 @@ export async function inVirtualTime<T>(maxMs: number, act: () => Promise<T>): Pr
   result.catch(() => undefined)
   const nothing = (): void => undefined
   await timeline.run(maxMs, nothing, () => isOver)
-  if (!isOver) throw new Error(`the trial did not end within ${maxMs / 60_000} virtual minutes`)
+  if (!isOver) throw new Error(`the run did not end within ${maxMs / 60_000} virtual minutes`)
   return result
 }
 

@@ -1,7 +1,7 @@
 import { adoptionOf } from "../../core/learning/adoption.ts"
 import { type ActionRecord, actionRecords } from "../../core/learning/automation.ts"
+import type { History, PastRollout } from "../../core/learning/history.ts"
 import { metricRecords } from "../../core/learning/ledger.ts"
-import type { History, Trial } from "../../core/learning/trial.ts"
 import { shortCommit } from "../../core/model/ids.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { RecordView } from "../contract/record-view.ts"
@@ -15,7 +15,7 @@ export function recordView(
   others: readonly History[],
   { most, spent }: Omit<RecordView["falseAlarms"], "sentence">,
 ): RecordView {
-  const { trials } = history
+  const { rollouts } = history
   const records = actionRecords(app, history, others)
   return {
     app: app.app,
@@ -39,12 +39,12 @@ export function recordView(
       spent: Number(spent.toFixed(3)),
       sentence: `The false-alarm budget for all applications is ${most} per 30 days, of which ${spent.toFixed(2)} is used.`,
     },
-    decisions: trials.flatMap(decisionOf).slice(-maxDecisions).reverse(),
+    decisions: rollouts.flatMap(decisionOf).slice(-maxDecisions).reverse(),
   }
 }
 
-function decisionOf(trial: Trial): RecordView["decisions"] {
-  const { decided, truth, rollout, region, release, subject, outcome } = trial
+function decisionOf(past: PastRollout): RecordView["decisions"] {
+  const { decided, truth, rollout, region, release, subject, outcome } = past
   if (!decided) return []
   const { action, autonomy, because, at } = decided
   const known = truth?.bad === undefined ? undefined : truth.bad === (action !== "advance")

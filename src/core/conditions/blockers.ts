@@ -26,7 +26,7 @@ const blockersOf = {
 type Activity = keyof typeof blockersOf
 type BlockerKind = (typeof blockersOf)[Activity][number]
 
-/** A restore is a rollback, and a bisection trial looks for the cause of a lock. */
+/** A restore is a rollback, and a bisection test looks for the cause of a lock. */
 const exemptions: Readonly<Record<Purpose, readonly BlockerKind[]>> = {
   deploy: [],
   restore: ["disk-full", "locked", "paused", "frozen", "suspected"],

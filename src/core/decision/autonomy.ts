@@ -3,7 +3,7 @@ import type { RegionName } from "../model/ids.ts"
 import type { Action, Autonomy, EarnedAction, Policy } from "../model/policy.ts"
 import type { Rollout } from "../state/rollout.ts"
 
-/** The autonomy of an action in a rollout. A bisection trial has no traffic, so it needs no approval. */
+/** The autonomy of an action in a rollout. A bisection test has no traffic, so it needs no approval. */
 export const autonomyOf = (draft: Draft, { policy, region, purpose }: Rollout, action: Action): Autonomy =>
   purpose === "bisect" ? "auto" : autonomyFor(policy, region, action, draft.state.earned)
 

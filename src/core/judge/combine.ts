@@ -2,7 +2,7 @@ import type { MetricPolicy } from "../model/policy.ts"
 import { logSum } from "./bets.ts"
 import type { MetricSummary } from "./metric-summary.ts"
 import type { Evidence } from "./warm-up-learning.ts"
-import { evidenceWithoutTrial, logEValue, weightedEvidence } from "./warm-up-learning.ts"
+import { evidenceWithoutPractice, logEValue, weightedEvidence } from "./warm-up-learning.ts"
 
 /** The basis of a regression: the baseline comparison, or an absolute target. */
 type Charge = "comparison" | "target"
@@ -48,7 +48,7 @@ export function flagRegressions(
   })
 }
 
-const nothing = evidenceWithoutTrial(0)
+const nothing = evidenceWithoutPractice(0)
 
 type Weighed = { readonly charge: Charge; readonly of: Evidence }
 
@@ -56,7 +56,7 @@ function chargesOf({ comparison, targets }: MetricSummary): readonly Weighed[] {
   const charges: Weighed[] = []
   if (comparison !== undefined) charges.push({ charge: "comparison", of: comparison })
   if (targets.evidence !== undefined)
-    charges.push({ charge: "target", of: evidenceWithoutTrial(targets.evidence) })
+    charges.push({ charge: "target", of: evidenceWithoutPractice(targets.evidence) })
   return charges
 }
 

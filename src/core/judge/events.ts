@@ -20,7 +20,7 @@ import { riskRatioLogEs } from "./risk-ratio.ts"
 import type { TargetEvidence } from "./target-evidence.ts"
 import type { TargetSummary } from "./targets.ts"
 import { foldGuards, openGuards, summariseTargets } from "./targets.ts"
-import { evidenceWithoutTrial } from "./warm-up-learning.ts"
+import { evidenceWithoutPractice } from "./warm-up-learning.ts"
 
 /** `requests`: 0 where the exposure was not divided by requests. */
 type EventCounts = Counts & { readonly requests: number }
@@ -135,7 +135,7 @@ export function summariseEvents(
     control: baseline.n > 0 ? { value: base * perMinute, samples: baseline.k } : undefined,
     difference: both ? differenceOf(inMinutes(canary), inMinutes(baseline)) : undefined,
     limit: both ? Math.abs(worst - base) * perMinute : undefined,
-    comparison: options.solo ? undefined : evidenceWithoutTrial(state.worse.log, state.lesson),
+    comparison: options.solo ? undefined : evidenceWithoutPractice(state.worse.log, state.lesson),
     targets,
     numbers: `${describe(canary)}${baseline.n > 0 ? `, baseline ${describe(baseline)}` : ""}`,
     tolerated: both ? `at ${up ? "most" : "least"} ${tolerated(worst, canary)}` : undefined,

@@ -10,7 +10,7 @@ import { foldShift, isShiftExcluded, logShift, openShift, partsOf } from "./shif
 import type { TargetEvidence } from "./target-evidence.ts"
 import type { Target, TargetSummary } from "./targets.ts"
 import { foldGuards, formatQuantity, gaugeUnit, openGuards, summariseTargets } from "./targets.ts"
-import { evidenceWithoutTrial } from "./warm-up-learning.ts"
+import { evidenceWithoutPractice } from "./warm-up-learning.ts"
 
 /** The samples of a level, as number and sum, with the guards of its targets. */
 export type GaugeState = {
@@ -96,7 +96,7 @@ export function summariseGauge(
     unit: gaugeUnit(policy),
     canary,
     control: baseline,
-    comparison: options.solo ? undefined : evidenceWithoutTrial(logShift(state.shift)),
+    comparison: options.solo ? undefined : evidenceWithoutPractice(logShift(state.shift)),
     targets,
     numbers: [
       canary &&

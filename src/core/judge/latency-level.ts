@@ -19,8 +19,8 @@ import type { ObservedInterval } from "./observed-interval.ts"
 import type { Pace } from "./options.ts"
 import type { WarmUpEvidence } from "./warm-up-evidence.ts"
 import { addToEvidenceRow, openWarmUpEvidence } from "./warm-up-evidence.ts"
-import type { TrialBets } from "./warm-up-learning.ts"
-import { openTrialBets, settleAfterTrial, settleTrial } from "./warm-up-learning.ts"
+import type { PracticeBets } from "./warm-up-learning.ts"
+import { openPracticeBets, settleAfterPractice, settlePractice } from "./warm-up-learning.ts"
 
 /**
  * The evidence at each quantile level: a row of `levelWidth` numbers with its evidence, its dispersion and
@@ -145,7 +145,7 @@ type Evidence = {
   readonly rows: LevelRows
   readonly fine: Bets
   /** The lesson of the warm-up for each level; absent without a warm-up. */
-  readonly taught?: readonly TrialBets[]
+  readonly taught?: readonly PracticeBets[]
 }
 
 /** The margins for this interval, and in the first warm-up also those of the policy itself. */
@@ -171,7 +171,7 @@ export function foldLevels(
   const wide = edges && inWideBuckets(before.reference, edges)
   const rows = past.rows.slice()
   const taught = strict
-    ? (past.taught?.slice() ?? levels.map(() => openTrialBets(worseHouse)))
+    ? (past.taught?.slice() ?? levels.map(() => openPracticeBets(worseHouse)))
     : past.taught?.slice()
   let fine = past.fine
   for (let place = 0; place < levels.length; place++) {
@@ -193,9 +193,9 @@ export function foldLevels(
     if (taught && pupil && sharp) {
       const tally = { n1, k1: countAbove(suspect, sharp.worse), n0, k0 }
       const bets = exactBernoulliLogEs(tally, sharp.tolerated, guess, worseBy, phi, "foretold")
-      taught[place] = settleTrial(pupil, worseHouse, bets, pace.accusation)
+      taught[place] = settlePractice(pupil, worseHouse, bets, pace.accusation)
     } else if (taught && pupil && phase === "judged") {
-      taught[place] = settleAfterTrial(pupil, worseHouse, logEs, pace)
+      taught[place] = settleAfterPractice(pupil, worseHouse, logEs, pace)
     }
     if (level === own && phase === "judged") {
       const { ok } = bounds

@@ -25,8 +25,8 @@ import { edgesOf } from "./readings.ts"
 import type { TargetEvidence } from "./target-evidence.ts"
 import type { TargetSummary } from "./targets.ts"
 import { foldGuards, openGuards, summariseTargets } from "./targets.ts"
-import type { Evidence, TrialBets } from "./warm-up-learning.ts"
-import { combineWithTrial, logEValue, weightedEvidence } from "./warm-up-learning.ts"
+import type { Evidence, PracticeBets } from "./warm-up-learning.ts"
+import { combineWithPractice, logEValue, weightedEvidence } from "./warm-up-learning.ts"
 
 /** The evidence on a latency: all requests so far, and the bets at each quantile level. */
 export type LatencyState = {
@@ -41,7 +41,7 @@ export type LatencyState = {
   readonly rows: LevelRows
   readonly fine: Bets
   /** Absent without a warm-up. */
-  readonly taught?: readonly TrialBets[]
+  readonly taught?: readonly PracticeBets[]
   readonly guards: readonly TargetEvidence[]
 }
 
@@ -217,7 +217,7 @@ function evidenceOf(state: LatencyState, own: number): Evidence {
 }
 
 const evidenceAt = ({ rows, taught }: LatencyState, place: number): Evidence =>
-  combineWithTrial(evidenceAtLevel(rows, place), taught?.[place])
+  combineWithPractice(evidenceAtLevel(rows, place), taught?.[place])
 
 /** The deciding counts at the level with the most evidence. */
 function decisive(state: LatencyState, own: number): string | undefined {

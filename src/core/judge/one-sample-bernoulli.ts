@@ -2,7 +2,7 @@ import type { Counts } from "./interval-counts.ts"
 
 /**
  * Log e-value of one interval against "p ≤ limit", betting on `psi` times the odds of the limit; `psi` < 1
- * tests "p ≥ limit". Valid whenever each trial, given the past, keeps the limit.
+ * tests "p ≥ limit". Valid whenever each sample, given the past, keeps the limit.
  */
 export function oneSampleBernoulliLogE({ n, k }: Counts, limit: number, psi: number): number {
   if (n <= 0 || limit <= 0 || limit >= 1) return 0

@@ -27,8 +27,13 @@ import type { TargetSummary } from "./targets.ts"
 import { foldGuards, openGuards, summariseTargets } from "./targets.ts"
 import type { WarmUpEvidence } from "./warm-up-evidence.ts"
 import { addWarmUpEvidence, logWealthOf, openWarmUpEvidence } from "./warm-up-evidence.ts"
-import type { TrialBets } from "./warm-up-learning.ts"
-import { combineWithTrial, openTrialBets, settleAfterTrial, settleTrial } from "./warm-up-learning.ts"
+import type { PracticeBets } from "./warm-up-learning.ts"
+import {
+  combineWithPractice,
+  openPracticeBets,
+  settleAfterPractice,
+  settlePractice,
+} from "./warm-up-learning.ts"
 
 /** The evidence on a share of requests: errors, or successes where less is worse. */
 export type ProportionState = {
@@ -38,7 +43,7 @@ export type ProportionState = {
   readonly control: Counts
   readonly worse: WarmUpEvidence
   /** Absent without a warm-up. */
-  readonly taught?: TrialBets
+  readonly taught?: PracticeBets
   readonly fine: Bets
   readonly dispersion: Dispersion
   readonly deciding: DecidingCounts
@@ -104,10 +109,10 @@ export function foldProportion(
   const learn = () => {
     if (isInitialWarmUp(past, seen.phase)) {
       const strict = logEsOf(tally, tolerated, worseBy, guess, phi)
-      return settleTrial(past.taught ?? openTrialBets(worseHouse), worseHouse, strict, pace.accusation)
+      return settlePractice(past.taught ?? openPracticeBets(worseHouse), worseHouse, strict, pace.accusation)
     }
     return past.taught && judged && against
-      ? settleAfterTrial(past.taught, worseHouse, against, pace)
+      ? settleAfterPractice(past.taught, worseHouse, against, pace)
       : past.taught
   }
   const taught = compared ? learn() : past.taught
@@ -182,7 +187,7 @@ export function summariseProportion(
     control: baseline.n > 0 ? { value: base, samples: baseline.n } : undefined,
     difference: both ? differenceOf(wilson(canary), wilson(baseline)) : undefined,
     limit: both ? Math.abs(worst - base) : undefined,
-    comparison: options.solo ? undefined : combineWithTrial(state.worse, state.taught),
+    comparison: options.solo ? undefined : combineWithPractice(state.worse, state.taught),
     targets,
     numbers: `${formatPercent(rateOf(canary))} of ${formatCount(canary.n)} requests${failed}${
       baseline.n > 0 ? `, baseline ${formatPercent(base)} of ${formatCount(baseline.n)}` : ""

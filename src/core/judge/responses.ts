@@ -10,7 +10,7 @@ import { tooFewRequests } from "./metric-summary.ts"
 import type { ObservedInterval } from "./observed-interval.ts"
 import type { JudgeOptions } from "./options.ts"
 import { pairedLogE, shareOfPath } from "./paired.ts"
-import { evidenceWithoutTrial } from "./warm-up-learning.ts"
+import { evidenceWithoutPractice } from "./warm-up-learning.ts"
 
 /** The number of compared responses, and the paths that ever differed on one side only. */
 export type ResponsesState = {
@@ -129,7 +129,7 @@ export function summariseResponses(
     unit: "1",
     canary: state.compared > 0 ? { value: worst?.raw ?? 0, samples: state.compared } : undefined,
     control: state.compared > 0 ? { value: worst?.noise ?? 0, samples: state.compared } : undefined,
-    comparison: options.solo ? undefined : evidenceWithoutTrial(comparison),
+    comparison: options.solo ? undefined : evidenceWithoutPractice(comparison),
     targets: { evidence: undefined, kept: false, canaryBreaks: false, baselineBreaks: false, words: "" },
     numbers: numbersOf(state, ranked, intended.length),
     tolerated: "the tolerance is the variation between baseline instances",

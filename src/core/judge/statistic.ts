@@ -29,7 +29,7 @@ import {
 import type { ChanceDifference } from "./shift.ts"
 import { chanceDifferenceOfShift, isShiftAutocorrelated, scatterOfLevel } from "./shift.ts"
 import { capWarmUpEvidence } from "./warm-up-evidence.ts"
-import { capTrialBets } from "./warm-up-learning.ts"
+import { capPracticeBets } from "./warm-up-learning.ts"
 
 /** The evidence on one metric, by its kind. */
 export type Statistic = ProportionState | LatencyState | EventsState | GaugeState | ResponsesState
@@ -105,7 +105,7 @@ export function capEvidence(past: Statistic, ceiling: number): Statistic {
         ...past,
         guards,
         rows: levelsAtMost(past.rows, ceiling),
-        ...(past.taught ? { taught: past.taught.map((one) => capTrialBets(one, ceiling)) } : {}),
+        ...(past.taught ? { taught: past.taught.map((one) => capPracticeBets(one, ceiling)) } : {}),
       }
     case "gauge":
       return { ...past, guards, shift: { ...past.shift, worse: capWealth(past.shift.worse, ceiling) } }
@@ -114,7 +114,7 @@ export function capEvidence(past: Statistic, ceiling: number): Statistic {
         ...past,
         guards,
         worse: capWarmUpEvidence(past.worse, ceiling),
-        ...(past.taught ? { taught: capTrialBets(past.taught, ceiling) } : {}),
+        ...(past.taught ? { taught: capPracticeBets(past.taught, ceiling) } : {}),
       }
     case "events":
       return { ...past, guards, worse: capWealth(past.worse, ceiling) }

@@ -15,9 +15,9 @@ export type TargetEvidence = {
   readonly control: Counts
 }
 
-/** An absolute target as a limit on a share of trials or on events per second; `bad`: the side that fails. */
+/** An absolute target as a limit on a share of samples or on events per second; `bad`: the side that fails. */
 export type Bound = {
-  readonly of: "trials" | "events"
+  readonly of: "samples" | "events"
   readonly limit: number
   readonly bad: "above" | "below"
 }
@@ -80,7 +80,7 @@ export const isTargetKept = (guard: TargetEvidence, promotionAlpha: number): boo
 
 function logE({ of, limit }: Bound, counts: Counts, effect: number): number {
   const strict = Math.max(least, limit)
-  return of === "trials"
+  return of === "samples"
     ? oneSampleBernoulliLogE(counts, Math.min(1 - least, strict), effect)
     : oneSamplePoissonLogE(counts, strict, effect)
 }

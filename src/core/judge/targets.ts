@@ -36,14 +36,14 @@ function boundOf({ kind, quantile = 0.5 }: MetricPolicy, { side, value }: Target
     case "events":
       return { of: "events", limit: value / 60, bad: side === "max" ? "above" : "below" }
     case "error-proportion":
-      return { of: "trials", limit: side === "max" ? value : 1 - value, bad: "above" }
+      return { of: "samples", limit: side === "max" ? value : 1 - value, bad: "above" }
     // "p95 at most 500ms" means that at most 5% of the requests take longer.
     case "latency-quantile":
-      return { of: "trials", limit: 1 - quantile, bad: "above" }
-    // One trial per interval, because samples of a level are not independent. A gauge that keeps its target
+      return { of: "samples", limit: 1 - quantile, bad: "above" }
+    // One sample per interval, because samples of a level are not independent. A gauge that keeps its target
     // exceeds it in at most every second interval, whatever came before.
     default:
-      return { of: "trials", limit: 0.5, bad: "above" }
+      return { of: "samples", limit: 0.5, bad: "above" }
   }
 }
 

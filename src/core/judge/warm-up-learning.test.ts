@@ -3,25 +3,25 @@ import { describe, expect, it } from "vitest"
 import { bettingRules } from "./bets.ts"
 import type { WarmUpEvidence } from "./warm-up-evidence.ts"
 import { addWarmUpEvidence, capWarmUpEvidence, openWarmUpEvidence } from "./warm-up-evidence.ts"
-import type { TrialBets } from "./warm-up-learning.ts"
+import type { PracticeBets } from "./warm-up-learning.ts"
 import {
-  capTrialBets,
-  combineWithTrial,
+  capPracticeBets,
+  combineWithPractice,
   logEValue,
-  openTrialBets,
-  settleAfterTrial,
-  settleTrial,
+  openPracticeBets,
+  settleAfterPractice,
+  settlePractice,
   weightedEvidence,
 } from "./warm-up-learning.ts"
 
 const rules = bettingRules([1, 2])
 const noCap = Number.POSITIVE_INFINITY
 
-type Charge = { readonly worse: WarmUpEvidence; readonly taught: TrialBets | undefined }
+type Charge = { readonly worse: WarmUpEvidence; readonly taught: PracticeBets | undefined }
 
 const judge = ({ worse, taught }: Charge, logEs: readonly number[]): Charge => ({
   worse: addWarmUpEvidence(worse, rules, logEs, noCap, "judged"),
-  taught: taught && settleAfterTrial(taught, rules, logEs, { accusation: noCap, confirmed: noCap }),
+  taught: taught && settleAfterPractice(taught, rules, logEs, { accusation: noCap, confirmed: noCap }),
 })
 
 /** Log e-value of several charges together, each with an equal share. */
@@ -29,7 +29,7 @@ const together = (charges: readonly Charge[]): number =>
   logEValue(
     weightedEvidence(
       charges.map((charge) => ({
-        of: combineWithTrial(charge.worse, charge.taught),
+        of: combineWithPractice(charge.worse, charge.taught),
         share: 1 / charges.length,
       })),
     ),
@@ -45,7 +45,7 @@ const outcomesOf = ({ probability: p, gains }: { probability: number; gains: rea
   { chance: 1 - p, logEs: gains.map((gain) => Math.log((1 - gain) / (1 - p))) },
 ]
 
-/** Trial gains of a warm-up, charge by charge. */
+/** Practice gains of a warm-up, charge by charge. */
 const lessons = fc.array(
   fc.array(fc.double({ min: -6, max: 6, noNaN: true }), { minLength: 2, maxLength: 2 }),
   { minLength: 1, maxLength: 4 },
@@ -53,7 +53,7 @@ const lessons = fc.array(
 const taughtBy = (each: readonly (readonly number[])[]): Charge[] =>
   each.map((logEs) => ({
     worse: openWarmUpEvidence(rules),
-    taught: settleTrial(settleTrial(openTrialBets(rules), rules, logEs, noCap), rules, logEs, noCap),
+    taught: settlePractice(settlePractice(openPracticeBets(rules), rules, logEs, noCap), rules, logEs, noCap),
   }))
 
 describe("lessons of a warm-up", () => {
@@ -100,8 +100,8 @@ describe("lessons of a warm-up", () => {
   it("raises a later interval's evidence cap, up to its own evidence", () => {
     const pace = { accusation: 2, confirmed: 4 }
     const addedAfter = (shown: number) => {
-      const trial = settleTrial(openTrialBets(rules), rules, [shown, shown], noCap)
-      const { bets, lesson } = settleAfterTrial(trial, rules, [9, 9], pace)
+      const practice = settlePractice(openPracticeBets(rules), rules, [shown, shown], noCap)
+      const { bets, lesson } = settleAfterPractice(practice, rules, [9, 9], pace)
       return bets.log - lesson
     }
     const [none, some, much] = [addedAfter(0), addedAfter(3), addedAfter(8)]
@@ -120,7 +120,7 @@ describe("lessons of a warm-up", () => {
       together([
         {
           worse: capWarmUpEvidence(charge.worse, 2),
-          taught: charge.taught && capTrialBets(charge.taught, 2),
+          taught: charge.taught && capPracticeBets(charge.taught, 2),
         },
       ]),
     ).toBeLessThanOrEqual(2 + 1e-9)

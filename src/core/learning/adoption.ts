@@ -2,7 +2,7 @@ import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import type { ActionRecord } from "./automation.ts"
 import { differencesFromProduction } from "./differences.ts"
-import type { History } from "./trial.ts"
+import type { History } from "./history.ts"
 
 /** One step on the way from the first metric to full automation. */
 export type Step = {
@@ -19,13 +19,13 @@ const fewest = 10
 /** An application's adoption checklist; the first incomplete step is next. */
 export function adoptionOf(
   app: Application,
-  { trials }: Pick<History, "trials">,
+  { rollouts }: Pick<History, "rollouts">,
   records: readonly ActionRecord[],
 ): readonly Step[] {
   const policy = newestRelease(app)?.policy
   if (!policy) return []
   const own = policy.metrics.filter(({ source }) => source.type !== "router" && source.type !== "agent")
-  const decided = trials.filter(({ decided }) => decided !== undefined)
+  const decided = rollouts.filter(({ decided }) => decided !== undefined)
   const known = decided.filter(({ truth }) => truth?.bad !== undefined)
   const rehearsed = policy.regions.some(({ production, mirror }) => !production && mirror !== undefined)
   const different = differencesFromProduction(policy)

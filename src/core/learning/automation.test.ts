@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest"
 import { evidenceAbove, evidenceBelow } from "./agreement.ts"
 import { recordOf } from "./automation.ts"
-import type { Trial } from "./trial.ts"
+import type { PastRollout } from "./history.ts"
 
 /** Rollouts that were rolled back automatically, correctly or not. */
-const takenBack = (...right: readonly boolean[]): readonly Trial[] =>
+const takenBack = (...right: readonly boolean[]): readonly PastRollout[] =>
   right.map((bad, rollout) => ({
     rollout,
     region: "prod",

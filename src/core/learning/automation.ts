@@ -2,7 +2,7 @@ import type { EarnedAction } from "../model/policy.ts"
 import type { Application } from "../state/application.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import { type Cases, evidenceAbove, evidenceBelow } from "./agreement.ts"
-import type { History, Trial } from "./trial.ts"
+import type { History, PastRollout } from "./history.ts"
 
 const earnedActions: readonly EarnedAction[] = ["advance", "halt", "rollback"]
 
@@ -29,8 +29,8 @@ export type ActionRecord = Cases & {
 }
 
 /** Whether each decided case of an action agreed with the truth, oldest first; unknown truths are left out. */
-const casesOf = (trials: readonly Trial[], action: EarnedAction): readonly boolean[] =>
-  trials.flatMap(({ decided, truth }) =>
+const casesOf = (rollouts: readonly PastRollout[], action: EarnedAction): readonly boolean[] =>
+  rollouts.flatMap(({ decided, truth }) =>
     decided?.action !== action || truth?.bad === undefined ? [] : [truth.bad === (action !== "advance")],
   )
 
@@ -41,13 +41,13 @@ const countOf = (cases: readonly boolean[]): Cases => {
 
 /** `others`: the cases of similar applications. `isAutomatic`: whether the action has been granted. */
 export function recordOf(
-  trials: readonly Trial[],
+  rollouts: readonly PastRollout[],
   action: EarnedAction,
   isAutomatic: boolean,
   others: Cases = { agreed: 0, disagreed: 0 },
   rate: number = usualRates[action],
 ): ActionRecord {
-  const cases = casesOf(trials, action)
+  const cases = casesOf(rollouts, action)
   // Neighbours weigh at most as much as ten cases, so that an application soon speaks for itself.
   const all = others.agreed + others.disagreed
   const share = Math.min(1, 10 / Math.max(1, all))
@@ -67,13 +67,13 @@ export function recordOf(
 /** The record of each action; `others`: the histories of similar applications. */
 export function actionRecords(
   app: Pick<Application, "releases" | "earned">,
-  { trials }: Pick<History, "trials">,
-  others: readonly Pick<History, "trials">[],
+  { rollouts }: Pick<History, "rollouts">,
+  others: readonly Pick<History, "rollouts">[],
 ): readonly (ActionRecord & { readonly automatic: boolean })[] {
   const rate = newestRelease(app)?.policy.autonomy.agreement
   return earnedActions.map((action) => {
     const automatic = (app.earned ?? []).includes(action)
-    const borrowed = countOf(others.flatMap((other) => casesOf(other.trials, action)))
-    return { ...recordOf(trials, action, automatic, borrowed, rate), automatic }
+    const borrowed = countOf(others.flatMap((other) => casesOf(other.rollouts, action)))
+    return { ...recordOf(rollouts, action, automatic, borrowed, rate), automatic }
   })
 }

@@ -1,5 +1,5 @@
 import type { RolloutNumber } from "../model/ids.ts"
-import type { History, Trial } from "./trial.ts"
+import type { History, PastRollout } from "./history.ts"
 
 /** How often something was right, with the number of cases behind it. */
 export type Rate = { readonly right: number; readonly of: number }
@@ -33,12 +33,12 @@ export type Proposal = {
 const fewestWrong = 2
 
 /** One record a metric, those that were most often wrong first. */
-export function metricRecords({ trials }: Pick<History, "trials">): readonly MetricRecord[] {
-  const names = new Set(trials.flatMap((trial) => Object.keys(trial.metrics)))
+export function metricRecords({ rollouts }: Pick<History, "rollouts">): readonly MetricRecord[] {
+  const names = new Set(rollouts.flatMap((past) => Object.keys(past.metrics)))
   const records = [...names].map((metric): MetricRecord => {
-    const relevant = trials.filter((trial) => trial.metrics[metric] !== undefined)
-    const measured = relevant.filter((trial) => trial.metrics[metric]?.hadData)
-    const flagged = measured.filter((trial) => trial.metrics[metric]?.accusedAt !== undefined)
+    const relevant = rollouts.filter((past) => past.metrics[metric] !== undefined)
+    const measured = relevant.filter((past) => past.metrics[metric]?.hadData)
+    const flagged = measured.filter((past) => past.metrics[metric]?.accusedAt !== undefined)
     const right = flagged.filter(({ truth }) => truth?.bad === true)
     const wrong = flagged.filter(({ truth }) => truth?.bad === false)
     return {
@@ -56,11 +56,15 @@ export function metricRecords({ trials }: Pick<History, "trials">): readonly Met
 }
 
 /** A tolerance above all false alarms where most true ones exceed it, else an advisory role. */
-function milder(metric: string, right: readonly Trial[], wrong: readonly Trial[]): Proposal | undefined {
-  const excess = (trial: Trial) => trial.metrics[metric]?.excess ?? Number.POSITIVE_INFINITY
+function milder(
+  metric: string,
+  right: readonly PastRollout[],
+  wrong: readonly PastRollout[],
+): Proposal | undefined {
+  const excess = (past: PastRollout) => past.metrics[metric]?.excess ?? Number.POSITIVE_INFINITY
   const tolerated = Math.ceil(Math.max(...wrong.map(excess)) * 20) / 20
-  const missed = right.filter((trial) => excess(trial) <= tolerated)
-  const numbers = (trials: readonly Trial[]) => trials.map(({ rollout }) => rollout)
+  const missed = right.filter((past) => excess(past) <= tolerated)
+  const numbers = (rollouts: readonly PastRollout[]) => rollouts.map(({ rollout }) => rollout)
   if (tolerated <= 1 && missed.length * 2 < right.length)
     return {
       line: `tolerate: ${Math.round(tolerated * 100)}%`,

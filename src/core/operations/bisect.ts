@@ -4,7 +4,7 @@ import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { CommitId } from "../model/ids.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
-import { endTrial } from "../rollout/end-trial.ts"
+import { endBisectionTest } from "../rollout/end-bisection-test.ts"
 import type { Application, Bisection, Commit } from "../state/application.ts"
 import { type Hold, type Rollout, regionPolicy, terminal } from "../state/rollout.ts"
 import { blockOf, releaseOf } from "../state/soundness.ts"
@@ -52,8 +52,8 @@ export function bisect(draft: Draft): void {
     draft.conclude({ type: "bisection-narrowed", commit: middle.id, was: "skipped" }, because)
   const release = releaseOf(state, middle.id)
   if (!release) return build(draft, middle, skip)
-  const trial = trialOf(state, bisection, middle.id)
-  if (trial) return follow(draft, trial, skip)
+  const test = testOf(state, bisection, middle.id)
+  if (test) return follow(draft, test, skip)
   if (blockOf(state, release)) return skip("its release is already quarantined")
   const gone = artifactGone(state, release)
   if (gone) return skip(gone)
@@ -72,9 +72,9 @@ function build(draft: Draft, { id, state }: Commit, skip: (because: string) => v
   if (!isBusy) startBuild(draft, id, "selected for bisection", "bisects")
 }
 
-/** A trial that is waiting for an operator is inconclusive. */
-function follow(draft: Draft, trial: Rollout, skip: (because: string) => void): void {
-  const { phase } = trial
+/** A bisection test that is waiting for an operator is inconclusive. */
+function follow(draft: Draft, test: Rollout, skip: (because: string) => void): void {
+  const { phase } = test
   if (terminal(phase)) return skip("its bisection test ended without a verdict")
   const passes: readonly Hold["why"][] = [
     "no-capacity",
@@ -86,10 +86,10 @@ function follow(draft: Draft, trial: Rollout, skip: (because: string) => void): 
     "maintenance",
   ]
   if (phase.name === "holding" && (!passes.includes(phase.hold.why) || phase.hold.weight === "zero"))
-    endTrial(draft, trial, "skipped", `its bisection test was inconclusive: ${phase.hold.because}`)
+    endBisectionTest(draft, test, "skipped", `its bisection test was inconclusive: ${phase.hold.because}`)
 }
 
-const trialOf = (state: Application, { rollout: failed }: Bisection, commit: CommitId): Rollout | undefined =>
+const testOf = (state: Application, { rollout: failed }: Bisection, commit: CommitId): Rollout | undefined =>
   Object.values(state.rollouts).findLast(
     ({ number, purpose, release }) => purpose === "bisect" && number > failed && commitOf(release) === commit,
   )

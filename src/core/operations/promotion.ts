@@ -128,7 +128,7 @@ export function queue(
   const isAhead = head && (head.order < release.order || keepsCommit(draft.state, change))
   const policies = isAhead ? [head.policy, release.policy] : [release.policy]
   const gate = gateIn(policies, region.name)
-  // A bisection trial gets no live traffic, but it runs with the region's secrets and data.
+  // A bisection test gets no live traffic, but it runs with the region's secrets and data.
   const hasGate = bisects
     ? gate !== undefined
     : costly !== undefined || needsApproval(draft.state, policies, region.name)

@@ -5,7 +5,7 @@ import type { Rollout } from "../state/rollout.ts"
 /** A finding of an earlier trial, with the rollout that had that trial. */
 export type EarlierFinding = MigrationFinding & { readonly foundIn: Rollout }
 
-type Trial = { readonly of: Rollout; readonly result: MigrationSummary }
+type EarlierTrial = { readonly of: Rollout; readonly result: MigrationSummary }
 
 /**
  * The findings of earlier trials in a rollout's region that its own trial could not look for, because it failed or
@@ -31,7 +31,7 @@ export function unrefutedFindings(app: Application, rollout: Rollout): readonly 
 }
 
 /** Oldest first. */
-const trialsOf = (of: Rollout): readonly Trial[] =>
+const trialsOf = (of: Rollout): readonly EarlierTrial[] =>
   [...(of.discardedTrials ?? []), of.migrationTrial].flatMap((trial) =>
     trial?.result?.kind === "tried" ? { of, result: trial.result } : [],
   )

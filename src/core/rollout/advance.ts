@@ -11,7 +11,7 @@ import { unreachable } from "../model/unreachable.ts"
 import type { Region } from "../state/application.ts"
 import { awaitsReleaseCommand, runningIn, webInstances } from "../state/places.ts"
 import { type Rollout, regionPolicy, type TestRun, type Underway } from "../state/rollout.ts"
-import { endTrial } from "./end-trial.ts"
+import { endBisectionTest } from "./end-bisection-test.ts"
 import { describeEvidence } from "./evidence-summary.ts"
 import { expedite } from "./failing-baseline.ts"
 import { awaitsRollbackBudget, holdRollout } from "./hold.ts"
@@ -218,7 +218,7 @@ function startStep(draft: Draft, rollout: Rollout, index: number): void {
   if (rollout.purpose === "bisect") {
     const isGood = rollout.phase.name === "mirroring"
     const because = isGood ? "the regression is not in this commit" : "there was no traffic to test it with"
-    return endTrial(draft, rollout, isGood ? "good" : "skipped", because)
+    return endBisectionTest(draft, rollout, isGood ? "good" : "skipped", because)
   }
   const step = rollout.schedule[index]
   if (!step || blockerOf(draft, "advance", rollout)) return

@@ -10,7 +10,7 @@ import type { Application, Region } from "../state/application.ts"
 import { activeIn, stableIn } from "../state/places.ts"
 import { type Rollout, regionPolicy, underway } from "../state/rollout.ts"
 import { receivedTraffic } from "../state/soundness.ts"
-import { endTrial } from "./end-trial.ts"
+import { endBisectionTest } from "./end-bisection-test.ts"
 import { cannotRollBack, halt, holdRollout, propose } from "./hold.ts"
 import { lock } from "./lock.ts"
 
@@ -30,7 +30,7 @@ export function rollBack(draft: Draft, rollout: Rollout, why: Retreat): void {
   const { phase } = rollout
   if (phase.name === "aborting" || phase.name === "rolling-back") return
   if (rollout.purpose === "bisect")
-    return endTrial(draft, rollout, why.judged ? "bad" : "skipped", why.because)
+    return endBisectionTest(draft, rollout, why.judged ? "bad" : "skipped", why.because)
   const to = fallbackPool(draft.state, rollout)
   const met = rollout.hadTraffic || why.judged
   if (rollout.hadTraffic && to === undefined && (why.automatic || !mayLeave(draft, rollout))) {

@@ -13,7 +13,7 @@ export function stop(draft: Draft, rollout: Rollout, decision: Decision): void {
   else rollBack(draft, rollout, { because, automatic: true, judged: true, evidence })
 }
 
-/** Removing traffic does not stop a worker or a trial, so it is rolled back where that is allowed. */
+/** Removing traffic does not stop a worker or a bisection test, so it is rolled back where that is allowed. */
 const haltsByRollback = (draft: Draft, rollout: Rollout): boolean =>
   (Boolean(rollout.policy.run.health.runs) || rollout.purpose === "bisect") &&
   autonomyOf(draft, rollout, "rollback") === "auto"

@@ -3,7 +3,7 @@ import type { Draft } from "../evolve/draft.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { keepsCommit } from "../state/places.ts"
 import { isHeldForHarm, isHeldForOutage, isOpen, type Rollout, regionPolicy } from "../state/rollout.ts"
-import { endTrial } from "./end-trial.ts"
+import { endBisectionTest } from "./end-bisection-test.ts"
 import { cannotRollBack } from "./hold.ts"
 import { fallbackPool } from "./rollback.ts"
 
@@ -57,7 +57,7 @@ export function yieldToNewer(draft: Draft, rollout: Rollout): void {
   const { number, region } = rollout
   if (!isOpen(rollout)) return
   if (rollout.purpose === "bisect")
-    return endTrial(draft, rollout, "skipped", "superseded by a newer release")
+    return endBisectionTest(draft, rollout, "skipped", "superseded by a newer release")
   if (isHeldForHarm(rollout) && cannotRollBack(draft, rollout)) {
     const because = "a newer release is waiting, and this one cannot be rolled back"
     return draft.conclude({ type: "hold-ended", rollout: number, because }, because)

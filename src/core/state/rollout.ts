@@ -10,7 +10,7 @@ import type { MigrationTrial, SnapshotAttempt } from "./migration-trial.ts"
 import type { Watched } from "./suspicion.ts"
 
 /** One numbered attempt to bring a release into a region. */
-export type Rollout = Plan & Progress & Pool & Watched & (Deployment | Restore | BisectionTrial)
+export type Rollout = Plan & Progress & Pool & Watched & (Deployment | Restore | BisectionTest)
 
 export type Purpose = Rollout["purpose"]
 
@@ -42,7 +42,7 @@ type Restore = Without<Deployment> & {
 }
 
 /** Tries one commit of a failed release with mirrored requests. It receives no live traffic. */
-type BisectionTrial = Change & Without<Deployment, keyof Change> & { readonly purpose: "bisect" }
+type BisectionTest = Change & Without<Deployment, keyof Change> & { readonly purpose: "bisect" }
 
 /** The fields of another purpose can be read, as undefined, but not set. */
 type Without<T, Kept = never> = { readonly [Key in Exclude<keyof T, "purpose" | Kept>]?: undefined }

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { emptyHistory, learn } from "../../core/learning/trial.ts"
+import { emptyHistory, learn } from "../../core/learning/history.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
 import type { MetricsSource } from "../../ports/metrics.ts"
 import { atProd3, newest } from "../../testing/core-scenarios.ts"

@@ -1,5 +1,5 @@
+import type { History } from "../../core/learning/history.ts"
 import type { Episode, Pair } from "../../core/learning/mining.ts"
-import type { History } from "../../core/learning/trial.ts"
 import type { InstanceId, RegionName, RolloutNumber } from "../../core/model/ids.ts"
 import type { MetricPolicy } from "../../core/model/policy.ts"
 import type { Instant } from "../../core/model/time.ts"
@@ -55,13 +55,13 @@ export function pastComparisons(events: readonly Recorded[]): readonly Past[] {
 
 /** Past rollouts with a known truth, with all series that the source has of them. */
 export async function episodesOf(
-  { trials }: History,
+  { rollouts }: History,
   events: readonly Recorded[],
   metric: MetricPolicy,
   source: MetricsSource,
   signal: AbortSignal,
 ): Promise<readonly Episode[]> {
-  const truths = new Map(trials.map(({ rollout, truth }) => [rollout, truth?.bad]))
+  const truths = new Map(rollouts.map(({ rollout, truth }) => [rollout, truth?.bad]))
   const newest = pastComparisons(events).toReversed()
   const withTruth = (bad: boolean) => newest.filter(({ rollout }) => truths.get(rollout) === bad)
   const selected = [...withTruth(true).slice(0, maxBad), ...withTruth(false).slice(0, maxGood)]

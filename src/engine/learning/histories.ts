@@ -1,4 +1,4 @@
-import { emptyHistory, type History, learn } from "../../core/learning/trial.ts"
+import { emptyHistory, type History, learn } from "../../core/learning/history.ts"
 import type { AppName } from "../../core/model/ids.ts"
 import type { Application } from "../../core/state/application.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"

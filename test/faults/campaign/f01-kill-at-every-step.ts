@@ -1,6 +1,6 @@
-import { RecoveryWatch } from "./stage/recovery-watch.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { type Trial, withTrial } from "./stage/trial.ts"
+import { RecoveryWatch } from "./support/recovery-watch.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { type Testbed, withTestbed } from "./support/testbed.ts"
 
 const commands = [
   "fence",
@@ -63,15 +63,15 @@ async function onePass(
   kills: number[],
   steps: number[],
 ): Promise<void> {
-  await withTrial(findings, scale, {}, async (trial) => {
-    const { cluster } = trial
+  await withTestbed(findings, scale, {}, async (testbed) => {
+    const { cluster } = testbed
     // Each command of this client also ends a process at its append; more of them would leave no progress to the
     // rollout.
-    await trial.begin({ commandsEveryMs: 15_000 })
+    await testbed.begin({ commandsEveryMs: 15_000 })
     const before = await cluster.app()
     const first = cluster.plane.starts
     cluster.serve((start) => failpoint(start - first))
-    const watch = new RecoveryWatch(trial, cluster.plane)
+    const watch = new RecoveryWatch(testbed, cluster.plane)
     cluster.kill()
     try {
       if (!scale.quick)
@@ -86,8 +86,8 @@ async function onePass(
     const after = await cluster.quiet()
     steps.push(after.version - before.version)
     findings.expect(after.locks.length === 1, `${after.locks.length} locks after one rollback`)
-    expectWholeTimeline(trial, findings)
-    await trial.checkForStrays()
+    expectWholeTimeline(testbed, findings)
+    await testbed.checkForStrays()
   })
 }
 
@@ -100,8 +100,8 @@ function soFar(findings: Findings, kills: readonly number[]): string {
   return `${all} kills, ${failedRequests} failed, ${lostEvents} lost, ${leaks} leaked, recovery p50 ${times}${bad}`
 }
 
-function expectWholeTimeline(trial: Trial, findings: Findings): void {
-  const versions = trial
+function expectWholeTimeline(testbed: Testbed, findings: Findings): void {
+  const versions = testbed
     .journalEntries()
     .filter(({ stream }) => stream === "papi")
     .map(({ version }) => version)

@@ -3,9 +3,9 @@ import { systemClock } from "../../../src/providers/clock/system.ts"
 import { openSharedStore } from "../../../src/store/store.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import type { ControlPlane } from "../../support/control-plane.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { noPostgres, SharedStore } from "./stage/shared.ts"
-import { type Trial, withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { noPostgres, SharedStore } from "./support/shared.ts"
+import { type Testbed, withTestbed } from "./support/testbed.ts"
 
 /**
  * F2: two control planes share a PostgreSQL. One dies while it holds the application; the other is frozen for
@@ -21,21 +21,21 @@ export async function freezeTheHolder(
   for (let run = 0; run < runs; run++) {
     scale.log(`F2 run ${run + 1} of ${runs}`)
     const store = await SharedStore.open()
-    await withTrial(findings, scale, { ports: 2, store }, (trial) => oneFreeze(trial, store, frozenMs))
+    await withTestbed(findings, scale, { ports: 2, store }, (testbed) => oneFreeze(testbed, store, frozenMs))
   }
   findings.figures.frozenMs = frozenMs
 }
 
-async function oneFreeze(trial: Trial, store: SharedStore, frozenMs: number): Promise<void> {
-  const { cluster, findings } = trial
+async function oneFreeze(testbed: Testbed, store: SharedStore, frozenMs: number): Promise<void> {
+  const { cluster, findings } = testbed
   const env = { IMMUNITY_DB: store.url }
   const [port = 0] = await freePorts(1)
   const planes = [cluster.beside("one", cluster.ports[0] ?? 0, { env }), cluster.beside("two", port, { env })]
   for (const plane of planes) plane.stay()
   const [one, two] = planes as [ControlPlane, ControlPlane]
-  await trial.settle(two)
-  trial.users()
-  await trial.commands(planes, 500)
+  await testbed.settle(two)
+  testbed.users()
+  await testbed.commands(planes, 500)
 
   const good = cluster.commit("good", "none")
   await cluster.climb(good, "shifting", one)
@@ -43,7 +43,7 @@ async function oneFreeze(trial: Trial, store: SharedStore, frozenMs: number): Pr
   const heir = first.plane === one ? two : one
   const dead = performance.now()
   await first.plane.end()
-  findings.expect(await trial.recovery(dead, first.epoch), "nobody took over from the dead holder")
+  findings.expect(await testbed.recovery(dead, first.epoch), "nobody took over from the dead holder")
   await cluster.climb(good, "succeeded", heir)
   first.plane.stay()
   await cluster.add(first.plane)
@@ -55,10 +55,10 @@ async function oneFreeze(trial: Trial, store: SharedStore, frozenMs: number): Pr
   const frozen = performance.now()
   zombie.plane.signal("SIGSTOP")
   try {
-    findings.expect(await trial.recovery(frozen, zombie.epoch), "nobody took over from the frozen holder")
+    findings.expect(await testbed.recovery(frozen, zombie.epoch), "nobody took over from the frozen holder")
     await cluster.climb(bad, "rolled-back", other)
     await sleep(Math.max(0, frozenMs - (performance.now() - frozen)))
-    await sendLate(trial, store, zombie.epoch)
+    await sendLate(testbed, store, zombie.epoch)
   } finally {
     zombie.plane.signal("SIGCONT")
   }
@@ -74,12 +74,12 @@ async function oneFreeze(trial: Trial, store: SharedStore, frozenMs: number): Pr
   const output = /waiting to renew the lease|went to another control plane|epoch/
   findings.figures.zombieNoticed =
     Number(findings.figures.zombieNoticed ?? 0) + (output.test(zombie.plane.log) ? 1 : 0)
-  await trial.checkForStrays(one)
+  await testbed.checkForStrays(one)
 }
 
 /** Sends the late writes of the frozen control plane: each command and an append under its old epoch. */
-async function sendLate(trial: Trial, store: SharedStore, epoch: number): Promise<void> {
-  const { agent } = trial.cluster
+async function sendLate(testbed: Testbed, store: SharedStore, epoch: number): Promise<void> {
+  const { agent } = testbed.cluster
   const signal = AbortSignal.timeout(30_000)
   const fence = { app: "papi", epoch, generation: 1_000_000 }
   const { instances } = await agent.observe(["papi"], signal)
@@ -104,9 +104,9 @@ async function sendLate(trial: Trial, store: SharedStore, epoch: number): Promis
   })
   await journal.close()
   const refused = [...responses.map((kind) => kind === "refused"), appended.kind === "fenced"]
-  trial.findings.expect(!refused.includes(false), `late writes were taken: ${responses} ${appended.kind}`)
-  const before = Number(trial.findings.figures.lateWritesRefused)
-  trial.findings.figures.lateWritesRefused = before + refused.filter(Boolean).length
+  testbed.findings.expect(!refused.includes(false), `late writes were taken: ${responses} ${appended.kind}`)
+  const before = Number(testbed.findings.figures.lateWritesRefused)
+  testbed.findings.figures.lateWritesRefused = before + refused.filter(Boolean).length
 }
 
 export const f02: Fault = {

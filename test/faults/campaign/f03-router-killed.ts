@@ -5,8 +5,8 @@ import { socketsOf } from "../../../src/providers/compute/machine-inspection.ts"
 import { findHaproxy } from "../../../src/providers/router/haproxy/program.ts"
 import { sleep, until } from "../../../src/testing/wait.ts"
 import { processesOf } from "../../../src/tools/demo/leftovers.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { oneRegion, type Trial, withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { oneRegion, type Testbed, withTestbed } from "./support/testbed.ts"
 
 /**
  * F3: kill -9 of the router while the control plane is dead; the next one serves from its own file. Of two
@@ -14,23 +14,23 @@ import { oneRegion, type Trial, withTrial } from "./stage/trial.ts"
  */
 async function killRouters(findings: Findings, scale: Scale): Promise<void> {
   const times = scale.runs ?? (scale.quick ? 2 : 20)
-  await withTrial(findings, scale, {}, async (trial) => {
-    await trial.begin()
-    await trial.cluster.plane.end()
-    await killAgain(trial, times, () => find(trial, "main.js router"))
+  await withTestbed(findings, scale, {}, async (testbed) => {
+    await testbed.begin()
+    await testbed.cluster.plane.end()
+    await killAgain(testbed, times, () => find(testbed, "main.js router"))
   })
-  await withTrial(findings, scale, { prepare: twoWorkers }, async (trial) => {
-    await trial.begin()
-    await trial.cluster.plane.end()
-    for (let kill = 0; kill < times; kill++) await killWorker(trial)
+  await withTestbed(findings, scale, { prepare: twoWorkers }, async (testbed) => {
+    await testbed.begin()
+    await testbed.cluster.plane.end()
+    for (let kill = 0; kill < times; kill++) await killWorker(testbed)
   })
   findings.figures.haproxy = findHaproxy() ? "killed as well" : "SKIPPED: HAProxy is not installed"
   if (findHaproxy()) {
     const pipeline = (ports: readonly number[]) => oneRegion(ports, "router: haproxy\n")
-    await withTrial(findings, scale, { pipeline }, async (trial) => {
-      await trial.begin()
-      await trial.cluster.plane.end()
-      await killAgain(trial, Math.ceil(times / 4), () => find(trial, "router/haproxy"))
+    await withTestbed(findings, scale, { pipeline }, async (testbed) => {
+      await testbed.begin()
+      await testbed.cluster.plane.end()
+      await killAgain(testbed, Math.ceil(times / 4), () => find(testbed, "router/haproxy"))
     })
   }
 }
@@ -42,37 +42,37 @@ const twoWorkers = (dir: string): void => {
   writeFileSync(join(router, "settings.json"), '{ "workers": 2 }\n')
 }
 
-const find = (trial: Trial, words: string): readonly number[] =>
-  processesOf(trial.cluster.dir).flatMap(({ pid, name }) => (name.includes(words) ? [pid] : []))
+const find = (testbed: Testbed, words: string): readonly number[] =>
+  processesOf(testbed.cluster.dir).flatMap(({ pid, name }) => (name.includes(words) ? [pid] : []))
 
 /** Kills the processes with traffic and measures the time until the next response. */
-async function killAgain(trial: Trial, times: number, carriers: () => readonly number[]): Promise<void> {
+async function killAgain(testbed: Testbed, times: number, carriers: () => readonly number[]): Promise<void> {
   for (let kill = 0; kill < times; kill++) {
     const found = carriers()
-    trial.findings.expect(found.length > 0, "there is no router to kill")
-    const excused = trial.excuse()
+    testbed.findings.expect(found.length > 0, "there is no router to kill")
+    const excused = testbed.excuse()
     const killed = performance.now()
     for (const pid of found) process.kill(pid, "SIGKILL")
-    await until("the router to serve again", () => responds(trial))
-    trial.findings.recoveries.push(performance.now() - killed)
+    await until("the router to serve again", () => responds(testbed))
+    testbed.findings.recoveries.push(performance.now() - killed)
     excused()
     await sleep(1_000)
   }
 }
 
-const responds = async (trial: Trial): Promise<true | undefined> => {
-  const url = `http://127.0.0.1:${trial.cluster.ports[1]}/items`
+const responds = async (testbed: Testbed): Promise<true | undefined> => {
+  const url = `http://127.0.0.1:${testbed.cluster.ports[1]}/items`
   return (await fetch(url, { signal: AbortSignal.timeout(2_000) })).status === 200 || undefined
 }
 
-async function killWorker(trial: Trial): Promise<void> {
-  const [router = 0] = find(trial, "main.js router")
+async function killWorker(testbed: Testbed): Promise<void> {
+  const [router = 0] = find(testbed, "main.js router")
   // The command line of a worker does not name its folder, so workers are found by their parent.
   const workers = () =>
     readFileSync(`/proc/${router}/task/${router}/children`, "utf8").trim().split(" ").map(Number)
   const bothServe = async () => workers().filter(hasTcpSocket).length === 2
   await until("two workers to serve", bothServe)
-  const excused = trial.excuse(/^(?!.*ECONNREFUSED)/)
+  const excused = testbed.excuse(/^(?!.*ECONNREFUSED)/)
   const killed = performance.now()
   const [victim = 0] = workers()
   process.kill(victim, "SIGKILL")
@@ -81,7 +81,7 @@ async function killWorker(trial: Trial): Promise<void> {
   await sleep(100)
   excused()
   await until("the worker's successor to serve", bothServe)
-  trial.findings.recoveries.push(performance.now() - killed)
+  testbed.findings.recoveries.push(performance.now() - killed)
   await sleep(1_000)
 }
 

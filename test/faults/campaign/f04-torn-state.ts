@@ -10,7 +10,7 @@ import { StateFile } from "../../../src/router/control/state-file.ts"
 import { sleep, until } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { temporaryFolder } from "../../../src/tools/demo/leftovers.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
 
 /** A program that writes states continuously and prints the number of each acknowledged one. */
 const writer = `

@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { agentFolderMode } from "../../../src/installation/folders.ts"
 import { sleep, until } from "../../../src/testing/wait.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { oneRegion, withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { oneRegion, withTestbed } from "./support/testbed.ts"
 
 const deadManSeconds = 8
 
@@ -21,15 +21,15 @@ async function turnOff(findings: Findings, scale: Scale): Promise<void> {
     writeFileSync(join(dir, "server", "router", "settings.json"), `{ "dead-man": "${deadManSeconds}s" }\n`)
   }
   const pipeline = (ports: readonly number[]) => oneRegion(ports).replace("for: 3s", "for: 40s")
-  await withTrial(findings, scale, { pipeline, prepare }, async (trial) => {
-    const { cluster } = trial
-    await trial.begin()
-    const users = trial.users()
+  await withTestbed(findings, scale, { pipeline, prepare }, async (testbed) => {
+    const { cluster } = testbed
+    await testbed.begin()
+    const users = testbed.users()
     const canary = cluster.commit("canary", "none")
     await cluster.climb(canary, "shifting")
     const share = async () => (await users.served()).lately[canary] ?? 0
     await until("users on the canary", async () => (await share()) > 0)
-    const epoch = await trial.epoch()
+    const epoch = await testbed.epoch()
     await cluster.plane.end()
     const off = performance.now()
     await until("nobody on the canary", async () => (await share()) === 0)
@@ -43,9 +43,9 @@ async function turnOff(findings: Findings, scale: Scale): Promise<void> {
     findings.expect(fired === 1, `the dead-man switch fired ${fired} times`)
     const on = performance.now()
     cluster.serve()
-    findings.expect(await trial.recovery(on, epoch), "nobody reconciles again")
+    findings.expect(await testbed.recovery(on, epoch), "nobody reconciles again")
     await cluster.climb(canary, "succeeded")
-    await trial.checkForStrays()
+    await testbed.checkForStrays()
   })
 }
 

@@ -3,11 +3,11 @@ import { once } from "node:events"
 import { errorText } from "../../../src/lib/error-text.ts"
 import { sleep, until } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
-import { Namespace, noNamespaces } from "./stage/namespace.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { noPostgres, SharedStore } from "./stage/shared.ts"
-import { withTrial } from "./stage/trial.ts"
-import { Users } from "./stage/users.ts"
+import { Namespace, noNamespaces } from "./support/namespace.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { noPostgres, SharedStore } from "./support/shared.ts"
+import { withTestbed } from "./support/testbed.ts"
+import { Users } from "./support/users.ts"
 
 const directions = ["both", "answers"] as const
 
@@ -88,15 +88,15 @@ async function betweenHolderAndDatabase(findings: Findings, scale: Scale): Promi
   const far = new Namespace(2)
   const [databasePort = 0] = await freePorts(1)
   const store = await SharedStore.open({ host: far.here, port: databasePort })
-  await withTrial(findings, scale, { store }, async (trial) => {
-    const { cluster } = trial
+  await withTestbed(findings, scale, { store }, async (testbed) => {
+    const { cluster } = testbed
     // This control plane starts first, so that agent, router and instances run on its side.
-    const near = await trial.settleOn(store.url)
+    const near = await testbed.settleOn(store.url)
     const url = `postgres://immunity@${far.here}:${databasePort}/immunity`
     const farPlane = cluster.beside("far", 7_300, { env: { IMMUNITY_DB: url }, before: far.before })
     farPlane.stay()
-    trial.users()
-    await trial.commands([near], 300)
+    testbed.users()
+    await testbed.commands([near], 300)
     for (const how of directions) {
       scale.log(`F6: control plane and database, ${how}`)
       findings.runs += 1
@@ -111,7 +111,7 @@ async function betweenHolderAndDatabase(findings: Findings, scale: Scale): Promi
       const { epoch } = await store.holder(planes)
       const cut = performance.now()
       far.cut(how)
-      findings.expect(await trial.recovery(cut, epoch), "nobody took over")
+      findings.expect(await testbed.recovery(cut, epoch), "nobody took over")
       await cluster.climb(good, "succeeded", near)
       far.heal(how)
       await sleep(2_000)
@@ -121,7 +121,7 @@ async function betweenHolderAndDatabase(findings: Findings, scale: Scale): Promi
       async () => (await store.holder([near, farPlane])).plane.lives || undefined,
       60_000,
     )
-    await trial.checkForStrays(near)
+    await testbed.checkForStrays(near)
   })
   far.close()
 }

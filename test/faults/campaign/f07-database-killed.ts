@@ -1,8 +1,8 @@
 import { sleep } from "../../../src/testing/wait.ts"
 import { toAsynchronous, toSynchronous } from "./f07-fail-over.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { noPostgres, SharedStore } from "./stage/shared.ts"
-import { withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { noPostgres, SharedStore } from "./support/shared.ts"
+import { withTestbed } from "./support/testbed.ts"
 
 /**
  * F7: PostgreSQL is killed, locked and out of connections during rollouts, then standbys take over. Only a
@@ -11,11 +11,11 @@ import { withTrial } from "./stage/trial.ts"
 async function killDatabase(findings: Findings, scale: Scale): Promise<void> {
   const kills = scale.runs ?? (scale.quick ? 3 : 20)
   const store = await SharedStore.open()
-  await withTrial(findings, scale, { store }, async (trial) => {
-    const { cluster } = trial
-    const plane = await trial.settleOn(store.url)
-    trial.users()
-    const commands = await trial.commands([plane], 50)
+  await withTestbed(findings, scale, { store }, async (testbed) => {
+    const { cluster } = testbed
+    const plane = await testbed.settleOn(store.url)
+    testbed.users()
+    const commands = await testbed.commands([plane], 50)
     const restarts: number[] = []
     for (let kill = 0; kill < kills; kill++) {
       if (kill % 5 === 0) cluster.commit(`good ${kill}`, "none")
@@ -39,7 +39,7 @@ async function killDatabase(findings: Findings, scale: Scale): Promise<void> {
     findings.figures.connectionsTaken = await exhaust(store, 5_000)
     const last = cluster.commit("last", "none")
     await cluster.climb(last, "succeeded", plane)
-    await trial.checkForStrays(plane)
+    await testbed.checkForStrays(plane)
     findings.figures.repeatedOrders = commands.repeated
     findings.figures.slowestOrderMs = Math.round(commands.slowest)
   })

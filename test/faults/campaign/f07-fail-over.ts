@@ -1,14 +1,14 @@
 import { sleep, until } from "../../../src/testing/wait.ts"
 import type { ControlPlane } from "../../support/control-plane.ts"
-import { AcknowledgedCommands } from "./stage/acknowledged-commands.ts"
-import { PostgresPair } from "./stage/postgres-pair.ts"
-import type { Findings, Scale } from "./stage/result.ts"
-import { type Trial, withTrial } from "./stage/trial.ts"
+import { AcknowledgedCommands } from "./support/acknowledged-commands.ts"
+import { PostgresPair } from "./support/postgres-pair.ts"
+import type { Findings, Scale } from "./support/result.ts"
+import { type Testbed, withTestbed } from "./support/testbed.ts"
 
 /** The number of epochs in one timeline of a database (src/store/epochs.ts). */
 const block = 2 ** 40
 
-type Staged = { readonly trial: Trial; readonly pair: PostgresPair; readonly plane: ControlPlane }
+type Staged = { readonly testbed: Testbed; readonly pair: PostgresPair; readonly plane: ControlPlane }
 
 /**
  * A control plane on the shared address of a database pair, with its first release deployed and under load.
@@ -22,23 +22,23 @@ async function onPair(
   scale.log(`F7: fail-over to ${how === "synchronous" ? "a synchronous" : "an asynchronous"} standby`)
   const pair = await PostgresPair.open()
   const store = { booked: () => pair.store.booked(), close: () => pair.close() }
-  await withTrial(findings, scale, { store }, async (trial) => {
-    const plane = await trial.settleOn(pair.store.url)
+  await withTestbed(findings, scale, { store }, async (testbed) => {
+    const plane = await testbed.settleOn(pair.store.url)
     await pair.follow(how)
-    trial.users()
-    await part({ trial, pair, plane })
+    testbed.users()
+    await part({ testbed, pair, plane })
   })
 }
 
 /** Kills the primary during commands and rollouts; nothing may be lost, and rollouts continue. */
 export const toSynchronous = (findings: Findings, scale: Scale, kills: number): Promise<void> =>
-  onPair(findings, scale, "synchronous", async ({ trial, pair, plane }) => {
-    const { cluster } = trial
-    const commands = await trial.commands([plane], 50)
+  onPair(findings, scale, "synchronous", async ({ testbed, pair, plane }) => {
+    const { cluster } = testbed
+    const commands = await testbed.commands([plane], 50)
     for (let kill = 0; kill < kills; kill++) {
       const good = cluster.commit(`over ${kill}`, "none")
       await cluster.climb(good, kill % 2 === 0 ? ["shifting", "baking"] : ["provisioning", "shifting"], plane)
-      const epoch = await trial.epoch()
+      const epoch = await testbed.epoch()
       const before = commands.acknowledged.length
       // Every other fail-over takes longer than a lease is valid, so that all leases are taken again.
       await pair.failOver(kill % 2 === 0 ? 6_000 : 0)
@@ -46,25 +46,25 @@ export const toSynchronous = (findings: Findings, scale: Scale, kills: number): 
       await until("an order to be taken", async () => commands.acknowledged.length > before)
       findings.recoveries.push(performance.now() - back)
       findings.runs += 1
-      if (kill % 2 === 0) await isAbove(trial, pair, epoch)
+      if (kill % 2 === 0) await isAbove(testbed, pair, epoch)
       await cluster.climb(good, "succeeded", plane)
       if (kill + 1 < kills) await pair.follow("synchronous")
     }
     findings.figures.failOvers = kills
     findings.expect(plane.starts === 1, `the control plane did not survive a fail-over: ${plane.lastWords}`)
-    await trial.checkForStrays(plane)
+    await testbed.checkForStrays(plane)
   })
 
 /** Checks that the router obeys an epoch of the new timeline and refuses the previous one. */
-async function isAbove(trial: Trial, pair: PostgresPair, before: number): Promise<void> {
+async function isAbove(testbed: Testbed, pair: PostgresPair, before: number): Promise<void> {
   const least = (pair.timeline - 1) * block
   const now = await until(`an epoch above ${least}`, async () => {
-    const epoch = await trial.epoch()
+    const epoch = await testbed.epoch()
     return epoch > least ? epoch : undefined
   })
-  trial.findings.figures.epochs = `${before} then ${now}`
-  const late = await trial.cluster.agent.fence("papi", before, AbortSignal.timeout(10_000))
-  trial.findings.expect(late.kind === "refused", `an epoch of the old timeline was taken: ${before}`)
+  testbed.findings.figures.epochs = `${before} then ${now}`
+  const late = await testbed.cluster.agent.fence("papi", before, AbortSignal.timeout(10_000))
+  testbed.findings.expect(late.kind === "refused", `an epoch of the old timeline was taken: ${before}`)
 }
 
 /**
@@ -73,8 +73,8 @@ async function isAbove(trial: Trial, pair: PostgresPair, before: number): Promis
  */
 export const toAsynchronous = (findings: Findings, scale: Scale): Promise<void> =>
   onPair(findings, scale, "asynchronous", async (staged) => {
-    const { trial, pair, plane } = staged
-    const { cluster } = trial
+    const { testbed, pair, plane } = staged
+    const { cluster } = testbed
     const commands = new AcknowledgedCommands([plane], 100)
     const good = cluster.commit("good", "none")
     await cluster.climb(good, "shifting", plane)
@@ -101,17 +101,17 @@ export const toAsynchronous = (findings: Findings, scale: Scale): Promise<void> 
     await sleep(3_000)
     await plane.call("POST", "/v1/apps/papi/resume", { reason: "what was lost is lost" })
     await cluster.climb(later, "succeeded", plane)
-    await trial.checkForStrays(plane)
+    await testbed.checkForStrays(plane)
   })
 
 /**
  * Fails over to a standby that is behind. The control plane must report that, exit once, and continue with
  * newer epochs.
  */
-async function goesBack({ trial, pair, plane }: Staged): Promise<void> {
-  const { findings } = trial
+async function goesBack({ testbed, pair, plane }: Staged): Promise<void> {
+  const { findings } = testbed
   const { starts } = plane
-  const epoch = await trial.epoch()
+  const epoch = await testbed.epoch()
   await pair.failOver()
   const back = performance.now()
   await until("the control plane to notice", async () => plane.starts > starts)
@@ -121,7 +121,7 @@ async function goesBack({ trial, pair, plane }: Staged): Promise<void> {
     /the journal was rewound: .* Restart it/.test(plane.lastWords),
     `it did not say that the journal was rewound: ${plane.lastWords}`,
   )
-  await isAbove(trial, pair, epoch)
+  await isAbove(testbed, pair, epoch)
   await sleep(1_000)
   findings.expect(
     plane.starts === starts + 1,

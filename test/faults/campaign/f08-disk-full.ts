@@ -4,8 +4,8 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { agentFolderMode } from "../../../src/installation/folders.ts"
 import { sleep, until } from "../../../src/testing/wait.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { oneRegion, withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { oneRegion, withTestbed } from "./support/testbed.ts"
 
 /**
  * F8: the disk for store, router state, artifacts and logs is full while a bad release has users. The
@@ -16,16 +16,16 @@ async function fillDisk(findings: Findings, scale: Scale): Promise<void> {
   const pipeline = (ports: readonly number[]) => oneRegion(ports).replace("minSamples: 50", "minSamples: 400")
   for (let run = 0; run < runs; run++) {
     scale.log(`F8 run ${run + 1} of ${runs}`)
-    await withTrial(findings, scale, { pipeline, prepare: mount, dispose: unmount }, async (trial) => {
-      const { cluster } = trial
+    await withTestbed(findings, scale, { pipeline, prepare: mount, dispose: unmount }, async (testbed) => {
+      const { cluster } = testbed
       const server = join(cluster.dir, "server")
-      await trial.begin({ commandsEveryMs: 500 })
+      await testbed.begin({ commandsEveryMs: 500 })
       const bad = cluster.commit("bad", "errors")
       await cluster.climb(bad, "shifting")
       fill(server)
       findings.expect(free(server) < 1024 * 1024, "the disk is not full")
       await cluster.climb(bad, ["rolled-back", "aborting", "rolling-back"])
-      const share = async () => (await trial.users().served()).lately[bad] ?? 0
+      const share = async () => (await testbed.users().served()).lately[bad] ?? 0
       await until("users to leave the bad release", async () => (await share()) === 0)
       findings.figures.rolledBackWhileFull = true
       const next = cluster.commit("next", "none")
@@ -35,10 +35,10 @@ async function fillDisk(findings: Findings, scale: Scale): Promise<void> {
       findings.expect(!started, "something new was started on a full disk")
       rmSync(join(server, "filler"), { recursive: true })
       const freedAt = performance.now()
-      await trial.unlock()
+      await testbed.unlock()
       findings.recoveries.push(performance.now() - freedAt)
       await cluster.climb(next, "succeeded")
-      await trial.checkForStrays()
+      await testbed.checkForStrays()
     })
   }
 }

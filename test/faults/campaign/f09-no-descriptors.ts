@@ -1,8 +1,8 @@
 import { connect, type Socket } from "node:net"
 import { sleep, until } from "../../../src/testing/wait.ts"
 import { processesOf } from "../../../src/tools/demo/leftovers.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { withTestbed } from "./support/testbed.ts"
 
 /** Enough for a hundred users per second, with the reserve that the router keeps for their requests. */
 const max = 400
@@ -14,14 +14,14 @@ const max = 400
 async function useUpDescriptors(findings: Findings, scale: Scale): Promise<void> {
   const before = ["prlimit", `--nofile=${max}:${max}`]
   const gentle = { ...scale, rate: Math.min(scale.rate, 100) }
-  await withTrial(findings, gentle, { before }, async (trial) => {
-    const { cluster } = trial
-    await trial.begin({ commandsEveryMs: 500 })
+  await withTestbed(findings, gentle, { before }, async (testbed) => {
+    const { cluster } = testbed
+    await testbed.begin({ commandsEveryMs: 500 })
     const router = () => processesOf(cluster.dir).find(({ name }) => name.includes("main.js router"))?.pid
     const pid = router()
     const port = cluster.ports[1] ?? 0
     for (let round = 0; round < (scale.runs ?? (scale.quick ? 1 : 3)); round++) {
-      const excused = trial.excuse()
+      const excused = testbed.excuse()
       const strangers = await occupy(port, 2 * max)
       const good = cluster.commit(`good ${round}`, "none")
       const phase = await cluster.until(
@@ -49,7 +49,7 @@ async function useUpDescriptors(findings: Findings, scale: Scale): Promise<void>
     findings.expect(router() === pid, "the router did not survive")
     findings.expect(cluster.starts === 1, "the control plane did not survive")
     findings.figures.descriptors = max
-    await trial.checkForStrays()
+    await testbed.checkForStrays()
   })
 }
 

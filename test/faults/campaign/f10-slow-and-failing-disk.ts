@@ -3,8 +3,8 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { sleep } from "../../../src/testing/wait.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { withTestbed } from "./support/testbed.ts"
 
 /**
  * F10: each fsync of the journal takes 2 s during a rollout, and then fails. The control plane must exit,
@@ -19,10 +19,10 @@ async function spoilDisk(findings: Findings, scale: Scale): Promise<void> {
     before.push("env", `LD_PRELOAD=${join(dir, "fsync.so")}`, `FAULT_FSYNC=${join(dir, "disk")}`)
   }
   const before: string[] = []
-  await withTrial(findings, scale, { before, prepare }, async (trial) => {
-    const { cluster } = trial
+  await withTestbed(findings, scale, { before, prepare }, async (testbed) => {
+    const { cluster } = testbed
     const disk = (command: string) => writeFileSync(join(cluster.dir, "disk"), command)
-    await trial.begin({ commandsEveryMs: 300 })
+    await testbed.begin({ commandsEveryMs: 300 })
     const slow = cluster.commit("while slow", "none")
     await cluster.climb(slow, ["verifying", "shifting"])
     disk("slow 2000 immunity.db")
@@ -32,7 +32,7 @@ async function spoilDisk(findings: Findings, scale: Scale): Promise<void> {
     findings.expect(cluster.starts === 1, "a slow disk ended the control plane")
 
     for (let failure = 0; failure < (scale.runs ?? (scale.quick ? 1 : 5)); failure++) {
-      const [starts, epoch] = [cluster.starts, await trial.epoch()]
+      const [starts, epoch] = [cluster.starts, await testbed.epoch()]
       cluster.commit(`while failing ${failure}`, "none")
       disk("eio 0 immunity.db")
       await cluster.until(
@@ -42,12 +42,12 @@ async function spoilDisk(findings: Findings, scale: Scale): Promise<void> {
       )
       disk("")
       const mended = performance.now()
-      findings.expect(await trial.recovery(mended, epoch), "nobody reconciles again")
+      findings.expect(await testbed.recovery(mended, epoch), "nobody reconciles again")
       findings.runs += 1
     }
     const last = cluster.commit("last", "none")
     await cluster.climb(last, "succeeded")
-    await trial.checkForStrays()
+    await testbed.checkForStrays()
   })
 }
 

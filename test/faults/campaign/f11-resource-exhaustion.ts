@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { processesOf } from "../../../src/tools/demo/leftovers.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { oneRegion, withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { oneRegion, withTestbed } from "./support/testbed.ts"
 
 const megabyte = 1024 * 1024
 
@@ -13,12 +13,12 @@ const megabyte = 1024 * 1024
 async function flood(findings: Findings, scale: Scale): Promise<void> {
   const pipeline = (ports: readonly number[]) =>
     oneRegion(ports).replace("  keep: 0", "  keep: 0\n  memory: 300MB")
-  await withTrial(findings, scale, { pipeline }, async (trial) => {
-    const { cluster } = trial
-    await trial.begin({ commandsEveryMs: 500 })
+  await withTestbed(findings, scale, { pipeline }, async (testbed) => {
+    const { cluster } = testbed
+    await testbed.begin({ commandsEveryMs: 500 })
     await cluster.climb(cluster.commit("a line of 100 MB", "flood-log"), "succeeded")
     await cluster.climb(cluster.commit("a test of 1 GB", "flood-test"), "succeeded")
-    const excused = trial.excuse(/^502 reset/)
+    const excused = testbed.excuse(/^502 reset/)
     const hungry = await cluster.climb(cluster.commit("hungry", "leak"), ["failed", "rolled-back"])
     excused()
     findings.figures.hungryInstance = hungry
@@ -34,8 +34,8 @@ async function flood(findings: Findings, scale: Scale): Promise<void> {
       findings.expect(mb < 300, `${what} grew to ${mb} MB`)
     }
     findings.expect(cluster.starts === 1, "the control plane did not survive")
-    await trial.unlock()
-    await trial.checkForStrays()
+    await testbed.unlock()
+    await testbed.checkForStrays()
   })
   findings.figures.memoryLimit = "watched by the agent (run.memory); no cgroup"
 }

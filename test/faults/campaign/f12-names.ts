@@ -4,11 +4,11 @@ import { join } from "node:path"
 import { sleep } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { phaseOf } from "../../support/control-plane.ts"
-import { LyingMetrics } from "./stage/lying-metrics.ts"
-import { NameServer, type NameServerBehaviour } from "./stage/name-server.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { noPostgres, SharedStore } from "./stage/shared.ts"
-import { oneRegion, withTrial } from "./stage/trial.ts"
+import { LyingMetrics } from "./support/lying-metrics.ts"
+import { NameServer, type NameServerBehaviour } from "./support/name-server.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { noPostgres, SharedStore } from "./support/shared.ts"
+import { oneRegion, withTestbed } from "./support/testbed.ts"
 
 const nameServer = "127.53.53.53"
 const faults: readonly NameServerBehaviour[] = ["failure", "silence", "lies"]
@@ -42,13 +42,13 @@ async function failNameResolution(findings: Findings, scale: Scale): Promise<voi
     before.push("unshare", "--mount", "--propagation", "private", "sh", "-c", mount, "sh")
   }
   const pipelineOf = ([listen = 0]: readonly number[]) => pipeline(listen, metrics.port)
-  await withTrial(findings, scale, { prepare, pipeline: pipelineOf, store }, async (trial) => {
-    const { cluster } = trial
+  await withTestbed(findings, scale, { prepare, pipeline: pipelineOf, store }, async (testbed) => {
+    const { cluster } = testbed
     const url = `postgres://immunity@db.faults.test:${databasePort}/immunity`
-    const plane = await trial.settleOn(url, { before })
+    const plane = await testbed.settleOn(url, { before })
     await cluster.add(plane, "remote", "https://git.faults.test/remote.git")
-    trial.users()
-    await trial.commands([plane], 500)
+    testbed.users()
+    await testbed.commands([plane], 500)
     for (const fault of scale.quick ? faults.slice(0, 1) : faults) {
       scale.log(`F12: the name server gives ${fault}`)
       findings.runs += 1
@@ -69,7 +69,7 @@ async function failNameResolution(findings: Findings, scale: Scale): Promise<voi
     }
     findings.expect((await plane.app()).locks.length === 0, "a name server locked something")
     findings.figures.namesAsked = names.asked
-    await trial.checkForStrays(plane)
+    await testbed.checkForStrays(plane)
   })
   names.stop()
   metrics.stop()

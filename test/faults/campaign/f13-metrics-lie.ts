@@ -1,9 +1,9 @@
 import { sleep } from "../../../src/testing/wait.ts"
 import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { phaseOf } from "../../support/control-plane.ts"
-import { LyingMetrics, lies } from "./stage/lying-metrics.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { oneRegion, type Trial, withTrial } from "./stage/trial.ts"
+import { LyingMetrics, lies } from "./support/lying-metrics.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { oneRegion, type Testbed, withTestbed } from "./support/testbed.ts"
 
 const atOnce = 3
 
@@ -36,18 +36,18 @@ async function beLiedTo(findings: Findings, scale: Scale): Promise<void> {
   for (let from = 0; from < kinds.length; from += atOnce) {
     const batch = kinds.slice(from, from + atOnce)
     scale.log(`F13: ${batch.join(", ")}`)
-    await withTrial(findings, scale, {}, async (trial) => {
+    await withTestbed(findings, scale, {}, async (testbed) => {
       const metrics = await LyingMetrics.start()
       try {
-        await trial.begin()
-        const result = await Promise.all(batch.map((kind) => lieTo(trial, metrics, kind)))
+        await testbed.begin()
+        const result = await Promise.all(batch.map((kind) => lieTo(testbed, metrics, kind)))
         metrics.lying = true
-        const commits = result.map(({ repository }) => trial.cluster.commit("good", "none", {}, repository))
-        await Promise.all(result.map(({ app }, at) => reaches(trial, app, commits[at] ?? "")))
+        const commits = result.map(({ repository }) => testbed.cluster.commit("good", "none", {}, repository))
+        await Promise.all(result.map(({ app }, at) => reaches(testbed, app, commits[at] ?? "")))
         await sleep(watchMs)
         for (const [at, { app, kind }] of result.entries()) {
-          const phase = await phaseOf(trial.cluster.plane, commits[at] ?? "", "production", app)
-          const held = (await trial.cluster.plane.app(app)).locks.length
+          const phase = await phaseOf(testbed.cluster.plane, commits[at] ?? "", "production", app)
+          const held = (await testbed.cluster.plane.app(app)).locks.length
           outcomes[kind] = phase
           const hasAdvanced = ["full", "baking", "succeeded"].includes(phase)
           promotions += hasAdvanced ? 1 : 0
@@ -66,8 +66,8 @@ async function beLiedTo(findings: Findings, scale: Scale): Promise<void> {
 }
 
 /** Adds an application whose metrics get one kind of wrong response; its first release runs. */
-async function lieTo(trial: Trial, metrics: LyingMetrics, kind: string) {
-  const { cluster } = trial
+async function lieTo(testbed: Testbed, metrics: LyingMetrics, kind: string) {
+  const { cluster } = testbed
   const app = `told-${kind.replace("_", "-")}`
   const [listen = 0] = await freePorts(1)
   const url = `http://127.0.0.1:${metrics.port}/${kind}`
@@ -82,11 +82,11 @@ async function lieTo(trial: Trial, metrics: LyingMetrics, kind: string) {
   return { app, kind, repository }
 }
 
-const reaches = (trial: Trial, app: string, commit: string): Promise<true> =>
-  trial.cluster.until(
+const reaches = (testbed: Testbed, app: string, commit: string): Promise<true> =>
+  testbed.cluster.until(
     `${app} to be compared`,
     async () => {
-      const phase = await phaseOf(trial.cluster.plane, commit, "production", app)
+      const phase = await phaseOf(testbed.cluster.plane, commit, "production", app)
       return ["none", "queued", "provisioning", "verifying"].includes(phase) ? undefined : true
     },
     240_000,

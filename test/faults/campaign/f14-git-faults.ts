@@ -5,34 +5,34 @@ import { createServer } from "node:net"
 import { join } from "node:path"
 import { sleep } from "../../../src/testing/wait.ts"
 import { git } from "../../support/cluster.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { type Trial, withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { type Testbed, withTestbed } from "./support/testbed.ts"
 
 /**
  * F14: the repository comes and goes, its history is rewritten, an object is broken, and another one never
  * responses. No build is partial, and running instances are not disturbed.
  */
 async function failGit(findings: Findings, scale: Scale): Promise<void> {
-  await withTrial(findings, scale, {}, async (trial) => {
-    const { cluster } = trial
-    await trial.begin({ commandsEveryMs: 500 })
-    const silent = await startSilentServer(trial)
+  await withTestbed(findings, scale, {}, async (testbed) => {
+    const { cluster } = testbed
+    await testbed.begin({ commandsEveryMs: 500 })
+    const silent = await startSilentServer(testbed)
     try {
-      await flap(trial, scale.runs ?? (scale.quick ? 2 : 5))
-      await rewrite(trial)
-      await breakObject(trial)
+      await flap(testbed, scale.runs ?? (scale.quick ? 2 : 5))
+      await rewrite(testbed)
+      await breakObject(testbed)
       findings.runs = 4
     } finally {
       silent.close()
     }
     findings.expect((await cluster.app()).locks.length === 0, "trouble of git locked something")
-    await trial.checkForStrays()
+    await testbed.checkForStrays()
   })
   findings.figures.notTried = "a repository larger than the limits of 1 GiB"
 }
 
 /** The repository of another application sends one byte per second, which must not delay any other one. */
-async function startSilentServer(trial: Trial) {
+async function startSilentServer(testbed: Testbed) {
   const server = createServer((socket) => {
     const timer = setInterval(() => socket.write("x"), 1_000)
     socket.on("error", () => undefined)
@@ -40,12 +40,12 @@ async function startSilentServer(trial: Trial) {
   })
   await once(server.listen(0, "127.0.0.1"), "listening")
   const { port } = server.address() as AddressInfo
-  await trial.cluster.add(trial.cluster.plane, "silent", `https://127.0.0.1:${port}/silent.git`)
+  await testbed.cluster.add(testbed.cluster.plane, "silent", `https://127.0.0.1:${port}/silent.git`)
   return server
 }
 
-async function flap(trial: Trial, times: number): Promise<void> {
-  const { cluster, findings } = trial
+async function flap(testbed: Testbed, times: number): Promise<void> {
+  const { cluster, findings } = testbed
   const away = `${cluster.repository}.away`
   for (let time = 0; time < times; time++) {
     renameSync(cluster.repository, away)
@@ -67,8 +67,8 @@ async function flap(trial: Trial, times: number): Promise<void> {
 }
 
 /** Replaces the newest commit, like a force-push. */
-async function rewrite(trial: Trial): Promise<void> {
-  const { cluster } = trial
+async function rewrite(testbed: Testbed): Promise<void> {
+  const { cluster } = testbed
   const first = cluster.commit("to be rewritten", "none")
   await cluster.climb(first, ["queued", "provisioning", "verifying", "shifting", "succeeded"])
   git(cluster.repository, "reset", "--quiet", "--hard", "HEAD~1")
@@ -77,8 +77,8 @@ async function rewrite(trial: Trial): Promise<void> {
 }
 
 /** Damages an object of the newest commit, which must not be built until the object is intact again. */
-async function breakObject(trial: Trial): Promise<void> {
-  const { cluster, findings } = trial
+async function breakObject(testbed: Testbed): Promise<void> {
+  const { cluster, findings } = testbed
   git(cluster.repository, "config", "core.looseCompression", "0")
   const away = `${cluster.repository}.away`
   renameSync(cluster.repository, away)

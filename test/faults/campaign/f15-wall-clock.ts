@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { clockEnv } from "../../../conformance/stage/program.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { oneRegion, withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { oneRegion, withTestbed } from "./support/testbed.ts"
 
 const bakeSeconds = 8
 const jumps = ["+3600s", "-600s", "-3600s"]
@@ -15,10 +15,10 @@ async function jump(findings: Findings, scale: Scale): Promise<void> {
     writeFileSync(join(dir, "clock"), "+0s\n")
   }
   const pipeline = (ports: readonly number[]) => oneRegion(ports).replace("bake: 1s", `bake: ${bakeSeconds}s`)
-  await withTrial(findings, scale, { env, pipeline, prepare }, async (trial) => {
-    const { cluster } = trial
+  await withTestbed(findings, scale, { env, pipeline, prepare }, async (testbed) => {
+    const { cluster } = testbed
     Object.assign(env, await clockEnv(join(cluster.dir, "clock")))
-    await trial.begin({ commandsEveryMs: 500 })
+    await testbed.begin({ commandsEveryMs: 500 })
     const baked: number[] = []
     for (const by of wanted) {
       scale.log(`F15: ${by} in the middle of a bake`)
@@ -36,7 +36,7 @@ async function jump(findings: Findings, scale: Scale): Promise<void> {
     findings.figures.bakedSeconds = baked
     findings.figures.bakeSeconds = bakeSeconds
     findings.expect((await cluster.app()).locks.length === 0, "a jump of the clock locked something")
-    await trial.checkForStrays()
+    await testbed.checkForStrays()
   })
 }
 

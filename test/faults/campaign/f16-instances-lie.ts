@@ -1,6 +1,6 @@
 import { sleep } from "../../../src/testing/wait.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { oneRegion, withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { oneRegion, withTestbed } from "./support/testbed.ts"
 
 /**
  * F16: instances pass their probes and fail users. Errors and missing responses are judged and rolled back; a
@@ -12,26 +12,26 @@ async function lie(findings: Findings, scale: Scale): Promise<void> {
     oneRegion(ports)
       .replace("for: 3s", "for: 20s")
       .replace(/metrics:[\s\S]*/, "metrics: http\n")
-  await withTrial(findings, scale, { pipeline }, async (trial) => {
-    const { cluster } = trial
-    await trial.begin({ commandsEveryMs: 500 })
+  await withTestbed(findings, scale, { pipeline }, async (testbed) => {
+    const { cluster } = testbed
+    await testbed.begin({ commandsEveryMs: 500 })
     await cluster.climb(cluster.commit("healthy, and answers 500", "errors"), "rolled-back")
-    await trial.unlock()
-    const excused = trial.excuse()
+    await testbed.unlock()
+    const excused = testbed.excuse()
     const hangs = cluster.commit("healthy, and never answers", "hang")
     const began = performance.now()
     await cluster.climb(hangs, "rolled-back")
     findings.figures.hangTakenBackMs = Math.round(performance.now() - began)
-    await trial.unlock()
+    await testbed.unlock()
     // Wait until users have given up the requests without a response.
     await sleep(16_000)
     excused()
     findings.runs += 2
-    const closing = trial.excuse()
+    const closing = testbed.excuse()
     await cluster.climb(cluster.commit("closes kept connections", "goodbye"), ["succeeded", "rolled-back"])
     await sleep(2_000)
     closing()
-    const { failed } = await trial.users().served()
+    const { failed } = await testbed.users().served()
     const reads = failed.filter(({ method, why }) => method === "GET" && /502|reset|broken/.test(why))
     findings.figures.writesCutByInstance = failed.filter(({ method }) => method === "POST").length
     findings.expect(reads.length === 0, `${reads.length} reads failed, the first: ${reads[0]?.why}`)

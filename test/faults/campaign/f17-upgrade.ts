@@ -4,9 +4,9 @@ import { freePorts } from "../../../src/tools/demo/free-ports.ts"
 import { removeFolder, temporaryFolder } from "../../../src/tools/demo/leftovers.ts"
 import { buildCommit, hasCommit } from "../../support/build-commit.ts"
 import type { ControlPlane } from "../../support/control-plane.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { noPostgres, SharedStore } from "./stage/shared.ts"
-import { type Trial, withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { noPostgres, SharedStore } from "./support/shared.ts"
+import { type Testbed, withTestbed } from "./support/testbed.ts"
 
 /**
  * F17: the control plane is upgraded from the previous commit (N−1) to this one (N) and back, each time
@@ -18,11 +18,11 @@ async function upgrade(findings: Findings, scale: Scale): Promise<void> {
     const old = buildCommit("HEAD~1", dir)
     const rounds = scale.runs ?? (scale.quick ? 1 : 3)
     scale.log("F17: N−1 and N after each other on one SQLite file")
-    await withTrial(findings, scale, { program: old }, (trial) => afterEachOther(trial, old, rounds))
+    await withTestbed(findings, scale, { program: old }, (testbed) => afterEachOther(testbed, old, rounds))
     if (noPostgres() === undefined) {
       scale.log("F17: N−1 and N together on one PostgreSQL")
       const store = await SharedStore.open()
-      await withTrial(findings, scale, { store }, (trial) => together(trial, store, old, rounds))
+      await withTestbed(findings, scale, { store }, (testbed) => together(testbed, store, old, rounds))
     } else findings.figures.together = `SKIPPED: ${noPostgres()}`
   } finally {
     removeFolder(dir)
@@ -32,28 +32,28 @@ async function upgrade(findings: Findings, scale: Scale): Promise<void> {
   }).trim()
 }
 
-async function afterEachOther(trial: Trial, old: string, rounds: number): Promise<void> {
-  const { cluster, findings } = trial
+async function afterEachOther(testbed: Testbed, old: string, rounds: number): Promise<void> {
+  const { cluster, findings } = testbed
   const { plane } = cluster
-  await trial.begin({ commandsEveryMs: 300 })
+  await testbed.begin({ commandsEveryMs: 300 })
   for (let round = 0; round < 2 * rounds; round++) {
     const next = round % 2 === 0 ? "bin/immunity" : old
     const good = cluster.commit(`good ${round}`, "none")
     await cluster.climb(good, ["verifying", "shifting"])
-    const epoch = await trial.epoch()
+    const epoch = await testbed.epoch()
     await plane.end("SIGTERM")
     const ended = performance.now()
     plane.program = next
     plane.stay()
-    findings.expect(await trial.recovery(ended, epoch), `nobody reconciles after change ${round}`)
+    findings.expect(await testbed.recovery(ended, epoch), `nobody reconciles after change ${round}`)
     await cluster.climb(good, "succeeded")
     findings.runs += 1
   }
-  await trial.checkForStrays()
+  await testbed.checkForStrays()
 }
 
-async function together(trial: Trial, store: SharedStore, old: string, rounds: number): Promise<void> {
-  const { cluster, findings } = trial
+async function together(testbed: Testbed, store: SharedStore, old: string, rounds: number): Promise<void> {
+  const { cluster, findings } = testbed
   const [one = 0, two = 0] = await freePorts(2)
   const env = { IMMUNITY_DB: store.url }
   const planes = [
@@ -62,11 +62,11 @@ async function together(trial: Trial, store: SharedStore, old: string, rounds: n
   ] as const
   // The older version creates the tables, and the newer one migrates them while the older one runs.
   planes[0].stay()
-  await trial.settle(planes[0])
+  await testbed.settle(planes[0])
   planes[1].stay()
   await cluster.add(planes[1])
-  trial.users()
-  await trial.commands(planes, 500)
+  testbed.users()
+  await testbed.commands(planes, 500)
   for (let round = 0; round < rounds; round++) {
     const good = cluster.commit(`good ${round}`, "none")
     const { plane: holder, epoch } = await store.holder(planes)
@@ -74,13 +74,13 @@ async function together(trial: Trial, store: SharedStore, old: string, rounds: n
     await cluster.climb(good, ["verifying", "shifting"], heir)
     const ended = performance.now()
     await holder.end("SIGTERM")
-    findings.expect(await trial.recovery(ended, epoch), "the other one did not take over")
+    findings.expect(await testbed.recovery(ended, epoch), "the other one did not take over")
     await cluster.climb(good, "succeeded", heir)
     holder.stay()
     await cluster.add(holder)
     findings.runs += 1
   }
-  await trial.checkForStrays(planes[1])
+  await testbed.checkForStrays(planes[1])
 }
 
 const other = (planes: readonly [ControlPlane, ControlPlane], one: ControlPlane): ControlPlane =>

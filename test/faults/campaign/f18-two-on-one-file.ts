@@ -1,7 +1,7 @@
 import { join } from "node:path"
 import { immunity } from "../../support/run.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { withTestbed } from "./support/testbed.ts"
 
 /**
  * F18: a second control plane is started on the same SQLite file by mistake; it refuses, and the first one
@@ -9,9 +9,9 @@ import { withTrial } from "./stage/trial.ts"
  */
 async function startSecond(findings: Findings, scale: Scale): Promise<void> {
   const times = scale.runs ?? (scale.quick ? 2 : 10)
-  await withTrial(findings, scale, {}, async (trial) => {
-    const { cluster } = trial
-    await trial.begin({ commandsEveryMs: 200 })
+  await withTestbed(findings, scale, {}, async (testbed) => {
+    const { cluster } = testbed
+    await testbed.begin({ commandsEveryMs: 200 })
     const good = cluster.commit("good", "none")
     const dir = join(cluster.dir, "server")
     for (let time = 0; time < times; time++) {
@@ -22,7 +22,7 @@ async function startSecond(findings: Findings, scale: Scale): Promise<void> {
     findings.figures.refused = times
     await cluster.climb(good, "succeeded")
     findings.expect(cluster.starts === 1, "the first one was disturbed")
-    await trial.checkForStrays()
+    await testbed.checkForStrays()
   })
 }
 

@@ -4,8 +4,8 @@ import { type Chance, chanceFrom } from "../../../src/core/judge/fixtures.ts"
 import { sleep } from "../../../src/testing/wait.ts"
 import { processesOf } from "../../../src/tools/demo/leftovers.ts"
 import { phaseOf } from "../../support/control-plane.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { type Trial, withTrial } from "./stage/trial.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { type Testbed, withTestbed } from "./support/testbed.ts"
 
 const sampleEveryMs = 2_000
 
@@ -15,17 +15,17 @@ const sampleEveryMs = 2_000
  */
 async function soak(findings: Findings, scale: Scale): Promise<void> {
   const chance = chanceFrom(scale.runs ?? 4_711)
-  await withTrial(findings, scale, {}, async (trial) => {
-    await trial.begin({ commandsEveryMs: 700 })
+  await withTestbed(findings, scale, {}, async (testbed) => {
+    await testbed.begin({ commandsEveryMs: 700 })
     const over = performance.now() + scale.soakMinutes * 60_000
-    const samples = sampling(trial, over)
-    const releases = releaseWithoutEnd(trial, over, chance)
+    const samples = sampling(testbed, over)
+    const releases = releaseWithoutEnd(testbed, over, chance)
     const done: Record<string, number> = {}
     try {
       while (performance.now() < over) {
         const name = pick(Object.keys(nemeses), chance)
         done[name] = (done[name] ?? 0) + 1
-        await nemeses[name]?.(trial, chance)
+        await nemeses[name]?.(testbed, chance)
         await sleep(1_000 + chance() * 4_000)
       }
     } finally {
@@ -34,17 +34,17 @@ async function soak(findings: Findings, scale: Scale): Promise<void> {
       Object.assign(findings.figures, slopes(await samples))
     }
     findings.runs = Object.values(done).reduce((sum, one) => sum + one, 0)
-    await trial.unlock()
-    const last = trial.cluster.commit("after all of it", "none")
-    await trial.cluster.climb(last, "succeeded")
-    await trial.checkForStrays()
+    await testbed.unlock()
+    const last = testbed.cluster.commit("after all of it", "none")
+    await testbed.cluster.climb(last, "succeeded")
+    await testbed.checkForStrays()
   })
   findings.figures.soakMinutes = scale.soakMinutes
   findings.figures.scaledDown = "24 h in the specification; npm run suite -- faults --only F19 --soak 24"
 }
 
-const pidOf = (trial: Trial, what: string): number | undefined =>
-  processesOf(trial.cluster.dir).find(({ name }) => name.includes(`main.js ${what}`))?.pid
+const pidOf = (testbed: Testbed, what: string): number | undefined =>
+  processesOf(testbed.cluster.dir).find(({ name }) => name.includes(`main.js ${what}`))?.pid
 
 function send(pid: number | undefined, signal: NodeJS.Signals): void {
   try {
@@ -60,13 +60,13 @@ async function freeze(pid: number | undefined, ms: number): Promise<void> {
   send(pid, "SIGCONT")
 }
 
-const nemeses: Readonly<Record<string, (trial: Trial, chance: Chance) => Promise<void>>> = {
-  killControlPlane: async (trial) => trial.cluster.kill(),
-  killAgent: async (trial) => send(pidOf(trial, "agent"), "SIGKILL"),
-  freezeControlPlane: (trial, chance) => freeze(pidOf(trial, "serve"), 1_000 + chance() * 9_000),
-  freezeAgent: (trial, chance) => freeze(pidOf(trial, "agent"), 500 + chance() * 4_000),
-  hideRepository: async (trial, chance) => {
-    const { repository } = trial.cluster
+const nemeses: Readonly<Record<string, (testbed: Testbed, chance: Chance) => Promise<void>>> = {
+  killControlPlane: async (testbed) => testbed.cluster.kill(),
+  killAgent: async (testbed) => send(pidOf(testbed, "agent"), "SIGKILL"),
+  freezeControlPlane: (testbed, chance) => freeze(pidOf(testbed, "serve"), 1_000 + chance() * 9_000),
+  freezeAgent: (testbed, chance) => freeze(pidOf(testbed, "agent"), 500 + chance() * 4_000),
+  hideRepository: async (testbed, chance) => {
+    const { repository } = testbed.cluster
     // Commits wait until the repository is back.
     hidden = true
     renameSync(repository, `${repository}.away`)
@@ -74,8 +74,8 @@ const nemeses: Readonly<Record<string, (trial: Trial, chance: Chance) => Promise
     renameSync(`${repository}.away`, repository)
     hidden = false
   },
-  killSwitch: async (trial, chance) => {
-    const file = join(trial.cluster.dir, "server", "kill-switch")
+  killSwitch: async (testbed, chance) => {
+    const file = join(testbed.cluster.dir, "server", "kill-switch")
     writeFileSync(file, "")
     await sleep(1_000 + chance() * 5_000)
     rmSync(file)
@@ -86,7 +86,7 @@ let hidden = false
 
 /** Releases good and bad commits one after the other; returns the number of each outcome. */
 async function releaseWithoutEnd(
-  trial: Trial,
+  testbed: Testbed,
   over: number,
   chance: Chance,
 ): Promise<Readonly<Record<string, number>>> {
@@ -95,26 +95,26 @@ async function releaseWithoutEnd(
   for (let number = 0; performance.now() < over; number++) {
     while (hidden) await sleep(50)
     const isBad = chance() < 0.3
-    const commit = trial.cluster.commit(`${isBad ? "bad" : "good"} ${number}`, isBad ? "errors" : "none")
+    const commit = testbed.cluster.commit(`${isBad ? "bad" : "good"} ${number}`, isBad ? "errors" : "none")
     let phase = "none"
     const patience = performance.now() + 240_000
     while (!ends.includes(phase) && performance.now() < patience) {
-      phase = await phaseOf(trial.cluster.plane, commit).catch(() => "none")
-      if (phase === "holding") await approve(trial, commit)
+      phase = await phaseOf(testbed.cluster.plane, commit).catch(() => "none")
+      if (phase === "holding") await approve(testbed, commit)
       await sleep(200)
     }
     const expected = isBad ? ["rolled-back", "failed"] : ["succeeded", "superseded"]
-    trial.findings.expect(expected.includes(phase), `a ${isBad ? "bad" : "good"} release ended as ${phase}`)
+    testbed.findings.expect(expected.includes(phase), `a ${isBad ? "bad" : "good"} release ended as ${phase}`)
     const key = `${isBad ? "bad" : "good"}:${phase}`
     outcomes[key] = (outcomes[key] ?? 0) + 1
-    await trial.unlock()
+    await testbed.unlock()
   }
   return outcomes
 }
 
 /** After three rollbacks in ten minutes, the control plane waits for an operator, who approves its proposal. */
-async function approve(trial: Trial, commit: string): Promise<void> {
-  const { plane } = trial.cluster
+async function approve(testbed: Testbed, commit: string): Promise<void> {
+  const { plane } = testbed.cluster
   const app = await plane.app().catch(() => undefined)
   const mine = app?.rollouts.find((rollout) => commit.startsWith(rollout.commit) && rollout.asks)
   const path = `/v1/apps/papi/rollouts/${mine?.number}/approve`
@@ -124,9 +124,9 @@ async function approve(trial: Trial, commit: string): Promise<void> {
 type Sample = { readonly seconds: number; readonly rssMb: number; readonly descriptors: number }
 
 /** Samples the router, which is never restarted here, so that leaks show. */
-async function sampling(trial: Trial, over: number): Promise<readonly Sample[]> {
+async function sampling(testbed: Testbed, over: number): Promise<readonly Sample[]> {
   const samples: Sample[] = []
-  const pid = pidOf(trial, "router")
+  const pid = pidOf(testbed, "router")
   const began = performance.now()
   while (performance.now() < over) {
     await sleep(sampleEveryMs)
@@ -136,7 +136,7 @@ async function sampling(trial: Trial, over: number): Promise<readonly Sample[]> 
       const seconds = (performance.now() - began) / 1_000
       samples.push({ seconds, rssMb: Number(kb) / 1_024, descriptors })
     } catch {
-      trial.findings.expect(false, "the router is gone")
+      testbed.findings.expect(false, "the router is gone")
       break
     }
   }

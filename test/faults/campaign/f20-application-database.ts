@@ -8,8 +8,8 @@ import { pipelineFile } from "../../../src/tools/init/pipeline-file.ts"
 import { Users } from "../../hosts/users.ts"
 import { Cluster } from "../../support/cluster.ts"
 import { PostgresServer, postgresBin } from "../../support/postgres.ts"
-import type { Fault, Findings, Scale } from "./stage/result.ts"
-import { noPostgres } from "./stage/shared.ts"
+import type { Fault, Findings, Scale } from "./support/result.ts"
+import { noPostgres } from "./support/shared.ts"
 
 /** `flaw`: its behaviour without a database; see database-app/server.js. */
 type App = { readonly name: string; readonly flaw: string; readonly isRollingOut: boolean }

@@ -18,7 +18,7 @@ import { f17 } from "./f17-upgrade.ts"
 import { f18 } from "./f18-two-on-one-file.ts"
 import { f19 } from "./f19-nemesis.ts"
 import { f20 } from "./f20-application-database.ts"
-import type { Fault } from "./stage/result.ts"
+import type { Fault } from "./support/result.ts"
 
 /** All faults of the campaign, in order. */
 export const faults: readonly Fault[] = [

@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util"
 import { reportSkipped } from "../../support/skip.ts"
 import { faults } from "./list.ts"
-import { Findings, type Result, type Scale, type Skipped } from "./stage/result.ts"
+import { Findings, type Result, type Scale, type Skipped } from "./support/result.ts"
 
 const { values } = parseArgs({
   options: {

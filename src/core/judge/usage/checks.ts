@@ -105,7 +105,7 @@ function recordedStates({ traits, scopes, samples }: Behaviour, trait: TraitId):
   return { ...known.states, [absent]: Math.max(0, inScope - count(known.states, () => true)) }
 }
 
-/** The features that a trial keeps of a use's traits: those that a rule may find, and any state of `access`. */
+/** The features that an endpoint's evidence keeps of a use's traits: those that a rule may find, and any state of `access`. */
 export function unusualTraits(record: Behaviour, sample: Traits | undefined): readonly string[] {
   if (!sample) return []
   const present = new Set(sample.traits.map(traitKey))

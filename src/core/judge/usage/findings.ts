@@ -48,9 +48,9 @@ const loggedWithin: Duration = 30_000
 /** The evidence on every endpoint of a release that is still compared with the record. */
 export function observedIn(record: UsageRecord, verification: Verification): readonly Observed[] {
   const rules = rulesOf(verification)
-  return Object.entries(record.trials[verification.rollout] ?? {}).flatMap(([endpoint, trial]) => {
+  return Object.entries(record.trials[verification.rollout] ?? {}).flatMap(([endpoint, evidence]) => {
     const known = record.endpoints[endpoint]
-    const observed = known ? observedAt(endpoint, known, trial, rules) : []
+    const observed = known ? observedAt(endpoint, known, evidence, rules) : []
     return observed.filter(({ rule }) => verification.signals.includes(rule.signal))
   })
 }

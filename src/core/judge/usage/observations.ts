@@ -8,7 +8,7 @@ import { count, type ResponseRule, responseRules, type States } from "../../resp
 import { sentToSignIn, type Use } from "../../responses/use.ts"
 import { hasSucceeded } from "./behaviour.ts"
 import { checksOf } from "./checks.ts"
-import type { Behaviour, EndpointRecord, Trial } from "./usage-record.ts"
+import type { Behaviour, EndpointEvidence, EndpointRecord } from "./usage-record.ts"
 
 /** A use that is evidence for one rule. */
 export type ObservedUse = Use & {
@@ -36,7 +36,7 @@ export const isRefusal = ({ path, onCanary }: ResponseRule): boolean =>
 export function observedAt(
   endpoint: string,
   record: EndpointRecord,
-  { uses }: Trial,
+  { uses }: EndpointEvidence,
   rules: readonly ResponseRule[],
 ): readonly Observed[] {
   return checksOf(rules, record, uses).map(({ rule, before, statesIn }) => {

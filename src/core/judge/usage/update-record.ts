@@ -7,14 +7,14 @@ import type { RegionUsage } from "../../model/usage.ts"
 import { isWrite, type ReportedUse, type Use } from "../../responses/use.ts"
 import { isRefused, isUsual, noBehaviour, traitKey, withUse } from "./behaviour.ts"
 import { unusualTraits } from "./checks.ts"
-import type { Behaviour, EndpointRecord, Trial, UsageRecord } from "./usage-record.ts"
+import type { Behaviour, EndpointEvidence, EndpointRecord, UsageRecord } from "./usage-record.ts"
 
 const limits = { endpoints: 200, usesPerPool: 50, errors: 200, timesPerError: 10 }
 
-/** A trial keeps one use of a client in this time, so that a polling tab does not displace the other clients. */
+/** The evidence keeps one use of a client in this time, so that a polling tab does not displace the other clients. */
 const spacing: Duration = 10_000
 
-/** Adds a use to the trial of its release if that is compared at this endpoint, or else to the record. */
+/** Adds a use to the evidence on its release if that is compared at this endpoint, or else to the record. */
 export function withReportedUse(record: UsageRecord, region: RegionUsage, use: ReportedUse): UsageRecord {
   const { endpoint, pool } = use
   const known = record.endpoints[endpoint]
@@ -24,9 +24,9 @@ export function withReportedUse(record: UsageRecord, region: RegionUsage, use: R
   )
   const trials = { ...record.trials }
   for (const { rollout, previous } of compared) {
-    const trial = trials[rollout]?.[endpoint]
-    if (!known || (pool !== rollout && !(pool === previous && trial))) continue
-    const { behaviour = noBehaviour, uses = [] } = trial ?? {}
+    const evidence = trials[rollout]?.[endpoint]
+    if (!known || (pool !== rollout && !(pool === previous && evidence))) continue
+    const { behaviour = noBehaviour, uses = [] } = evidence ?? {}
     trials[rollout] = {
       ...trials[rollout],
       [endpoint]: {
@@ -49,7 +49,11 @@ const isPublic = (endpoint: string, { traits }: Behaviour): boolean => {
   return !isWrite(endpoint) && served >= thresholds.usage.verified && refused === 0
 }
 
-function withLatest(uses: Trial["uses"], known: Behaviour, reported: ReportedUse): Trial["uses"] {
+function withLatest(
+  uses: EndpointEvidence["uses"],
+  known: Behaviour,
+  reported: ReportedUse,
+): EndpointEvidence["uses"] {
   const { at, pool, client, origin, isBrowser, traits } = reported
   const previous = uses.findLast((one) => one.pool === pool && one.client === client)
   const isCorrection = previous && isRefused(previous) && !isRefused(reported)
@@ -105,7 +109,7 @@ export function storable({ endpoints, trials, errors }: UsageRecord): UsageRecor
   return {
     endpoints: mapValues(endpoints, shared),
     trials: mapValues(trials, (own) =>
-      mapValues(own, (trial) => ({ ...trial, behaviour: shared(trial.behaviour) })),
+      mapValues(own, (evidence) => ({ ...evidence, behaviour: shared(evidence.behaviour) })),
     ),
     errors,
   }

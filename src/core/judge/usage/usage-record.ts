@@ -36,7 +36,7 @@ export type Behaviour = {
 export type EndpointRecord = Behaviour & { readonly pool: RolloutNumber }
 
 /** The evidence on one endpoint of a release that has not had enough requests there. */
-export type Trial = {
+export type EndpointEvidence = {
   readonly behaviour: Behaviour
   /** Oldest first, on the release and on its predecessor. `states` includes the traits that are unusual. */
   readonly uses: readonly Use[]
@@ -51,8 +51,8 @@ export type LoggedErrorRecord = {
 /** The behaviour of one region's endpoints, and the evidence on the releases that are compared with it. */
 export type UsageRecord = {
   readonly endpoints: Readonly<Record<string, EndpointRecord>>
-  /** By release and endpoint. */
-  readonly trials: Readonly<Record<RolloutNumber, Readonly<Record<string, Trial>>>>
+  /** The evidence by rollout and endpoint, under its stored name. */
+  readonly trials: Readonly<Record<RolloutNumber, Readonly<Record<string, EndpointEvidence>>>>
   /** By signature. */
   readonly errors: Readonly<Record<string, LoggedErrorRecord>>
 }

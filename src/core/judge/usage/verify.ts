@@ -18,7 +18,7 @@ import { isUsual, merged } from "./behaviour.ts"
 import { evidenceOn } from "./experiment.ts"
 import { findingsIn, observedIn, type UsageFinding } from "./findings.ts"
 import { isComparedWith } from "./update-record.ts"
-import type { Trial, UsageRecord } from "./usage-record.ts"
+import type { EndpointEvidence, UsageRecord } from "./usage-record.ts"
 
 /** `message` names only the first few of the `unverified` endpoints. */
 export type Progress = { readonly message: string; readonly unverified: readonly string[] }
@@ -56,9 +56,9 @@ function verifyOne(before: UsageRecord, verification: Verification, now: Instant
   const observed = observedIn(before, verification)
   const findings = findingsIn(before, verification, observed)
   const standings = new Map(
-    Object.entries(before.trials[rollout] ?? {}).map(([endpoint, trial]) => [
+    Object.entries(before.trials[rollout] ?? {}).map(([endpoint, evidence]) => [
       endpoint,
-      standingOf(endpoint, trial, findings, verification),
+      standingOf(endpoint, evidence, findings, verification),
     ]),
   )
   const record = isRollingOut ? before : withSettled(before, standings, verification)
@@ -82,7 +82,7 @@ function verifyOne(before: UsageRecord, verification: Verification, now: Instant
 
 function standingOf(
   endpoint: string,
-  { behaviour }: Trial,
+  { behaviour }: EndpointEvidence,
   findings: readonly UsageFinding[],
   { accept, suspicion }: Verification,
 ): Standing {

@@ -15,12 +15,17 @@ import {
   retry,
   type Step,
   type Stopped,
-  type Trial,
+  type TrialState,
   withAlternatives,
 } from "./trial-state.ts"
 
 /** Corrects the cause of a failed run, tries another variant, or stops with what is missing. */
-export function afterFailure(trial: Trial, observation: RunReport, problem: string, context: Context): Step {
+export function afterFailure(
+  trial: TrialState,
+  observation: RunReport,
+  problem: string,
+  context: Context,
+): Step {
   const { outcome, log, writes, help = "" } = observation
   const sockets = outcome.kind === "not-listening" ? outcome.sockets : undefined
   const listensElsewhere = sockets !== undefined && listeningProblem(sockets) !== undefined

@@ -5,11 +5,11 @@ import { javaTemporaryFolder } from "../stacks.ts"
 import { singleWriterFile } from "./place-writes.ts"
 import { failureOf } from "./problems.ts"
 import { type Coexistence, isBroken, type RunReport, type Site } from "./run-report.ts"
-import { type Context, nextVariant, retry, type Step, type Trial } from "./trial-state.ts"
+import { type Context, nextVariant, retry, type Step, type TrialState } from "./trial-state.ts"
 
 /** The result of a read-only run that has served, and of the instances that followed it. */
 export function conclude(
-  trial: Trial,
+  trial: TrialState,
   found: Guess,
   site: Site | undefined,
   { coexistence, log, pagesLog = "", connections }: RunReport,

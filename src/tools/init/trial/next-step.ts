@@ -14,10 +14,10 @@ import { failureOf, problemOf } from "./problems.ts"
 import { unfitForProduction } from "./production-mode.ts"
 import { isBroken, type RunReport, type Site } from "./run-report.ts"
 import { withTables } from "./tables.ts"
-import { type Context, retry, type Step, type Trial } from "./trial-state.ts"
+import { type Context, retry, type Step, type TrialState } from "./trial-state.ts"
 
 /** Decides from one run whether the file works, how to correct it, or what the user must do. */
-export function nextStep(trial: Trial, observation: RunReport, context: Context): Step {
+export function nextStep(trial: TrialState, observation: RunReport, context: Context): Step {
   const { outcome, writes } = observation
   const { found } = trial
   const called = withCalledService(found, observation, context) ?? withoutUnusedServer(found, observation)
@@ -43,7 +43,12 @@ const setupCauses: readonly (Cause["kind"] | undefined)[] = [
   "missing-package",
 ]
 
-function afterServing(trial: Trial, site: Site | undefined, observation: RunReport, context: Context): Step {
+function afterServing(
+  trial: TrialState,
+  site: Site | undefined,
+  observation: RunReport,
+  context: Context,
+): Step {
   const { found } = trial
   const { writes, log, pagesLog = "", tableCount } = observation
   const broken = site?.otherPages.find(isBroken)

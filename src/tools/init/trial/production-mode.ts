@@ -10,13 +10,13 @@ import {
   retry,
   type Step,
   type Stopped,
-  type Trial,
+  type TrialState,
   withAlternatives,
 } from "./trial-state.ts"
 
 /** Corrects or refuses an application that serves, but not as it must in production. Undefined if it does. */
 export function unfitForProduction(
-  trial: Trial,
+  trial: TrialState,
   site: Site | undefined,
   { writes, log }: RunReport,
   context: Context,

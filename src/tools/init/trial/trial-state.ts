@@ -6,7 +6,7 @@ import type { Files } from "./place-writes.ts"
 import type { Site } from "./run-report.ts"
 
 /** The state of the trial of one guess. */
-export type Trial = {
+export type TrialState = {
   readonly found: Guess
   /** False while the release is writable, to show where the application writes. */
   readonly isConfined: boolean
@@ -46,7 +46,7 @@ export type Result =
 
 export type Correction = { readonly found: Guess; readonly because: string }
 
-export type Step = Result | { readonly kind: "retry"; readonly trial: Trial; readonly because: string }
+export type Step = Result | { readonly kind: "retry"; readonly trial: TrialState; readonly because: string }
 
 export type Context = {
   readonly app: string
@@ -65,7 +65,7 @@ export type Context = {
 }
 
 /** Only a process can show its writes. A guess about its options is tried only if it fails without. */
-export const firstTrial = (found: Guess): Trial => ({
+export const firstTrial = (found: Guess): TrialState => ({
   found: { ...found, start: found.declaredStart ?? found.start, declaredStart: undefined },
   isConfined: typeof found.start !== "string",
   tried: [],
@@ -73,7 +73,7 @@ export const firstTrial = (found: Guess): Trial => ({
 })
 
 /** Records the current command as failed, and makes those alternatives pending that are new. */
-export function withAlternatives(trial: Trial, alternatives: readonly Guess[]): Trial {
+export function withAlternatives(trial: TrialState, alternatives: readonly Guess[]): TrialState {
   const keyOf = ({ start }: Guess): string => JSON.stringify(start)
   const tried = [...trial.tried, keyOf(trial.found)]
   const pending = alternatives.filter(
@@ -83,12 +83,12 @@ export function withAlternatives(trial: Trial, alternatives: readonly Guess[]): 
   return { ...trial, tried, pending }
 }
 
-export const retry = (trial: Trial, because: string): Step => ({ kind: "retry", trial, because })
+export const retry = (trial: TrialState, because: string): Step => ({ kind: "retry", trial, because })
 
 export const isSettled = (result: Result): boolean => result.kind !== "stopped" || result.isPlausible
 
 /** Tries the next variant, or ends with the first of the best results. */
-export function nextVariant(trial: Trial, result: Result, because: string): Step {
+export function nextVariant(trial: TrialState, result: Result, because: string): Step {
   const rank = (one: Result): number => Number(isSettled(one)) + Number(one.kind === "works")
   const fallback = trial.fallback && rank(trial.fallback) >= rank(result) ? trial.fallback : result
   const [found, ...pending] = trial.pending

@@ -30,7 +30,14 @@ import { reductionsOf, worksAlike } from "./reductions.ts"
 import type { RunReport, RunRequest } from "./run-report.ts"
 import { archiveSource } from "./source-archive.ts"
 import { TrialBuilds } from "./trial-builds.ts"
-import { type Context, firstTrial, isSettled, type Result, type Trial, type Works } from "./trial-state.ts"
+import {
+  type Context,
+  firstTrial,
+  isSettled,
+  type Result,
+  type TrialState,
+  type Works,
+} from "./trial-state.ts"
 
 export type TrialOptions = {
   readonly app: string
@@ -204,7 +211,7 @@ class GuessTrial {
     }
   }
 
-  async #runOnce({ found }: Trial, policy: Policy, purpose: RunRequest["purpose"]): Promise<Run> {
+  async #runOnce({ found }: TrialState, policy: Policy, purpose: RunRequest["purpose"]): Promise<Run> {
     const { app, engine, folder, project, isIsolated, report } = this.#options
     const build = await this.#builds.build(policy.build, this.#valuesOf(found, true), (command) =>
       report(

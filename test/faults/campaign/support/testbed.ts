@@ -28,43 +28,43 @@ metrics:
     error_rate: { kind: error-proportion, tolerate: 2pp, critical: true }
 ${more}`
 
-export type TrialOptions = ClusterOptions & {
+export type TestbedOptions = ClusterOptions & {
   readonly pipeline?: (ports: readonly number[]) => string
   readonly ports?: number
-  /** A database that control planes share instead of a file; it is closed with the trial. */
+  /** A database that control planes share instead of a file; it is closed with the testbed. */
   readonly store?: Pick<SharedStore, "booked" | "close"> | undefined
   /** The milliseconds between two commands of the operator; undefined: no commands. */
   readonly commandsEveryMs?: number | undefined
 }
 
 /** A cluster with users and an operator who sends commands; the observations of both are added to the findings. */
-export class Trial {
+export class Testbed {
   readonly cluster: Cluster
   readonly findings: Findings
   readonly #rate: number
-  readonly #store: TrialOptions["store"]
+  readonly #store: TestbedOptions["store"]
   #users: Users | undefined
   #commands: AcknowledgedCommands | undefined
   /** Times (Unix, in milliseconds) of failures that the fault itself must cause; those do not count. */
   readonly #excused: { readonly from: number; readonly until: number; readonly why: RegExp }[] = []
 
-  private constructor(cluster: Cluster, findings: Findings, rate: number, store: TrialOptions["store"]) {
+  private constructor(cluster: Cluster, findings: Findings, rate: number, store: TestbedOptions["store"]) {
     this.cluster = cluster
     this.findings = findings
     this.#rate = rate
     this.#store = store
   }
 
-  static async open(findings: Findings, scale: Scale, options: TrialOptions = {}): Promise<Trial> {
+  static async open(findings: Findings, scale: Scale, options: TestbedOptions = {}): Promise<Testbed> {
     const { pipeline = oneRegion, ports = 1, app = "test/faults/campaign/app", store, ...rest } = options
     const cluster = await Cluster.open(ports, pipeline, { app, ...rest })
     if (store) cluster.shareToken()
     findings.runs += 1
-    return new Trial(cluster, findings, scale.rate, store)
+    return new Testbed(cluster, findings, scale.rate, store)
   }
 
   /** Starts the control plane, deploys a first release, then starts the operator and the users. */
-  async begin(options: Pick<TrialOptions, "commandsEveryMs"> = {}): Promise<void> {
+  async begin(options: Pick<TestbedOptions, "commandsEveryMs"> = {}): Promise<void> {
     this.cluster.serve()
     await this.settle(this.cluster.plane)
     if (options.commandsEveryMs !== undefined)
@@ -213,19 +213,19 @@ export class Trial {
   }
 }
 
-/** Runs a part with a trial that is always closed at the end. */
-export async function withTrial(
+/** Runs a part with a testbed that is always closed at the end. */
+export async function withTestbed(
   findings: Findings,
   scale: Scale,
-  options: TrialOptions,
-  part: (trial: Trial) => Promise<void>,
+  options: TestbedOptions,
+  part: (testbed: Testbed) => Promise<void>,
 ): Promise<void> {
-  const trial = await Trial.open(findings, scale, options)
+  const testbed = await Testbed.open(findings, scale, options)
   try {
-    await part(trial)
+    await part(testbed)
   } catch (error) {
     findings.expect(false, errorText(error))
   } finally {
-    await trial.close()
+    await testbed.close()
   }
 }

@@ -18,7 +18,7 @@ export type Truth = {
 }
 
 /** One metric across all evaluations of a rollout. */
-export type MetricTrial = {
+export type PastMetric = {
   /** The first evaluation that flagged the release. */
   readonly accusedAt?: Instant | undefined
   /** How much worse than the baseline it was then, as a share of it. */
@@ -28,7 +28,7 @@ export type MetricTrial = {
 }
 
 /** One rollout as the product learns from it. */
-export type Trial = {
+export type PastRollout = {
   readonly rollout: RolloutNumber
   readonly region: RegionName
   readonly release: ReleaseId
@@ -36,15 +36,15 @@ export type Trial = {
   readonly at: Instant
   readonly endedAt?: Instant | undefined
   readonly outcome: "under-way" | "succeeded" | "taken-back" | "not-proven" | "no-outcome"
-  readonly metrics: Readonly<Record<string, MetricTrial>>
+  readonly metrics: Readonly<Record<string, PastMetric>>
   /** The first decision to halt or roll back, else to advance. */
   readonly decided?: (Decision & { readonly at: Instant }) | undefined
   readonly truth?: Truth | undefined
 }
 
-/** The lessons of one application's journal: its trials, oldest first. */
+/** The lessons of one application's journal: its rollouts, oldest first. */
 export type History = {
-  readonly trials: readonly Trial[]
+  readonly rollouts: readonly PastRollout[]
   /** The rollout that caused each lock. */
   readonly locks: Readonly<Record<number, RolloutNumber>>
   /** Of the newest commits. */
@@ -56,10 +56,10 @@ export type History = {
 /** `flaky`: runs that failed and passed when repeated, on the same artifact. */
 export type TestHistory = { readonly runs: number; readonly failed: number; readonly flaky: number }
 
-export const emptyHistory: History = { trials: [], locks: {}, subjects: {}, tests: {} }
+export const emptyHistory: History = { rollouts: [], locks: {}, subjects: {}, tests: {} }
 
-/** The most trials that are kept, about ten years of weekly releases into two regions. */
-const maxTrials = 1_000
+/** The most rollouts that are kept, about ten years of weekly releases into two regions. */
+const maxRollouts = 1_000
 
 /** Older commits are released no more: a state knows fifty. */
 const maxSubjects = 100
@@ -80,11 +80,11 @@ export function learn(history: History, { event, at, by }: Recorded): History {
         event.release,
       )
     case "analysis-ended":
-      return inTrial(history, event.analysis, (trial) => ({
+      return inRollout(history, event.analysis, (past) => ({
         ...afterEvaluation(
           event.outcome === "pass"
-            ? weigh(trial, { bad: false, by: "outcome", because: "it passed its analysis", at })
-            : trial,
+            ? weigh(past, { bad: false, by: "outcome", because: "it passed its analysis", at })
+            : past,
           { ...event, at },
         ),
         outcome: event.outcome === "pass" ? "succeeded" : "no-outcome",
@@ -92,13 +92,13 @@ export function learn(history: History, { event, at, by }: Recorded): History {
       }))
     case "analysis-rollback":
       return event.state === "done"
-        ? inTrial(history, event.analysis, (trial) => ({ ...trial, outcome: "taken-back" }))
+        ? inRollout(history, event.analysis, (past) => ({ ...past, outcome: "taken-back" }))
         : history
     case "evaluated":
-      return inTrial(history, event.rollout, (trial) => afterEvaluation(trial, event.evaluation))
+      return inRollout(history, event.rollout, (past) => afterEvaluation(past, event.evaluation))
     case "rollout-succeeded":
-      return inTrial(history, event.rollout, (trial) => ({
-        ...weigh(trial, {
+      return inRollout(history, event.rollout, (past) => ({
+        ...weigh(past, {
           bad: false,
           by: "outcome",
           because: "it was fully deployed and not rolled back",
@@ -108,10 +108,10 @@ export function learn(history: History, { event, at, by }: Recorded): History {
         endedAt: at,
       }))
     case "abort-started":
-      return inTrial(history, event.rollout, (trial) => aborted(trial, event, at, by))
+      return inRollout(history, event.rollout, (past) => aborted(past, event, at, by))
     case "rollout-cancelled":
     case "rollout-superseded":
-      return inTrial(history, event.rollout, (trial) => ({ ...trial, outcome: "no-outcome", endedAt: at }))
+      return inRollout(history, event.rollout, (past) => ({ ...past, outcome: "no-outcome", endedAt: at }))
     case "test-passed":
       return tested(history, event.job, isRepeated(event.job) ? "flaky" : "passed")
     case "test-failed":
@@ -130,11 +130,11 @@ export function learn(history: History, { event, at, by }: Recorded): History {
         because: `${by}: ${event.reason}`,
         at,
       } as const
-      return inTrial(next, rollout, (trial) => weigh(trial, truth))
+      return inRollout(next, rollout, (past) => weigh(past, truth))
     }
     case "incident-reported":
-      return inTrial(history, event.rollout, (trial) =>
-        weigh(trial, { bad: true, by: "person", because: `${by}: ${event.reason}`, at: event.at }),
+      return inRollout(history, event.rollout, (past) =>
+        weigh(past, { bad: true, by: "person", because: `${by}: ${event.reason}`, at: event.at }),
       )
     default:
       return history
@@ -175,23 +175,27 @@ function badIn(finding: LockOutcome): boolean | undefined {
 const weight = { outcome: 0, revert: 1, person: 2 } as const
 
 /** The newest truth of the heaviest kind holds. */
-const weigh = (trial: Trial, truth: Truth): Trial =>
-  trial.truth && weight[trial.truth.by] > weight[truth.by] ? trial : { ...trial, truth }
+const weigh = (past: PastRollout, truth: Truth): PastRollout =>
+  past.truth && weight[past.truth.by] > weight[truth.by] ? past : { ...past, truth }
 
-function inTrial(history: History, rollout: RolloutNumber, change: (trial: Trial) => Trial): History {
-  const at = history.trials.findLastIndex((trial) => trial.rollout === rollout)
-  const found = history.trials[at]
-  return found ? { ...history, trials: history.trials.with(at, change(found)) } : history
+function inRollout(
+  history: History,
+  rollout: RolloutNumber,
+  change: (past: PastRollout) => PastRollout,
+): History {
+  const at = history.rollouts.findLastIndex((past) => past.rollout === rollout)
+  const found = history.rollouts[at]
+  return found ? { ...history, rollouts: history.rollouts.with(at, change(found)) } : history
 }
 
 function queued(
   history: History,
-  event: Pick<Trial, "rollout" | "region" | "release">,
+  event: Pick<PastRollout, "rollout" | "region" | "release">,
   at: Instant,
   subject?: string,
 ): History {
   const { rollout, region, release } = event
-  const trial: Trial = {
+  const past: PastRollout = {
     rollout,
     region,
     release,
@@ -200,14 +204,14 @@ function queued(
     outcome: "under-way",
     metrics: {},
   }
-  return { ...history, trials: [...history.trials, trial].slice(-maxTrials) }
+  return { ...history, rollouts: [...history.rollouts, past].slice(-maxRollouts) }
 }
 
 function afterEvaluation(
-  trial: Trial,
+  past: PastRollout,
   { at, verdicts, decision }: Pick<Evaluation, "at" | "verdicts" | "decision">,
-): Trial {
-  const metrics = { ...trial.metrics }
+): PastRollout {
+  const metrics = { ...past.metrics }
   for (const { metric, kind, canary, control: baseline } of verdicts) {
     if (metric === "history") continue
     const before = metrics[metric]
@@ -221,23 +225,23 @@ function afterEvaluation(
   }
   const isAgainst = (action: string | undefined) => action === "halt" || action === "rollback"
   const isNew =
-    trial.decided === undefined
+    past.decided === undefined
       ? isAgainst(decision.action) || decision.action === "advance"
-      : isAgainst(decision.action) && !isAgainst(trial.decided.action)
-  return { ...trial, metrics, ...(isNew ? { decided: { ...decision, at } } : {}) }
+      : isAgainst(decision.action) && !isAgainst(past.decided.action)
+  return { ...past, metrics, ...(isNew ? { decided: { ...decision, at } } : {}) }
 }
 
 function aborted(
-  trial: Trial,
+  past: PastRollout,
   { then, automatic, because }: Extract<Event, { type: "abort-started" }>,
   at: Instant,
   by: string,
-): Trial {
+): PastRollout {
   const outcome = then === "not-proven" ? then : then === "cancelled" ? "no-outcome" : "taken-back"
-  const next: Trial = { ...trial, outcome, endedAt: at }
+  const next: PastRollout = { ...past, outcome, endedAt: at }
   if (outcome !== "taken-back") return next
   // A rollback after the rollout withdraws the credit for its success, without proving Immunity right.
-  if (automatic) return trial.truth?.by === "outcome" ? { ...next, truth: undefined } : next
+  if (automatic) return past.truth?.by === "outcome" ? { ...next, truth: undefined } : next
   return weigh(next, { bad: true, by: "outcome", because: `rolled back by ${by}: ${because}`, at })
 }
 
@@ -245,9 +249,9 @@ function aborted(
 function reverted(history: History, event: Extract<Event, { type: "commit-found" }>, at: Instant): History {
   const subject = /^Revert "(.+)"$/.exec(event.subject)?.[1]
   if (subject === undefined) return history
-  const newest = history.trials.findLast((trial) => trial.subject === subject)?.release
+  const newest = history.rollouts.findLast((past) => past.subject === subject)?.release
   if (newest === undefined) return history
   const truth = { bad: true, by: "revert", because: `reverted by ${event.commit.slice(0, 7)}`, at } as const
-  const trials = history.trials.map((trial) => (trial.release === newest ? weigh(trial, truth) : trial))
-  return { ...history, trials }
+  const rollouts = history.rollouts.map((past) => (past.release === newest ? weigh(past, truth) : past))
+  return { ...history, rollouts }
 }

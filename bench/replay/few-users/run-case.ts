@@ -4,7 +4,7 @@ import { announcementOf, harmReportsOf, stopOf, watch } from "./reactions.ts"
 import { minute, pushAt, type Timing } from "./schedule.ts"
 import type { SetCase } from "./sets.ts"
 
-export type Trial = {
+export type CaseRun = {
   readonly of: SetCase
   readonly users: number
   readonly timing: Timing
@@ -37,8 +37,8 @@ export const maxUseMs = 45 * minute
 const afterAnnouncementMs = 15 * minute
 
 /** Releases one case with no operator. */
-export async function runTrial(
-  { of, users, timing, isReference }: Trial,
+export async function runCase(
+  { of, users, timing, isReference }: CaseRun,
   measureMs: number,
 ): Promise<Result> {
   const startedAt = Date.now()

@@ -2,8 +2,8 @@ import type { TimelineEntry } from "../../src/api/contract/views.ts"
 import { defaultPace } from "../../src/engine/dependencies.ts"
 import { sleep, until } from "../../src/testing/wait.ts"
 import type { Cluster } from "../../test/support/cluster.ts"
+import { outcomeOf, timeOf } from "../incidents/run-case.ts"
 import { Traffic } from "../incidents/traffic.ts"
-import { outcomeOf, timeOf } from "../incidents/trial.ts"
 import type { OwnTimes } from "./fixed-costs.ts"
 import { type Phase, phasesOf } from "./phases.ts"
 import { app, commitChange, type Settings, withShop } from "./shop.ts"
@@ -32,14 +32,14 @@ type Rollback = {
   readonly confirmedMs?: number
 }
 
-export type Trial = Release & {
+export type RateResult = Release & {
   readonly rate: number
   /** Absent without traffic, because no request fails then. */
   readonly rollback: Rollback | undefined
 }
 
 /** Deploys the shop, then a harmless commit, then a bad one, under `rate` requests per second. */
-export const runTrial = (rate: number, settings: Settings, own: OwnTimes): Promise<Trial> =>
+export const measureRate = (rate: number, settings: Settings, own: OwnTimes): Promise<RateResult> =>
   withShop(settings, async (cluster) => {
     const traffic = rate > 0 ? new Traffic(cluster.ports[1] ?? 0, rate) : undefined
     try {

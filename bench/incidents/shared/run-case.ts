@@ -3,22 +3,22 @@ import { join } from "node:path"
 import { sleep } from "../../../src/testing/wait.ts"
 import type { Cluster } from "../../../test/support/cluster.ts"
 import type { ControlPlane } from "../../../test/support/control-plane.ts"
-import { exceedsThreshold, finalPhases, outcomeOf, type Row, timeOf } from "../trial.ts"
+import { exceedsThreshold, finalPhases, outcomeOf, type Row, timeOf } from "../run-case.ts"
 import { startBackends } from "./backends.ts"
 import type { SharedCase } from "./cases.ts"
 import { changedFiles, configsOf, firstFiles } from "./files.ts"
 import { readJournal } from "./journal.ts"
 import { SharedTraffic } from "./traffic.ts"
-import { maxTrialMs, type RolloutState, type SharedSettings, watch } from "./watch.ts"
+import { maxRunMs, type RolloutState, type SharedSettings, watch } from "./watch.ts"
 
 /** Deploys the service on backends of its own, then the commit of a case, and watches beyond the rollout's end. */
-export async function runSharedTrial(
+export async function runSharedCase(
   cluster: Cluster,
   number: number,
   of: SharedCase & { readonly set: string },
   settings: SharedSettings,
 ): Promise<Row> {
-  const deadline = Date.now() + maxTrialMs
+  const deadline = Date.now() + maxRunMs
   const [{ plane }, app, port] = [cluster, `shop${number}`, cluster.ports[number] ?? 0]
   await using backends = await startBackends()
   const { firstFile, file } = configsOf(app, port, backends.env, settings)
@@ -71,7 +71,7 @@ export async function runSharedTrial(
       experiments: events.filter(({ type }) => type === "experiment-started").length,
     }
   } finally {
-    await plane.call("DELETE", `/v1/apps/${app}`, { reason: "the trial is over" }).catch(() => undefined)
+    await plane.call("DELETE", `/v1/apps/${app}`, { reason: "the run is over" }).catch(() => undefined)
   }
 }
 

@@ -1,6 +1,6 @@
 import { sleep } from "../../../../src/testing/wait.ts"
 import type { ControlPlane } from "../../../support/control-plane.ts"
-import type { Trial } from "./trial.ts"
+import type { Testbed } from "./testbed.ts"
 
 /**
  * Measures the time from each death of a control plane until its successor reconciles, which begins with a
@@ -10,8 +10,8 @@ export class RecoveryWatch {
   #over = false
   readonly #work: Promise<void>
 
-  constructor(trial: Trial, plane: ControlPlane) {
-    this.#work = this.#run(trial, plane)
+  constructor(testbed: Testbed, plane: ControlPlane) {
+    this.#work = this.#run(testbed, plane)
   }
 
   async stop(): Promise<void> {
@@ -19,15 +19,15 @@ export class RecoveryWatch {
     await this.#work
   }
 
-  async #run(trial: Trial, plane: ControlPlane): Promise<void> {
-    let last = await trial.epoch().catch(() => 0)
+  async #run(testbed: Testbed, plane: ControlPlane): Promise<void> {
+    let last = await testbed.epoch().catch(() => 0)
     let starts = plane.starts
     while (!this.#over) {
       await sleep(40)
-      const epoch = await trial.epoch().catch(() => last)
+      const epoch = await testbed.epoch().catch(() => last)
       // A newer epoch of the same process is no recovery.
       if (epoch > last && plane.starts > starts) {
-        trial.findings.recoveries.push(performance.now() - plane.diedAt)
+        testbed.findings.recoveries.push(performance.now() - plane.diedAt)
         starts = plane.starts
       }
       last = Math.max(last, epoch)

@@ -4,7 +4,7 @@ import type { ControlPlane } from "../../../support/control-plane.ts"
 import { PostgresServer, postgresBin } from "../../../support/postgres.ts"
 import type { JournalEntry } from "./acknowledged-commands.ts"
 
-/** A PostgreSQL that the control planes of a trial share, with queries on its tables. */
+/** A PostgreSQL that the control planes of a testbed share, with queries on its tables. */
 export class SharedStore {
   readonly server: PostgresServer
   readonly url: string

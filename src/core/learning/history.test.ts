@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest"
 import { atProd3, newest } from "../../testing/core-scenarios.ts"
 import { CoreWorld, papiPolicy, verdict } from "../../testing/core-world.ts"
+import { emptyHistory, learn, type PastRollout } from "./history.ts"
 import { metricRecords } from "./ledger.ts"
-import { emptyHistory, learn, type Trial } from "./trial.ts"
 
 const worse = verdict("worse", true)
 
@@ -12,9 +12,9 @@ function takenBack() {
   world.evaluate([worse])
   world.settle()
   const { number } = newest(world, "prod3")
-  const trial = (): Trial | undefined =>
-    world.events.reduce(learn, emptyHistory).trials.find(({ rollout }) => rollout === number)
-  return { world, number, trial }
+  const pastRollout = (): PastRollout | undefined =>
+    world.events.reduce(learn, emptyHistory).rollouts.find(({ rollout }) => rollout === number)
+  return { world, number, pastRollout }
 }
 
 describe("the quality of each metric is tracked", () => {
@@ -22,17 +22,17 @@ describe("the quality of each metric is tracked", () => {
     ["bad", true, 1],
     ["false-alarm", false, 0],
   ] as const)("the finding %s at unlock records whether the alarm was correct", (finding, bad, right) => {
-    const { world, trial } = takenBack()
-    expect(trial()).toMatchObject({ outcome: "taken-back", decided: { action: "rollback" } })
-    expect(trial()?.truth).toBeUndefined()
+    const { world, pastRollout } = takenBack()
+    expect(pastRollout()).toMatchObject({ outcome: "taken-back", decided: { action: "rollback" } })
+    expect(pastRollout()?.truth).toBeUndefined()
     world.dispatch({ type: "unlock", lock: 1, reason: "I looked", preventive: undefined, finding })
-    expect(trial()?.truth).toMatchObject({ bad, by: "person" })
+    expect(pastRollout()?.truth).toMatchObject({ bad, by: "person" })
     const [record] = metricRecords(world.events.reduce(learn, emptyHistory))
     expect(record).toMatchObject({ metric: worse.metric, accused: 1, precision: { right, of: 1 } })
   })
 
   it("another cause teaches nothing about the metric", () => {
-    const { world, trial } = takenBack()
+    const { world, pastRollout } = takenBack()
     world.dispatch({
       type: "unlock",
       lock: 1,
@@ -40,27 +40,27 @@ describe("the quality of each metric is tracked", () => {
       preventive: undefined,
       finding: "other",
     })
-    expect(trial()?.truth?.bad).toBeUndefined()
+    expect(pastRollout()?.truth?.bad).toBeUndefined()
     const [record] = metricRecords(world.events.reduce(learn, emptyHistory))
     expect(record?.precision.of).toBe(0)
   })
 
   it("a reported incident marks a release as bad even if every metric passed", () => {
-    const { world, number, trial } = takenBack()
-    const [first] = world.events.reduce(learn, emptyHistory).trials
+    const { world, number, pastRollout } = takenBack()
+    const [first] = world.events.reduce(learn, emptyHistory).rollouts
     expect(first?.truth).toMatchObject({ bad: false, by: "outcome" })
     world.dispatch({ type: "report-incident", rollout: first?.rollout ?? 0, reason: "orders were lost" })
-    const { trials } = world.events.reduce(learn, emptyHistory)
-    expect(trials[0]?.truth).toMatchObject({ bad: true, by: "person" })
-    expect(trial()?.rollout).toBe(number)
+    const { rollouts } = world.events.reduce(learn, emptyHistory)
+    expect(rollouts[0]?.truth).toMatchObject({ bad: true, by: "person" })
+    expect(pastRollout()?.rollout).toBe(number)
     expect(world.dispatch({ type: "report-incident", rollout: 99, reason: "x" }).refused?.code).toBe(
       "unknown",
     )
   })
 
   it("a revert of its commit makes a release bad", () => {
-    const { world, number, trial } = takenBack()
-    const subject = trial()?.subject ?? ""
+    const { world, number, pastRollout } = takenBack()
+    const subject = pastRollout()?.subject ?? ""
     const found = world.events.find(({ event }) => event.type === "commit-found")
     if (found?.event.type !== "commit-found") throw new Error("no commit")
     const revert = {
@@ -68,7 +68,7 @@ describe("the quality of each metric is tracked", () => {
       event: { ...found.event, commit: "f".repeat(40), subject: `Revert "${subject}"` },
     }
     const history = [...world.events, revert].reduce(learn, emptyHistory)
-    expect(history.trials.find(({ rollout }) => rollout === number)?.truth).toMatchObject({
+    expect(history.rollouts.find(({ rollout }) => rollout === number)?.truth).toMatchObject({
       bad: true,
       by: "revert",
     })

@@ -3,6 +3,7 @@ import { defaultTable } from "../../src/core/decision/default-table.ts"
 import { sleep } from "../../src/testing/wait.ts"
 import type { Cluster } from "../../test/support/cluster.ts"
 import type { SetCase } from "./sets.ts"
+import type { Settings } from "./settings.ts"
 import { addUnusualTraffic, changeOf, configsOf, startTraffic } from "./setup.ts"
 import type { Outcome } from "./traffic.ts"
 
@@ -30,19 +31,6 @@ export type Row = {
   readonly experiments?: number
 }
 
-export type Settings = {
-  readonly rate: number
-  readonly size: string
-  /** The duration of analysis and bake; absent: the default. */
-  readonly window: string | undefined
-  /** How long the first release serves. */
-  readonly historyMs: number
-  /** How long a bad release is watched after it has succeeded. */
-  readonly maxWatchMs: number
-  /** `only`: the traffic stops at the commit, and the trial ends with the rehearsal. */
-  readonly rehearse?: "on" | "only" | undefined
-}
-
 /**
  * The default decisions, with a halt for each rollback. Two rollbacks on one control plane keep all windows from ending
  * early, which would hide what a short window misses. A halt returns the traffic just as fast.
@@ -67,7 +55,7 @@ export const finalPhases = [
 ]
 
 /** Deploys the application, then the commit of a case, under traffic and with no operator. */
-export async function runTrial(
+export async function runCase(
   cluster: Cluster,
   number: number,
   of: SetCase,
@@ -120,9 +108,9 @@ export async function runTrial(
     }
   } finally {
     traffic.stop()
-    // The instances of fifty finished trials would starve the remaining ones.
+    // The instances of fifty finished runs would starve the remaining ones.
     await cluster.plane
-      .call("DELETE", `/v1/apps/${app}`, { reason: "the trial is over" })
+      .call("DELETE", `/v1/apps/${app}`, { reason: "the run is over" })
       .catch(() => undefined)
   }
 }

@@ -9,7 +9,7 @@ import type { Result, Settings } from "./row.ts"
 import { filesIn } from "./virtual/modules.ts"
 
 /** Deploys the application, then the commit of a case, under traffic and with no operator. */
-export async function replayTrial(of: Case, settings: Settings): Promise<Result> {
+export async function replayCase(of: Case, settings: Settings): Promise<Result> {
   const { firstFile, file } = configsOf(of, app, port, settings)
   const repository = new Repository()
   const files = filesIn(join(import.meta.dirname, "../incidents", of.app ?? "shop"))

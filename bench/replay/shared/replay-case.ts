@@ -4,7 +4,7 @@ import { sleep } from "../../../src/testing/wait.ts"
 import type { SharedCase } from "../../incidents/shared/cases.ts"
 import { changedFiles, configsOf, firstData } from "../../incidents/shared/files.ts"
 import { SharedTraffic } from "../../incidents/shared/traffic.ts"
-import { maxTrialMs, type RolloutState, watch } from "../../incidents/shared/watch.ts"
+import { maxRunMs, type RolloutState, watch } from "../../incidents/shared/watch.ts"
 import { app, type ControlPlane, port, startControlPlane } from "../control-plane.ts"
 import { Repository } from "../repository.ts"
 import { decidedAt, outcomeOf, timeOf } from "../rollout.ts"
@@ -13,8 +13,8 @@ import { filesIn } from "../virtual/modules.ts"
 import { modelBackends } from "./backends.ts"
 
 /** Deploys the service on models of its backends, then the commit of a case, and watches beyond the rollout's end. */
-export async function replaySharedTrial(of: SharedCase, settings: Settings): Promise<Result> {
-  const deadline = Date.now() + maxTrialMs
+export async function replaySharedCase(of: SharedCase, settings: Settings): Promise<Result> {
+  const deadline = Date.now() + maxRunMs
   const { firstFile, file } = configsOf(app, port, {}, settings)
   const [repository, backends] = [new Repository(), modelBackends()]
   const service = filesIn(join(import.meta.dirname, "../../incidents/shared/service"))

@@ -2,8 +2,8 @@ import type { Draft } from "../evolve/draft.ts"
 import { commitOf } from "../model/configuration.ts"
 import type { Rollout } from "../state/rollout.ts"
 
-/** Ends the trial of a commit with what it showed. No user met it, so nothing is locked. */
-export function endTrial(
+/** Ends the bisection test of a commit with what it showed. No user met it, so nothing is locked. */
+export function endBisectionTest(
   draft: Draft,
   { number, release, from }: Rollout,
   was: "good" | "bad" | "skipped",

@@ -35,3 +35,10 @@ it("the static server, which is copied into artifacts, includes the licences of 
 it("the bundled table of commands includes the licence of TypeBox", () => {
   expect(read("dist/src/cli/remote/command-table.js")).toContain(`== typebox ${dependencies.typebox} (MIT)`)
 })
+
+it("the built program loads TypeBox from a bundle that includes its licence", () => {
+  expect(globSync("dist/{src,web}/**/*.js").filter((file) => read(file).includes('from "typebox'))).toEqual(
+    [],
+  )
+  expect(read("dist/src/typebox/value.js")).toContain(`== typebox ${dependencies.typebox} (MIT)`)
+})

@@ -108,6 +108,9 @@ export const tokenIn = (folders: Folders): string =>
 export const webhookSecretIn = (folders: Folders): string =>
   secretIn(folders.webhookSecret, () => `whsec_${randomBytes(32).toString("base64")}`)
 
+/** The file in an agent's folder that names the socket of its container engine. */
+export const engineFile = "engine-socket"
+
 /** The prefix and label of an agent's containers: created once, unique to this agent. */
 export function keyIn(agentDir: string): string {
   const file = join(agentDir, "container-key")

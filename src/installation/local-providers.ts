@@ -17,6 +17,7 @@ import { ContainerSpecs, processCompute, sideBySide } from "../providers/compute
 import { engineSockets, findEngine } from "../providers/containers/index.ts"
 import { noEngine } from "./compute-choice.ts"
 import { type ContainerOptions, type ContainerProviders, containerProviders } from "./container-providers.ts"
+import { engineFile } from "./folders.ts"
 import { serverNodes } from "./server-nodes.ts"
 
 /** Without `socket`, the engine is looked for when the first image needs it. */
@@ -90,9 +91,6 @@ export async function engineSocket(chosen?: string): Promise<string | undefined>
   if (chosen === noEngine) return undefined
   return findEngine(chosen === undefined ? engineSockets(process.env) : [chosen]).catch(() => undefined)
 }
-
-/** The file in an agent's folder that names the socket of its container engine. */
-export const engineFile = "engine-socket"
 
 /** An agent with containers stays with their engine, even while it is down and another one responds. */
 async function socketFor({ dir, socket }: LocalOptions): Promise<string> {

@@ -27,7 +27,8 @@ async function run<Name extends keyof SqliteOperations>(
 ): Promise<Awaited<ReturnType<SqliteOperations[Name]>>> {
   const main = join(import.meta.dirname, `sqlite-main${extname(import.meta.filename)}`)
   const argv = [process.execPath, "--no-warnings", main, name, JSON.stringify(args)]
-  return JSON.parse(await outputOf(argv, { signal, isUrgent: name !== "compare" }))
+  const env = { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE }
+  return JSON.parse(await outputOf(argv, { env, signal, isUrgent: name !== "compare" }))
 }
 
 const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0

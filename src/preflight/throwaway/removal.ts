@@ -2,14 +2,15 @@ import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import type { Digest } from "../../core/model/ids.ts"
-import { keyIn } from "../../installation/folders.ts"
-import { engineFile } from "../../installation/local-providers.ts"
+import { engineFile, keyIn } from "../../installation/folders.ts"
 import { discard } from "../../lib/file-trees.ts"
-import { dockerEngine, Sidecars } from "../../providers/containers/index.ts"
 import { withOwnNode } from "./own-node.ts"
 
 const maxAttempts = 50
 const engineDelayMs = 1_000
+
+/** Every throwaway folder has a cleaner process, and most never hold a container. */
+const loadContainers = () => import("../../providers/containers/index.ts")
 
 function imagesIn(dir: string): readonly Digest[] {
   const names = existsSync(join(dir, "images")) ? readdirSync(join(dir, "images")) : []
@@ -22,7 +23,8 @@ const engineOf = (dir: string): string | undefined =>
 /** Removes what an environment has left in its folder: containers, data and logs. The artifacts stay. */
 export async function removeEnvironment(dir: string): Promise<void> {
   const socket = engineOf(dir)
-  const sidecars = socket === undefined ? undefined : new Sidecars(socket, keyIn(dir))
+  const sidecars =
+    socket === undefined ? undefined : new (await loadContainers()).Sidecars(socket, keyIn(dir))
   await sidecars?.removeAllContainers()
   const [image] = imagesIn(dir)
   for (const name of ["environment", "run", "logs", "data", "handed", "containers"])
@@ -43,6 +45,7 @@ export async function removeThrowawayFolder(dir: string): Promise<void> {
   // An engine that is down must not keep the files.
   await removeEnvironment(dir).catch(() => undefined)
   if (socket !== undefined) {
+    const { dockerEngine } = await loadContainers()
     const engine = dockerEngine({ socket, owner: keyIn(dir) })
     for (const image of imagesIn(dir))
       await engine.removeImage(image, AbortSignal.timeout(60_000)).catch(() => undefined)

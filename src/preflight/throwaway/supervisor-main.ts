@@ -1,14 +1,25 @@
 // Runs the processes of a throwaway environment, on calls from its parent. It ends when the parent disconnects.
 
 import { spawn } from "node:child_process"
+import { join } from "node:path"
+import { artifactFolder } from "../../agent/artifacts.ts"
 import { toolPath } from "../../installation/folders.ts"
-import { localProviders } from "../../installation/local-providers.ts"
+import { serverNodes } from "../../installation/server-nodes.ts"
 import { errorText } from "../../lib/error-text.ts"
+import { systemClock } from "../../providers/clock/system.ts"
+import { processCompute } from "../../providers/compute/process/process.ts"
 import { runGateway } from "./gateway.ts"
 import type { Call, Reply, SupervisorCalls } from "./supervisor.ts"
 
 const [dir = ""] = process.argv.slice(2)
-const { compute } = localProviders({ dir, path: toolPath() })
+// Containers start outside, and loading their providers would take most of this program's time.
+const compute = processCompute({
+  dir,
+  artifacts: artifactFolder(join(dir, "artifacts")),
+  clock: systemClock,
+  path: toolPath(),
+  runtimes: serverNodes(dir),
+})
 const maxEndMs = 10_000
 const never = new AbortController().signal
 

@@ -31,6 +31,8 @@ export class OwnPodman implements StartedEngine {
       ...process.env,
       CONTAINERS_CONF: join(dir, "containers.conf"),
       CONTAINERS_REGISTRIES_CONF: join(dir, "registries.conf"),
+      // Podman searches Debian's package database for its helpers on every request for its version.
+      DPKG_ADMINDIR: dir,
     }
   }
 

@@ -10,7 +10,7 @@ export type Batch = {
   readonly reached?: Readonly<Record<string, number>>
 }
 
-/** Runs seeds in another process, since a simulated world forbids the clocks and timers of the test runner. */
+/** Runs seeds in another process, since a long batch would block the timers of the test runner. */
 export async function simulate(...options: readonly string[]): Promise<Batch> {
   const { stdout } = await promisify(execFile)(process.execPath, ["sim/main.ts", "--json", ...options])
   return JSON.parse(stdout.trim().split("\n").at(-1) ?? "")

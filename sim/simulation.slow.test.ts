@@ -1,8 +1,12 @@
 import { execFile } from "node:child_process"
-import { readdirSync } from "node:fs"
+import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { describe, expect, it } from "vitest"
+import { ListedFaults } from "./faults.ts"
+import { generate } from "./generate.ts"
+import { run } from "./run.ts"
+import type { Reproduction } from "./shrink.ts"
 import { simulate } from "./simulate.ts"
 import { situations } from "./situations.ts"
 
@@ -24,7 +28,12 @@ describe("the simulation", () => {
   })
 
   it.each(readdirSync("sim/corpus"))("breaks no promise any more in the story of %s", async (story) => {
-    const replay = ["sim/main.ts", "--replay", join("sim/corpus", story)]
+    const { scenario, faults }: Reproduction = JSON.parse(readFileSync(join("sim/corpus", story), "utf8"))
+    expect((await run(scenario, new ListedFaults(faults), { tracing: true })).violations).toEqual([])
+  })
+
+  it("replays a story from the command line", async () => {
+    const replay = ["sim/main.ts", "--replay", "sim/corpus/lease-acquired-with-a-lost-response.json"]
     const { stdout } = await promisify(execFile)(process.execPath, replay)
     expect(JSON.parse(stdout)).toMatchObject({ violations: [] })
   })
@@ -36,7 +45,7 @@ describe("the simulation", () => {
     [3757, "a hotfix of the release that is in progress"],
     [9117, "a newer release while a bisection trial is ending"],
   ])("breaks no promise with seed %i: %s", async (seed) => {
-    expect(await simulate("--from", String(seed), "--seeds", "1")).toMatchObject({ violations: 0 })
+    expect((await run(generate(seed))).violations).toEqual([])
   })
 
   it("breaks no promise in the directed scenarios without a mutant", async () => {

@@ -12,9 +12,9 @@ const remedy =
   "If the change is intended, run `npm run bench -- replay --update` and explain it in the commit"
 
 // All cases take half an hour of CPU time. The suite `replay` compares them.
-describe("the replay of the incident benchmark", { timeout: 30 * 60_000 }, () => {
-  it.each(Object.entries(sets))("has the recorded outcome for every fourth case of %s", async (_, set) => {
-    const sample = set.cases.filter((_, index) => index % 4 === 0)
+describe("the replay of the incident benchmark", { timeout: 60 * 60_000 }, () => {
+  it("has the recorded outcome for every fourth case of each set", async () => {
+    const sample = Object.values(sets).flatMap(({ cases }) => cases.filter((_, index) => index % 4 === 0))
     const rows = await replayAll(sample.map(taskOf), availableParallelism())
     expect(changedOutcomes(rows), remedy).toEqual([])
   })

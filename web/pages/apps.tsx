@@ -1,6 +1,6 @@
 import type { VNode } from "preact"
 import type { PageProps } from "../../src/api/contract/pages.ts"
-import type { AppSummary, StageView } from "../../src/api/contract/views.ts"
+import type { AppSummary, PipelineRegionView } from "../../src/api/contract/views.ts"
 import { Badge, toneIcons } from "../components/basics.tsx"
 import { Layout } from "../layout.tsx"
 import { plural } from "../words.ts"
@@ -81,7 +81,7 @@ const AppRow = ({ app }: { readonly app: AppSummary }): VNode => (
   </li>
 )
 
-function RegionSummary({ app, stage }: { readonly app: string; readonly stage: StageView }): VNode {
+function RegionSummary({ app, stage }: { readonly app: string; readonly stage: PipelineRegionView }): VNode {
   // Trouble with the traffic of a region matters more than a rollout to it.
   const { tone, word } = stage.tone === "bad" ? stage : (stage.rollout ?? stage)
   const rollout = stage.rollout ?? stage.serving

@@ -6,23 +6,26 @@ import { type Rollout, terminal } from "../../core/state/rollout.ts"
 import { blockOf } from "../../core/state/soundness.ts"
 import { webSize } from "../../core/status/crash-loops.ts"
 import { rolloutState } from "../../core/status/rollout-state.ts"
-import type { StageView } from "../contract/views.ts"
+import type { PipelineRegionView } from "../contract/views.ts"
 import { summaryOf } from "./rollout-view.ts"
 
 /** The regions in order: what serves in each, what is on its way there, and what that waits for. */
-export function pipelineView(app: Application, conditions: readonly Condition[] = []): readonly StageView[] {
+export function pipelineView(
+  app: Application,
+  conditions: readonly Condition[] = [],
+): readonly PipelineRegionView[] {
   const newest = new Map<string, Rollout>()
   for (const rollout of Object.values(app.rollouts))
     if (rollout.purpose !== "bisect") newest.set(rollout.region, rollout)
-  return app.regions.map((region) => stageView(app, region, newest.get(region.name), conditions))
+  return app.regions.map((region) => pipelineRegionView(app, region, newest.get(region.name), conditions))
 }
 
-function stageView(
+function pipelineRegionView(
   app: Application,
   region: Region,
   newest: Rollout | undefined,
   conditions: readonly Condition[],
-): StageView {
+): PipelineRegionView {
   const serving = app.rollouts[servingIn(region) ?? -1]
   const ready = webInstances(region).filter(
     ({ pool, state, retired }) => pool === serving?.number && state === "ready" && !retired,
@@ -59,7 +62,7 @@ function stateOf(
   serving: Rollout | undefined,
   ready: number,
   conditions: readonly Condition[],
-): Pick<StageView, "tone" | "word"> {
+): Pick<PipelineRegionView, "tone" | "word"> {
   if (!serving) return { tone: "none", word: "no release" }
   if (region.maintenance) return { tone: "wait", word: "maintenance" }
   if (activeIn(app, region)?.strategy === "recreate" && ready === 0)

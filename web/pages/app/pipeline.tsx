@@ -1,6 +1,6 @@
 import type { VNode } from "preact"
 import type { PageProps } from "../../../src/api/contract/pages.ts"
-import type { RegionView, StageView } from "../../../src/api/contract/views.ts"
+import type { PipelineRegionView, RegionView } from "../../../src/api/contract/views.ts"
 import { Badge, Time } from "../../components/basics.tsx"
 
 const maxBoxes = 8
@@ -18,7 +18,12 @@ export function Pipeline(props: PageProps<"app">): VNode | null {
   )
 }
 
-function PipelineRegion({ app, urls, now, stage }: PageProps<"app"> & { readonly stage: StageView }): VNode {
+function PipelineRegion({
+  app,
+  urls,
+  now,
+  stage,
+}: PageProps<"app"> & { readonly stage: PipelineRegionView }): VNode {
   const { serving, rollout } = stage
   const url = urls.get(stage.region)
   const region = app.regions.find(({ name }) => name === stage.region)

@@ -28,7 +28,7 @@ export const ProtectionView = Type.Object({
 export type ProtectionView = Static<typeof ProtectionView>
 
 /** One region in the picture of the pipeline. */
-export const StageView = Type.Object({
+export const PipelineRegionView = Type.Object({
   region: Type.String(),
   tone: Tone,
   /** The state of what serves there, in few words: `healthy`. */
@@ -50,7 +50,7 @@ export const StageView = Type.Object({
   ),
   waitsFor: maybe(Type.String()),
 })
-export type StageView = Static<typeof StageView>
+export type PipelineRegionView = Static<typeof PipelineRegionView>
 
 export const CommitView = Type.Object({
   commit: Type.String(),
@@ -90,7 +90,7 @@ export const AppView = Type.Object({
   /** Finished drills, newest first. */
   drills: Type.Array(DrillView),
   locks: Type.Array(LockView),
-  pipeline: Type.Array(StageView),
+  pipeline: Type.Array(PipelineRegionView),
   regions: Type.Array(RegionView),
   commits: Type.Array(CommitView),
   rollouts: Type.Array(RolloutSummary),
@@ -127,6 +127,6 @@ export type AppView = Static<typeof AppView>
 export const AppSummary = Type.Object({
   app: Type.String(),
   ...StatusView.properties,
-  pipeline: Type.Array(StageView),
+  pipeline: Type.Array(PipelineRegionView),
 })
 export type AppSummary = Static<typeof AppSummary>

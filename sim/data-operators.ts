@@ -1,6 +1,7 @@
 import { untriedEntry } from "../src/core/model/migration-trial.ts"
-import { explorationFindings } from "../src/core/releases/exploration.ts"
-import { migrationFindings } from "../src/core/releases/migration-trial.ts"
+import { openFindings } from "../src/core/model/queued-checks.ts"
+import { acceptEntry } from "../src/core/responses/accepted.ts"
+import { queuedChecks } from "../src/core/rollout/queued-checks.ts"
 import type { Application } from "../src/core/state/application.ts"
 import type { Command } from "../src/core/state/input.ts"
 import { queueHaltOf, type Rollout } from "../src/core/state/rollout.ts"
@@ -67,13 +68,11 @@ export function dataCommandFor(order: DataCommand, state: Application, pick: num
 
 /** Accepts the findings that the status lists for a halted rollout, or the first few of them. */
 export function acceptance(state: Application, rollout: Rollout, count?: number): Command {
-  const open = [...explorationFindings(state, rollout), ...migrationFindings(state, rollout)].filter(
-    ({ isAccepted }) => !isAccepted,
-  )
+  const open = openFindings(queuedChecks.flatMap(({ findings }) => findings(state, rollout)))
   return {
     type: "accept-answers",
     rollout: rollout.number,
-    paths: open.slice(0, count).map(({ entry }) => entry),
+    paths: open.slice(0, count).map(acceptEntry),
     reason,
   }
 }

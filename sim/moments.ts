@@ -20,13 +20,9 @@ const restoreStep =
 
 /** States that are too short or too rare for an event at a random time to meet them. */
 export const moments = {
-  exploring: someRollout(({ phase }) => phase.name === "queued" && phase.exploration?.for === "result"),
+  exploring: someRollout(({ phase }) => phase.name === "queued" && phase.explores === true && !phase.halt),
   copying: someRollout((rollout) => copyJobOf(rollout) !== undefined),
-  halted: someRollout(
-    ({ phase }) =>
-      phase.name === "queued" &&
-      (phase.exploration?.for === "acceptance" || phase.migrationHalt !== undefined),
-  ),
+  halted: someRollout(({ phase }) => phase.name === "queued" && phase.halt !== undefined),
   migrating: ({ releaseJob }) => releaseJob !== undefined,
   /** Production has a snapshot, and no rollout is in progress. */
   migrated: ({ snapshots, regions }) =>

@@ -246,9 +246,7 @@ export class HistoryRules {
         return other !== region && serving?.release === active.release && serving.suspicion
       })
       const isChecked =
-        queueHaltOf(active) !== undefined ||
-        active.phase.exploration !== undefined ||
-        dataJobs(state).length > 0
+        queueHaltOf(active) !== undefined || active.phase.explores !== undefined || dataJobs(state).length > 0
       const isRestored = (state.snapshotRestore?.step ?? "ended") !== "ended"
       return (
         !isSuspect &&

@@ -22,7 +22,7 @@ export const dataMutants: readonly Mutant[] = [
   }),
   ...mutantsOf("src/core/rollout/explore.ts", {
     "data: a finding of an exploration halts nothing": [
-      "if (open[0] && mayHalt)",
+      "if (open[0] && !isHotfix(draft.state, commitOf(rollout.release)))",
       "if (false)",
       inDefaults("loses-input"),
     ],
@@ -46,7 +46,7 @@ export const dataMutants: readonly Mutant[] = [
       inDefaults('"copies"'),
     ],
   }),
-  ...mutantsOf("src/core/releases/configuration-first.ts", {
+  ...mutantsOf("src/core/operations/configuration-first.ts", {
     "data: a rotation joins the commit that is halted": [
       "if (!base || (active",
       "if (true || (active",

@@ -7,6 +7,7 @@ import { evolveGroups } from "./evolve/evolve-groups.ts"
 import { evolveHooks } from "./evolve/evolve-hooks.ts"
 import { evolveMigrationTrial, evolveSnapshotRestore } from "./evolve/evolve-migration-trial.ts"
 import { becameReady, crashed, poolsReleased, replacing, scaled } from "./evolve/evolve-pools.ts"
+import { evolveQueueHalt } from "./evolve/evolve-queue-halt.ts"
 import {
   built,
   commitOf,
@@ -56,15 +57,16 @@ function happened(app: Application, recorded: Recorded): Application {
     case "analysis-ended":
     case "analysis-rollback":
       return evolveExternal(app, event, recorded)
+    case "exploration-halted":
+    case "migration-halted":
+    case "migration-accepted":
+      return evolveQueueHalt(app, event)
     case "exploration-started":
     case "exploration-ended":
-    case "exploration-halted":
     case "exploration-passed":
       return evolveExploration(app, event, at)
     case "migration-trial-started":
     case "migration-trial-ended":
-    case "migration-halted":
-    case "migration-accepted":
     case "snapshot-started":
     case "snapshot-ended":
       return evolveMigrationTrial(app, event, at)
@@ -412,7 +414,7 @@ function queued(
       name: "queued",
       since: at,
       gate: event.gate,
-      ...(event.explores && { exploration: { for: "result" } }),
+      ...(event.explores && { explores: true }),
     },
     hadTraffic: false,
     ...(event.restores === undefined

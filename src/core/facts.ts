@@ -21,12 +21,11 @@ import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
 import { detectStaleJournal } from "./operations/stale-journal.ts"
 import { touchesDependencies } from "./releases/major.ts"
 import { migrationsIn } from "./releases/migrations.ts"
-import { endExploration, runningExplorations } from "./rollout/explore.ts"
+import { queuedChecks } from "./rollout/queued-checks.ts"
 import { abandonReleaseCommand, endReleaseCommand } from "./rollout/release-command.ts"
-import { endCopyJob } from "./rollout/try-migration.ts"
 import { changesAlerts } from "./state/alerts.ts"
 import { type Application, type Instance, type Region, type Source, sameSource } from "./state/application.ts"
-import { dataJobs } from "./state/data-jobs.ts"
+import { restoreJobs } from "./state/data-jobs.ts"
 import type { Difference } from "./state/events.ts"
 import { type Fact, type InstanceFacts, poolNumber, routeName, type ServerFacts } from "./state/input.ts"
 import { placesOf } from "./state/places.ts"
@@ -180,8 +179,8 @@ export function awaitedJobs(app: Application): ReadonlySet<JobId> {
   for (const { job, answer } of app.hooks ?? []) if (!answer) awaited.add(job)
   for (const { job, passed } of app.drill?.tests ?? []) if (passed === undefined) awaited.add(job)
   for (const { job } of activeRuns(app)) awaited.add(job)
-  for (const { job } of runningExplorations(app)) awaited.add(job.id)
-  for (const { id } of dataJobs(app)) awaited.add(id)
+  for (const { id } of queuedChecks.flatMap(({ jobs }) => jobs(app))) awaited.add(id)
+  for (const { id } of restoreJobs(app)) awaited.add(id)
   return awaited
 }
 
@@ -214,8 +213,7 @@ function jobEnded(draft: Draft, fact: Extract<Fact, { type: "job-ended" }>): und
   }
   endReleaseCommand(draft, fact.job, outcome)
   endRun(draft, fact)
-  endExploration(draft, fact.job, outcome)
-  endCopyJob(draft, fact.job, outcome)
+  for (const { endJob } of queuedChecks) endJob(draft, fact.job, outcome)
   endSnapshotRestore(draft, fact.job, outcome)
   rollbackHookEnded(draft, fact.job, outcome)
   drillTestEnded(draft, fact.job, outcome)

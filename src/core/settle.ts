@@ -16,12 +16,11 @@ import { beginRestore } from "./operations/restore.ts"
 import { followSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { mayContract, reportContractWait } from "./releases/migrations.ts"
 import { progress, startProvisioning } from "./rollout/advance.ts"
-import { awaitsExploration } from "./rollout/explore.ts"
 import { followMaintenance } from "./rollout/maintenance.ts"
 import { followOutage } from "./rollout/outage-hold.ts"
+import { queuedChecks } from "./rollout/queued-checks.ts"
 import { cancelBlockedRecreate, mayRecreate } from "./rollout/recreate.ts"
 import { leaveWithdrawn } from "./rollout/supersede.ts"
-import { awaitsMigrationTrial, mayMigrate } from "./rollout/try-migration.ts"
 import { watchWorkers } from "./rollout/workers.ts"
 import type { Region } from "./state/application.ts"
 import { isReplacingData, mustNotWrite } from "./state/data-jobs.ts"
@@ -88,7 +87,7 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
     const because = "its configuration was reverted"
     return draft.conclude({ type: "rollout-cancelled", rollout: rollout.number, because }, because)
   }
-  if (awaitsExploration(draft, rollout, region) || awaitsMigrationTrial(draft, rollout)) return
+  if (queuedChecks.some(({ follow }) => follow(draft, rollout, region))) return
   const contract = reportContractWait(draft, rollout)
   if (gate && !rollout.approval) {
     if (draft.at >= gate.expiresAt) {
@@ -113,7 +112,7 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
   if (!mayContract(draft, contract)) return
   if (!(rollout.strategy === "recreate" ? mayRecreate(draft, rollout) : hasCapacity(draft, rollout, region)))
     return
-  if (!mayMigrate(draft, rollout)) return
+  if (!queuedChecks.every(({ beforeStart }) => beforeStart?.(draft, rollout) ?? true)) return
   draft.conclude(
     {
       type: "rollout-started",

@@ -36,13 +36,11 @@ import { runEffects } from "./operations/runs.ts"
 import { scheduleTimes } from "./operations/scheduled-commands.ts"
 import { buildVariables, testVariables } from "./releases/job-variables.ts"
 import { contractWait } from "./releases/migrations.ts"
-import { explorationEffects, runningExplorations } from "./rollout/explore.ts"
+import { queuedChecks } from "./rollout/queued-checks.ts"
 import { cookieKeyOf, reachablePools } from "./rollout/reachable-pools.ts"
 import { isRehearsed } from "./rollout/rehearsal.ts"
 import { releaseCommandEffects } from "./rollout/release-command.ts"
-import { copyJobEffects } from "./rollout/try-migration.ts"
 import type { Application, Instance, Region, Release } from "./state/application.ts"
-import { dataJobs } from "./state/data-jobs.ts"
 import type {
   Effect,
   InstanceSpec,
@@ -84,8 +82,7 @@ const effectsOfAll = (app: Application): readonly Effect[] => [
   ...hookEffects(app),
   ...releaseCommandEffects(app),
   ...runEffects(app),
-  ...explorationEffects(app),
-  ...copyJobEffects(app),
+  ...queuedChecks.flatMap(({ effects }) => effects(app)),
   ...snapshotRestoreEffects(app),
   ...active(app).flatMap((rollout) => [
     ...tests(app, rollout),
@@ -547,8 +544,7 @@ function testAction(
 
 function wakeTimes(app: Application, now: Instant): readonly Instant[] {
   const times: Instant[] = [...hookTimes(app), ...scheduleTimes(app, now)]
-  times.push(...runningExplorations(app).map(({ job }) => job.deadline))
-  times.push(...dataJobs(app).map(({ deadline }) => deadline))
+  times.push(...queuedChecks.flatMap(({ jobs }) => jobs(app)).map(({ deadline }) => deadline))
   if (app.snapshotRestore && app.snapshotRestore.step !== "ended")
     times.push(app.snapshotRestore.job.deadline)
   const end = previewEnd(app)

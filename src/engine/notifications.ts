@@ -3,10 +3,12 @@ import { evolve } from "../core/evolve.ts"
 import { describeExternal } from "../core/external/describe.ts"
 import { type AppName, type ReleaseId, type RolloutNumber, shortCommit } from "../core/model/ids.ts"
 import { gitHosts, type NotifyPolicy, type Topic } from "../core/model/policy.ts"
+import { queuedCheckNames } from "../core/model/queued-checks.ts"
 import { explorationClause } from "../core/releases/exploration.ts"
 import type { Application } from "../core/state/application.ts"
 import type { Event, Recorded } from "../core/state/events.ts"
 import { headRelease, newestRelease } from "../core/state/newest-release.ts"
+import { haltingCheckOf } from "../core/state/queued-checks.ts"
 import { awaitsRecovery } from "../core/state/rollout.ts"
 import { isSameSchedule } from "../core/state/schedules.ts"
 import { concernsRelease } from "../core/state/suspicion.ts"
@@ -85,10 +87,11 @@ function detailsOf(app: Application, event: Event, said: string): string | undef
     (event.type === "abort-started" && event.automatic) ||
     (event.type === "held" && event.hold.why === "halted")
   const hasPassed = event.type === "rollout-succeeded"
-  const isHaltedInQueue = event.type === "exploration-halted" || event.type === "migration-halted"
-  if (!rollout || !(isStopped || hasPassed || isHaltedInQueue)) return undefined
+  if (!rollout || !(isStopped || hasPassed || haltingCheckOf(event))) return undefined
   const explored = hasPassed && explorationClause(app, rollout)
-  const others = summarize(accountOf(app, rollout), said, hasPassed)
+  const account = accountOf(app, rollout)
+  const unchecked = account.unchecked.filter(({ because }) => because !== explored)
+  const others = summarize({ ...account, unchecked }, said, hasPassed)
   return explored ? joinSentences([`It was ${explored}`, others]) : others
 }
 
@@ -145,6 +148,7 @@ const isTried = (app: Application, event: Event): boolean =>
   "rollout" in event && event.rollout !== undefined && app.rollouts[event.rollout]?.purpose === "bisect"
 
 function topicOf(event: Event): Topic | undefined {
+  if (haltingCheckOf(event)) return "halt"
   switch (event.type) {
     case "alert-raised":
       return event.isSilent ? undefined : event.alert.topic
@@ -154,9 +158,6 @@ function topicOf(event: Event): Topic | undefined {
       return event.gate && !event.explores ? "gate" : event.restores ? "rollback" : undefined
     case "exploration-passed":
       return event.gate === "opened" ? "gate" : undefined
-    case "exploration-halted":
-    case "migration-halted":
-      return "halt"
     case "snapshot-restore-ended":
       return "hold"
     case "analysis-ended":
@@ -260,12 +261,11 @@ function sentenceOf(app: Application, recorded: Recorded): string {
 
 /** Labels for the event types that are not self-explanatory. */
 const labels: Partial<Record<Event["type"], string>> = {
+  ...Object.fromEntries(queuedCheckNames.map((name) => [`${name}-halted`, "halted"])),
   "contract-held": "contract migration waiting",
   "drill-ended": "drill failed",
-  "exploration-halted": "halted",
   "exploration-passed": "waiting for approval",
   "hook-responded": "hook failed",
-  "migration-halted": "halted",
   "capacity-lacking": "waiting for capacity",
   "servers-ahead": "journal out of date",
   "strength-missing": "capacity not restored",

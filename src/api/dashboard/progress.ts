@@ -2,8 +2,8 @@ import { type Condition, ofKind } from "../../core/conditions/condition.ts"
 import { comparedPool } from "../../core/instances/experiment-traffic.ts"
 import { lastWeight } from "../../core/instances/schedule.ts"
 import { shortCommit } from "../../core/model/ids.ts"
+import { pendingCheck, queuedChecks } from "../../core/rollout/queued-checks.ts"
 import type { Application, Region } from "../../core/state/application.ts"
-import { copyJobOf } from "../../core/state/data-jobs.ts"
 import type { Event, Recorded } from "../../core/state/events.ts"
 import { endsEarly, type Rollout, regionPolicy, requiredTime, underway } from "../../core/state/rollout.ts"
 import { percent } from "../../core/status/text.ts"
@@ -49,7 +49,7 @@ function stepsOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean):
 function stateOf(rollout: Rollout): TrackerStep["state"] {
   const { phase } = rollout
   if (phase.name === "succeeded") return "done"
-  if (phase.name === "queued" && (phase.exploration?.for === "result" || copyJobOf(rollout))) return "current"
+  if (pendingCheck(rollout)?.progress(rollout)) return "current"
   if (phase.name === "queued" || phase.name === "holding") return "waiting"
   return underway(phase) ? "current" : "stopped"
 }
@@ -76,7 +76,11 @@ function planOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean): 
   })
   const isWaived = events.some((event) => event.type === "exploration-passed" && event.gate === "waived")
   const hasGate = !isWaived && events.some((event) => event.type === "rollout-queued" && event.gate)
-  const isExploring = rollout.phase.name === "queued" && rollout.phase.exploration !== undefined
+  const pending = pendingCheck(rollout)
+  const checks = queuedChecks.filter((check) => has(check.step.event) || check === pending)
+  const { first = [], last = [] } = Object.groupBy(checks, ({ beforeStart }) =>
+    beforeStart ? "last" : "first",
+  )
   const mirrors = has("mirroring-started") || (mirror && !has("mirroring-skipped") && !has("step-started"))
   // A later step begins with starting its additional instances.
   const began = (i: number): boolean =>
@@ -86,12 +90,12 @@ function planOf(rollout: Rollout, events: readonly Event[], isSlowed: boolean): 
         event.step === i,
     )
   return [
-    ...(has("exploration-started") || isExploring ? [step("Explore", true)] : []),
-    ...(hasGate ? [step("Approval", !isExploring)] : []),
-    ...(has("migration-trial-started") ? [step("Try migration", true)] : []),
+    ...first.map((check) => step(check.step.label, true)),
+    ...(hasGate ? [step("Approval", !first.some((check) => check === pending))] : []),
+    ...last.map((check) => step(check.step.label, true)),
     step(
       "Start, test",
-      has("rollout-started") || (rollout.approval !== undefined && !isExploring && !rollout.migrationTrial),
+      has("rollout-started") || (rollout.approval !== undefined && !pending && last.length === 0),
     ),
     ...(mirrors ? [step("Mirror", has("mirroring-started"), analysis)] : []),
     ...rollout.schedule.map((one, i) =>

@@ -8,6 +8,7 @@ import { testOf } from "../../core/model/test-jobs.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { whyNotBisect } from "../../core/operations/bisect.ts"
 import { recoveryAdvice, whyBehind } from "../../core/operations/stale-journal.ts"
+import { awaitsApproval, pendingCheck } from "../../core/rollout/queued-checks.ts"
 import type { Application } from "../../core/state/application.ts"
 import {
   type Rollout,
@@ -232,8 +233,7 @@ function stateOfStep(rollout: Rollout, events: readonly StoredEvent[], step: num
 function actionsFor(app: Application, rollout: Rollout): string[] {
   const { phase } = rollout
   if (app.removed || app.ahead) return []
-  if (phase.name === "queued")
-    return phase.gate && !phase.exploration && !rollout.approval ? ["approve", "reject"] : ["halt"]
+  if (phase.name === "queued") return awaitsApproval(rollout) ? ["approve", "reject"] : ["halt"]
   if (phase.name === "holding") {
     const decisions = phase.hold.proposal !== undefined ? ["approve", "reject"] : ["resume"]
     return phase.hold.why === "halted" ? [...decisions, "rollback"] : [...decisions, "halt", "rollback"]
@@ -348,7 +348,7 @@ function titleOrType({ event }: StoredEvent): string {
 
 function waitOf(rollout: Rollout): RolloutSummary["wait"] {
   const { phase } = rollout
-  if (phase.name === "queued" && phase.exploration) return undefined
+  if (pendingCheck(rollout)) return undefined
   if (phase.name === "queued" && phase.gate && !rollout.approval) {
     return {
       for:

@@ -15,16 +15,11 @@ export function evolveMigrationTrial(app: Application, event: MigrationTrialEven
 
 function evolved(rollout: Rollout, event: MigrationTrialEvent, at: Instant): Rollout {
   if (rollout.purpose !== "deploy" || rollout.phase.name !== "queued") return rollout
-  const { migrationHalt: _, ...phase } = rollout.phase
   switch (event.type) {
     case "migration-trial-started":
       return { ...rollout, migrationTrial: { job: event.job } }
     case "migration-trial-ended":
       return { ...rollout, migrationTrial: { ...rollout.migrationTrial, result: event.result } }
-    case "migration-halted":
-      return { ...rollout, phase: { ...phase, migrationHalt: event.because } }
-    case "migration-accepted":
-      return { ...rollout, phase }
     case "snapshot-started":
       return { ...rollout, snapshot: { job: event.job, attempt: event.attempt } }
     case "snapshot-ended": {

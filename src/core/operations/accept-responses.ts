@@ -1,6 +1,7 @@
 import type { Draft, Refusal } from "../evolve/draft.ts"
-import { haltingChanges } from "../releases/intended-changes.ts"
+import { declaredChanges, haltingChanges } from "../releases/intended-changes.ts"
 import { pathProblem } from "../responses/accepted.ts"
+import { pendingCheck } from "../rollout/queued-checks.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { resume } from "./rollout-commands.ts"
 
@@ -18,10 +19,8 @@ export function acceptResponses(
   if (!release)
     return { code: "unknown", message: `the release of rollout ${rollout.number} is no longer retained` }
   if (
-    !rollout.policy.signals &&
-    !rollout.policy.rehearsal &&
-    !rollout.policy.explore &&
-    !rollout.policy.releaseCommand?.copy &&
+    !declaredChanges(rollout.policy) &&
+    !pendingCheck(rollout) &&
     !release.policy.metrics.some(({ kind }) => kind === "answers")
   )
     return {

@@ -6,7 +6,6 @@ import { scheduleFor } from "../instances/schedule.ts"
 import { sameValues } from "../model/configuration.ts"
 import type { AppName, CommitId, JobId, RolloutNumber } from "../model/ids.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
-import { type ConfigurationFirst, configurationFirst, hasGivenWay } from "../releases/configuration-first.ts"
 import { gateIn, needsApproval } from "../releases/gate.ts"
 import { majorReasons } from "../releases/major.ts"
 import { migrationsBetween } from "../releases/migrations.ts"
@@ -19,6 +18,7 @@ import { activeIn, keepsCommit, servedIn, stableIn } from "../state/places.ts"
 import { inheritedScale } from "../state/process-types.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { hasStopped, isSound } from "../state/soundness.ts"
+import { type ConfigurationFirst, configurationFirst, hasGivenWay } from "./configuration-first.ts"
 
 /** Builds the newest waiting commit and supersedes the others; one build at a time, one per commit. */
 export function chooseCommit(draft: Draft): void {

@@ -2,14 +2,13 @@ import { blockerOf } from "../conditions/blockers.ts"
 import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
 import { dataBarrier } from "../releases/data-barrier.ts"
-import { explorationAdvice, isHaltedByExploration } from "../releases/exploration.ts"
-import { migrationAdvice } from "../releases/migration-trial.ts"
 import { rollbackBarrier } from "../releases/migrations.ts"
 import { revertConfiguration } from "../releases/revert-configuration.ts"
 import { pendingRollback } from "../releases/rollback-target.ts"
 import { adoptConfiguration, select, withCurrentConfiguration } from "../releases/selection.ts"
 import { advanceStep } from "../rollout/advance.ts"
 import { halt } from "../rollout/hold.ts"
+import { explainQueueHalt, pendingCheck } from "../rollout/queued-checks.ts"
 import { fallbackPool, mayLeave, rollBack } from "../rollout/rollback.ts"
 import type { Release } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
@@ -51,16 +50,8 @@ export function approve(
       )
     return applyProposal(draft, rollout, reason)
   }
-  if (isHaltedByExploration(rollout))
-    return refuse(
-      "wrong-phase",
-      `an approval does not accept the findings of an exploration. ${explorationAdvice(draft.state, rollout)}`,
-    )
-  if (phase.name === "queued" && phase.migrationHalt !== undefined)
-    return refuse(
-      "wrong-phase",
-      `an approval does not accept the findings of a migration trial. ${migrationAdvice(draft.state, rollout)}`,
-    )
+  const halted = refusalOfQueueHalt(draft, rollout, "an approval")
+  if (halted) return halted
   if (phase.name !== "queued" || !phase.gate)
     return refuse("wrong-phase", `rollout ${rollout.number} is not waiting for approval; it is ${phase.name}`)
   if (rollout.approval) return refuse("wrong-phase", `already approved by ${rollout.approval.by}`)
@@ -93,6 +84,18 @@ export function approve(
   }
   draft.add({ type: "gate-approved", rollout: rollout.number, reason, ...proven }, reason)
   return undefined
+}
+
+/** Only an acceptance that names the findings ends a halt in the queue, because they may concern users' data. */
+function refusalOfQueueHalt({ state }: Draft, rollout: Rollout, attempt: string): Refusal | undefined {
+  const halted = explainQueueHalt(state, rollout)
+  return (
+    halted &&
+    refuse(
+      "wrong-phase",
+      `rollout ${rollout.number} is halted by its ${halted.title}, and ${attempt} does not accept the findings. ${halted.advice}`,
+    )
+  )
 }
 
 /** The name of a command without an author. */
@@ -202,6 +205,15 @@ export function resume(draft: Draft, number: number | undefined, reason: string)
     return undefined
   }
   return withRollout(draft, number, (rollout) => {
+    const check = pendingCheck(rollout)
+    if (check)
+      return (
+        refusalOfQueueHalt(draft, rollout, "resuming it") ??
+        refuse(
+          "wrong-phase",
+          `rollout ${number} is not halted; it continues automatically if its ${check.title} passes`,
+        )
+      )
     if (rollout.phase.name !== "holding" && !rollout.suspicion)
       return refuse("wrong-phase", `rollout ${number} is not held or halted; it is ${rollout.phase.name}`)
     const blocked = rollout.phase.name === "holding" && blockerOf(draft, "advance", rollout)

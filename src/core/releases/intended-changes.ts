@@ -1,6 +1,6 @@
 import type { Change } from "../model/finding.ts"
 import type { ReleaseId } from "../model/ids.ts"
-import type { MetricPolicy } from "../model/policy.ts"
+import type { MetricPolicy, Policy } from "../model/policy.ts"
 import { shellQuoted } from "../model/shell.ts"
 import { enabledSignals, type SignalsPolicy } from "../model/signals.ts"
 import type { DifferingPath, Verdict } from "../model/verdict.ts"
@@ -18,9 +18,13 @@ export function signalsOf(app: Application, rollout: Rollout): SignalsPolicy | u
 
 /** The changes that the commit declares, and those that operators accepted. */
 export const acceptedChanges = (app: Application, { policy, release }: Rollout): readonly string[] => [
-  ...((policy.signals ?? policy.rehearsal ?? policy.explore ?? policy.releaseCommand?.copy)?.accept ?? []),
+  ...(declaredChanges(policy) ?? []),
   ...(app.releases[release]?.accepted ?? []),
 ]
+
+/** A stored policy repeats the commit's entries in each part that can have findings. Undefined if it has no such part. */
+export const declaredChanges = (policy: Policy): readonly string[] | undefined =>
+  (policy.signals ?? policy.rehearsal ?? policy.explore ?? policy.releaseCommand?.copy)?.accept
 
 const isSignal = ({ policy, lastEvaluation }: Rollout, { metric }: Verdict): boolean =>
   lastEvaluation?.stage === "rehearsing" || enabledSignals(policy.signals).some((name) => name === metric)
@@ -66,15 +70,21 @@ export function acceptAdvice(app: Application, rollout: Rollout): string | undef
 /** The command that accepts these changes. One that may expose data is never accepted together with others. */
 export function adviceToAccept(app: Application, rollout: Rollout, changes: readonly Change[]): string {
   const [risky, others] = [changes.filter(mayExposeData), changes.filter((one) => !mayExposeData(one))]
-  const quoted = (some: readonly Change[]): string =>
-    some.map((one) => shellQuoted(acceptEntry(one))).join(" ")
   const run = (some: readonly Change[]): string =>
-    `run: immunity responses accept ${app.app}#${rollout.number} ${quoted(some)} --reason WHY`
+    `run: ${acceptCommand(app, rollout, some.map(acceptEntry))}`
   if (risky.length === 0) return `If the change is intended, ${run(others)}`
   return others.length === 0
     ? `This may expose private data. If the change is intended, ${run(risky)}`
-    : `The change ${quoted(risky)} may expose private data, and must be accepted separately. If the others are intended, ${run(others)}`
+    : `The change ${quoted(risky.map(acceptEntry))} may expose private data, and must be accepted separately. If the others are intended, ${run(others)}`
 }
+
+export const acceptCommand = (
+  { app }: Application,
+  { number }: Rollout,
+  entries: readonly string[],
+): string => `immunity responses accept ${app}#${number} ${quoted(entries)} --reason WHY`
+
+const quoted = (entries: readonly string[]): string => [...new Set(entries)].map(shellQuoted).join(" ")
 
 /** With this many endpoints, a change is likely to show at further ones, and to halt the rollout again. */
 const widespread = 3

@@ -6,7 +6,7 @@ import {
   type MigrationTrialResult,
   untriedEntry,
 } from "../model/migration-trial.ts"
-import { shellQuoted } from "../model/shell.ts"
+import { type QueuedFinding, queuedFinding } from "../model/queued-checks.ts"
 import type { Application } from "../state/application.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { isIrreversible } from "./data-barrier.ts"
@@ -14,10 +14,12 @@ import { acceptedChanges } from "./intended-changes.ts"
 import { unrefutedFindings } from "./unrefuted-findings.ts"
 
 /** A finding counts as accepted if the release declares that kind of change. */
-export function migrationFindings(
-  app: Application,
-  rollout: Rollout,
-): readonly (MigrationFinding & { readonly isAccepted: boolean })[] {
+export const migrationFindings = (app: Application, rollout: Rollout): readonly QueuedFinding[] =>
+  findingsWithRules(app, rollout).map((finding) =>
+    queuedFinding(finding.entry, `its migration ${finding.because}`, isAcceptedIn(app, rollout, finding)),
+  )
+
+function findingsWithRules(app: Application, rollout: Rollout): readonly MigrationFinding[] {
   const result = rollout.migrationTrial?.result
   if (!result) return []
   const found = result.kind === "tried" ? result.findings : []
@@ -29,10 +31,7 @@ export function migrationFindings(
     }))
   const isWaived = acceptedChanges(app, rollout).includes(untriedEntry)
   const unchecked = isWaived ? [] : [...earlier, ...missingSnapshot(result, rollout.snapshot?.failure)]
-  return [...found, ...unchecked].map((finding) => ({
-    ...finding,
-    isAccepted: isAcceptedIn(app, rollout, finding),
-  }))
+  return [...found, ...unchecked]
 }
 
 const isAcceptedIn = (app: Application, rollout: Rollout, { entry, rule }: MigrationFinding): boolean =>
@@ -95,14 +94,12 @@ const remedies: Readonly<Record<MigrationRule, string>> = {
   unprotected: "Remove the cause, then halt and retry the rollout.",
 }
 
-/** The next steps for a rollout that its migration trial has halted. */
-export function migrationAdvice(app: Application, rollout: Rollout): string {
-  const open = migrationFindings(app, rollout).filter(({ isAccepted }) => !isAccepted)
-  const entries = [...new Set(open.map(({ entry }) => shellQuoted(entry)))].join(" ")
+export function migrationRemedy(app: Application, rollout: Rollout): string {
+  const open = findingsWithRules(app, rollout).filter((finding) => !isAcceptedIn(app, rollout, finding))
   const isEarlier = unrefutedFindings(app, rollout).some(({ entry }) =>
     open.some((one) => one.entry === entry),
   )
   const retry = isEarlier ? ["If this commit has the fix, halt and retry the rollout to try it again."] : []
   const steps = [...new Set(open.map(({ rule }) => remedies[rule])), ...retry].join(" ")
-  return `The data in ${rollout.region} is unchanged. ${steps} If this is intended, run: immunity responses accept ${app.app}#${rollout.number} ${entries} --reason WHY`
+  return `The data in ${rollout.region} is unchanged. ${steps}`
 }

@@ -1,8 +1,6 @@
-import { explorationRules } from "../model/exploration.ts"
 import type { Change } from "../model/finding.ts"
 import { resourceNames } from "../model/history.ts"
-import { migrationRules, untriedEntry } from "../model/migration-trial.ts"
-import { withoutEntries } from "../model/protection.ts"
+import { queuedCheckEntries } from "../model/queued-checks.ts"
 import type { Rule } from "../model/rule.ts"
 import { signalNames, signalTable } from "../model/signal-table.ts"
 import { endpointOf } from "./endpoint-name.ts"
@@ -109,16 +107,13 @@ const patternOf = (names: readonly string[]): string =>
 
 const [perEndpoint, others] = [namesOf(true), namesOf(false)]
 
-const ofExploration = `explore (${Object.keys(explorationRules).join("|")}) /\\S{0,300}`
+const ofChecks = Object.values(queuedCheckEntries)
 
-const ofProtection = `(${Object.values(withoutEntries).join("|")})( \\S{1,60})?`
-
-const ofMigration = `migration (${migrationRules.join("|")})( .{1,300})?|${untriedEntry}|${ofProtection}`
-
-export const isMigrationEntry = (entry: string): boolean => new RegExp(`^(${ofMigration})$`).test(entry)
+export const isMigrationEntry = (entry: string): boolean =>
+  new RegExp(`^(${queuedCheckEntries.migration.pattern})$`).test(entry)
 
 const validEntry = new RegExp(
-  `^(([A-Z-]+ /\\S* )?(${patternOf(perEndpoint)})(=[\\w@$ -]{1,80})?|${patternOf(others)}|${ofExploration}|${ofMigration})$`,
+  `^(([A-Z-]+ /\\S* )?(${patternOf(perEndpoint)})(=[\\w@$ -]{1,80})?|${patternOf(others)}|${ofChecks.map(({ pattern }) => pattern).join("|")})$`,
 )
 
 /** Why a path cannot be accepted; undefined for a valid one. */
@@ -126,6 +121,6 @@ export function pathProblem(path: string): string | undefined {
   if (validEntry.test(path)) return undefined
   return (
     `"${path}" is not a change that can be accepted. Use ${perEndpoint.join(", ")}, optionally after an endpoint ` +
-    `and with a variant ("GET /items/:id status=404"); or ${others.join(", ")}; or the entry of a finding of an exploration ("explore unsaved /notes/new") or a migration trial ("migration data orders.note")`
+    `and with a variant ("GET /items/:id status=404"); or ${others.join(", ")}; or the entry of a finding before traffic, such as ${ofChecks.map(({ example }) => `"${example}"`).join(" or ")}`
   )
 }

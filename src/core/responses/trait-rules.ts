@@ -176,6 +176,7 @@ const transitions: Readonly<Record<string, readonly [Row, ...Transition[]]>> = {
 export const mayExposeData = ({ path, variant }: Change): boolean =>
   path === rules.opened.path ||
   path === "header vary" ||
+  path.startsWith("explore exposed ") ||
   (path === rules.caching.path && variant !== "uncached") ||
   (path === rules.crossOrigin.path && variant === "credentials")
 

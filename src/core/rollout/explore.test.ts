@@ -83,31 +83,24 @@ it("explores a release once, beside production's, with stand-ins and before anyt
 })
 
 describe("a finding", () => {
-  it("halts the rollout without an instance, a migration or a lock, until it is accepted", () => {
-    const { world, end, jobs, status, live, notices, active } = exploring()
+  it("is accepted once for all regions", () => {
+    const { world, end, live, active } = exploring()
     end(explored({ findings: [finding] }))
-    const number = active("sandbox")?.number ?? 0
-    expect([jobs(), world.state.locks, active("sandbox")?.startedAt]).toEqual([[], [], undefined])
-    expect(status()).toMatchObject({
-      name: "Halted",
-      action: expect.stringContaining(`papi#${number} '${entry}'`),
-    })
-    expect(notices()).toEqual([expect.stringContaining("the title is not saved")])
-    expect(
-      world.dispatch({ type: "approve", rollout: number, reason: "fine", bound: {} }).refused,
-    ).toBeDefined()
-    world.dispatch({ type: "accept-answers", rollout: number, paths: [entry], reason: "intended" })
+    const rollout = active("sandbox")?.number ?? 0
+    world.dispatch({ type: "accept-answers", rollout, paths: [entry], reason: "intended" })
     world.settle()
     expect(live()).toBe("b2")
   })
 
-  it("does not keep the fix waiting", () => {
-    const { world, policy, end, live } = exploring()
-    end(explored({ findings: [finding] }))
-    world.push("c3", policy)
-    world.settle()
-    end(explored())
-    expect(live()).toBe("c3")
+  it("about another user's data is left out of the command that accepts the others", () => {
+    const { end, status } = exploring()
+    end(
+      explored({
+        findings: [finding, { rule: "exposed", entry: "explore exposed /notes", because: "it leaks" }],
+      }),
+    )
+    expect(status().action).toContain("'explore exposed /notes' may expose private data")
+    expect(status().action).toContain(`'${entry}' --reason`)
   })
 
   it("still halts the commit after a change of the configuration", () => {
@@ -120,15 +113,6 @@ describe("a finding", () => {
     })
     world.settle()
     expect([live(), status().name]).toEqual(["a1", "Halted"])
-  })
-
-  it.each([
-    ["the commit accepts it", { explore: explorePolicy({ responses: { accept: [entry] } }) }],
-    ["halts are a dry run", { autonomy: { ...papiPolicy().autonomy, halt: "dry-run" } }],
-  ] as const)("stops nothing if %s", (_, more) => {
-    const { end, live } = exploring(undefined, more)
-    end(explored({ findings: [finding] }))
-    expect(live()).toBe("b2")
   })
 })
 

@@ -1,5 +1,5 @@
 import { blockerOf } from "../conditions/blockers.ts"
-import { autonomyFor, autonomyOf } from "../decision/autonomy.ts"
+import { autonomyFor } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { describeExploration, showsNoChange } from "../exploration/describe.ts"
 import { explorationSpec, recordingTime } from "../exploration/spec.ts"
@@ -8,8 +8,10 @@ import { commitOf } from "../model/configuration.ts"
 import { formatDuration } from "../model/durations.ts"
 import type { ExplorationResult } from "../model/exploration.ts"
 import type { JobId } from "../model/ids.ts"
+import { shortCommit } from "../model/ids.ts"
 import type { ExplorePolicy } from "../model/policy.ts"
-import { explorationFindings } from "../releases/exploration.ts"
+import { openFindings } from "../model/queued-checks.ts"
+import { explorationFindings, explorationGaps } from "../releases/exploration.ts"
 import { gateIn } from "../releases/gate.ts"
 import type { Application, Region, Release } from "../state/application.ts"
 import type { Effect } from "../state/effects.ts"
@@ -19,32 +21,49 @@ import { headRelease } from "../state/newest-release.ts"
 import { activeIn, keepsCommit, productionRegions, stableIn, unhealthySince } from "../state/places.ts"
 import type { Rollout } from "../state/rollout.ts"
 import { isHotfix } from "../state/soundness.ts"
+import { haltInQueue } from "./queue-halt.ts"
+import type { QueuedCheck } from "./queued-check.ts"
 
 const timeLimitOf = (explore: ExplorePolicy): number => 10 * recordingTime(explore)
 
-/**
- * Explores the release of a queued rollout, and returns whether the rollout must wait. It has no instance yet and has
- * not touched any data, so a finding needs no lock, and a newer release replaces it.
- */
-export function awaitsExploration(draft: Draft, queued: Rollout, region: Region): boolean {
-  if (queued.phase.name !== "queued" || !queued.phase.exploration) return false
+/** Explores a release beside the one in production, before anyone is asked to approve it. */
+export const explorationCheck: QueuedCheck = {
+  title: "exploration",
+  stage: "exploring",
+  step: { label: "Explore", event: "exploration-started" },
+  follow: awaitsExploration,
+  jobs: (app) => runningExplorations(app).map(({ job }) => job),
+  effects: explorationEffects,
+  endJob: endExploration,
+  progress: ({ phase, region }) =>
+    phase.name === "queued" && phase.explores && !phase.halt
+      ? {
+          state: "Exploring",
+          clause: `being explored in a browser, beside the previous release, before it is deployed to ${region}`,
+        }
+      : undefined,
+  findings: explorationFindings,
+  gaps: explorationGaps,
+  remedy: () => "Push a fix; the rollout's page has the steps and screenshots.",
+  bypass: ({ app }, { release }) =>
+    `immunity deploy ${app} ${shortCommit(commitOf(release))} --hotfix --reason WHY`,
+}
+
+function awaitsExploration(draft: Draft, queued: Rollout, region: Region): boolean {
+  if (queued.phase.name !== "queued" || !queued.phase.explores) return false
   const { number, policy } = queued
-  const isDue = policy.explore && queued.phase.exploration.for === "result"
+  const isDue = policy.explore && !queued.phase.halt
   if (isDue && !advanceExploration(draft, queued, region, policy.explore)) return true
   const rollout = draft.rollout(number)
   const result = draft.state.releases[queued.release]?.exploration?.result
   if (!result || rollout?.phase.name !== "queued") return true
-  const open = explorationFindings(draft.state, rollout).filter(({ isAccepted }) => !isAccepted)
-  const mayHalt =
-    !isHotfix(draft.state, commitOf(rollout.release)) && autonomyOf(draft, rollout, "halt") !== "dry-run"
-  const { exploration: wait, gate } = rollout.phase
-  if (open[0] && mayHalt) {
+  const open = openFindings(explorationFindings(draft.state, rollout))
+  if (open[0] && !isHotfix(draft.state, commitOf(rollout.release))) {
     const more = open.length > 1 ? `; and ${open.length - 1} more` : ""
     const because = `exploration: ${open[0].because}${more}`
-    if (wait?.for !== "acceptance" || wait.because !== because)
-      draft.conclude({ type: "exploration-halted", rollout: number, because }, because)
-    return true
+    if (haltInQueue(draft, rollout, { check: "exploration", because })) return true
   }
+  const { gate } = rollout.phase
   const needsApproval = gate !== undefined && !rollout.approval
   const isWaived = needsApproval && gate.because === undefined && waivesGate(draft.state, rollout, result)
   draft.conclude(
@@ -141,14 +160,14 @@ function waivesGate(app: Application, { policy, region }: Rollout, result: Explo
 }
 
 /** The queued rollouts whose exploration is running, with its job. */
-export function runningExplorations(app: Application): readonly {
+function runningExplorations(app: Application): readonly {
   readonly rollout: Rollout
   readonly exploration: Exploration
   readonly job: ExplorationJob
 }[] {
   return app.regions.flatMap((region) => {
     const rollout = activeIn(app, region)
-    if (rollout?.phase.name !== "queued" || !rollout.phase.exploration) return []
+    if (rollout?.phase.name !== "queued" || !rollout.phase.explores) return []
     const exploration = app.releases[rollout.release]?.exploration
     return exploration?.job?.rollout === rollout.number && !exploration.result
       ? [{ rollout, exploration, job: exploration.job }]
@@ -156,25 +175,28 @@ export function runningExplorations(app: Application): readonly {
   })
 }
 
-export const explorationEffects = (app: Application): readonly Effect[] =>
-  runningExplorations(app).flatMap(({ rollout, exploration, job: { id, server } }): readonly Effect[] => {
-    const [candidate, baseline] = [app.releases[rollout.release], app.releases[exploration.baseline ?? ""]]
-    const { explore } = rollout.policy
-    if (!candidate || !baseline || !explore) return []
-    const spec = explorationSpec(candidate, baseline, explore)
-    const job = {
-      kind: "explore",
-      id,
-      server,
-      timeout: timeLimitOf(explore),
-      release: candidate.id,
-      ...spec,
-    } as const
-    return [{ kind: "run-job", job }]
-  })
+function explorationEffects(app: Application): readonly Effect[] {
+  return runningExplorations(app).flatMap(
+    ({ rollout, exploration, job: { id, server } }): readonly Effect[] => {
+      const [candidate, baseline] = [app.releases[rollout.release], app.releases[exploration.baseline ?? ""]]
+      const { explore } = rollout.policy
+      if (!candidate || !baseline || !explore) return []
+      const spec = explorationSpec(candidate, baseline, explore)
+      const job = {
+        kind: "explore",
+        id,
+        server,
+        timeout: timeLimitOf(explore),
+        release: candidate.id,
+        ...spec,
+      } as const
+      return [{ kind: "run-job", job }]
+    },
+  )
+}
 
 /** A job that failed says nothing about the release, which continues without an exploration. */
-export function endExploration(draft: Draft, id: JobId, outcome: JobOutcome): void {
+function endExploration(draft: Draft, id: JobId, outcome: JobOutcome): void {
   const running = runningExplorations(draft.state).find(({ job }) => job.id === id)
   if (!running) return
   const because = outcome.kind === "failed" ? outcome.because : "its job had no result"

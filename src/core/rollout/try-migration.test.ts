@@ -134,14 +134,6 @@ it("says that a newer commit is on its way to a halted one", () => {
   })
 })
 
-it("lets a newer commit replace a halted one", () => {
-  const { end, push, live } = trying()
-  end(tried("unknown", emptied))
-  push("c3")
-  end(tried("unchanged"))
-  expect(live()).toBe("c3")
-})
-
 it("lets a declared contract step remove data, but not fail", () => {
   const migrations = { paths: ["db/*"], contract: ["db/drop*"], shared: [] }
   const failure = migrationFinding("failure", "", "fails")

@@ -1,4 +1,3 @@
-import { autonomyOf } from "../decision/autonomy.ts"
 import type { Draft } from "../evolve/draft.ts"
 import { explorationSpec } from "../exploration/spec.ts"
 import { instanceSpec } from "../instances/instance-spec.ts"
@@ -9,12 +8,13 @@ import type { ExplorationSpec } from "../model/exploration.ts"
 import { countOfNoun } from "../model/format-numbers.ts"
 import type { JobId } from "../model/ids.ts"
 import { type MigrationTrialResult, type SnapshotResult, untriedEntry } from "../model/migration-trial.ts"
+import { openFindings } from "../model/queued-checks.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { artifactGone } from "../releases/artifact-retention.ts"
-import { acceptedChanges } from "../releases/intended-changes.ts"
-import { migrationFindings } from "../releases/migration-trial.ts"
+import { acceptCommand, acceptedChanges } from "../releases/intended-changes.ts"
+import { migrationFindings, migrationGaps, migrationRemedy } from "../releases/migration-trial.ts"
 import type { Application, Region, Release } from "../state/application.ts"
-import { copyJobOf, dataJobs } from "../state/data-jobs.ts"
+import { copyJobOf, copyJobs, dataJobs } from "../state/data-jobs.ts"
 import type { Effect, JobOfKind, JobSpec } from "../state/effects.ts"
 import type { JobOutcome } from "../state/input.ts"
 import type { DataJob } from "../state/migration-trial.ts"
@@ -22,6 +22,8 @@ import { newestRelease } from "../state/newest-release.ts"
 import { activeIn, awaitsReleaseCommand, keepsCommit, stableIn } from "../state/places.ts"
 import { type Rollout, regionPolicy } from "../state/rollout.ts"
 import { reasonToHurry } from "./explore.ts"
+import { endHaltInQueue, haltInQueue } from "./queue-halt.ts"
+import type { QueuedCheck } from "./queued-check.ts"
 import { skipsReleaseCommand } from "./release-command.ts"
 
 /** The time for copying and comparing, besides that of the release command. */
@@ -34,30 +36,47 @@ const maxSnapshotAge: Duration = 60_000
 const isWaived = (app: Application, rollout: Rollout): boolean =>
   acceptedChanges(app, rollout).includes(untriedEntry)
 
-/**
- * Follows the migration trial of a queued rollout, and returns whether the rollout must wait. It has not touched any
- * data yet, so a finding needs no lock, and a newer release replaces it.
- */
-export function awaitsMigrationTrial(draft: Draft, rollout: Rollout): boolean {
-  const { phase, number } = rollout
-  if (phase.name !== "queued") return false
+/** Tries the release command on a copy and takes a snapshot, as late as possible, so that both have the latest data. */
+export const migrationCheck: QueuedCheck = {
+  title: "migration trial",
+  stage: "migrating",
+  step: { label: "Try migration", event: "migration-trial-started" },
+  follow: awaitsMigrationTrial,
+  beforeStart: mayMigrate,
+  jobs: copyJobs,
+  effects: copyJobEffects,
+  endJob: endCopyJob,
+  progress: progressOf,
+  findings: migrationFindings,
+  gaps: (_, rollout) => migrationGaps(rollout),
+  remedy: migrationRemedy,
+  bypass: (app, rollout) => copyJobOf(rollout) && acceptCommand(app, rollout, [untriedEntry]),
+}
+
+function progressOf(rollout: Rollout): ReturnType<QueuedCheck["progress"]> {
+  const job = copyJobOf(rollout)
+  if (!job) return undefined
+  const clause =
+    job.kind === "snapshot"
+      ? `waiting for a snapshot of the data in ${rollout.region}, before it is migrated`
+      : `trying its release command on a copy of the data in ${rollout.region} (immunity logs ${job.id})`
+  return { state: "Deploying", clause }
+}
+
+function awaitsMigrationTrial(draft: Draft, rollout: Rollout): boolean {
   const job = copyJobOf(rollout)
   if (job) {
     const because = reasonToAbandon(draft, rollout, job)
     if (because !== undefined) endCopyJob(draft, job.id, { kind: "failed", because })
     return true
   }
-  const open = migrationFindings(draft.state, rollout).filter(({ isAccepted }) => !isAccepted)
-  // A configuration change goes on without its release command instead.
-  if (open[0] && !keepsCommit(draft.state, rollout) && autonomyOf(draft, rollout, "halt") !== "dry-run") {
-    const because = `its migration ${open[0].because}${open.length > 1 ? `, and has ${countOfNoun(open.length - 1, "other finding")}` : ""}`
-    if (phase.migrationHalt !== because)
-      draft.conclude({ type: "migration-halted", rollout: number, because }, because)
-    return true
+  const open = openFindings(migrationFindings(draft.state, rollout))
+  // A configuration change continues without its release command instead.
+  if (open[0] && !keepsCommit(draft.state, rollout)) {
+    const more = open.length > 1 ? `, and has ${countOfNoun(open.length - 1, "other finding")}` : ""
+    if (haltInQueue(draft, rollout, { check: "migration", because: open[0].because + more })) return true
   }
-  if (phase.migrationHalt === undefined) return false
-  draft.conclude({ type: "migration-accepted", rollout: number }, "no finding is open")
-  return true
+  return endHaltInQueue(draft, rollout, "migration")
 }
 
 function reasonToAbandon({ state, at }: Draft, rollout: Rollout, job: DataJob): string | undefined {
@@ -67,7 +86,7 @@ function reasonToAbandon({ state, at }: Draft, rollout: Rollout, job: DataJob): 
 }
 
 /** Starts the trial and then the snapshot of a rollout that is free to start. Returns whether both are behind it. */
-export function mayMigrate(draft: Draft, rollout: Rollout): boolean {
+function mayMigrate(draft: Draft, rollout: Rollout): boolean {
   const { state, at } = draft
   const { number, migrationTrial, snapshot, policy } = rollout
   const command = policy.releaseCommand
@@ -110,7 +129,7 @@ export function mayMigrate(draft: Draft, rollout: Rollout): boolean {
 }
 
 /** A job that failed says nothing about the release, which continues if the other one protects it. */
-export function endCopyJob(draft: Draft, id: JobId, outcome: JobOutcome): void {
+function endCopyJob(draft: Draft, id: JobId, outcome: JobOutcome): void {
   for (const rollout of draft.state.regions.flatMap((region) => activeIn(draft.state, region) ?? [])) {
     const job = copyJobOf(rollout)
     if (job?.id !== id) continue
@@ -138,12 +157,13 @@ function endTrial(draft: Draft, { number }: Rollout, outcome: JobOutcome): void 
   draft.conclude({ type: "migration-trial-ended", rollout: number, result }, describeTrial(result))
 }
 
-export const copyJobEffects = (app: Application): readonly Effect[] =>
-  app.regions.flatMap((region): readonly Effect[] => {
+function copyJobEffects(app: Application): readonly Effect[] {
+  return app.regions.flatMap((region): readonly Effect[] => {
     const rollout = activeIn(app, region)
     const job = rollout && specOf(app, region, rollout)
     return job ? [{ kind: "run-job", job }] : []
   })
+}
 
 function specOf(app: Application, region: Region, rollout: Rollout): JobSpec | undefined {
   const [job, release] = [copyJobOf(rollout), app.releases[rollout.release]]

@@ -15,16 +15,17 @@ export function copyJobOf({
   return snapshot && snapshot.endedAt === undefined ? { ...snapshot.job, kind: "snapshot" } : undefined
 }
 
-/** The application's jobs that read or write its databases. */
-export const dataJobs = (app: Application): readonly DataJob[] => [
-  ...app.regions.flatMap((region) => {
+export const copyJobs = (app: Application): readonly DataJob[] =>
+  app.regions.flatMap((region) => {
     const rollout = activeIn(app, region)
     return (rollout && copyJobOf(rollout)) ?? []
-  }),
-  ...(app.snapshotRestore?.step === "checking" || app.snapshotRestore?.step === "writing"
-    ? [app.snapshotRestore.job]
-    : []),
-]
+  })
+
+export const restoreJobs = ({ snapshotRestore: restore }: Application): readonly DataJob[] =>
+  restore?.step === "checking" || restore?.step === "writing" ? [restore.job] : []
+
+/** The application's jobs that read or write its databases. */
+export const dataJobs = (app: Application): readonly DataJob[] => [...copyJobs(app), ...restoreJobs(app)]
 
 /** Whether a snapshot is replacing the data of this region, or of any. It includes the restart of the instances. */
 export const isReplacingData = ({ snapshotRestore: restore }: Application, region?: RegionName): boolean =>

@@ -18,9 +18,9 @@ import type { RunResult } from "../model/session.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { DrillResult, Lock, Restore, RunSpec, Source } from "../state/application.ts"
 import type { AlertEvent } from "./alerts.ts"
-import type { ExplorationEvent } from "./exploration.ts"
 import type { ExternalEvent } from "./external.ts"
-import type { MigrationTrialEvent, SnapshotRestoreEvent } from "./migration-trial.ts"
+import type { SnapshotRestoreEvent } from "./migration-trial.ts"
+import type { QueuedCheckEvent } from "./queued-checks.ts"
 import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "./rollout.ts"
 import type { ScheduleFailure, ScheduleState } from "./schedules.ts"
 import type { SuspicionEvent } from "./suspicion.ts"
@@ -56,8 +56,7 @@ export type Event =
   | ExternalEvent
   | SuspicionEvent
   | AlertEvent
-  | ExplorationEvent
-  | MigrationTrialEvent
+  | QueuedCheckEvent
   | SnapshotRestoreEvent
   | { readonly type: "app-added"; readonly source: Source }
   /** Its routes are removed and its instances ended; the journal stays. */

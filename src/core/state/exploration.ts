@@ -19,11 +19,6 @@ export type Exploration = {
   readonly result?: ExplorationResult | undefined
 }
 
-/** Why a queued rollout waits for its exploration. */
-export type ExplorationWait =
-  | { readonly for: "result" }
-  | { readonly for: "acceptance"; readonly because: string }
-
 export type ExplorationEvent = { readonly rollout: RolloutNumber } & (
   | ({ readonly type: "exploration-started"; readonly release: ReleaseId } & Exploration)
   | {
@@ -32,7 +27,6 @@ export type ExplorationEvent = { readonly rollout: RolloutNumber } & (
       readonly baseline: ReleaseId | undefined
       readonly result: ExplorationResult
     }
-  | { readonly type: "exploration-halted"; readonly because: string }
   /** `gate`: the rollout now waits for an approval, or needs none because nothing has changed. */
   | { readonly type: "exploration-passed"; readonly gate?: "opened" | "waived" | undefined }
 )

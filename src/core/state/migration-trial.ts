@@ -50,8 +50,6 @@ type Reported = Omit<SnapshotResult, "snapshots"> & { readonly snapshots?: reado
 export type MigrationTrialEvent = { readonly rollout: RolloutNumber } & (
   | { readonly type: "migration-trial-started"; readonly job: DataJob }
   | { readonly type: "migration-trial-ended"; readonly result: MigrationTrialResult }
-  | { readonly type: "migration-halted"; readonly because: string }
-  | { readonly type: "migration-accepted" }
   | { readonly type: "snapshot-started"; readonly job: DataJob; readonly attempt: number }
   | ({ readonly type: "snapshot-ended" } & Reported)
 )

@@ -5,8 +5,7 @@ import type { Migrations } from "../model/migrations.ts"
 import type { Action, Policy, RegionPolicy, Strategy } from "../model/policy.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import type { Verdict } from "../model/verdict.ts"
-import type { ExplorationWait } from "./exploration.ts"
-import type { MigrationTrial, SnapshotAttempt } from "./migration-trial.ts"
+import type { QueuedCheckResults, QueueHalt } from "./queued-checks.ts"
 import type { Watched } from "./suspicion.ts"
 
 /** One numbered attempt to bring a release into a region. */
@@ -15,24 +14,21 @@ export type Rollout = Plan & Progress & Pool & Watched & (Deployment | Restore |
 export type Purpose = Rollout["purpose"]
 
 /** The usual purpose: a new release goes through gates, tests and analysis. */
-type Deployment = Change & {
-  readonly purpose: "deploy"
-  /** `stoppedBy`: the operator who asked for it to be stopped. */
-  readonly releaseCommand?:
-    | (Omit<TestRun, "name"> & {
-        readonly stoppedBy?: string | undefined
-        readonly endedAt?: Instant | undefined
-      })
-    | undefined
-  readonly migrationTrial?: MigrationTrial | undefined
-  /** Its trials from before a restore replaced the data. */
-  readonly discardedTrials?: readonly MigrationTrial[] | undefined
-  readonly snapshot?: SnapshotAttempt | undefined
-  /** Its remaining steps were merged into one, because the baseline was failing. */
-  readonly expedited?: true | undefined
-  /** It serves only until a newer release can, and is not promoted to other regions. */
-  readonly stopgap?: true | undefined
-}
+type Deployment = Change &
+  QueuedCheckResults & {
+    readonly purpose: "deploy"
+    /** `stoppedBy`: the operator who asked for it to be stopped. */
+    readonly releaseCommand?:
+      | (Omit<TestRun, "name"> & {
+          readonly stoppedBy?: string | undefined
+          readonly endedAt?: Instant | undefined
+        })
+      | undefined
+    /** Its remaining steps were merged into one, because the baseline was failing. */
+    readonly expedited?: true | undefined
+    /** It serves only until a newer release can, and is not promoted to other regions. */
+    readonly stopgap?: true | undefined
+  }
 
 /** A rollback to an earlier release: no gate, release command, test or analysis applies. */
 type Restore = Without<Deployment> & {
@@ -160,9 +156,9 @@ export type Phase =
       readonly name: "queued"
       readonly since: Instant
       readonly gate: Gate | undefined
-      readonly exploration?: ExplorationWait | undefined
-      /** The open findings of its migration trial. */
-      readonly migrationHalt?: string | undefined
+      /** Its exploration has not passed yet, so its gate is still closed. */
+      readonly explores?: true | undefined
+      readonly halt?: QueueHalt | undefined
       /** The resource that is missing for its pool. */
       readonly lacks?: { readonly of: string; readonly because: string; readonly since: Instant } | undefined
     }
@@ -353,11 +349,8 @@ export function regionPolicy(rollout: Rollout): RegionPolicy {
 export const isOpen = ({ phase }: Rollout): boolean =>
   !terminal(phase) && phase.name !== "aborting" && phase.name !== "rolling-back"
 
-/** The findings of an exploration or a migration trial that keep a rollout in the queue. */
-export function queueHaltOf({ phase }: Pick<Rollout, "phase">): string | undefined {
-  if (phase.name !== "queued") return undefined
-  return phase.exploration?.for === "acceptance" ? phase.exploration.because : phase.migrationHalt
-}
+export const queueHaltOf = ({ phase }: Pick<Rollout, "phase">): QueueHalt | undefined =>
+  phase.name === "queued" ? phase.halt : undefined
 
 export const isHeldForOutage = ({ phase }: Rollout): boolean =>
   phase.name === "holding" && phase.hold.why === "outage"

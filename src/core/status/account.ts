@@ -3,11 +3,10 @@ import { historyName } from "../model/signal-table.ts"
 import { judgedSignals } from "../model/signals.ts"
 import { thresholds } from "../model/thresholds.ts"
 import type { DifferingPath } from "../model/verdict.ts"
-import { explorationFindings } from "../releases/exploration.ts"
 import { acceptedChanges, describePath, widespreadEntries } from "../releases/intended-changes.ts"
-import { migrationFindings, migrationGaps } from "../releases/migration-trial.ts"
 import { acceptEntry, isAccepted } from "../responses/accepted.ts"
 import { mayExposeData } from "../responses/trait-rules.ts"
+import { queuedChecks } from "../rollout/queued-checks.ts"
 import type { Application } from "../state/application.ts"
 import { type Rollout, regionPolicy, type Stage, type StageResult } from "../state/rollout.ts"
 
@@ -25,7 +24,8 @@ export type Account = {
 }
 
 export type AccountFinding = {
-  readonly stage: Stage | "exploring" | "migrating"
+  /** A stage of the analysis, or that of a queued check. */
+  readonly stage: string
   /** The name of a signal or a metric. */
   readonly signal: string
   readonly state: DifferingPath["state"]
@@ -44,8 +44,7 @@ export function accountOf(app: Application, rollout: Rollout): Account {
   const stages = lastEvaluation ? [...earlierStages, lastEvaluation] : earlierStages
   const accept = acceptedChanges(app, rollout)
   const all = [
-    ...foundByExploration(app, rollout),
-    ...foundByMigrationTrial(app, rollout),
+    ...foundInQueue(app, rollout),
     ...stages.flatMap(({ stage, verdicts }) => verdicts.flatMap((one) => foundIn(stage, one, accept))),
   ]
   // A later stage has the last word on a change.
@@ -55,7 +54,9 @@ export function accountOf(app: Application, rollout: Rollout): Account {
     paths.filter((path) => !isAccepted(accept, path)),
   )
   const gaps: readonly Omit<Gap, "coverage">[] = [
-    ...migrationGaps(rollout).map((because) => ({ signal: "migration", because })),
+    ...queuedChecks.flatMap((check) =>
+      check.gaps(app, rollout).map((because) => ({ signal: check.name, because })),
+    ),
     ...gapsIn(rollout, stages),
   ]
   return {
@@ -70,24 +71,17 @@ export function accountOf(app: Application, rollout: Rollout): Account {
   }
 }
 
-const foundByExploration = (app: Application, rollout: Rollout): readonly AccountFinding[] =>
-  explorationFindings(app, rollout).map(({ rule, entry, because, isAccepted }) => ({
-    stage: "exploring",
-    signal: "exploration",
-    state: isAccepted ? "accepted" : "proven",
-    because,
-    entry,
-    mayExposeData: rule === "exposed",
-  }))
-
-const foundByMigrationTrial = (app: Application, rollout: Rollout): readonly AccountFinding[] =>
-  migrationFindings(app, rollout).map(({ entry, because, isAccepted }) => ({
-    stage: "migrating",
-    signal: "migration",
-    state: isAccepted ? "accepted" : "proven",
-    because: `its migration ${because}`,
-    entry,
-  }))
+const foundInQueue = (app: Application, rollout: Rollout): readonly AccountFinding[] =>
+  queuedChecks.flatMap(({ name, stage, findings }) =>
+    findings(app, rollout).map((finding) => ({
+      stage,
+      signal: name,
+      state: finding.isAccepted ? "accepted" : "proven",
+      because: finding.because,
+      entry: acceptEntry(finding),
+      mayExposeData: mayExposeData(finding),
+    })),
+  )
 
 /** A signal with a hint has not passed. The logs of an instance that crashed are gone before they are compared. */
 const checkedIn = (rollout: Rollout, { stage, verdicts, hints = [] }: StageResult): Account["checked"] =>

@@ -1,17 +1,22 @@
 import { refusalOf } from "../decide.ts"
 import type { Instant } from "../model/time.ts"
+import { awaitsApproval, pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
 import type { Limits } from "../state/limits.ts"
 import { type Hold, queueHaltOf, type Rollout } from "../state/rollout.ts"
 
 /** Whether a rollout is waiting for an operator's decision. */
-export const needsOperator = ({ phase, approval }: Rollout): boolean =>
-  queueHaltOf({ phase }) !== undefined ||
-  (phase.name === "queued" && !phase.exploration && phase.gate !== undefined && !approval) ||
-  (phase.name === "holding" &&
-    (phase.hold.proposal !== undefined || phase.hold.why === "halted" || hasTimedOut(phase.hold))) ||
-  phase.name === "rollback-failed"
+export function needsOperator(rollout: Rollout): boolean {
+  const { phase } = rollout
+  return (
+    queueHaltOf(rollout) !== undefined ||
+    awaitsApproval(rollout) ||
+    (phase.name === "holding" &&
+      (phase.hold.proposal !== undefined || phase.hold.why === "halted" || hasTimedOut(phase.hold))) ||
+    phase.name === "rollback-failed"
+  )
+}
 
 /** Whether traffic was removed because a metric had no data for longer than `compare.noDataTimeout`. */
 export const hasTimedOut = ({ why, weight }: Hold): boolean => why === "no-data" && weight === "zero"
@@ -65,10 +70,10 @@ export function waitsFor(app: Application): readonly Standstill[] {
 }
 
 /** The commands that continue or roll back a waiting rollout. */
-export function decisionsAbout({ number, phase }: Rollout): readonly Command[] {
+export function decisionsAbout(rollout: Rollout): readonly Command[] {
+  const { number, phase } = rollout
   const about = { rollout: number, reason: "reviewed" }
-  if (phase.name === "queued" && (phase.exploration || phase.migrationHalt))
-    return [{ type: "halt", ...about }]
+  if (pendingCheck(rollout)) return [{ type: "halt", ...about }]
   const goesOn: Command =
     phase.name === "holding" && phase.hold.proposal === undefined
       ? { type: "resume", ...about }

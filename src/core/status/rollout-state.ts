@@ -7,9 +7,9 @@ import { unreachable } from "../model/unreachable.ts"
 import { explorationClause } from "../releases/exploration.ts"
 import { contractWait } from "../releases/migrations.ts"
 import { describeEvidence } from "../rollout/evidence-summary.ts"
+import { pendingCheck } from "../rollout/queued-checks.ts"
 import { isRehearsing } from "../rollout/rehearsal.ts"
 import type { Application } from "../state/application.ts"
-import { copyJobOf } from "../state/data-jobs.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
 import { type Hold, queueHaltOf, type Rollout, requiredTime, type Window } from "../state/rollout.ts"
 import { isExperimenting } from "../state/suspicion.ts"
@@ -20,11 +20,11 @@ import { percent } from "./text.ts"
 /** The one name of a rollout's state, wherever it is shown. */
 export function rolloutState(rollout: Rollout): StateName {
   const { phase } = rollout
+  const progress = pendingCheck(rollout)?.progress(rollout)
+  if (progress) return { name: progress.state, tone: "busy" }
   switch (phase.name) {
     case "queued":
       if (queueHaltOf(rollout) !== undefined) return { name: "Halted", tone: "bad" }
-      if (phase.exploration) return { name: "Exploring", tone: "busy" }
-      if (copyJobOf(rollout)) return { name: "Deploying", tone: "busy" }
       if (needsOperator(rollout)) return { name: "Needs a decision", tone: "wait" }
       return phase.lacks
         ? { name: "Held", tone: "wait" }
@@ -92,14 +92,9 @@ function queueSentence(app: Application, rollout: Rollout): string | undefined {
   const { phase, region } = rollout
   if (phase.name !== "queued") return undefined
   const release = shortCommit(rollout.release)
-  if (phase.exploration?.for === "result")
-    return `${release} is being explored in a browser, beside the previous release, before it is deployed to ${region}.`
-  const [halt, copy] = [queueHaltOf(rollout), copyJobOf(rollout)]
-  if (halt !== undefined) return `${release} is halted before it is deployed to ${region}: ${halt}.`
-  if (copy?.kind === "snapshot")
-    return `${release} is waiting for a snapshot of the data in ${region}, before it is migrated.`
-  if (copy)
-    return `${release} is trying its release command on a copy of the data in ${region} (immunity logs ${copy.id}).`
+  if (phase.halt) return `${release} is halted before it is deployed to ${region}: ${phase.halt.because}.`
+  const progress = pendingCheck(rollout)?.progress(rollout)
+  if (progress) return `${release} is ${progress.clause}.`
   const clause = needsOperator(rollout) && explorationClause(app, rollout)
   return clause ? `${phaseSentence(rollout, undefined)} It was ${clause}.` : undefined
 }

@@ -3,21 +3,13 @@ import { type Condition, isProblem, ofKind } from "../conditions/condition.ts"
 import { formatDuration } from "../model/durations.ts"
 import { shortCommit } from "../model/ids.ts"
 import { untriedEntry } from "../model/migration-trial.ts"
-import { explorationAdvice, isHaltedByExploration } from "../releases/exploration.ts"
-import { acceptAdvice } from "../releases/intended-changes.ts"
-import { migrationAdvice } from "../releases/migration-trial.ts"
+import { acceptAdvice, acceptCommand } from "../releases/intended-changes.ts"
+import { explainQueueHalt } from "../rollout/queued-checks.ts"
 import type { Application } from "../state/application.ts"
 import { copyJobOf } from "../state/data-jobs.ts"
 import { newestRelease } from "../state/newest-release.ts"
 import { awaitsReleaseCommand } from "../state/places.ts"
-import {
-  awaitsRecovery,
-  queueHaltOf,
-  type Rollout,
-  terminal,
-  type Underway,
-  underway,
-} from "../state/rollout.ts"
+import { awaitsRecovery, type Rollout, terminal, type Underway, underway } from "../state/rollout.ts"
 import { isSound } from "../state/soundness.ts"
 import { accountOf } from "./account.ts"
 import { blockingHook } from "./commits.ts"
@@ -62,10 +54,11 @@ export function awaitingDecision(situation: Situation): readonly RolloutDescript
   return activeRollouts(app)
     .filter(needsOperator)
     .map((rollout) => {
-      if (queueHaltOf(rollout) !== undefined)
+      const halt = explainQueueHalt(app, rollout)
+      if (halt)
         return {
           ...describe(situation, rollout),
-          action: (isHaltedByExploration(rollout) ? explorationAdvice : migrationAdvice)(app, rollout),
+          action: halt.advice,
           hint: replacementOf(app, rollout),
           announcement: stoppedRelease,
         }
@@ -197,7 +190,7 @@ function blockedCopy({ app, conditions }: Situation, rollout: Rollout): Descript
   return (
     blocked && {
       sentence: `${shortCommit(rollout.release)} is waiting for a copy of the data in ${rollout.region}: ${clause(blocked.message)}.`,
-      action: `Check that the agent is up to date. To migrate without a trial and a snapshot, run: immunity responses accept ${app.app}#${rollout.number} '${untriedEntry}' --reason WHY`,
+      action: `Check that the agent is up to date. To migrate without a trial and a snapshot, run: ${acceptCommand(app, rollout, [untriedEntry])}`,
       explains: blocked,
     }
   )

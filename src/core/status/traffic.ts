@@ -1,13 +1,10 @@
 import { ofKind } from "../conditions/condition.ts"
-import { commitOf } from "../model/configuration.ts"
 import { shortCommit } from "../model/ids.ts"
-import { untriedEntry } from "../model/migration-trial.ts"
 import type { Instant } from "../model/time.ts"
-import { migrationAdvice } from "../releases/migration-trial.ts"
 import { errorVerdict } from "../rollout/failing-baseline.ts"
 import { awaitsRollbackBudget } from "../rollout/hold.ts"
+import { explainQueueHalt, pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application, Region } from "../state/application.ts"
-import { copyJobOf } from "../state/data-jobs.ts"
 import { activeIn, productionRegions, stableIn } from "../state/places.ts"
 import { isOpen, terminal, underway } from "../state/rollout.ts"
 import { crashLoopOf } from "./crash-loops.ts"
@@ -109,12 +106,12 @@ function blameServingRelease({ app, at }: Situation, region: Region, summary: st
 function approvalOfFix(app: Application, region: Region, at: Instant): string | undefined {
   const waiting = activeIn(app, region)
   if (waiting?.phase.name !== "queued") return undefined
-  if (waiting.phase.exploration)
-    return `${shortCommit(waiting.release)} is waiting for its exploration. If it is the fix, run: immunity deploy ${app.app} ${shortCommit(commitOf(waiting.release))} --hotfix --reason WHY.`
-  if (copyJobOf(waiting))
-    return `${shortCommit(waiting.release)} is waiting for a copy of the data. If it is the fix and cannot wait, run: immunity responses accept ${app.app}#${waiting.number} '${untriedEntry}' --reason WHY.`
-  if (waiting.phase.migrationHalt !== undefined)
-    return `${shortCommit(waiting.release)} is halted, because ${waiting.phase.migrationHalt}. ${migrationAdvice(app, waiting)}.`
+  const check = pendingCheck(waiting)
+  const bypass = check?.bypass(app, waiting)
+  if (check && bypass)
+    return `${shortCommit(waiting.release)} is waiting for its ${check.title}. If it is the fix and cannot wait, run: ${bypass}.`
+  const halt = explainQueueHalt(app, waiting)
+  if (halt) return `${shortCommit(waiting.release)} is halted, because ${halt.because}. ${halt.advice}.`
   const [approve] = acceptable(
     app,
     [{ type: "approve", rollout: waiting.number, reason: "WHY", bound: {} }],

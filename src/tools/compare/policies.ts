@@ -4,6 +4,7 @@ import { printProblems } from "../../config/problem.ts"
 import { readPolicy } from "../../config/read-policy.ts"
 import { decodeText } from "../../core/model/decode-text.ts"
 import type { ExplorePolicy, Policy } from "../../core/model/policy.ts"
+import { declaredChanges } from "../../core/releases/intended-changes.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { describeProject } from "../init/describe-project.ts"
 import { type Commit, fileAt } from "./commits.ts"
@@ -26,7 +27,7 @@ export async function policiesOf(base: Commit, head: Commit, config: string | un
   const file = config ?? fileName
   const local = existsSync(file) ? policyIn(decodeText(readFileSync(file)), file) : undefined
   const own = committed(head) ?? local ?? (await policyByTrial())
-  const accept = (own.signals ?? own.rehearsal)?.accept ?? []
+  const accept = declaredChanges(own) ?? []
   const explore = local?.explore ?? own.explore ?? { ...explorePolicy({}), accept }
   return { base: committed(base) ?? own, head: own, explore }
 }

@@ -1,13 +1,13 @@
 import { commitOf, configuredRelease, sameValues } from "../model/configuration.ts"
 import type { ReleaseId } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
+import { contractWait } from "../releases/migrations.ts"
+import { pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application, Region, Release } from "../state/application.ts"
-import { copyJobOf } from "../state/data-jobs.ts"
 import { activeIn, keepsCommit, productionRegions, servedIn, stableIn } from "../state/places.ts"
 import { queueHaltOf, type Rollout } from "../state/rollout.ts"
 import { blockOf, isHotfix } from "../state/soundness.ts"
 import { holdsBackPromotion } from "../state/suspicion.ts"
-import { contractWait } from "./migrations.ts"
 
 /** The time for which the checks of a release that an operator has chosen may delay a configuration change. */
 const longCheck: Duration = 300_000
@@ -85,8 +85,7 @@ const isChosen = (app: Application, { id, selected }: Release): boolean =>
 function isStuck(app: Application, rollout: Rollout, at: Instant): boolean {
   const { phase, approval, queuedAt } = rollout
   if (phase.name !== "queued") return false
-  const isChecking = copyJobOf(rollout) ?? phase.exploration
-  if (isChecking && at - (approval?.at ?? queuedAt) >= longCheck) return true
+  if (pendingCheck(rollout) && at - (approval?.at ?? queuedAt) >= longCheck) return true
   return (queueHaltOf(rollout) ?? phase.lacks ?? contractWait(app, rollout)) !== undefined
 }
 

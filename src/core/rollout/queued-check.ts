@@ -1,0 +1,45 @@
+import type { Draft } from "../evolve/draft.ts"
+import type { JobId } from "../model/ids.ts"
+import type { QueuedFinding } from "../model/queued-checks.ts"
+import type { Instant } from "../model/time.ts"
+import type { Application, Region } from "../state/application.ts"
+import type { Effect } from "../state/effects.ts"
+import type { JobOutcome } from "../state/input.ts"
+import type { QueuedCheckEvent } from "../state/queued-checks.ts"
+import type { Rollout } from "../state/rollout.ts"
+
+/** A row of the table in `queued-checks.ts`. */
+export type QueuedCheck = {
+  /** Its name in a sentence, such as "migration trial". */
+  readonly title: string
+  /** The stage of its findings in the account. */
+  readonly stage: string
+  /** Its step in the picture of a rollout's progress, and the event that begins that. */
+  readonly step: { readonly label: string; readonly event: QueuedCheckEvent["type"] }
+
+  /** Acts on its deadline and its findings, before the gate is considered. Returns whether the rollout must wait. */
+  follow(draft: Draft, rollout: Rollout, region: Region): boolean
+  /**
+   * Starts a check that must come last, when the rollout is approved and nothing else blocks it. Returns whether the
+   * rollout may start. A check without it starts in `follow`, before the approval.
+   */
+  beforeStart?(draft: Draft, rollout: Rollout): boolean
+
+  /** Its running jobs. The application wakes at their deadlines. */
+  jobs(app: Application): readonly { readonly id: JobId; readonly deadline: Instant }[]
+  effects(app: Application): readonly Effect[]
+  /** Records the outcome of a job, if that is one of its own. */
+  endJob(draft: Draft, id: JobId, outcome: JobOutcome): void
+
+  /** Undefined unless the rollout is waiting for its result. `clause` continues "RELEASE is". */
+  progress(
+    rollout: Rollout,
+  ): { readonly state: "Exploring" | "Deploying"; readonly clause: string } | undefined
+  findings(app: Application, rollout: Rollout): readonly QueuedFinding[]
+  /** The reasons why the check, or a part of it, could not have stopped the release. */
+  gaps(app: Application, rollout: Rollout): readonly string[]
+  /** Sentences that say what to do about open findings that are not intended. */
+  remedy(app: Application, rollout: Rollout): string
+  /** The command that takes an urgent fix past the check; undefined if there is none in its present state. */
+  bypass(app: Application, rollout: Rollout): string | undefined
+}

@@ -1,0 +1,194 @@
+import { describe, expect, it } from "vitest"
+import { explorePolicy } from "../../config/explore.ts"
+import { releaseCommandPolicy } from "../../config/release-command.ts"
+import { notificationsFor } from "../../engine/notifications.ts"
+import { CoreWorld, papiPolicy, regionOf } from "../../testing/core-world.ts"
+import type { Policy } from "../model/policy.ts"
+import { type QueuedCheckName, queuedCheckEntries } from "../model/queued-checks.ts"
+import type { JobOutcome } from "../state/input.ts"
+import type { Rollout } from "../state/rollout.ts"
+import { accountOf } from "../status/account.ts"
+import { statusOf } from "../status/status.ts"
+import { queuedChecks } from "./queued-checks.ts"
+
+type Example = {
+  /** The keys that turn the check on, with the entries that the commit accepts. */
+  readonly policy: (accept: string[]) => Partial<Policy>
+  readonly outcome: (findings: readonly { readonly entry: string; readonly because: string }[]) => JobOutcome
+}
+
+const examples: Readonly<Record<QueuedCheckName, Example>> = {
+  exploration: {
+    policy: (accept) => ({ explore: explorePolicy({ responses: { accept } }) }),
+    outcome: (findings) => ({
+      kind: "explored",
+      findings: findings.map((finding) => ({ ...finding, rule: "unsaved" })),
+      differences: 0,
+      comparedSteps: 90,
+      skippedSteps: 0,
+      signIn: "succeeded",
+    }),
+  },
+  migration: {
+    policy: (accept) => releaseCommandPolicy({ run: "migrate", copy: true }, accept),
+    outcome: (findings) => ({
+      kind: "tried",
+      findings: findings.map((finding) => ({ ...finding, rule: "data" })),
+      compatibility: findings.length > 0 ? "unknown" : "unchanged",
+      changes: [],
+      gaps: [],
+      untouched: [],
+    }),
+  },
+}
+
+describe.each(queuedChecks)("the $title", (check) => {
+  const example = examples[check.name]
+  const entry: string = queuedCheckEntries[check.name].example
+  const finding = { entry, because: "loses the notes" }
+  const about = { rollout: 2, reason: "reviewed" }
+
+  /** A world that serves a1, and in which rollout 2 has begun to check b2 on the server `first`. */
+  function checking(more: Partial<Policy> = {}) {
+    const policy = papiPolicy({
+      ...example.policy([]),
+      notify: [{ webhook: "https://a.example", on: ["halt"] }],
+      regions: [regionOf("prod", { production: true, servers: ["first", "local"] })],
+      ...more,
+    })
+    const world = new CoreWorld()
+    const jobs = () => world.wants().flatMap((effect) => (effect.kind === "run-job" ? effect.job : []))
+    /** Snapshots always succeed here. */
+    const settle = (): void => {
+      world.settle()
+      if (jobs()[0]?.kind === "snapshot") end({ kind: "snapshots", snapshots: [], taken: "20260101-000000" })
+    }
+    const act = (...input: Parameters<CoreWorld["dispatch"]>) => {
+      const decision = world.dispatch(...input)
+      settle()
+      return decision
+    }
+    const end = (outcome: JobOutcome, job = jobs()[0]?.id ?? "") =>
+      act({ type: "job-ended", job, outcome }, "immunity")
+    const push = (commit: string) => {
+      world.push(commit, policy)
+      settle()
+    }
+    push("a1")
+    end(example.outcome([]))
+    const [state, since] = [world.state, world.events.length]
+    push("b2")
+    const rollout = () => world.state.rollouts[about.rollout] as Rollout
+    return {
+      world,
+      jobs,
+      settle,
+      act,
+      end,
+      push,
+      rollout,
+      accept: (...paths: string[]) => act({ type: "accept-answers", ...about, paths }),
+      account: () => accountOf(world.state, rollout()),
+      live: () => world.stableRelease("prod")?.slice(0, 2),
+      status: () => statusOf({ app: world.state, conditions: [], at: world.now }),
+      notices: () => notificationsFor(state, world.events.slice(since)).map(({ text }) => text),
+    }
+  }
+
+  function halted(...others: (typeof finding)[]) {
+    const run = checking()
+    run.end(example.outcome([finding, ...others]))
+    return run
+  }
+
+  it("keeps a release in the queue until it has passed", () => {
+    const { act, end, live, account } = checking()
+    expect(act({ type: "resume", ...about }).refused?.message).toContain(`if its ${check.title} passes`)
+    expect(live()).toBe("a1")
+    end(example.outcome([]))
+    expect([live(), account().found]).toEqual(["b2", []])
+    expect(account().unchecked.flatMap(({ names }) => names)).not.toContain(check.name)
+  })
+
+  it("halts a release with a finding before anything starts, without a lock", () => {
+    const { world, jobs, rollout, status, notices, account } = halted()
+    const because = expect.stringContaining(finding.because)
+    expect([jobs(), world.state.locks, rollout().startedAt]).toEqual([[], [], undefined])
+    expect(status()).toMatchObject({
+      name: "Halted",
+      sentence: because,
+      action: expect.stringContaining(`immunity responses accept papi#2 '${entry}'`),
+    })
+    expect(notices()).toEqual([because])
+    expect(account().found).toMatchObject([{ signal: check.name, state: "proven", entry, because }])
+  })
+
+  it("continues when each finding has been accepted with its exact entry", () => {
+    const nested = { entry: `${entry}.more`, because: "loses even more" }
+    const { accept, status, live, account } = halted(nested)
+    accept(entry)
+    expect(status()).toMatchObject({
+      name: "Halted",
+      action: expect.stringContaining(`papi#2 '${nested.entry}' --reason`),
+    })
+    accept(nested.entry)
+    expect([live(), ...account().found.map(({ state }) => state)]).toEqual(["b2", "accepted", "accepted"])
+  })
+
+  it.each([
+    { type: "resume", ...about },
+    { type: "approve", ...about, bound: {} },
+  ] as const)("refuses to $type a halted rollout, and says how to continue", (command) => {
+    const { act, status, live } = halted()
+    const { refused } = act(command)
+    expect(refused).toEqual({
+      code: "wrong-phase",
+      message: expect.stringContaining(`is halted by its ${check.title}`),
+    })
+    expect(refused?.message).toContain(`accept papi#2 '${entry}'`)
+    expect([live(), status().name]).toEqual(["a1", "Halted"])
+  })
+
+  it.each([
+    ["running", checking],
+    ["halted", halted],
+  ])("gives way to a newer commit while it is %s, and checks that too", (_, begin) => {
+    const { push, end, rollout, jobs, live } = begin()
+    push("c3")
+    expect([rollout().phase.name, jobs().length, live()]).toEqual(["superseded", 1, "a1"])
+    end(example.outcome([]))
+    expect(live()).toBe("c3")
+  })
+
+  it.each([
+    ["the commit accepts the finding", example.policy([entry])],
+    ["halts are a dry run", { autonomy: { ...papiPolicy().autonomy, halt: "dry-run" } }],
+  ] as const)("stops nothing if %s", (_, more) => {
+    const { end, live } = checking(more)
+    end(example.outcome([finding]))
+    expect(live()).toBe("b2")
+  })
+
+  function loseServer({ world, settle }: ReturnType<typeof checking>) {
+    world.silent.set("first", 20 * 60_000)
+    world.turn(20 * 60_000)
+    settle()
+    expect(world.state.left?.first?.lost).toBeDefined()
+  }
+
+  it("is reported as not checked if its server is lost, and ignores a late result", () => {
+    const run = checking()
+    const [job] = run.jobs()
+    expect(job?.server).toBe("first")
+    loseServer(run)
+    expect(run.live()).toBe("b2")
+    run.end(example.outcome([]), job?.id)
+    expect(run.account().unchecked.flatMap(({ names }) => names)).toContain(check.name)
+  })
+
+  it("keeps its halt if its server is lost", () => {
+    const run = halted()
+    loseServer(run)
+    expect([run.live(), run.rollout().phase]).toMatchObject(["a1", { halt: { check: check.name } }])
+  })
+})

@@ -1,0 +1,27 @@
+import type { RolloutNumber } from "../model/ids.ts"
+import { type QueuedCheckName, queuedCheckNames } from "../model/queued-checks.ts"
+import type { ExplorationEvent } from "./exploration.ts"
+import type { MigrationTrial, MigrationTrialEvent, SnapshotAttempt } from "./migration-trial.ts"
+
+/** The jobs and results that a rollout keeps. An exploration holds for all regions, so its release keeps that. */
+export type QueuedCheckResults = {
+  readonly migrationTrial?: MigrationTrial | undefined
+  /** Its trials from before a restore replaced the data. */
+  readonly discardedTrials?: readonly MigrationTrial[] | undefined
+  readonly snapshot?: SnapshotAttempt | undefined
+}
+
+export type QueuedCheckEvent = ExplorationEvent | MigrationTrialEvent | QueueHaltEvent
+
+/** The check whose open findings keep a rollout in the queue. */
+export type QueueHalt = { readonly check: QueuedCheckName; readonly because: string }
+
+/** An exploration's halt ends with `exploration-passed` instead, which also opens the gate. */
+export type QueueHaltEvent = { readonly rollout: RolloutNumber } & (
+  | { readonly type: `${QueuedCheckName}-halted`; readonly because: string }
+  | { readonly type: `${Exclude<QueuedCheckName, "exploration">}-accepted` }
+)
+
+/** The check that halts a rollout with this event; undefined for any other event. */
+export const haltingCheckOf = ({ type }: { readonly type: string }): QueuedCheckName | undefined =>
+  queuedCheckNames.find((name) => type === `${name}-halted`)

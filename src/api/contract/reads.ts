@@ -186,7 +186,11 @@ export const reads = {
       "Stream events, resuming from Last-Event-ID or `after`. A reset event means that events were missed: reload your state",
     response: TimelineEntry,
     type: "text/event-stream",
-    query: { app: "only events of this application", after: "the ID of the last event received" },
+    query: {
+      app: "only events of this application",
+      after: "the ID of the last event received",
+      as: "`message` gives all events that name, for the onmessage handler of an EventSource",
+    },
   },
   health: {
     method: "get",

@@ -19,7 +19,12 @@ async function journalOf(reasons: readonly string[]): Promise<Store> {
 }
 
 /** The first events that a client receives after reconnecting with `after` as its last event ID. */
-async function streamed({ journal }: Store, after: string, events: number): Promise<readonly string[]> {
+async function streamed(
+  { journal }: Store,
+  after: string,
+  events: number,
+  query = "",
+): Promise<readonly string[]> {
   const parts = {
     clock,
     ready: Promise.resolve(),
@@ -32,7 +37,7 @@ async function streamed({ journal }: Store, after: string, events: number): Prom
   const api = await createApi(parts as unknown as ApiParts)
   const address = await api.listen({ host: "127.0.0.1", port: 0 })
   const leave = new AbortController()
-  const response = await fetch(`${address}/v1/events`, {
+  const response = await fetch(`${address}/v1/events${query}`, {
     headers: { "last-event-id": after },
     signal: leave.signal,
   })
@@ -103,5 +108,16 @@ it("sends a reset if the client's event ID is unknown or was reused", async () =
     expect(first).toMatch(/^id: 4-[0-9a-f]{12}\nevent: reset\ndata: .*was rewound/)
   }
   await lost.close()
+  await store.close()
+})
+
+it("gives all events one name on request, so that a page needs no list of types", async () => {
+  const store = await journalOf(["a"])
+  const [[named = ""], [plain]] = [
+    await streamed(store, "0", 1),
+    await streamed(store, "0", 1, "?as=message"),
+  ]
+  expect(named).not.toContain("event: message")
+  expect(plain).toBe(named.replace(/^event: .*/m, "event: message"))
   await store.close()
 })

@@ -45,6 +45,8 @@ export function eventRoutes(api: Api, parts: ApiParts): void {
         return !raw.writableEnded
       }
       const send = (text: string): boolean => staysOpen() && raw.write(text)
+      const nameOf = ({ event }: StoredEvent): string =>
+        request.query.as === "message" ? "message" : storedEventType(event.type)
       let sent = 0
       const write = (stored: StoredEvent) => {
         if (stored.sequence <= sent || (request.query.app && stored.stream !== request.query.app)) return
@@ -53,7 +55,7 @@ export function eventRoutes(api: Api, parts: ApiParts): void {
         if (raw.writableLength > 1_000_000) raw.destroy()
         else
           raw.write(
-            `id: ${idOf(stored)}\nevent: ${storedEventType(stored.event.type)}\ndata: ${JSON.stringify({ app: stored.stream, ...entryOf(stored) })}\n\n`,
+            `id: ${idOf(stored)}\nevent: ${nameOf(stored)}\ndata: ${JSON.stringify({ app: stored.stream, ...entryOf(stored) })}\n\n`,
           )
       }
       // New events wait while past ones are read, so that none is skipped in between.

@@ -104,7 +104,9 @@ const escaped = (cell: string): string => cell.replaceAll("|", "\\|")
 /** A row for each command that does something itself: one with options, or without commands below it. */
 function rowsOf(command: Command, path: string): readonly Row[] {
   const usage = command.usage().replace(/\[(options|command)\] ?/g, "")
+  const visible = command.createHelp().visibleCommands(command)
   const below = command.commands
+    .filter((one) => visible.includes(one))
     .filter((one) => one.name() !== "complete" && one.parent === command)
     .flatMap((one) => rowsOf(one, `${path}${one.name()} `))
   const isCommand = path !== "" && (command.options.length > 0 || below.length === 0)

@@ -42,7 +42,7 @@ regions: [{ name: production, listen: ${port}, size: 2 }]
   await cluster.climb(third, "verifying")
   cluster.kill()
   await cluster.climb(third, "holding")
-  expect((await cluster.app()).todo).toContain("responses accept papi#3 'GET /api/item body.price=missing'")
+  expect((await cluster.app()).todo).toContain("immunity accept papi#3 'GET /api/item body.price=missing'")
   const steps = (await cluster.timeline()).filter(({ type }) => type === "step-started")
   expect(steps.map(({ rollout }) => rollout)).toEqual([1])
 

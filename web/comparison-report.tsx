@@ -68,7 +68,9 @@ export function comparisonReport({
               linksImages={false}
               actionFor={(entry) => (
                 <small>
-                  {accepted.includes(entry) ? "Accepted: " : "If it is intended, add to responses.accept: "}
+                  {accepted.includes(entry)
+                    ? "Accepted: "
+                    : "If it is intended, add to accept in immunity.yaml: "}
                   <code>{entry}</code>
                 </small>
               )}

@@ -10,7 +10,7 @@ export type Case = {
   readonly code: string
   /** The public incident whose symptom it imitates, as summarized in github.com/danluu/post-mortems. */
   readonly after?: string
-  /** The changes that the commit declares in `responses.accept`. */
+  /** The changes that the commit declares in `accept`. */
   readonly accept?: readonly string[]
   /** Unusual traffic during the rollout. */
   readonly traffic?: "crawler" | "heavy client" | "long polls" | "campaign"

@@ -3,7 +3,7 @@ import type { Command } from "commander"
 const groups = {
   admin: "Manage the server: health, users, tokens, certificates, backups",
   analysis: "Check metrics and review the accuracy of past decisions",
-  responses: "Review and accept responses that a release changes",
+  responses: "Review the responses that a release changes, or withdraw an acceptance",
   app: "Add, list, pause, preview and remove applications",
   audit: "Export and verify the audit log",
   automation: "Manage which actions are taken automatically",

@@ -1,4 +1,5 @@
 import type { ExplorePolicy } from "../core/model/policy.ts"
+import { acceptedIn } from "./accept.ts"
 import type { Yaml } from "./document.ts"
 import type { File } from "./schema.ts"
 import { hostsOf } from "./units.ts"
@@ -7,8 +8,8 @@ import { hostsOf } from "./units.ts"
 export function explorePolicy({
   explore,
   run,
-  responses,
-}: Pick<File, "explore" | "run" | "responses">): ExplorePolicy {
+  ...file
+}: Pick<File, "explore" | "run" | "accept" | "responses">): ExplorePolicy {
   const {
     services = [],
     env = {},
@@ -29,7 +30,7 @@ export function explorePolicy({
     steps,
     url: url ?? usualUrl,
     ...others,
-    accept: responses?.accept ?? [],
+    accept: acceptedIn(file) ?? [],
   }
 }
 

@@ -797,8 +797,12 @@ signals:
   see: analysis/signals.md
   example: { cpu_usage: false }
 
+accept:
+  about: Findings that are intended, and therefore do not halt a release.
+  see: analysis/intended-changes.md
+  example: ["GET /legacy/:id status", migration data orders.note]
 responses:
-  about: Rehearsals, intended changes, and the comparison of mirrored responses.
+  about: Rehearsals, and the comparison of mirrored responses.
   example: { rehearse: true }
 responses.paths:
   about: Further GET requests for rehearsals and for the comparison of responses.
@@ -806,7 +810,7 @@ responses.paths:
   example: [/api/items]
   beside: &rehearse { rehearse: true }
 responses.accept:
-  about: Changes that are intended, and therefore do not halt a release.
+  about: The older name of `accept`. If a region has a mirror, it also turns on the comparison of responses.
   see: analysis/intended-changes.md
   example: ["GET /legacy/:id status"]
 responses.every:

@@ -20,7 +20,9 @@ export function pinnedIn(region: RegionPolicy, policy: Policy, pins: Pins): "ana
   if (requiresAnalysis(pin) || (servesUsers && pins.decisions !== undefined)) return "analysis"
   const isStopPinned =
     [pinnedMode(pins, region, "halt"), pinnedMode(pins, region, "rollback")].includes("auto") ||
-    [pins.metrics, pins.signals, pins.responses, pins.judge].some((value) => value && value !== "none")
+    [pins.metrics, pins.signals, pins.accept, pins.responses, pins.judge].some(
+      (value) => value && value !== "none",
+    )
   return servesUsers && isStopPinned ? "stop" : "nothing"
 }
 

@@ -1,4 +1,5 @@
 import type { Policy } from "../core/model/policy.ts"
+import { acceptedIn, pinAcceptAndResponses } from "./accept.ts"
 import type { CopyOptions } from "./release-command.ts"
 import type { File, Pins, RegionFile } from "./schema.ts"
 
@@ -8,14 +9,14 @@ export const actions = ["advance", "halt", "rollback"] as const
 export function applyPins(file: File, pins: Pins): File {
   const { build, run, regions, autonomy, rollback, lock, freeze } = pins
   const { router, decisions, migrations, drift, surge } = pins
-  const { gateway, metrics, signals, responses, judge } = pins
+  const { gateway, metrics, signals, judge } = pins
   return {
     ...file,
     ...(router === undefined ? {} : { router }),
     ...(gateway && { gateway }),
     ...(metrics && { metrics: pinMetrics(file.metrics, metrics) }),
     ...(signals && { signals }),
-    ...(responses && { responses: { ...file.responses, ...responses } }),
+    ...pinAcceptAndResponses(file, pins),
     ...(judge && { judge }),
     ...(decisions && { decisions }),
     ...(migrations && { migrations }),
@@ -40,11 +41,11 @@ export const requiresAnalysis = ({ compare, canary, ramp, mirror }: Partial<Regi
   compare !== "none" && (compare ?? canary ?? ramp ?? mirror) !== undefined
 
 /**
- * The pinned options of the migration trial; undefined unless the trial is pinned. A pinned `responses.accept` pins it
+ * The pinned options of the migration trial; undefined unless the trial is pinned. A pinned `accept` pins it
  * too, because a commit that turns the trial off would accept every finding.
  */
-export function pinnedCopy({ release, responses }: Pins): CopyOptions | undefined {
-  const { copy = responses?.accept !== undefined } = release ?? {}
+export function pinnedCopy(pins: Pins): CopyOptions | undefined {
+  const { copy = acceptedIn(pins) !== undefined } = pins.release ?? {}
   return copy === true ? {} : copy || undefined
 }
 

@@ -1,5 +1,6 @@
 import type { Policy } from "../core/model/policy.ts"
 import { isCompared, treatmentOf } from "../core/rollout/treatment.ts"
+import { checkAccepted } from "./accept.ts"
 import { applyAliases } from "./aliases.ts"
 import { checkAws } from "./check-aws.ts"
 import { checkDecisions } from "./check-decisions.ts"
@@ -86,6 +87,7 @@ export function readPolicy(
   checkRecreate(yaml, effective, policy)
   checkScheduleRegions(yaml, policy)
   checkDecisions(yaml, file, policy)
+  checkAccepted(yaml, effective)
   for (const { path, message } of responsesProblems(effective))
     yaml.problem("C202", ["responses", ...path], message, "error", true)
   unguarded(yaml, policy)
@@ -116,6 +118,7 @@ export function pinsProblem(text: string): string | undefined {
   if (!pins.hasErrors) {
     const pinned = (pins.value ?? {}) as Pins
     metricReferences(pins, pinned)
+    checkAccepted(pins, pinned)
     checkReleaseTimes(pins, pinned.release)
   }
   const [first] = pins.problems

@@ -26,7 +26,7 @@ export const ReleaseSchema = Type.Union([
   ),
 ])
 
-/** `accept`: the entries of `responses.accept`. */
+/** `accept`: the commit's intended changes. */
 export function releaseCommandPolicy(
   release: Static<typeof ReleaseSchema> | undefined,
   accept: readonly string[] = [],

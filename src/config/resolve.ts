@@ -13,6 +13,7 @@ import type {
   StickyPolicy,
 } from "../core/model/policy.ts"
 import { applicationContainer } from "../ports/pod-fields.ts"
+import { acceptedIn } from "./accept.ts"
 import { renameKey } from "./aliases.ts"
 import { autoscaleOf } from "./autoscale.ts"
 import { awsPlatform, usesAws, withLoadBalancerDelay } from "./aws.ts"
@@ -52,7 +53,7 @@ function policyOf(file: File): Policy {
     router: file.router ?? (usesAws(file) ? "alb" : "embedded"),
     build: buildOf(file),
     run: runOf(file),
-    ...releaseCommandPolicy(file.release, file.responses?.accept),
+    ...releaseCommandPolicy(file.release, acceptedIn(file)),
     ...processesPolicy(file.processes),
     ...schedulesPolicy(file, regions),
     ...(file.run?.keepFor === undefined ? {} : { keepFor: durationOf(file.run.keepFor) }),

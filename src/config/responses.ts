@@ -1,12 +1,13 @@
 import type { MetricPolicy, Policy, RegionPolicy } from "../core/model/policy.ts"
-import { pathProblem } from "../core/responses/accepted.ts"
+import { acceptedIn } from "./accept.ts"
 import type { File } from "./schema.ts"
 import { durationOf } from "./units.ts"
 
 const name = "answers"
 
 /** The metric configured by `responses:`, if any. */
-export function responsesMetric({ responses, regions }: File): readonly MetricPolicy[] {
+export function responsesMetric(file: File): readonly MetricPolicy[] {
+  const { responses, regions } = file
   if (!responses || needsNoMirror(responses, regions)) return []
   return [
     {
@@ -14,7 +15,7 @@ export function responsesMetric({ responses, regions }: File): readonly MetricPo
       source: {
         type: "answers",
         ask: responses.paths ?? [],
-        accept: responses.accept ?? [],
+        accept: acceptedIn(file) ?? [],
         every: durationOf(responses.every ?? "2s"),
       },
       kind: "answers",
@@ -38,19 +39,17 @@ function needsNoMirror(
   return accept !== undefined && paths === undefined && !hasMirror
 }
 
-export function rehearsalPolicy(
-  { responses, signals }: File,
-  regions: readonly RegionPolicy[],
-): Pick<Policy, "rehearsal"> {
+export function rehearsalPolicy(file: File, regions: readonly RegionPolicy[]): Pick<Policy, "rehearsal"> {
+  const { responses, signals } = file
   if (!responses?.rehearse) return {}
-  const { paths = [], accept = [], deny = [] } = responses
+  const { paths = [], deny = [] } = responses
   const isOn = (signal: "content" | "protection"): boolean =>
     signals === "none" || signals?.[signal] !== false
   const neverMirrored = regions.flatMap(({ mirror }) => mirror?.deny ?? [])
   return {
     rehearsal: {
       paths,
-      accept,
+      accept: acceptedIn(file) ?? [],
       deny: [...new Set([...deny, ...neverMirrored])],
       signals: { content: isOn("content"), protection: isOn("protection") },
     },
@@ -66,13 +65,8 @@ export function responsesProblems({
 }: File): readonly { readonly path: readonly (string | number)[]; readonly message: string }[] {
   if (!responses) return []
   const problems: { readonly path: readonly (string | number)[]; readonly message: string }[] = []
-  responses.accept?.forEach((path, i) => {
-    const message = pathProblem(path)
-    if (message) problems.push({ path: ["accept", i], message })
-  })
   if (responses.deny && responses.rehearse === undefined)
     return [
-      ...problems,
       {
         path: ["deny"],
         message:

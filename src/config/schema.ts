@@ -176,6 +176,8 @@ const MetricsSchema = Type.Union([
   ),
 ])
 
+const AcceptSchema = Type.Array(Type.String({ maxLength: 500 }), { maxItems: 100 })
+
 const ResponsesSchema = Type.Object(
   {
     paths: maybe(
@@ -183,7 +185,7 @@ const ResponsesSchema = Type.Object(
         maxItems: 100,
       }),
     ),
-    accept: maybe(Type.Array(Type.String({ maxLength: 500 }), { maxItems: 100 })),
+    accept: maybe(AcceptSchema),
     every: maybe(duration),
     rehearse: maybe(Type.Boolean()),
     deny: maybe(Type.Array(pathPattern, { maxItems: 100 })),
@@ -479,6 +481,7 @@ export const FileSchema = Type.Object(
     regions: Type.Array(RegionSchema, { minItems: 1, maxItems: maxima.regions }),
     metrics: maybe(MetricsSchema),
     signals: maybe(SignalsSchema),
+    accept: maybe(AcceptSchema),
     responses: maybe(ResponsesSchema),
     judge: maybe(JudgeSchema),
     decisions: maybe(DecisionsSchema),
@@ -525,6 +528,7 @@ export const PinsSchema = Type.Object(
     gateway: maybe(GatewaySchema),
     metrics: maybe(MetricsSchema),
     signals: maybe(SignalsSchema),
+    accept: maybe(AcceptSchema),
     responses: maybe(ResponsesSchema),
     judge: maybe(JudgeSchema),
     decisions: maybe(DecisionsSchema),

@@ -8,6 +8,7 @@ import {
   signalTable,
 } from "../core/model/signal-table.ts"
 import { storedSignals } from "../core/model/signals.ts"
+import { acceptedIn } from "./accept.ts"
 import { usesAws } from "./aws.ts"
 import type { File } from "./schema.ts"
 
@@ -31,7 +32,7 @@ export function signalsPolicy(file: File): Pick<Policy, "signals"> {
       ...storedSignals(names),
       ...(history && { history }),
       ...(usage && { usage }),
-      accept: file.responses?.accept ?? [],
+      accept: acceptedIn(file) ?? [],
     },
   }
 }

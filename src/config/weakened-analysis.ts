@@ -3,6 +3,7 @@ import type { MetricPolicy, Policy } from "../core/model/policy.ts"
 import { signalNames, signalsFrom } from "../core/model/signal-table.ts"
 import { isBlanket } from "../core/responses/accepted.ts"
 import { isDenied } from "../core/responses/copied.ts"
+import { acceptedIn, writtenEntries } from "./accept.ts"
 import { longForm } from "./pins.ts"
 import type { File, Pins } from "./schema.ts"
 import { countsEndpoints } from "./signals.ts"
@@ -21,7 +22,7 @@ export const inFile = (pin: string, pinned: unknown, setting: string | false): r
 /** The settings of a file that make the analysis less strict than the default one, unless the server pins them. */
 export const weakenings = (file: File, pins: Pins, policy: Policy): readonly Weakening[] => [
   ...(pins.signals === undefined ? ofSignals(file) : []),
-  ...(pins.responses?.accept === undefined ? ofAcceptedChanges(file) : []),
+  ...(acceptedIn(pins) === undefined ? ofAcceptedChanges(file) : []),
   ...(pins.responses?.rehearse &&
   pins.responses.deny === undefined &&
   isDenied(file.responses?.deny ?? [], "/")
@@ -55,17 +56,9 @@ function ofRouter({ router }: File, { signals, router: pinned }: Pins): readonly
     : []
 }
 
-const ofAcceptedChanges = ({ responses }: File): readonly Weakening[] =>
-  (responses?.accept ?? []).flatMap((entry, i) =>
-    isBlanket(entry)
-      ? [
-          {
-            path: ["responses", "accept", i],
-            setting: `accepting every change of "${entry}"`,
-            pin: "responses.accept",
-          },
-        ]
-      : [],
+const ofAcceptedChanges = (file: File): readonly Weakening[] =>
+  writtenEntries(file).flatMap(({ entry, key, path }) =>
+    isBlanket(entry) ? { path, setting: `accepting every change of "${entry}"`, pin: key } : [],
   )
 
 function ofMetrics({ metrics }: File, pins: Pins, policy: Policy): readonly Weakening[] {

@@ -1,6 +1,7 @@
 import { autonomyFor } from "../core/decision/autonomy.ts"
 import type { Policy } from "../core/model/policy.ts"
 import { isMigrationEntry } from "../core/responses/accepted.ts"
+import { acceptedIn, writtenEntries } from "./accept.ts"
 import { pinnedMode } from "./pin-guarantees.ts"
 import { pinnedCopy } from "./pins.ts"
 import { copyPolicy } from "./release-command.ts"
@@ -29,12 +30,10 @@ export function trialWeakenings(file: File, policy: Policy, pins: Pins): readonl
       undefined,
       dryRun !== undefined && `a dry-run halt in region "${dryRun.name}"`,
     ),
-    ...(file.responses?.accept ?? []).flatMap((entry, i) =>
-      inFile(
-        "responses.accept",
-        pins.responses?.accept,
-        isMigrationEntry(entry) && `accepting "${entry}" in advance`,
-      ).map((found) => ({ ...found, path: [...found.path, i] })),
+    ...writtenEntries(file).flatMap(({ entry, key, path }) =>
+      inFile(key, acceptedIn(pins), isMigrationEntry(entry) && `accepting "${entry}" in advance`).map(
+        (found) => ({ ...found, path }),
+      ),
     ),
   ]
 }

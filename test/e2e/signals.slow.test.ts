@@ -60,7 +60,7 @@ describe("the default signals", () => {
     await reaches(2, "holding")
     const { sentence, todo } = await cluster.app()
     expect(sentence).toMatch(/GET \/old\/:id: (\d+) of \1 requests returned 404 \(baseline 0 of \d+\)/)
-    expect(todo).toContain("immunity responses accept papi#2 'GET /old/:id status=404' --reason WHY")
+    expect(todo).toContain("immunity accept papi#2 'GET /old/:id status=404' --reason WHY")
 
     const mistake = await run(
       "answers",

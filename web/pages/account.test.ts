@@ -88,7 +88,7 @@ it("a halted release has each finding with its own entry, first on the page, and
     }),
   )
   const entries = paths.map(({ endpoint }) => `'${endpoint} body.price=missing'`).join(" ")
-  expect(why).toContain(`immunity responses accept papi#2 ${entries} --reason WHY`)
+  expect(why).toContain(`immunity accept papi#2 ${entries} --reason WHY`)
   expect(why).toContain("at every endpoint, also unlisted ones, use the entry: body.price=missing")
   expect(why).not.toContain("log_errors: it is ok")
   expect(why).toContain("TypeError: total is not a function (4 times)")

@@ -36,6 +36,8 @@ export type Definition<Body extends TObject = TObject> = Omit<Operation, "body">
   readonly cli?: {
     /** `halt <rollout>`. */
     readonly usage: string
+    /** A released name of the command, which still works but is left out of the help. */
+    readonly formerUsage?: string
     /** Flag and help of options that do not follow from their field: `{ minutes: ["--for <duration>"] }`. */
     readonly options?: Readonly<Record<string, readonly [flag: string, help?: string]>>
     readonly defaults?: Readonly<Record<string, string>>

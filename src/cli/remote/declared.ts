@@ -21,13 +21,18 @@ export type Own = {
 }
 
 /** Adds a command of the table: it asks for confirmation, sends the request and prints the response. */
-export function declare(program: Command, name: CommandName, { run, print: format }: Own = {}): void {
+export function declare(program: Command, name: CommandName, own: Own = {}): void {
+  const { cli }: Definition = commands[name]
+  if (cli) declareAs(cli.usage, program, name, own)
+  if (cli?.formerUsage) declareAs(cli.formerUsage, program, name, own)
+}
+
+function declareAs(usage: string, program: Command, name: CommandName, { run, print: format }: Own): void {
   const definition: Definition = commands[name]
   const { cli } = definition
-  if (!cli) return
-  const [, path = "", verb = "", places = ""] = /^((?:\S+ )*?)(\S+)((?: [<[].*)?)$/.exec(cli.usage) ?? []
+  const [, path = "", verb = "", places = ""] = /^((?:\S+ )*?)(\S+)((?: [<[].*)?)$/.exec(usage) ?? []
   const parent = path.trim() === "" ? program : group(program, path.trim())
-  const command = base(parent, verb + places, definition.summary)
+  const command = base(parent, verb + places, definition.summary, { hidden: usage === cli?.formerUsage })
   const taken = new Set(command.registeredArguments.map((argument) => argument.name()))
   const options = optionsOf(definition).filter(({ field }) => !taken.has(field))
   for (const { flag, help, required, fallback } of options) {
@@ -35,7 +40,7 @@ export function declare(program: Command, name: CommandName, { run, print: forma
     else command.option(flag, help, fallback)
   }
   if ("reason" in definition.body.properties) command.option("--yes", "do not ask for confirmation")
-  if (cli.waits)
+  if (cli?.waits)
     command
       .option("--detach", "do not wait for the result")
       .option(
@@ -47,7 +52,7 @@ export function declare(program: Command, name: CommandName, { run, print: forma
     run ??
       (async () => {
         const given = { ...argumentsOf(command), ...valuesOf(command, options) }
-        await consent(command.opts(), `${cli.usage.replace(/ [<[].*/, "")} ${command.args.join(" ")}`, [
+        await consent(command.opts(), `${usage.replace(/ [<[].*/, "")} ${command.args.join(" ")}`, [
           ...(definition.consequences?.(given) ?? []),
         ])
         const response = await send(command.opts(), name, given)

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import type { Command } from "commander"
+import type { Command, CommandOptions } from "commander"
 import { decodeText } from "../../api/contract/decode-text.ts"
 import { Client, serverUrl } from "../../lib/api-client.ts"
 import { exit, Stop } from "../../lib/exit.ts"
@@ -10,9 +10,14 @@ export type Common = { readonly server?: string; readonly json?: boolean }
 
 export const client = (options: Common): Client => new Client(serverUrl(options.server))
 
-export const base = (program: Command, name: string, description: string): Command =>
+export const base = (
+  program: Command,
+  name: string,
+  description: string,
+  options?: CommandOptions,
+): Command =>
   program
-    .command(name)
+    .command(name, options)
     .description(description)
     .option("--server <url>", "the control plane's URL")
     .option("--json", "print JSON")

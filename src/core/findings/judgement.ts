@@ -37,7 +37,7 @@ const strengthOf = ({ strength }: Finding): number => strengths.indexOf(strength
 
 const rankOf = (finding: Finding): number => 2 * strengthOf(finding) + Number(finding.severity === "failure")
 
-/** One finding for each entry of `responses.accept`. */
+/** One finding for each entry of `accept`. */
 export const strongestOfEach = (findings: readonly Finding[]): readonly Finding[] => [
   ...new Map(
     findings

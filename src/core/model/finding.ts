@@ -2,7 +2,7 @@ import type { Rule } from "./rule.ts"
 import type { Sides } from "./signals.ts"
 import type { Summary, Verdict } from "./verdict.ts"
 
-/** The thing that an entry of `responses.accept` names. */
+/** The thing that an entry of `accept` names. */
 export type Change = Pick<Rule, "path"> & {
   /** Empty where it concerns no single endpoint. */
   readonly endpoint: string

@@ -73,7 +73,7 @@ export type CopyPolicy = {
   readonly maxLock: Duration
   readonly snapshots: number
   readonly keepFor: Duration
-  /** Intended changes, in the syntax of `responses.accept`. */
+  /** Intended changes, in the syntax of `accept`. */
   readonly accept: readonly string[]
 }
 
@@ -83,7 +83,7 @@ export type RehearsalPolicy = {
   readonly paths: readonly string[]
   /** Paths that are never requested; a star is any text. */
   readonly deny: readonly string[]
-  /** Intended changes, in the syntax of `responses.accept`. */
+  /** Intended changes, in the syntax of `accept`. */
   readonly accept: readonly string[]
   /** The default signals whose rules apply to the responses. */
   readonly signals: { readonly content: boolean; readonly protection: boolean }
@@ -108,7 +108,7 @@ export type ExplorePolicy = {
   /** Other hosts that the browser may reach. */
   readonly allow: readonly string[]
   readonly steps: number
-  /** Intended changes, in the syntax of `responses.accept`. */
+  /** Intended changes, in the syntax of `accept`. */
   readonly accept: readonly string[]
 }
 

@@ -16,7 +16,7 @@ export type ProtectionReport =
   | { readonly kind: "postponed" }
   | { readonly kind: "unsupported" }
 
-/** The entries of `responses.accept` that do without one part of the protection. A region's name may follow. */
+/** The entries of `accept` that do without one part of the protection. A region's name may follow. */
 export const withoutEntries = {
   trial: "migration without trial",
   restore: "migration without restore",

@@ -13,7 +13,7 @@ export type SignalsPolicy = {
   readonly history?: true | undefined
   /** Whether endpoints are compared with their record until they have been used. */
   readonly usage?: true | undefined
-  /** Intended changes, in the syntax of `responses.accept`. */
+  /** Intended changes, in the syntax of `accept`. */
   readonly accept: readonly string[]
 }
 

@@ -54,7 +54,7 @@ export type Watch = {
   /** Before its release command ran. */
   readonly startedAt: Instant
   readonly isRollingOut: boolean
-  /** Intended changes, in the syntax of `responses.accept`. */
+  /** Intended changes, in the syntax of `accept`. */
   readonly accept: readonly string[]
   /** Set while its web instances keep crashing or are all unhealthy. */
   readonly outage?: string | undefined

@@ -19,7 +19,7 @@ export type Verification = {
   readonly isOver: boolean
   readonly signals: readonly SignalName[]
   readonly tolerances: { readonly errorRate: number; readonly latencyMs: number }
-  /** Intended changes, in the syntax of `responses.accept`. */
+  /** Intended changes, in the syntax of `accept`. */
   readonly accept: readonly string[]
   /** Earlier uses belong to a suspicion that has ended. */
   readonly clearedAt: Instant

@@ -36,7 +36,7 @@ export function acceptResponses(
   if (known.size + fresh.length > maxAccepted)
     return {
       code: "not-allowed",
-      message: `at most ${maxAccepted} paths can be accepted individually; set responses.accept in immunity.yaml instead`,
+      message: `at most ${maxAccepted} paths can be accepted individually; list them under accept in immunity.yaml instead`,
     }
   draft.add(
     { type: "responses-accepted", rollout: rollout.number, release: release.id, paths: fresh, reason },

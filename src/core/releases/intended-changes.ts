@@ -82,7 +82,7 @@ export const acceptCommand = (
   { app }: Application,
   { number }: Rollout,
   entries: readonly string[],
-): string => `immunity responses accept ${app}#${number} ${quoted(entries)} --reason WHY`
+): string => `immunity accept ${app}#${number} ${quoted(entries)} --reason WHY`
 
 const quoted = (entries: readonly string[]): string => [...new Set(entries)].map(shellQuoted).join(" ")
 

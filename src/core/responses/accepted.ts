@@ -77,7 +77,7 @@ export function isBlanket(pattern: string): boolean {
   return /^(\/(:[^/]*|\*))+$/.test(template) && !/^(header |body[.[])/.test(bare)
 }
 
-/** The entry of `responses.accept` that accepts exactly this change. */
+/** The entry of `accept` that accepts exactly this change. */
 export const acceptEntry = ({ endpoint, path, variant }: Change): string =>
   `${endpoint === "" ? "" : `${endpoint} `}${path}${variant === undefined ? "" : `=${variant}`}`
 

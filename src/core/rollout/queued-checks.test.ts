@@ -19,7 +19,7 @@ type Example = {
 
 const examples: Readonly<Record<QueuedCheckName, Example>> = {
   exploration: {
-    policy: (accept) => ({ explore: explorePolicy({ responses: { accept } }) }),
+    policy: (accept) => ({ explore: explorePolicy({ accept }) }),
     outcome: (findings) => ({
       kind: "explored",
       findings: findings.map((finding) => ({ ...finding, rule: "unsaved" })),
@@ -117,7 +117,7 @@ describe.each(queuedChecks)("the $title", (check) => {
     expect(status()).toMatchObject({
       name: "Halted",
       sentence: because,
-      action: expect.stringContaining(`immunity responses accept papi#2 '${entry}'`),
+      action: expect.stringContaining(`immunity accept papi#2 '${entry}'`),
     })
     expect(notices()).toEqual([because])
     expect(account().found).toMatchObject([{ signal: check.name, state: "proven", entry, because }])

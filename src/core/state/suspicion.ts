@@ -65,7 +65,7 @@ export type Watched = {
   /** The start of each suspicion that led to an experiment. */
   readonly experiments?: readonly Instant[] | undefined
   readonly dismissed?: readonly Symptom["kind"][] | undefined
-  /** Dismissed changes of endpoints, in the syntax of `responses.accept`. */
+  /** Dismissed changes of endpoints, in the syntax of `accept`. */
   readonly dismissedChanges?: readonly string[] | undefined
   /** When the latest suspicion about its uses ended; earlier uses are no evidence any more. */
   readonly clearedAt?: Instant | undefined

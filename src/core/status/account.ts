@@ -14,7 +14,7 @@ import { type Rollout, regionPolicy, type Stage, type StageResult } from "../sta
 export type Account = {
   /** Proven findings first. */
   readonly found: readonly AccountFinding[]
-  /** Entries of `responses.accept` for changes that several endpoints share. They also cover endpoints not listed. */
+  /** Entries of `accept` for changes that several endpoints share. They also cover endpoints not listed. */
   readonly widespread: readonly string[]
   /** Findings that are too weak to act on. */
   readonly hints: readonly string[]
@@ -30,7 +30,7 @@ export type AccountFinding = {
   readonly signal: string
   readonly state: DifferingPath["state"]
   readonly because: string
-  /** The entry of `responses.accept` that accepts exactly this; absent if it cannot be accepted. */
+  /** The entry of `accept` that accepts exactly this; absent if it cannot be accepted. */
   readonly entry?: string | undefined
   readonly mayExposeData?: boolean | undefined
 }

@@ -30,5 +30,5 @@ export function protectionAdvice(app: Application, { entries }: ConditionOf<"pro
   const instead = entries.includes(unprotectedEntry)
     ? "To let migrations run with neither a trial nor a snapshot"
     : "To keep only the rest of the protection"
-  return `Remove the cause, and run immunity doctor to check again. ${instead}, add ${listed} to responses.accept in ${place}.`
+  return `Remove the cause, and run immunity doctor to check again. ${instead}, add ${listed} to the key accept in ${place}.`
 }

@@ -133,7 +133,7 @@ describe("a change that may be intended", () => {
     service.use(1, [webhook], [hook])
     expect(notificationsFor(state, events.slice(seen)).map(({ text }) => text)).toEqual([
       expect.stringMatching(
-        /3 of 3 requests returned 400.*responses accept papi#2 'POST \/hooks\/pay status=400'.*immunity rollback papi#2/,
+        /3 of 3 requests returned 400.*immunity accept papi#2 'POST \/hooks\/pay status=400'.*immunity rollback papi#2/,
       ),
     ])
     const paths = ["POST /hooks/pay status=400"]
@@ -270,7 +270,7 @@ describe("a failure that cannot be confirmed is announced, and never called exte
     service.use(1, team, [signIn])
     service.wait(6 * minute)
     expect(service.story).toEqual(["diversion", "reported unknown"])
-    expect(service.status).toMatch(/too few requests came to decide.*responses accept.*immunity rollback/)
+    expect(service.status).toMatch(/too few requests came to decide.*immunity accept.*immunity rollback/)
     service.use(6, team, [signIn])
     expect(service.story.at(-1)).toBe("rollback")
   })
@@ -353,7 +353,7 @@ describe("during a rollout", () => {
   it("a confirmed change halts, and accepting it resumes the rollout", () => {
     const service = underUse(list, 404)
     expect(service.story).toEqual(["diversion", "recheck", "reported release", "halted"])
-    expect(service.status).toContain("responses accept papi#3 'GET /notes status=404'")
+    expect(service.status).toContain("immunity accept papi#3 'GET /notes status=404'")
     const paths = ["GET /notes status=404"]
     service.world.dispatch({ type: "accept-answers", rollout: 3, paths, reason: "removed" })
     service.use(3, team, [list])

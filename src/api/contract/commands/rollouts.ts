@@ -103,7 +103,7 @@ export const rolloutCommands = {
     body: ResponsePaths,
     response: Done,
     toCommand: ({ n }, { paths, reason }) => ({ type: "accept-answers", rollout: Number(n), paths, reason }),
-    cli: { usage: "responses accept <rollout> <paths...>" },
+    cli: { usage: "accept <rollout> <paths...>", formerUsage: "responses accept <rollout> <paths...>" },
     label: "Accept this change",
     consequences: ({ paths, commit }) => [
       ...[paths ?? []]
@@ -121,7 +121,7 @@ export const rolloutCommands = {
     method: "post",
     role: "approve",
     path: "/v1/apps/{app}/rollouts/{n}/withdraw-answers",
-    summary: "Withdraw the acceptance of a release's response changes",
+    summary: "Withdraw the acceptance of a release's changes",
     body: ResponsePaths,
     response: Done,
     toCommand: ({ n }, { paths, reason }) => ({

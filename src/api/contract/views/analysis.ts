@@ -40,7 +40,7 @@ export const ResponsesView = Type.Object({
     Type.Object({
       endpoint: Type.String(),
       path: Type.String(),
-      /** The entry of `responses.accept` that accepts exactly this. Absent from older servers. */
+      /** The entry of `accept` that accepts exactly this. Absent from older servers. */
       entry: maybe(Type.String()),
       state: FindingState,
       structural: Type.Boolean(),
@@ -68,7 +68,7 @@ export const AccountView = Type.Object({
       signal: Type.String(),
       state: FindingState,
       because: Type.String(),
-      /** The entry of `responses.accept` that accepts exactly this. */
+      /** The entry of `accept` that accepts exactly this. */
       entry: maybe(Type.String()),
       mayExposeData: maybe(Type.Boolean()),
     }),

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import { items, ofMessages } from "./items.ts"
-import { careless } from "./products/careless.ts"
+import { buffering, careless } from "./products/careless.ts"
 import { embedded } from "./products/embedded.ts"
 import { runItems } from "./run.ts"
 
@@ -45,4 +45,12 @@ it("has items that fail for routers that do everything wrong", { timeout: 120_00
   for (const product of careless)
     for (const { id } of (await runItems(product, selected, () => {})).failures) failed.add(id)
   expect([...failed].sort()).toEqual(quick)
+})
+
+it.each([
+  [1, []],
+  [32, [{ because: expect.stringMatching(/^the router buffered \d\d MB$/) }]],
+])("judges a proxy that buffers %i MB of a 64 MB response", async (megabytes, expected) => {
+  const item = items.filter(({ id }) => id === "40")
+  expect((await runItems(buffering(megabytes * 1024 ** 2), item, () => {})).failures).toMatchObject(expected)
 })

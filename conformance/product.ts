@@ -1,6 +1,6 @@
-import type { Backend } from "./stage/backend.ts"
-import type { Address } from "./stage/client.ts"
-import type { Cleanup } from "./stage/waiting.ts"
+import type { Backend } from "./support/backend.ts"
+import type { Address } from "./support/client.ts"
+import type { Cleanup } from "./support/waiting.ts"
 
 export type InstanceSetup = { readonly id: string; readonly address: string }
 

@@ -1,8 +1,8 @@
 import { plainTimeouts } from "./items/plain.ts"
 import type { CheckContext, Item, Product, Site } from "./product.ts"
-import { Backend } from "./stage/backend.ts"
-import { Visitor } from "./stage/load.ts"
-import { Broken, Cleanup } from "./stage/waiting.ts"
+import { Backend } from "./support/backend.ts"
+import { Visitor } from "./support/load.ts"
+import { Broken, Cleanup } from "./support/waiting.ts"
 
 export type Failure = { readonly id: string; readonly title: string; readonly because: string }
 

@@ -6,7 +6,7 @@ import { request as requestSecure } from "node:https"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import { freePort } from "../../conformance/stage/program.ts"
+import { freePort } from "../../conformance/support/program.ts"
 import { backend, caddyfile, haproxyConfig, nginxConfig, type Pools } from "./competitors.ts"
 import { isInstalled } from "./install.ts"
 

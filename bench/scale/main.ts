@@ -5,7 +5,7 @@
 import { chmodSync, mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
-import { freePort } from "../../conformance/stage/program.ts"
+import { freePort } from "../../conformance/support/program.ts"
 import { systemClock } from "../../src/providers/clock/system.ts"
 import { sleep, until } from "../../src/testing/wait.ts"
 import { temporaryFolder } from "../../src/tools/demo/leftovers.ts"

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { CheckContext, Item, PoolSetup } from "../product.ts"
 import { Embedded } from "../products/embedded.ts"
-import { Backend } from "../stage/backend.ts"
-import { Client } from "../stage/client.ts"
-import { Crowd, sendAll, sendTimes, sigmas, Visitor } from "../stage/load.ts"
-import { isThere, killGroup, start } from "../stage/program.ts"
-import { fieldOf } from "../stage/read-responses.ts"
-import { becomes, must, soon } from "../stage/waiting.ts"
+import { Backend } from "../support/backend.ts"
+import { Client } from "../support/client.ts"
+import { Crowd, sendAll, sendTimes, sigmas, Visitor } from "../support/load.ts"
+import { isThere, killGroup, start } from "../support/program.ts"
+import { fieldOf } from "../support/read-responses.ts"
+import { becomes, must, soon } from "../support/waiting.ts"
 import { request } from "./plain.ts"
 
 export const poolOf = (name: string, weight: number, ...backends: readonly Backend[]): PoolSetup => ({

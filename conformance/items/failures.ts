@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Item } from "../product.ts"
-import { respond } from "../stage/backend.ts"
-import { Client } from "../stage/client.ts"
-import { becomes, must, soon } from "../stage/waiting.ts"
+import { respond } from "../support/backend.ts"
+import { Client } from "../support/client.ts"
+import { becomes, must, soon } from "../support/waiting.ts"
 import { exchange, ok, request } from "./plain.ts"
 
 /** Items on backends that die, send wrong responses or stop. */

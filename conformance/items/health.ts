@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { CheckContext, Item, PoolSetup, Site } from "../product.ts"
-import { Backend, respond } from "../stage/backend.ts"
-import { sendAll, sendTimes } from "../stage/load.ts"
-import { freePort } from "../stage/program.ts"
-import { becomes, must, soon } from "../stage/waiting.ts"
+import { Backend, respond } from "../support/backend.ts"
+import { sendAll, sendTimes } from "../support/load.ts"
+import { freePort } from "../support/program.ts"
+import { becomes, must, soon } from "../support/waiting.ts"
 import { poolOf } from "./control.ts"
 
 const checks = { path: "/health", interval: 200, timeout: 200, rise: 2, fall: 3 } as const

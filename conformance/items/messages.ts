@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Item } from "../product.ts"
-import { respond } from "../stage/backend.ts"
-import { Client } from "../stage/client.ts"
-import { fieldOf } from "../stage/read-responses.ts"
-import { must, soon } from "../stage/waiting.ts"
+import { respond } from "../support/backend.ts"
+import { Client } from "../support/client.ts"
+import { fieldOf } from "../support/read-responses.ts"
+import { must, soon } from "../support/waiting.ts"
 import { exchange, ok, request } from "./plain.ts"
 
 /** Items on well-formed messages and the parts of them that are forwarded. */

@@ -1,8 +1,8 @@
 import type { CheckContext, Site } from "../product.ts"
-import type { Backend, Seen } from "../stage/backend.ts"
-import { Client } from "../stage/client.ts"
-import type { Reply } from "../stage/read-responses.ts"
-import { becomes, must } from "../stage/waiting.ts"
+import type { Backend, Seen } from "../support/backend.ts"
+import { Client } from "../support/client.ts"
+import type { Reply } from "../support/read-responses.ts"
+import { becomes, must } from "../support/waiting.ts"
 
 /** The timeouts of the router in front of the plain backend, in milliseconds. */
 export const plainTimeouts = { headerTimeout: 1_500, responseTimeout: 1_500, idleTimeout: 20_000 } as const

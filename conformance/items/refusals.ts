@@ -1,7 +1,7 @@
 import type { Item } from "../product.ts"
-import type { Seen } from "../stage/backend.ts"
-import { fieldOf } from "../stage/read-responses.ts"
-import { must } from "../stage/waiting.ts"
+import type { Seen } from "../support/backend.ts"
+import { fieldOf } from "../support/read-responses.ts"
+import { must } from "../support/waiting.ts"
 import { exchange, ok, refuses, request, type Variant } from "./plain.ts"
 
 const hidden = "GET /smuggled HTTP/1.1\r\nHost: x.test\r\n\r\n"

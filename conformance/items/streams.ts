@@ -1,9 +1,11 @@
+import type { Socket } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Item } from "../product.ts"
-import { respond } from "../stage/backend.ts"
-import { Client } from "../stage/client.ts"
-import { fieldOf } from "../stage/read-responses.ts"
-import { becomes, must, soon } from "../stage/waiting.ts"
+import { respond } from "../support/backend.ts"
+import { Client } from "../support/client.ts"
+import { bytesInKernel } from "../support/kernel-buffers.ts"
+import { fieldOf } from "../support/read-responses.ts"
+import { becomes, must, soon } from "../support/waiting.ts"
 import { ok, plainTimeouts, refuses, request } from "./plain.ts"
 
 // The example of RFC 6455 1.3.
@@ -113,7 +115,9 @@ export const streams: readonly Item[] = [
       const { site, backend } = await context.plain()
       const size = 64 * megabyte
       let accepted = 0
+      const sockets: Socket[] = []
       backend.onRequest = (seen) => {
+        sockets.push(seen.socket)
         seen.socket.write(`HTTP/1.1 200 OK\r\nContent-Length: ${size}\r\n\r\n`)
         const piece = Buffer.alloc(megabyte, "x")
         let written = 0
@@ -130,13 +134,14 @@ export const streams: readonly Item[] = [
         more()
       }
       const client = await Client.connect(site.address, context.cleanup)
-      // From the first byte on: the kernel gives a reader who was quick a buffer of up to 32 MB.
+      sockets.push(client.socket)
       client.socket.pause()
       client.send(request("GET", "/large"), "GET")
       await soon("the beginning", () => accepted > 0)
-      await sleep(1_000)
-      // The router is such a reader until its client's buffer is full, and two send buffers hold 4 MB each.
-      must(accepted <= 48 * megabyte, `${Math.round(accepted / megabyte)} MB were taken from the backend`)
+      // A slow router must not pass merely because it is still filling its buffer.
+      for (let before = 0; before < accepted; await sleep(1_000)) before = accepted
+      const buffered = sockets.reduce((rest, socket) => rest - bytesInKernel(socket), accepted)
+      must(buffered <= 8 * megabyte, `the router buffered ${Math.round(buffered / megabyte)} MB`)
       client.socket.resume()
       await soon("the rest", () => client.bytes >= size || client.state !== "open", 30_000)
       const head = client.text.indexOf("\r\n\r\n") + 4

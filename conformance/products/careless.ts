@@ -9,10 +9,20 @@ import {
 } from "node:http"
 import { type AddressInfo, connect, createServer, type Server } from "node:net"
 import type { Product, Setup, Site } from "../product.ts"
-import type { Cleanup } from "../stage/waiting.ts"
+import type { Cleanup } from "../support/waiting.ts"
 
 /** Deliberately wrong routers: an item that both of them pass could never fail. */
 export const careless: readonly Product[] = [productOf("pipe", openPipe), productOf("gatherer", openGatherer)]
+
+/** A proxy that applies backpressure only after it has buffered this many bytes of a response. */
+export const buffering = (bytes: number): Product =>
+  productOf("buffering proxy", (port) =>
+    createServer({ highWaterMark: bytes }, (client) => {
+      const backend = connect({ port, host: "127.0.0.1" }).on("error", () => undefined)
+      client.on("close", () => backend.destroy())
+      client.pipe(backend).pipe(client)
+    }),
+  )
 
 /** Forwards bytes unchanged. */
 function openPipe(port: number): Server {

@@ -9,7 +9,7 @@ import {
   unnamingProgram,
 } from "../../src/providers/router/haproxy/strict.ts"
 import type { PoolSetup, Product, Site } from "../product.ts"
-import { freePort, printed } from "../stage/program.ts"
+import { freePort, printed } from "../support/program.ts"
 import { folderFor, OwnProcess } from "./own-process.ts"
 
 const commandProgram = fileURLToPath(new URL("./send-command.ts", import.meta.url))

@@ -1,9 +1,9 @@
 import { mkdir, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import type { PoolSetup, Product, Site } from "../product.ts"
-import { Client } from "../stage/client.ts"
-import { freePort, printed, titleOf } from "../stage/program.ts"
-import { becomes, Cleanup } from "../stage/waiting.ts"
+import { Client } from "../support/client.ts"
+import { freePort, printed, titleOf } from "../support/program.ts"
+import { becomes, Cleanup } from "../support/waiting.ts"
 import { folderFor, OwnProcess } from "./own-process.ts"
 
 /** Debian's nginx with a plain configuration, controlled by a new file and a reload. */

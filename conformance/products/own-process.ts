@@ -2,9 +2,9 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type { PoolSetup, Setup } from "../product.ts"
-import type { Address } from "../stage/client.ts"
-import { childrenOf, clockEnv, killGroup, type Started, start } from "../stage/program.ts"
-import { becomes, type Cleanup } from "../stage/waiting.ts"
+import type { Address } from "../support/client.ts"
+import { childrenOf, clockEnv, killGroup, type Started, start } from "../support/program.ts"
+import { becomes, type Cleanup } from "../support/waiting.ts"
 
 export async function folderFor(cleanup: Cleanup): Promise<string> {
   const dir = await mkdtemp(join(tmpdir(), "conformance-"))

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { clockEnv } from "../../../conformance/stage/program.ts"
+import { clockEnv } from "../../../conformance/support/program.ts"
 import type { Fault, Findings, Scale } from "./support/result.ts"
 import { oneRegion, withTestbed } from "./support/testbed.ts"
 

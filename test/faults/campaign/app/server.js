@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto"
 import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
+import { drops, joinBurst } from "./dropped-connections.js"
 
 const { flaw, speed } = JSON.parse(readFileSync(new URL("./papi.json", import.meta.url), "utf8"))
 const release = process.env.IMMUNITY_RELEASE ?? "none"
@@ -21,6 +22,8 @@ const server = createServer((request, response) => {
     response.end(JSON.stringify({ id, ...body }))
   }
   if (url.pathname === "/healthz") return answer(200, { ok: true })
+  if (url.pathname === "/burst") return joinBurst(request, url.searchParams, () => answer(200, {}))
+  if (flaw === "goodbye" && id !== "test" && drops(request, response, id)) return
   if (url.pathname === "/stream") {
     response.writeHead(200, headers)
     let sent = 0
@@ -48,17 +51,7 @@ const server = createServer((request, response) => {
     )
   })
 })
-if (flaw === "goodbye") {
-  // Closes a connection without a word when it has rested for a moment: a request may just be on its way.
-  server.keepAliveTimeout = 40
-  server.on("connection", (socket) => {
-    let asked = 0
-    socket.on("data", () => {
-      asked += 1
-      // Well below the 20% of requests that the router retries at once, which a burst would otherwise exceed.
-      if (asked > 1 && Math.random() < 0.05) socket.destroy()
-    })
-  })
-} else server.keepAliveTimeout = 60_000
+// With a short timeout, a connection may close while a request is on its way.
+server.keepAliveTimeout = flaw === "goodbye" ? 40 : 60_000
 server.listen(Number(process.env.PORT), process.env.HOST ?? "127.0.0.1")
 process.on("SIGTERM", () => server.close(() => process.exit(0)))

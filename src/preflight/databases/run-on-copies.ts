@@ -1,15 +1,12 @@
 import { chmod } from "node:fs/promises"
 import { join } from "node:path"
-import { setTimeout } from "node:timers/promises"
-import { logPath } from "../../agent/job-records.ts"
-import { readLogEnd } from "../../agent/log-file.ts"
 import type { DatabaseChange, LockTimes } from "../../core/migration/observation.ts"
 import { formatDuration } from "../../core/model/durations.ts"
 import type { AppName } from "../../core/model/ids.ts"
 import type { Duration } from "../../core/model/time.ts"
 import type { InstanceSpec } from "../../core/state/effects.ts"
-import type { Compute } from "../../ports/compute.ts"
 import { lendArtifact, type ServerAccess } from "../throwaway/lend-artifact.ts"
+import { type Launch, Runner } from "../throwaway/runner/runner.ts"
 import { pathOf } from "../throwaway/service-script.ts"
 import { type ServiceName, services } from "../throwaway/services.ts"
 import { openThrowaway, type Throwaway } from "../throwaway/throwaway.ts"
@@ -76,13 +73,12 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
   const task = {
     ...spec,
     id: "release",
-    task: true,
     secretEnv,
     run: { ...spec.run, env: { ...env, IMMUNITY_CACHE_NAMESPACE: spec.release } },
   } as const
-  await throwaway.compute.start(task, { app, epoch: 1, generation: 1 }, signal)
-  const { failure, locks } = await watch(throwaway.compute, task.id, copies, options)
-  await throwaway.compute.stop(task.id, 0, signal)
+  const runner = new Runner(throwaway.compute, options)
+  const { failure, locks } = await runAndSampleLocks(runner, task, copies, options)
+  await runner.stop(task.id, 0)
 
   const databases: DatabaseChange[] = []
   for (const copy of copies) databases.push(await copy.compare())
@@ -99,7 +95,7 @@ export async function runOnCopies(instance: InstanceSpec, options: RunOptions): 
     locks,
     failure,
     gaps,
-    output: await readLogEnd(logPath(dir, task.id), undefined, outputBytes),
+    output: await runner.log(task.id, outputBytes),
   }
 }
 
@@ -114,17 +110,16 @@ export async function openEnvironment(
   return { ...(await openThrowaway({ dir, engine, hidden, services: requests, ...artifact })), ...artifact }
 }
 
-/** Samples the locks until the command ends. */
-async function watch(
-  compute: Compute,
-  id: string,
+async function runAndSampleLocks(
+  runner: Runner,
+  task: Launch,
   copies: readonly DatabaseCopy[],
-  { timeout, signal }: RunOptions,
+  { timeout }: RunOptions,
 ): Promise<Pick<Run, "failure" | "locks">> {
-  const startedAt = performance.now()
   const longest = new Map<string, number>()
-  let [heldSince, activeAt] = [new Map<string, number>(), startedAt]
-  for (; ; await setTimeout(sampleIntervalMs, undefined, { signal })) {
+  let heldSince = new Map<string, number>()
+  let activeAt: number | undefined
+  const sample = async (): Promise<string | undefined> => {
     const activities = await Promise.all(copies.map((copy) => copy.activity()))
     const now = performance.now()
     const held = new Map<string, number>()
@@ -134,12 +129,9 @@ async function watch(
       longest.set(name, Math.max(longest.get(name) ?? 0, Math.round(now - since)))
     }
     heldSince = held
-    if (activities.some(({ isActive }) => isActive)) activeAt = now
-    const exit = (await compute.list(signal)).find((one) => one.id === id)?.exit
-    const locks = Object.fromEntries(longest)
-    if (exit) return { locks, failure: exit.code === 0 ? undefined : exit.because }
-    if (now - startedAt > timeout) return { locks, failure: `timed out after ${formatDuration(timeout)}` }
-    if (now - activeAt > maxIdle)
-      return { locks, failure: `did not use a database for ${formatDuration(maxIdle)}` }
+    if (activeAt === undefined || activities.some(({ isActive }) => isActive)) activeAt = now
+    return now - activeAt > maxIdle ? `did not use a database for ${formatDuration(maxIdle)}` : undefined
   }
+  const failure = await runner.task(task, { timeout, watch: { every: sampleIntervalMs, sample } })
+  return { failure, locks: Object.fromEntries(longest) }
 }

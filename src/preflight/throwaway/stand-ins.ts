@@ -48,3 +48,6 @@ export function connectionStandIn(
 /** A random secret, in the format that its name asks for. */
 export const secretStandIn = (name: string): string =>
   name === "APP_KEY" ? `base64:${randomBytes(32).toString("base64")}` : randomBytes(32).toString("hex")
+
+/** A build has the network, so it gets an address that leads nowhere. */
+export const buildHost = "database-of-the-build.invalid"

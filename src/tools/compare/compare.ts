@@ -6,18 +6,15 @@ import { describeExploration } from "../../core/exploration/describe.ts"
 import { type Built, explorationSpec } from "../../core/exploration/spec.ts"
 import { type ExplorationReport, explorationRules } from "../../core/model/exploration.ts"
 import type { ExplorePolicy, Policy } from "../../core/model/policy.ts"
-import { toolPath } from "../../installation/folders.ts"
-import { engineSocket, localProviders } from "../../installation/local-providers.ts"
+import { engineSocket } from "../../installation/local-providers.ts"
 import { dataDir } from "../../lib/api-client.ts"
 import { errorText } from "../../lib/error-text.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { line, print, safe } from "../../lib/terminal.ts"
 import { explore } from "../../preflight/exploration/explore.ts"
 import { throwawayFolder } from "../../preflight/throwaway/folder.ts"
-import { serviceHost } from "../../preflight/throwaway/stand-ins.ts"
-import { buildHost } from "../init/trial/connections.ts"
-import { withoutHostSockets } from "../init/trial/trial.ts"
-import { TrialBuilds } from "../init/trial/trial-builds.ts"
+import { Builds } from "../../preflight/throwaway/runner/builds.ts"
+import { buildHost, serviceHost } from "../../preflight/throwaway/stand-ins.ts"
 import { archive, type Commit, checkoutOf, commitNamed } from "./commits.ts"
 import { policiesOf } from "./policies.ts"
 
@@ -109,14 +106,20 @@ async function build(
   progress(`Building ${name} ${commit.subject}`)
   const source = join(dir, `${commit.id}.tar`)
   archive(commit.id, policy.build.root ?? ".", source)
-  const providers = localProviders({ dir, path: toolPath(), socket: engine, sandbox: withoutHostSockets })
   // A build may have the network, where the address of the disposable servers is this machine's.
   const variables = Object.entries(explore.env).map(([key, value]) => [
     key,
     value.replaceAll(serviceHost, buildHost),
   ])
-  const builds = new TrialBuilds(dir, source, policy.app, providers, process.cwd(), checkoutOf(commit))
-  const result = await builds.build(policy.build, Object.fromEntries(variables), () => undefined)
+  const builds = new Builds({
+    dir,
+    app: policy.app,
+    source,
+    checkout: checkoutOf(commit),
+    engine,
+    isIsolated: true,
+  })
+  const result = await builds.build(policy.build, Object.fromEntries(variables))
   if (result.kind === "built") return { ...result, policy }
   const log = result.log
     .trimEnd()

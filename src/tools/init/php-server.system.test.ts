@@ -2,11 +2,11 @@ import { execSync, spawn, spawnSync } from "node:child_process"
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { expect, it, onTestFinished } from "vitest"
+import { get } from "../../preflight/throwaway/runner/get.ts"
 import { testFolder } from "../../testing/folders.ts"
 import { freePorts } from "../demo/free-ports.ts"
 import { guessesFor } from "./detect.ts"
 import { projectIn } from "./project.ts"
-import { get } from "./trial/site.ts"
 
 it.skipIf(spawnSync("php", ["-v"]).status !== 0)(
   "serves no dotfile and runs no uploaded script with PHP's server",

@@ -1,16 +1,13 @@
 import { posix } from "node:path"
 import type { ServiceRequest } from "../../../preflight/throwaway/service-script.ts"
 import { services } from "../../../preflight/throwaway/services.ts"
-import { connectionStandIn } from "../../../preflight/throwaway/stand-ins.ts"
+import { buildHost, connectionStandIn } from "../../../preflight/throwaway/stand-ins.ts"
 import type { Connection } from "../../../preflight/throwaway/throwaway.ts"
 import type { Guess, ServiceUse } from "../guess.ts"
 import type { Project } from "../project.ts"
 import { cutUrl, postgresqlVariables, serviceUse } from "../variables/connections.ts"
 import type { RunReport } from "./run-report.ts"
 import type { Context, Correction } from "./trial-state.ts"
-
-/** A build has the network, so it gets an address that leads nowhere. */
-export const buildHost = "database-of-the-build.invalid"
 
 export const serviceRequests = (
   { services: uses = [] }: Guess,

@@ -4,6 +4,7 @@ import { folderToAdd } from "../../../agent/diagnosis/remedy.ts"
 import { shellPath } from "../../../core/model/shell.ts"
 import { isReservedVariable } from "../../../core/releases/job-variables.ts"
 import { isWithin } from "../../../lib/file-trees.ts"
+import { buildHost } from "../../../preflight/throwaway/stand-ins.ts"
 import { withFolder } from "../folders.ts"
 import { type Guess, isImage, union, variablesToSet } from "../guess.ts"
 import { readPackage } from "../package-json.ts"
@@ -18,7 +19,7 @@ import {
   offValues,
   overriddenDefaults,
 } from "../variables/settings.ts"
-import { buildHost, isUsed, mainService, sqlService, withoutService, withService } from "./connections.ts"
+import { isUsed, mainService, sqlService, withoutService, withService } from "./connections.ts"
 import type { RunReport } from "./run-report.ts"
 import { withOtherRelease, withSchemaFile } from "./tables.ts"
 import type { Context, Correction } from "./trial-state.ts"

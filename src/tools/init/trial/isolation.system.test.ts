@@ -115,7 +115,7 @@ describe.for([
     const before = images()
     const { running, leftovers, temporary } = start(application(await mocks(), isImage), options)
     const exists = (path: string) => globSync(join(temporary, "*", path)).length > 0
-    const isRunning = () => exists("environment/shared/redis/ready") && exists("logs/trial-first.log")
+    const isRunning = () => exists("environment/shared/redis/ready") && exists("logs/first.log")
     await expect.poll(isRunning, { timeout: 240_000, interval: 20 }).toBe(true)
     running.child.kill("SIGKILL")
     await expect(running).rejects.toThrow()

@@ -4,14 +4,16 @@ import { artifactFolder } from "../../../agent/artifacts.ts"
 import { diagnose } from "../../../agent/diagnosis/diagnose.ts"
 import type { RunPolicy } from "../../../core/model/policy.ts"
 import { errorText } from "../../../lib/error-text.ts"
+import type { InstanceSockets } from "../../../ports/compute.ts"
+import { type Launch, Runner } from "../../../preflight/throwaway/runner/runner.ts"
 import { type Throwaway, ThrowawayUnavailable } from "../../../preflight/throwaway/throwaway.ts"
 import { runsScript } from "../listening.ts"
 import { changedFiles, hasSqliteFile } from "./changed-files.ts"
 import type { Coexistence, Failure, RunReport, RunRequest, Site, Write } from "./run-report.ts"
 import { isBroken } from "./run-report.ts"
 import { SiteClient } from "./site.ts"
-import { region, TrialInstances } from "./trial-instances.ts"
 
+const region = "trial"
 const releaseTimeoutMs = 5 * 60_000
 const helpTimeoutMs = 8_000
 /** Background work, such as opening a queue, often follows the first response. */
@@ -23,7 +25,7 @@ WHERE table_schema NOT IN ('information_schema', 'pg_catalog', 'mysql', 'perform
 /** Runs the release command and an instance as a deployment would, and reports what they did. */
 export async function observe(throwaway: Throwaway, request: RunRequest): Promise<RunReport> {
   try {
-    const observed = await observeRun(new TrialInstances(throwaway.compute, request), request)
+    const observed = await observeRun(new Runner(throwaway.compute, request), request)
     const { sqlService } = request
     const rows =
       sqlService && observed.outcome.kind === "running"
@@ -44,24 +46,22 @@ export async function observe(throwaway: Throwaway, request: RunRequest): Promis
 
 const dataFolderOf = ({ dir, app }: RunRequest): string => join(dir, "data", app, region)
 
-async function observeRun(
-  instances: TrialInstances,
-  request: RunRequest,
-): Promise<Omit<RunReport, "connections">> {
+async function observeRun(runner: Runner, request: RunRequest): Promise<Omit<RunReport, "connections">> {
   const run = request.purpose === "writes" ? await allWritable(request) : request.run
   const writes: Write[] = []
   if (request.release !== undefined) {
-    const because = await instances.runTask("release", { ...run, start: request.release }, releaseTimeoutMs)
-    writes.push(...(await instances.writes("release", "release-command")))
+    const because = await runner.task(launchOf(request, "release", { ...run, start: request.release }), {
+      timeout: releaseTimeoutMs,
+    })
+    writes.push(...(await writesOf(runner, request, "release", "release-command")))
     if (because !== undefined)
-      return { outcome: { kind: "release-failed", because }, log: await instances.log("release"), writes }
+      return { outcome: { kind: "release-failed", because }, log: await runner.log("release"), writes }
   }
-  await instances.start("first", run)
-  const failure = await instances.awaitStart("first", run)
+  const failure = await startFailure(runner, launchOf(request, "first", run))
   if (failure) {
-    const log = await instances.log("first")
-    writes.push(...(await instances.writes("first", "instance")))
-    await instances.stop("first")
+    const log = await runner.log("first")
+    writes.push(...(await writesOf(runner, request, "first", "instance")))
+    await runner.stop("first")
     return {
       outcome: failure,
       log,
@@ -69,38 +69,39 @@ async function observeRun(
       help:
         request.purpose !== "writes" || !needsHelp(run.start, failure)
           ? undefined
-          : await helpOf(instances, request.run),
+          : await helpOf(runner, request),
     }
   }
-  const { address = "" } = await instances.describe("first")
+  const { address = "" } = await runner.describe("first")
   const client = new SiteClient(address)
   const page = run.health.runs ? undefined : await client.loadFirstPage()
   // The search for a health check logs errors of its own.
-  const log = withPageText(await instances.log("first"), page?.pages[0]?.errorText)
+  const log = withPageText(await runner.log("first"), page?.pages[0]?.errorText)
   const site = page && {
     ...page,
-    ...(await healthOf(instances, client, run, request.paths)),
-    listensEverywhere: await instances.listensEverywhere("first"),
+    ...(await healthOf(runner, client, run, request.paths)),
+    // A container has to, and its port is published only on loopback.
+    listensEverywhere: !run.fromDockerfile && listensEverywhere(await runner.sockets("first")),
   }
   await setTimeout(settleMs)
-  const { state, exit } = await instances.describe("first")
-  const logBefore = await instances.log("first")
+  const { state, exit } = await runner.describe("first")
+  const logBefore = await runner.log("first")
   const otherPages = site && state !== "ended" ? await client.loadOtherPages(request.routes) : []
   const failed = otherPages.find(isBroken)
   const pagesLog =
-    failed && withPageText((await instances.log("first")).replace(logBefore, ""), failed.errorText)
-  writes.push(...(await instances.writes("first", "instance")))
+    failed && withPageText((await runner.log("first")).replace(logBefore, ""), failed.errorText)
+  writes.push(...(await writesOf(runner, request, "first", "instance")))
   if (state === "ended")
     return {
       outcome: { kind: "exited", because: exit?.because ?? "it ended" },
-      log: await instances.log("first"),
+      log: await runner.log("first"),
       writes,
     }
   const health =
     request.purpose === "rollout" &&
     site?.health &&
     (run.fromDockerfile ? run.health : { ...run.health, ...site.health })
-  const coexistence = health ? await observeCoexistence(instances, request, { ...run, health }) : undefined
+  const coexistence = health ? await observeCoexistence(runner, request, { ...run, health }) : undefined
   return {
     outcome: { kind: "running", site: site && { ...site, otherPages } },
     log,
@@ -110,18 +111,48 @@ async function observeRun(
   }
 }
 
+const launchOf = ({ digest, variables }: RunRequest, id: string, run: RunPolicy): Launch => ({
+  id,
+  region,
+  digest,
+  run,
+  secretEnv: variables,
+})
+
+/** An instance that responds with errors has started. Its pages show what is wrong. */
+async function startFailure(runner: Runner, launch: Launch): Promise<Failure | undefined> {
+  const readiness = await runner.start(launch, { failsFast: true })
+  return readiness.kind === "ready" || readiness.kind === "failing" ? undefined : readiness
+}
+
+/** Empty for a container, which has no folder here. */
+async function writesOf(
+  runner: Runner,
+  { dir }: RunRequest,
+  id: string,
+  by: Write["by"],
+): Promise<readonly Write[]> {
+  const { startedAt } = await runner.describe(id)
+  const below = async (place: Write["place"], folder: string): Promise<readonly Write[]> =>
+    (await changedFiles(join(dir, "run", id, folder), startedAt)).map((file) => ({ ...file, place, by }))
+  return [...(await below("release", "app")), ...(await below("home", "tmp"))]
+}
+
+const listensEverywhere = (sockets: InstanceSockets | undefined): boolean =>
+  sockets?.listeners.some(({ isLoopback, port }) => port === sockets.port && !isLoopback) ?? false
+
 const withPageText = (log: string, text: string | undefined): string =>
   text === undefined || diagnose(log)?.cause ? log : `${log}\nThe page reads: ${text}`
 
 /** An image keeps its own health check. */
 async function healthOf(
-  instances: TrialInstances,
+  runner: Runner,
   client: SiteClient,
   run: RunPolicy,
   paths: readonly string[],
 ): Promise<Pick<Site, "health" | "imageProblem">> {
   if (!run.fromDockerfile) return { health: await client.findHealthCheck(paths) }
-  const imageProblem = await instances.probe("first", run)
+  const imageProblem = await runner.probe("first", run)
   return imageProblem === undefined
     ? { health: { path: "/", host: undefined } }
     : { health: undefined, imageProblem }
@@ -143,38 +174,38 @@ const needsHelp = (start: string, failure: Failure): boolean =>
   (failure.kind === "not-listening" &&
     !!failure.sockets?.listeners.some(({ port }) => port === failure.sockets?.port))
 
-async function helpOf(instances: TrialInstances, run: RunPolicy): Promise<string | undefined> {
+async function helpOf(runner: Runner, request: RunRequest): Promise<string | undefined> {
+  const { run } = request
   // A command of several programs may do anything before the last one prints its help.
   if (/&&|\|/.test(run.start)) return undefined
   const separator = runsScript.test(run.start) ? " --" : ""
-  await instances.runTask("help", { ...run, start: `${run.start}${separator} --help` }, helpTimeoutMs)
-  return instances.log("help")
+  await runner.task(launchOf(request, "help", { ...run, start: `${run.start}${separator} --help` }), {
+    timeout: helpTimeoutMs,
+  })
+  return runner.log("help")
 }
 
 /** A rollout starts an instance beside the previous one, and later on the data that it left. */
-async function observeCoexistence(
-  instances: TrialInstances,
-  request: RunRequest,
-  run: RunPolicy,
-): Promise<Coexistence> {
+async function observeCoexistence(runner: Runner, request: RunRequest, run: RunPolicy): Promise<Coexistence> {
   const { release } = request
   const failureOf = async (id: string): Promise<string | undefined> => {
-    await instances.start(id, run)
-    if (await instances.awaitStart(id, run)) return instances.log(id)
+    if (await startFailure(runner, launchOf(request, id, run))) return runner.log(id)
     await setTimeout(settleMs)
-    return (await instances.probe(id, run)) === undefined ? undefined : instances.log(id)
+    return (await runner.probe(id, run)) === undefined ? undefined : runner.log(id)
   }
-  const { startedAt, differences } = await instances.describe("first")
+  const { startedAt, differences } = await runner.describe("first")
   const dataFiles = (await changedFiles(dataFolderOf(request), startedAt)).filter(({ isFolder }) => !isFolder)
   const secondFailed = await failureOf("second")
-  await instances.removeAll()
+  await runner.removeAll()
   const repeated =
     release === undefined
       ? undefined
-      : await instances.runTask("repeat", { ...run, start: release }, releaseTimeoutMs)
+      : await runner.task(launchOf(request, "repeat", { ...run, start: release }), {
+          timeout: releaseTimeoutMs,
+        })
   return {
     secondFailed,
-    repeatFailed: repeated === undefined ? undefined : await instances.log("repeat"),
+    repeatFailed: repeated === undefined ? undefined : await runner.log("repeat"),
     restartFailed: dataFiles.length > 0 ? await failureOf("third") : undefined,
     dataFiles: dataFiles.map(({ path }) => path.replace(/^[^/]+/, (name) => name.replaceAll("__", "/"))),
     sharedFiles: differences.flatMap(({ path, what }) => (what === "written" ? [path] : [])),

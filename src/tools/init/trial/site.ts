@@ -1,11 +1,11 @@
 import { setTimeout } from "node:timers/promises"
-import { request } from "undici"
+import { Parser } from "htmlparser2"
+import { get, type Response } from "../../../preflight/throwaway/runner/get.ts"
 import { union } from "../guess.ts"
 import { isHarmless, isHealthRoute } from "../routes.ts"
 import { type DevelopmentSign, developmentSignIn } from "./development-mode.ts"
 import type { Page, Site } from "./run-report.ts"
 
-const requestTimeoutMs = 30_000
 /** Some routes never respond to a request without the right parameters. */
 const guessTimeoutMs = 5_000
 /** For an application that limits its requests per second. */
@@ -14,14 +14,8 @@ const maxRedirects = 5
 const maxAssets = 4
 const maxOtherPages = 8
 const maxErrorPage = 1_500
-const maxBodyBytes = 1024 ** 2
 const unknownPath = "/immunity-trial-unknown"
 
-type Response = {
-  readonly status: number
-  readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
-  readonly body: string
-}
 /** The response at the end of the redirects within the site. */
 type Visit = Response & { readonly url: URL; readonly isRedirected: boolean }
 
@@ -80,7 +74,7 @@ export class SiteClient {
     const rank = (path: string): number =>
       path === preferred && path !== "/" ? 0 : isHealthRoute(path) ? 1 : path === "/" ? 2 : 3
     for (const path of paths.toSorted((a, b) => rank(a) - rank(b))) {
-      const visit = await this.#visit(path, path === "/" ? requestTimeoutMs : guessTimeoutMs)
+      const visit = await this.#visit(path, path === "/" ? undefined : guessTimeoutMs)
       const { pathname } = visit.url
       const leavesSite = visit.status >= 300 && visit.status < 400 && !visit.isRedirected
       if (path === "/" && (leavesSite || isSuccess(visit.status)) && !/404|not.?found|error/i.test(pathname))
@@ -175,33 +169,16 @@ function pageOf(path: string, { status, headers, body }: Response): Page {
 
 /** The paths of a page's links, scripts and styles on its own site. */
 function referencesIn(html: string, page: URL): readonly string[] {
-  const base = URL.parse(/<base href=["']([^"']*)/.exec(html)?.[1] ?? "", page) ?? page
-  const urls = [...html.matchAll(/\b(?:src|href)=["']([^"'<>#]{1,500})["']/g)]
-    .flatMap(([, link = ""]) => URL.parse(link.replaceAll("&amp;", "&"), base) ?? [])
+  const links: string[] = []
+  let base: URL | null = null
+  const onopentag = (tag: string, { href, src }: Readonly<Record<string, string>>): void => {
+    const link = src ?? href
+    if (tag === "base") base ??= URL.parse(link ?? "", page)
+    else if (link && !link.includes("#")) links.push(link)
+  }
+  new Parser({ onopentag }).end(html)
+  const urls = links
+    .flatMap((link) => URL.parse(link, base ?? page) ?? [])
     .filter(({ origin }) => origin === page.origin)
   return union(urls.map(({ pathname, search }) => pathname + search))
-}
-
-export async function get(
-  address: string,
-  path: string,
-  headers: Readonly<Record<string, string>> = {},
-  timeoutMs: number = requestTimeoutMs,
-): Promise<Response> {
-  try {
-    const signal = AbortSignal.timeout(timeoutMs)
-    const response = await request(`http://${address}${path}`, {
-      headers: { "user-agent": "immunity-probe", ...headers },
-      signal,
-      reset: true,
-    })
-    let body = ""
-    for await (const chunk of response.body) {
-      body += String(chunk)
-      if (body.length > maxBodyBytes) break
-    }
-    return { status: response.statusCode, headers: response.headers, body }
-  } catch {
-    return { status: 0, headers: {}, body: "" }
-  }
 }

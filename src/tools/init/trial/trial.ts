@@ -1,14 +1,10 @@
 import { join } from "node:path"
 import { artifactFolder } from "../../../agent/artifacts.ts"
-import { processSandbox } from "../../../agent/confine.ts"
 import { nodeVariable } from "../../../core/model/node-variable.ts"
 import type { Policy } from "../../../core/model/policy.ts"
-import { toolPath } from "../../../installation/folders.ts"
-import { localProviders } from "../../../installation/local-providers.ts"
 import { dataDir } from "../../../lib/api-client.ts"
-import type { Sandbox } from "../../../ports/sandbox.ts"
 import { throwawayFolder } from "../../../preflight/throwaway/folder.ts"
-import { hostSockets } from "../../../preflight/throwaway/host-sockets.ts"
+import { Builds } from "../../../preflight/throwaway/runner/builds.ts"
 import {
   openThrowaway,
   openUnisolated,
@@ -29,7 +25,6 @@ import { observe } from "./observe.ts"
 import { reductionsOf, worksAlike } from "./reductions.ts"
 import type { RunReport, RunRequest } from "./run-report.ts"
 import { archiveSource } from "./source-archive.ts"
-import { TrialBuilds } from "./trial-builds.ts"
 import {
   type Context,
   firstTrial,
@@ -63,12 +58,6 @@ const usualPaths: readonly string[] =
     " ",
   )
 
-/** For builds, which need the network for their packages, but no database of this machine. */
-export const withoutHostSockets: Sandbox = {
-  ...processSandbox,
-  run: (spec, log, signal) => processSandbox.run({ ...spec, coveredSockets: hostSockets() }, log, signal),
-}
-
 /** Tries the guesses in turn, each in a temporary copy of the project, until one works or is plausible. */
 export async function runTrial(
   guesses: readonly [Guess, ...Guess[]],
@@ -76,14 +65,8 @@ export async function runTrial(
 ): Promise<Result> {
   await using temporary = throwawayFolder()
   const { dir } = temporary
-  const { app, folder, project, engine: socket, isIsolated } = options
-  const providers = localProviders({
-    dir,
-    path: toolPath(),
-    socket,
-    ...(isIsolated && { sandbox: withoutHostSockets }),
-  })
-  const builds = new TrialBuilds(dir, archiveSource(folder, project, dir), app, providers)
+  const { app, folder, project, engine, isIsolated } = options
+  const builds = new Builds({ dir, app, engine, isIsolated, source: archiveSource(folder, project, dir) })
   const tryGuess = (guess: Guess): Promise<Result> => new GuessTrial(dir, builds, guess, options).run()
   let best = await tryGuess(guesses[0])
   for (const guess of guesses.slice(1)) {
@@ -99,7 +82,7 @@ type Run = { readonly observation: RunReport; readonly context: Context }
 
 class GuessTrial {
   readonly #dir: string
-  readonly #builds: TrialBuilds
+  readonly #builds: Builds
   readonly #guess: Guess
   readonly #options: TrialOptions
   readonly #known: Omit<Context, "files" | "buildLog" | "builtNode">
@@ -107,7 +90,7 @@ class GuessTrial {
   /** They stay the same, so that a build can be reused. */
   readonly #standIns = new Map<string, string>()
 
-  constructor(dir: string, builds: TrialBuilds, guess: Guess, options: TrialOptions) {
+  constructor(dir: string, builds: Builds, guess: Guess, options: TrialOptions) {
     this.#dir = dir
     this.#builds = builds
     this.#guess = guess
@@ -178,7 +161,7 @@ class GuessTrial {
     const policy = policyOf(found)
     if (typeof policy === "string") return result
     if (exploration === "assume") return { ...result, found }
-    const build = await this.#builds.build(policy.build, this.#valuesOf(found, true), () => undefined)
+    const build = await this.#builds.build(policy.build, this.#valuesOf(found, true))
     if (build.kind === "failed") return result
     const tried = await tryExploration(
       { ...build, policy },

@@ -1,6 +1,7 @@
 import { join } from "node:path"
 import { artifactFolder } from "../../../agent/artifacts.ts"
 import { runBuild } from "../../../agent/build-job.ts"
+import { processSandbox } from "../../../agent/confine.ts"
 import { LogFile, readLogEnd } from "../../../agent/log-file.ts"
 import { ManagerStore } from "../../../agent/node/manager-store.ts"
 import { PackageCache } from "../../../agent/package-cache.ts"
@@ -9,9 +10,11 @@ import { layoutOf } from "../../../core/model/build-root.ts"
 import type { Digest } from "../../../core/model/ids.ts"
 import type { BuildPolicy } from "../../../core/model/policy.ts"
 import { toolPath } from "../../../installation/folders.ts"
-import type { LocalProviders } from "../../../installation/local-providers.ts"
+import { type LocalProviders, localProviders } from "../../../installation/local-providers.ts"
 import type { Checkout } from "../../../lib/commit-header.ts"
 import type { Builder, BuildSpec } from "../../../ports/builder.ts"
+import type { Sandbox } from "../../../ports/sandbox.ts"
+import { hostSockets } from "../host-sockets.ts"
 
 export type Build = { readonly log: string } & (
   | { readonly kind: "built"; readonly digest: Digest; readonly node: string | undefined }
@@ -38,38 +41,46 @@ const standIn: Checkout = {
 /** Names the folders and logs of builds, also where several sources share a folder. */
 let builds = 0
 
-/** Builds like an agent. Corrections mostly append a step, and then only that step runs. */
-export class TrialBuilds {
-  readonly #dir: string
-  readonly #source: string
-  readonly #app: string
-  readonly #folder: string
+/** Builds need the network for their packages, but no database of this machine. */
+const withoutHostSockets: Sandbox = {
+  ...processSandbox,
+  run: (spec, log, signal) => processSandbox.run({ ...spec, coveredSockets: hostSockets() }, log, signal),
+}
+
+type BuildsOptions = {
+  /** From `throwawayFolder`. It receives the artifacts. */
+  readonly dir: string
+  readonly app: string
+  /** An archive of the build's root. The application's folder is the working directory. */
+  readonly source: string
+  /** Absent if the files are not committed. */
+  readonly checkout?: Checkout | undefined
+  readonly engine: string | undefined
+  readonly isIsolated: boolean
+}
+
+/** Builds one source as an agent would. If a command only appends a step to the previous one, only that step runs. */
+export class Builds {
+  readonly #options: BuildsOptions
   readonly #providers: LocalProviders
-  readonly #checkout: Checkout
   #previous: Previous | undefined
 
-  /** `source` is an archive of the build's root, and `folder` the absolute path of the application. */
-  constructor(
-    dir: string,
-    source: string,
-    app: string,
-    providers: LocalProviders,
-    folder = process.cwd(),
-    checkout = standIn,
-  ) {
-    this.#checkout = checkout
-    this.#folder = folder
-    this.#providers = providers
-    this.#dir = dir
-    this.#source = source
-    this.#app = app
+  constructor(options: BuildsOptions) {
+    const { dir, engine: socket, isIsolated } = options
+    this.#options = options
+    this.#providers = localProviders({
+      dir,
+      path: toolPath(),
+      socket,
+      ...(isIsolated && { sandbox: withoutHostSockets }),
+    })
   }
 
   /** `onStart` is called unless the previous build is still valid. */
   async build(
     policy: BuildPolicy,
     variables: Readonly<Record<string, string>>,
-    onStart: (command: string | undefined) => void,
+    onStart?: (command: string | undefined) => void,
   ): Promise<Build> {
     const { command, config = [], ...others } = policy
     const env = Object.fromEntries(Object.entries(variables).filter(([name]) => config.includes(name)))
@@ -80,8 +91,8 @@ export class TrialBuilds {
     const start = previous?.command === undefined ? undefined : `${previous.command} && `
     const appended =
       start !== undefined && command?.startsWith(start) ? command.slice(start.length) : undefined
-    onStart(appended ?? command)
-    const logFile = join(this.#dir, `build-${++builds}.log`)
+    onStart?.(appended ?? command)
+    const logFile = join(this.#options.dir, `build-${++builds}.log`)
     const log = new LogFile(logFile)
     const { builder } = this.#providers
     let spec = previous?.spec
@@ -124,16 +135,17 @@ export class TrialBuilds {
     log: LogFile,
     logFile: string,
   ): ReturnType<typeof runBuild> {
-    const workspace = join(this.#dir, "jobs", String(builds))
+    const { dir, app, source, checkout = standIn } = this.#options
+    const workspace = join(dir, "jobs", String(builds))
     await createJobFolder(workspace)
     const context = {
       builder,
       runtimes: this.#providers.runtimes,
       hasArtifacts: false,
-      packages: new PackageCache(this.#dir, artifactFolder(join(this.#dir, "artifacts"))),
-      managers: new ManagerStore(join(this.#dir, "package-managers"), toolPath()),
-      source: this.#source,
-      checkout: this.#checkout,
+      packages: new PackageCache(dir, artifactFolder(join(dir, "artifacts"))),
+      managers: new ManagerStore(join(dir, "package-managers"), toolPath()),
+      source,
+      checkout,
       workspace,
       log,
       logFile,
@@ -141,13 +153,13 @@ export class TrialBuilds {
     const job = {
       ...policy,
       command: policy.command,
-      folder: layoutOf(this.#folder, policy.root)?.folder || undefined,
+      folder: layoutOf(process.cwd(), policy.root)?.folder || undefined,
       kind: "build",
-      id: `${this.#app}-trial`,
+      id: `${app}-trial`,
       server: "local",
       commit: "0".repeat(40),
       env: { ...policy.env, ...env },
     } as const
-    return runBuild(this.#app, job, context, never)
+    return runBuild(app, job, context, never)
   }
 }

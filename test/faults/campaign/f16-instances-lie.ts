@@ -38,8 +38,9 @@ async function lie(findings: Findings, scale: Scale): Promise<void> {
     await sleep(2_000)
     closing()
     const { failed } = await testbed.users().served()
-    const reads = failed.filter(({ method, why }) => method === "GET" && /502|reset|broken/.test(why))
-    findings.figures.writesCutByInstance = failed.filter(({ method }) => method === "POST").length
+    const cut = failed.filter(({ why }) => /502|reset|broken/.test(why))
+    const reads = cut.filter(({ method }) => method === "GET")
+    findings.figures.writesCutByInstance = cut.length - reads.length
     findings.expect(reads.length === 0, `${reads.length} reads failed, the first: ${reads[0]?.why}`)
   })
 }

@@ -46,7 +46,7 @@ export const explorationCheck: QueuedCheck = {
   gaps: explorationGaps,
   remedy: () => "Push a fix; the rollout's page has the steps and screenshots.",
   bypass: ({ app }, { release }) =>
-    `immunity deploy ${app} ${shortCommit(commitOf(release))} --hotfix --reason WHY`,
+    `waiting for its exploration. If it is the fix, run: immunity deploy ${app} ${shortCommit(commitOf(release))} --hotfix --reason WHY`,
 }
 
 function awaitsExploration(draft: Draft, queued: Rollout, region: Region): boolean {

@@ -40,6 +40,6 @@ export type QueuedCheck = {
   gaps(app: Application, rollout: Rollout): readonly string[]
   /** Sentences that say what to do about open findings that are not intended. */
   remedy(app: Application, rollout: Rollout): string
-  /** The command that takes an urgent fix past the check; undefined if there is none in its present state. */
+  /** How an urgent fix gets past the check, as a text that continues "RELEASE is". Undefined if it cannot now. */
   bypass(app: Application, rollout: Rollout): string | undefined
 }

@@ -50,7 +50,9 @@ export const migrationCheck: QueuedCheck = {
   findings: migrationFindings,
   gaps: (_, rollout) => migrationGaps(rollout),
   remedy: migrationRemedy,
-  bypass: (app, rollout) => copyJobOf(rollout) && acceptCommand(app, rollout, [untriedEntry]),
+  bypass: (app, rollout) =>
+    copyJobOf(rollout) &&
+    `waiting for a copy of the data. If it is the fix and cannot wait, run: ${acceptCommand(app, rollout, [untriedEntry])}`,
 }
 
 function progressOf(rollout: Rollout): ReturnType<QueuedCheck["progress"]> {

@@ -106,10 +106,8 @@ function blameServingRelease({ app, at }: Situation, region: Region, summary: st
 function approvalOfFix(app: Application, region: Region, at: Instant): string | undefined {
   const waiting = activeIn(app, region)
   if (waiting?.phase.name !== "queued") return undefined
-  const check = pendingCheck(waiting)
-  const bypass = check?.bypass(app, waiting)
-  if (check && bypass)
-    return `${shortCommit(waiting.release)} is waiting for its ${check.title}. If it is the fix and cannot wait, run: ${bypass}.`
+  const bypass = pendingCheck(waiting)?.bypass(app, waiting)
+  if (bypass) return `${shortCommit(waiting.release)} is ${bypass}.`
   const halt = explainQueueHalt(app, waiting)
   if (halt) return `${shortCommit(waiting.release)} is halted, because ${halt.because}. ${halt.advice}.`
   const [approve] = acceptable(

@@ -69,6 +69,10 @@ describe.skipIf(!engine).for([
     )
     expect(await notes()).toEqual(["one", "two"])
 
+    const { stderr } = await immunity("resume", "papi#2", "--reason", "x", "--yes")
+    expect(stderr).toContain("run: immunity accept papi#2 'migration data entries.note'")
+
+    // The command's older name must keep working.
     await immunity("responses", "accept", "papi#2", "migration data entries.note", "--reason", "x", "--yes")
     await cluster.climb(second, "succeeded")
     expect(await notes()).toEqual(["", ""])

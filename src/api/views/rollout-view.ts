@@ -8,7 +8,7 @@ import { testOf } from "../../core/model/test-jobs.ts"
 import type { Instant } from "../../core/model/time.ts"
 import { whyNotBisect } from "../../core/operations/bisect.ts"
 import { recoveryAdvice, whyBehind } from "../../core/operations/stale-journal.ts"
-import { awaitsApproval, pendingCheck } from "../../core/rollout/queued-checks.ts"
+import { awaitsApproval, explainQueueHalt, pendingCheck } from "../../core/rollout/queued-checks.ts"
 import type { Application } from "../../core/state/application.ts"
 import {
   type Rollout,
@@ -111,6 +111,7 @@ export function rolloutView(
     window: current && "window" in current ? windowView(current.window, conditions) : undefined,
     ...facts,
     account: accountView(app, rollout, facts),
+    queueAdvice: explainQueueHalt(app, rollout)?.advice,
     exploration: explorationView(app, rollout),
     migrationTrial: migrationTrialView(rollout),
     failedInstance: failedInstanceOf(rollout, mine),

@@ -84,10 +84,8 @@ async function actOnRollout(name: CommandName, target: string, options: ActionOp
     const forward = verb === "rollback" ? view.migration?.noWayBack : undefined
     if (forward) throw new Stop(exit.refused, `cannot roll back ${app}#${number}: ${forward}`)
     const possible = view.actions.length > 0 ? view.actions.join(", ") : "nothing"
-    throw new Stop(
-      exit.refused,
-      `cannot ${verb} ${app}#${number}: ${view.summary.sentence} Available actions: ${possible}`,
-    )
+    const next = view.queueAdvice ?? `Available actions: ${possible}`
+    throw new Stop(exit.refused, `cannot ${verb} ${app}#${number}: ${view.summary.sentence} ${next}`)
   }
   await consent(options, `${verb} ${app}#${number} (${view.summary.commit})`, consequences)
   const { digest = view.digest, evidence = view.evidence } = options

@@ -12,7 +12,7 @@ import { explainQueueHalt, pendingCheck } from "../rollout/queued-checks.ts"
 import { fallbackPool, mayLeave, rollBack } from "../rollout/rollback.ts"
 import type { Release } from "../state/application.ts"
 import type { Command } from "../state/input.ts"
-import { type Rollout, terminal } from "../state/rollout.ts"
+import { queueHaltOf, type Rollout, terminal } from "../state/rollout.ts"
 import { blockedTwins } from "../state/soundness.ts"
 import { queue } from "./promotion.ts"
 
@@ -199,8 +199,12 @@ export function rollback(draft: Draft, rollout: Rollout, reason: string): Refusa
 
 export function resume(draft: Draft, number: number | undefined, reason: string): Refusal | undefined {
   if (number === undefined) {
-    if (!draft.state.paused && !draft.state.ahead)
-      return refuse("wrong-phase", `${draft.state.app} is not paused`)
+    if (!draft.state.paused && !draft.state.ahead) {
+      const halted = Object.values(draft.state.rollouts).findLast(queueHaltOf)
+      return halted
+        ? resume(draft, halted.number, reason)
+        : refuse("wrong-phase", `${draft.state.app} is not paused`)
+    }
     draft.add({ type: "app-resumed", reason }, reason)
     return undefined
   }

@@ -137,8 +137,9 @@ describe.each(queuedChecks)("the $title", (check) => {
 
   it.each([
     { type: "resume", ...about },
+    { type: "resume", ...about, rollout: undefined },
     { type: "approve", ...about, bound: {} },
-  ] as const)("refuses to $type a halted rollout, and says how to continue", (command) => {
+  ] as const)("refuses to $type a halted rollout (number: $rollout), and says how to continue", (command) => {
     const { act, status, live } = halted()
     const { refused } = act(command)
     expect(refused).toEqual({

@@ -140,6 +140,8 @@ export const RolloutView = Type.Object({
   hooks: Type.Array(Type.String()),
   /** Absent from older servers. */
   account: maybe(AccountView),
+  /** The next steps while a check has halted the rollout in the queue. */
+  queueAdvice: maybe(Type.String()),
   /** Absent if the release is not explored. */
   exploration: maybe(ExplorationView),
   /** Absent until the trial of its release command has ended. `job` names its log. */

@@ -1,8 +1,9 @@
 import { commitOf } from "../../src/core/model/configuration.ts"
+import { pendingCheck } from "../../src/core/rollout/queued-checks.ts"
 import type { Application, Region } from "../../src/core/state/application.ts"
 import { dataJobs } from "../../src/core/state/data-jobs.ts"
 import { activeIn, stableIn } from "../../src/core/state/places.ts"
-import { queueHaltOf, type Rollout, regionPolicy, underway } from "../../src/core/state/rollout.ts"
+import { type Rollout, regionPolicy, underway } from "../../src/core/state/rollout.ts"
 import { type Experiment, isExperimenting, usageSuspicionOf } from "../../src/core/state/suspicion.ts"
 import type { Append, StoredEvent } from "../../src/ports/journal.ts"
 import { epoch } from "../policy.ts"
@@ -245,8 +246,7 @@ export class HistoryRules {
         const serving = stableIn(state, other)
         return other !== region && serving?.release === active.release && serving.suspicion
       })
-      const isChecked =
-        queueHaltOf(active) !== undefined || active.phase.explores !== undefined || dataJobs(state).length > 0
+      const isChecked = pendingCheck(active) !== undefined || dataJobs(state).length > 0
       const isRestored = (state.snapshotRestore?.step ?? "ended") !== "ended"
       return (
         !isSuspect &&

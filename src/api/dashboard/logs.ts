@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from "node:util"
 import { shortCommit } from "../../core/model/ids.ts"
 import { testOf } from "../../core/model/test-jobs.ts"
+import { queuedChecks } from "../../core/rollout/queued-checks.ts"
 import type { Recorded } from "../../core/state/events.ts"
 import { placesOf, productionRegions } from "../../core/state/places.ts"
 import type { LogSource, LogsView } from "../contract/dashboard.ts"
@@ -67,8 +68,6 @@ function sourcesIn(events: readonly Recorded[]): readonly LogSource[] {
       }
       case "verifying-started":
         return event.tests.map(({ job, name }) => inRollout(event.rollout, "test", job, name))
-      case "exploration-started":
-        return event.job ? inRollout(event.rollout, "test", event.job.id, "Exploration") : []
       case "migration-trial-started":
         return inRollout(event.rollout, "release", event.job.id, "Migration trial")
       case "snapshot-started":
@@ -81,8 +80,17 @@ function sourcesIn(events: readonly Recorded[]): readonly LogSource[] {
         return inRollout(event.rollout, "release", event.job, "Release command")
       case "instance-requested":
         return inRollout(event.pool, "instance", event.instance)
-      default:
-        return []
+      default: {
+        const title = queuedChecks.find(({ step }) => step.event === event.type)?.title
+        return title && "rollout" in event && "job" in event && typeof event.job === "object"
+          ? inRollout(
+              event.rollout ?? 0,
+              "test",
+              event.job.id,
+              title.charAt(0).toUpperCase() + title.slice(1),
+            )
+          : []
+      }
     }
   })
 }

@@ -7,7 +7,7 @@ import type { ResponsesView } from "../contract/views.ts"
 
 /**
  * Changes that mirrored requests or default signals found at the newest check, with accepted ones marked. Undefined
- * where responses are not compared on a mirror and the signals have nothing to list.
+ * where responses are not compared on a mirror and nothing was found or accepted.
  */
 export function responsesOf(app: Application, rollout: Rollout): ResponsesView | undefined {
   const metric = withAccepted(app, rollout.release, rollout.policy.metrics).find(
@@ -16,12 +16,7 @@ export function responsesOf(app: Application, rollout: Rollout): ResponsesView |
   const accept = metric?.source.type === "answers" ? metric.source.accept : acceptedChanges(app, rollout)
   const verdicts = rollout.lastEvaluation?.verdicts ?? []
   const paths = verdicts.flatMap((verdict) => verdict.paths ?? [])
-  if (
-    !metric &&
-    !paths.length &&
-    !((regionPolicy(rollout).compare || rollout.policy.explore || rollout.migrationTrial) && accept.length)
-  )
-    return undefined
+  if (!metric && !paths.length && !accept.length) return undefined
   return {
     compared:
       verdicts.find((known) => [metric?.name ?? "endpoints", rehearsalName].includes(known.metric))?.canary

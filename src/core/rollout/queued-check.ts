@@ -17,11 +17,17 @@ export type QueuedCheck = {
   /** Its step in the picture of a rollout's progress, and the event that begins that. */
   readonly step: { readonly label: string; readonly event: QueuedCheckEvent["type"] }
 
-  /** Acts on its deadline and its findings, before the gate is considered. Returns whether the rollout must wait. */
+  /**
+   * Ends its job at the deadline or when its server is lost, halts the rollout for open findings, and ends that halt when
+   * none is left (`queue-halt.ts`). Returns whether the rollout must wait, which it also does after any event.
+   */
   follow(draft: Draft, rollout: Rollout, region: Region): boolean
   /**
-   * Starts a check that must come last, when the rollout is approved and nothing else blocks it. Returns whether the
-   * rollout may start. A check without it starts in `follow`, before the approval.
+   * Starts the check once the rollout is approved and nothing else blocks it, and returns whether the rollout may start.
+   * It is also called for rollbacks and bisections, which must pass at once, and for hotfixes and configuration changes,
+   * which must not wait long.
+   *
+   * Only the exploration lacks it. It starts in `follow`, before the approval, because its own events open the gate.
    */
   beforeStart?(draft: Draft, rollout: Rollout): boolean
 

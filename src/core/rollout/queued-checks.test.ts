@@ -52,7 +52,7 @@ describe.each(queuedChecks)("the $title", (check) => {
   function checking(more: Partial<Policy> = {}) {
     const policy = papiPolicy({
       ...example.policy([]),
-      notify: [{ webhook: "https://a.example", on: ["halt"] }],
+      notify: [{ webhook: "https://a.example", on: ["gate", "halt"] }],
       regions: [regionOf("prod", { production: true, servers: ["first", "local"] })],
       ...more,
     })
@@ -75,6 +75,7 @@ describe.each(queuedChecks)("the $title", (check) => {
       settle()
     }
     push("a1")
+    act({ type: "approve", ...about, rollout: 1, bound: {} })
     end(example.outcome([]))
     const [state, since] = [world.state, world.events.length]
     push("b2")
@@ -168,6 +169,25 @@ describe.each(queuedChecks)("the $title", (check) => {
     const { end, live } = checking(more)
     end(example.outcome([finding]))
     expect(live()).toBe("b2")
+  })
+
+  it("asks for an approval only when one is due, and does not let the request expire during a halt", () => {
+    const gate = { expires: 60_000, notAuthor: false }
+    const { world, act, end, accept, status, notices, live } = checking({
+      regions: [regionOf("prod", { production: true, gate })],
+    })
+    let approvals = 0
+    const approveIfDue = () => {
+      if (status().name === "Needs a decision" && !act({ type: "approve", ...about, bound: {} }).refused)
+        approvals += 1
+      expect(notices().filter((text) => !text.includes(finding.because))).toHaveLength(approvals)
+    }
+    approveIfDue()
+    end(example.outcome([finding]))
+    world.turn(2 * gate.expires)
+    accept(entry)
+    approveIfDue()
+    expect([approvals, live()]).toEqual([1, "b2"])
   })
 
   function loseServer({ world, settle }: ReturnType<typeof checking>) {

@@ -35,20 +35,29 @@ const onlyNodeAndGit: Options = {
 /** The limit only ends a test that hangs: beside three other workers, the longest ones take over four minutes. */
 const long: Options = { testTimeout: 900_000 }
 
-/** A suite has the machine to itself. Its steps have their own time limits. */
-const alone = (position: number, maxWorkers = 1): Options => ({
-  sequence: { groupOrder: 2 + position },
-  maxWorkers,
+/** The steps of a suite have their own time limits. */
+const suite: Options = {
   maxConcurrency: 2,
   setupFiles: ["test/support/user-environment.ts"],
   testTimeout: 0,
   hookTimeout: 0,
+}
+
+/** These suites mostly wait and start no container, so they can run beside the slow and browser tests. */
+const waitingSuites = ["install", "upgrade"]
+
+/** Every other suite has the machine to itself. */
+const alone = (position: number, maxWorkers = 1): Options => ({
+  ...suite,
+  sequence: { groupOrder: 2 + position },
+  maxWorkers,
 })
 
 /** Files that take many minutes, and then the other long ones. Without a cache, Vitest goes by size. */
 const longest = [
-  /\/(kill-control-plane|migration-trial|snapshots|late-fault|incident-replay|few-users|isolation)\./,
-  /\/(test\/(static-checks|e2e|faults)|sim|init\/trial)\b/,
+  /\/(incident-replay|install|upgrade|static-checks)\./,
+  /\/(kill-control-plane|simulation|exploration|migration-trial|snapshots|late-fault|few-users|isolation)\./,
+  /\/(test\/(e2e|faults|restores)|sim|init\/trial)\b/,
 ]
 
 /** A long file at the end would leave the other workers idle. */
@@ -79,7 +88,7 @@ export default defineConfig({
         project(name, {
           include: [`test/${name}/**/*.suite.test.ts`],
           // The files of the AWS suite mostly wait, and each has its own emulator.
-          ...alone(index + 1, name === "aws" ? 4 : 1),
+          ...(waitingSuites.includes(name) ? suite : alone(index + 1, name === "aws" ? 4 : 1)),
         }),
       ),
     ],

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process"
-import { chmodSync, mkdirSync, readFileSync, realpathSync } from "node:fs"
+import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
 import { promisify } from "node:util"
 import { afterAll, expect, it } from "vitest"
@@ -31,9 +31,16 @@ const env = {
     .join(":"),
 }
 
+/** Packs a copy of the checkout, because npm builds the program again, and other tests are running this one. */
 async function packed(): Promise<string> {
-  const names = await textOf("npm", "pack", "--silent", "--pack-destination", dir)
-  return join(dir, names.split("\n").at(-1) ?? "")
+  const copy = join(dir, "checkout")
+  mkdirSync(copy)
+  for (const name of readdirSync(checkout))
+    if (/^(node_modules$|release$|\.git$|\.node)/.test(name))
+      symlinkSync(join(checkout, name), join(copy, name))
+    else cpSync(join(checkout, name), join(copy, name), { recursive: true, verbatimSymlinks: true })
+  const { stdout } = await run("npm", ["pack", "--silent", "--pack-destination", dir], { cwd: copy })
+  return join(dir, stdout.trim().split("\n").at(-1) ?? "")
 }
 
 async function committed(): Promise<string> {

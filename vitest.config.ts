@@ -43,7 +43,7 @@ const suite: Options = {
   hookTimeout: 0,
 }
 
-/** These suites mostly wait and start no container, so they can run beside the slow and browser tests. */
+/** These suites often wait and start no container, so they can run beside the slow and browser tests. */
 const waitingSuites = ["install", "upgrade"]
 
 /** Every other suite has the machine to itself. */
@@ -53,10 +53,10 @@ const alone = (position: number, maxWorkers = 1): Options => ({
   maxWorkers,
 })
 
-/** Files that take many minutes, and then the other long ones. Without a cache, Vitest goes by size. */
+/** The long files, in three classes of decreasing duration. Without a cache, Vitest goes by size. */
 const longest = [
-  /\/(incident-replay|install|upgrade|static-checks)\./,
-  /\/(kill-control-plane|simulation|exploration|migration-trial|snapshots|late-fault|few-users|isolation)\./,
+  /\/(incident-replay|install|upgrade|kill-control-plane|round-trips|static-checks)\./,
+  /\/(simulation|exploration|migration-trial|snapshots|late-fault|few-users|isolation)\./,
   /\/(test\/(e2e|faults|restores)|sim|init\/trial)\b/,
 ]
 

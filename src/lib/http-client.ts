@@ -39,6 +39,8 @@ export class HttpTimeout extends Error {}
  */
 export async function httpRequest(url: string | URL, request: HttpRequest): Promise<HttpResponse> {
   const { timeoutMs = 30_000 } = request
+  // Loading the library takes seconds on a starved machine, which must not count against the service.
+  await import("undici")
   const timeout = AbortSignal.timeout(timeoutMs)
   const signal = AbortSignal.any([request.signal, timeout])
   try {

@@ -5,7 +5,7 @@ import { publishedSchema } from "../../config/published-schema.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { safe } from "../../lib/terminal.ts"
 import { copiedData } from "./copied-data.ts"
-import { describeProject, type InitOptions } from "./describe-project.ts"
+import type { InitOptions } from "./describe-project.ts"
 import type { Guess } from "./guess.ts"
 import { nextSteps } from "./next-steps.ts"
 import { catalogOf } from "./variables/catalog.ts"
@@ -37,6 +37,8 @@ export function addInitCommand(program: Command): void {
 async function init(options: InitOptions & { readonly explore: boolean }): Promise<void> {
   if (existsSync("immunity.yaml"))
     throw new Stop(exit.usage, "immunity.yaml already exists and was not changed; delete it to start again")
+  // Every local command declares this one, and should not wait for the code of the trial.
+  const { describeProject } = await import("./describe-project.ts")
   const {
     app,
     own,

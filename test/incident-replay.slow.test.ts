@@ -19,7 +19,7 @@ describe("the replay of the incident benchmark", { timeout: 60 * 60_000 }, () =>
     expect(changedOutcomes(rows), remedy).toEqual([])
   })
 
-  it("gives the same result whichever runs ran before", async () => {
+  it("gives the same result whichever cases ran before", async () => {
     const [task, other] = [taskOf({ name: "pages are empty" }), taskOf({ name: "the API returns HTML" })]
     const [first, , again] = await replayAll([task, other, task], 1)
     expect(again).toEqual(first)

@@ -1,4 +1,4 @@
-/** A child process that replays one run per message. Its clocks, randomness and network are virtual. */
+/** A child process that replays one case per message. Its clocks, randomness and network are virtual. */
 import { errorText } from "../../src/lib/error-text.ts"
 import { allCases } from "../incidents/sets.ts"
 import { replayCase } from "./replay-case.ts"

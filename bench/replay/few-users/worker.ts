@@ -1,4 +1,4 @@
-/** A child process that replays one run or one chain per message. */
+/** A child process that replays one case or one chain per message. */
 import { errorText } from "../../../src/lib/error-text.ts"
 import { installVirtualWorld, inVirtualWorld } from "../virtual/world.ts"
 import { type Chain, continueChain, type GoodRow } from "./chain.ts"

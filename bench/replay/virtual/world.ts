@@ -13,7 +13,7 @@ export async function installVirtualWorld(): Promise<void> {
   installVirtualTime()
 }
 
-/** Runs one run from time zero, with an empty network and randomness that depends only on `seed` and `name`. */
+/** Runs one case from time zero, with an empty network and randomness that depends only on `seed` and `name`. */
 export function inVirtualWorld<T>(
   seed: number,
   name: string,

@@ -40,7 +40,7 @@ function boundOf({ kind, quantile = 0.5 }: MetricPolicy, { side, value }: Target
     // "p95 at most 500ms" means that at most 5% of the requests take longer.
     case "latency-quantile":
       return { of: "samples", limit: 1 - quantile, bad: "above" }
-    // One sample per interval, because samples of a level are not independent. A gauge that keeps its target
+    // One sample per interval, because readings of a level are not independent. A gauge that keeps its target
     // exceeds it in at most every second interval, whatever came before.
     default:
       return { of: "samples", limit: 0.5, bad: "above" }

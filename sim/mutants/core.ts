@@ -3,8 +3,8 @@ import { type Mutant, mutantsOf } from "./mutant.ts"
 export const coreMutants: readonly Mutant[] = [
   ...mutantsOf("src/core/operations/rollout-commands.ts", {
     "what is paused cannot be resumed": [
-      "    if (!draft.state.paused && !draft.state.ahead)\n",
-      "    if (!draft.state.ahead)\n",
+      "    if (!draft.state.paused && !draft.state.ahead) {",
+      "    if (!draft.state.ahead) {",
     ],
     "who wrote it may approve it": [
       "if (phase.gate.notAuthor && release",

@@ -52,6 +52,7 @@ const topLevel: Values = {
     { http: false, list: { error_rate: { tolerate: "90%" } } },
   ],
   signals: [{ cpu_usage: false }, "none", { endpoints: false }],
+  accept: [["cpu"], ["GET /orders status"]],
   responses: [{ accept: ["memory"] }, { accept: ["GET /items status"] }],
   judge: ["sequential", "kayenta"],
   gateway: [{ preset: "istio" }, { preset: "otel", delay: "9m" }],
@@ -176,6 +177,7 @@ const effects: Record<string, (policy: Policy) => unknown> = {
   metrics: ({ metrics }) =>
     metrics.filter(({ kind }) => kind !== "answers").map(({ name, tolerateRatio }) => [name, tolerateRatio]),
   signals: ({ signals }) => signals?.enabled.filter((name) => name !== "endpoints"),
+  accept: ({ signals }) => signals?.accept,
   responses: ({ signals }) => signals?.accept,
   release: ({ releaseCommand }) => releaseCommand?.copy?.maxSize,
   run: ({ run, keepFor }) => [run.keep, keepFor],
@@ -266,6 +268,7 @@ it.each([
 it.each([
   ["signals", { signals: "none" }],
   ["signals", { signals: { log_errors: false } }],
+  ["accept", { accept: ["status"] }],
   ["responses.accept", { responses: { accept: ["status"] } }],
   ["responses.accept", { responses: { accept: ["GET /* errors"] } }],
   ["responses.accept", { responses: { accept: ["GET /:any/* latency"] } }],

@@ -28,3 +28,7 @@ it("an output is the one of the page whatever its numbers and ids are, and no ot
   expect(missingIn(now, page)).toEqual([])
   expect(missingIn("app  Locked: 77aa201\n  You need to do nothing.\n", page)).toEqual([page[0]])
 })
+
+it("recognizes a commit whose ID looks like a duration", () => {
+  expect(missingIn("Halted: 1242d5d is halted", ["Halted: e155b25 is halted"])).toEqual([])
+})

@@ -33,8 +33,8 @@ const alike = (line: string): string =>
     // The speed of the machine decides whether a regression is found during the warm-up or after it.
     .replace(" (during the warm-up)", "")
     .replaceAll(/\s+/g, " ")
-    .replaceAll(/\b(?:\d+[dhms])+\b/g, "N")
     .replaceAll(/\b(?=[0-9a-f]*\d)(?=[0-9a-f]*[a-f])[0-9a-f]{7}\b/g, "ID")
     .replaceAll(/\b[0-9a-f]{7}\b(?= (?:at|in|is|has) )/g, "ID")
+    .replaceAll(/\b(?:\d+[dhms])+\b/g, "N")
     .replaceAll(/\d+(?:[.,]\d+)*( min)?( \d+ s)?/g, "N")
     .replaceAll(/N (?:s|min)\b/g, "N")

@@ -39,7 +39,7 @@ export function notificationsFor(
     const receivers = targets.filter(
       (target) => topic !== undefined && target.on.includes(topic) && suits(app, target, recorded.event),
     )
-    if (receivers.length === 0 || isTried(app, recorded.event)) return []
+    if (receivers.length === 0 || isBisectionTest(app, recorded.event)) return []
     const text = `${app.app}: ${sentenceOf(app, recorded)}`
     after ??= events.reduce(evolve, app)
     const pipeline = after.removed ? undefined : describePipeline(after, releaseIn(after, recorded.event))
@@ -144,7 +144,7 @@ function suits({ schedules = [] }: Application, { states }: NotifyPolicy, event:
 }
 
 /** Bisection tests send no notifications; only the result does. */
-const isTried = (app: Application, event: Event): boolean =>
+const isBisectionTest = (app: Application, event: Event): boolean =>
   "rollout" in event && event.rollout !== undefined && app.rollouts[event.rollout]?.purpose === "bisect"
 
 function topicOf(event: Event): Topic | undefined {

@@ -5,6 +5,7 @@ import { isLeft, isLost } from "../instances/servers.ts"
 import { type Configuration, changesBetween, commitOf, noConfiguration } from "../model/configuration.ts"
 import { namesDatabase } from "../model/database-scope.ts"
 import type { JobId, ReleaseId, RolloutNumber } from "../model/ids.ts"
+import { openFindings } from "../model/queued-checks.ts"
 import type { Instant } from "../model/time.ts"
 import { migrationFindings } from "../releases/migration-trial.ts"
 import type { Application } from "../state/application.ts"
@@ -60,7 +61,7 @@ function wouldDelayConfiguration(app: Application, rollout: Rollout): boolean {
   const mayMoveData = changesBetween(before, after).some(
     ({ key, region = rollout.region }) => region === rollout.region && namesDatabase(key),
   )
-  return !mayMoveData || migrationFindings(app, rollout).some(({ isAccepted }) => !isAccepted)
+  return !mayMoveData || openFindings(migrationFindings(app, rollout)).length > 0
 }
 
 /**

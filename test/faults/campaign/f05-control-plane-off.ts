@@ -43,7 +43,7 @@ async function turnOff(findings: Findings, scale: Scale): Promise<void> {
     findings.expect(fired === 1, `the dead-man switch fired ${fired} times`)
     const on = performance.now()
     cluster.serve()
-    findings.expect(await testbed.recovery(on, epoch), "nobody reconciles again")
+    findings.expect(await testbed.recovery(on, epoch), "no control plane resumed reconciling")
     await cluster.climb(canary, "succeeded")
     await testbed.checkForStrays()
   })

@@ -42,7 +42,7 @@ async function spoilDisk(findings: Findings, scale: Scale): Promise<void> {
       )
       disk("")
       const mended = performance.now()
-      findings.expect(await testbed.recovery(mended, epoch), "nobody reconciles again")
+      findings.expect(await testbed.recovery(mended, epoch), "no control plane resumed reconciling")
       findings.runs += 1
     }
     const last = cluster.commit("last", "none")

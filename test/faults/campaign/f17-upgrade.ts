@@ -45,7 +45,7 @@ async function afterEachOther(testbed: Testbed, old: string, rounds: number): Pr
     const ended = performance.now()
     plane.program = next
     plane.stay()
-    findings.expect(await testbed.recovery(ended, epoch), `nobody reconciles after change ${round}`)
+    findings.expect(await testbed.recovery(ended, epoch), `no control plane reconciled after change ${round}`)
     await cluster.climb(good, "succeeded")
     findings.runs += 1
   }

@@ -7,7 +7,15 @@ const wire = [...base, "src/protocol/"]
 const parts = ["agent", "api", "browser", "config", "engine", "providers", "router", "store"].map(
   (name) => `src/${name}/`,
 )
-const server = [...wire, ...parts, "src/auth/", "src/installation/", "src/preflight/", "src/telemetry/"]
+const server = [
+  ...wire,
+  ...parts,
+  "src/auth/",
+  "src/installation/",
+  "src/services/",
+  "src/preflight/",
+  "src/telemetry/",
+]
 const storedNames = "src/protocol/legacy/stored-names"
 const terminal = "src/cli/(?!program)[^/]+$"
 
@@ -40,7 +48,15 @@ const layers = {
   "src/providers/notify/": [...base, "src/providers/git-host/"],
   "src/api/": [...base, storedNames, "src/engine/"],
   "src/installation/": [...base, "src/agent/", "src/providers/", "src/store/"],
-  "src/preflight/": [...base, "src/agent/", "src/browser/", "src/providers/", "src/installation/"],
+  "src/services/": [...base, "src/agent/", "src/providers/", "src/installation/"],
+  "src/preflight/": [
+    ...base,
+    "src/agent/",
+    "src/browser/",
+    "src/providers/",
+    "src/installation/",
+    "src/services/",
+  ],
   "src/auth/": [...base, "src/api/", "src/installation/"],
   "src/telemetry/": [...base, storedNames, "src/api/", "src/engine/", "src/router/", "src/store/"],
   "src/main/": [...server, "web/"],

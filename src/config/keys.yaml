@@ -152,6 +152,42 @@ processes.NAME.regions:
   example: [production]
   beside: { schedule: "@daily" }
 
+services:
+  about: Up to 10 servers that run beside the application, such as its database. Each region has its own, and a text is short for `engine`. It implies `run.config`.
+  see: deploy/services.md
+  example: { db: "postgresql:17", cache: redis }
+services.NAME.engine:
+  about: "`postgresql`, `mysql`, `mariadb`, `mongodb` or `redis`, optionally with a version. Without one, the service keeps the major version with which it was created."
+  example: postgresql:17
+services.NAME.image:
+  about: Any image. With `engine`, it must contain that engine's programs.
+  otherwise: the engine's official image, or the machine's program
+  see: deploy/services.md#other-images
+  example: postgis/postgis:17-3.5
+  beside: { engine: postgresql }
+services.NAME.port:
+  about: The TCP port of an image without an `engine`.
+  example: 11211
+  beside: { image: "memcached:1.6" }
+services.NAME.volumes:
+  about: The folders to keep of an image without an `engine`, in addition to each `VOLUME` of the image.
+  example: [/meili_data]
+  beside: { image: "getmeili/meilisearch:v1.12", port: 7700 }
+services.NAME.env:
+  about: The variables of the service itself. They may contain placeholders.
+  example: { MEILI_MASTER_KEY: "${password}" }
+  beside: { image: "getmeili/meilisearch:v1.12", port: 7700 }
+services.NAME.args:
+  about: Further arguments for the server of an `engine`, or the replacement for the `CMD` of another image. They may contain placeholders.
+  example: [-c, max_connections=200]
+  beside: { engine: postgresql }
+services.NAME.variables:
+  about: The variables that the application gets, with the placeholders `${url}`, `${host}`, `${port}`, `${user}`, `${password}` and `${database}`.
+  otherwise: "`DATABASE_URL` or `REDIS_URL`; without an `engine`, `NAME_HOST` and `NAME_PORT`"
+  see: deploy/services.md#variables
+  example: { MONGODB_URI: "${url}" }
+  beside: { engine: mongodb }
+
 router:
   about: The router that serves the traffic. `embedded` is the built-in one, `gateway` a Kubernetes Gateway, and `alb` an AWS Application Load Balancer.
   otherwise: "`embedded`, or `alb` if the regions have `aws`"

@@ -2,6 +2,7 @@ import type { Policy } from "../core/model/policy.ts"
 import { isCompared, treatmentOf } from "../core/rollout/treatment.ts"
 import { checkAccepted } from "./accept.ts"
 import { applyAliases } from "./aliases.ts"
+import { usesAws } from "./aws.ts"
 import { checkAws } from "./check-aws.ts"
 import { checkDecisions } from "./check-decisions.ts"
 import { checkImage } from "./check-image.ts"
@@ -29,6 +30,7 @@ import { routerWarnings } from "./router.ts"
 import { checkScheduleRegions, checkSchedules } from "./schedules.ts"
 import { type File, FileSchema, type Pins, PinsSchema } from "./schema.ts"
 import { serverLimitProblems } from "./server-limits.ts"
+import { checkServices } from "./services.ts"
 import { surgeWarnings } from "./surge.ts"
 import { testNames } from "./tests.ts"
 import { checkTypography } from "./typography.ts"
@@ -55,6 +57,8 @@ export function readPolicy(
   yaml.takeAsWritten(["build", "env"])
   yaml.takeAsWritten(["explore", "env"])
   yaml.takeAsWritten(["explore", "account"])
+  for (const name of Object.keys((yaml.value as Partial<File> | undefined)?.services ?? {}))
+    for (const key of ["env", "variables"]) yaml.takeAsWritten(["services", name, key])
   applyAliases(yaml)
   dropLegacyKeys(yaml)
   yaml.checkWith(FileSchema)
@@ -74,6 +78,11 @@ export function readPolicy(
   checkImage(yaml, effective)
   checkSchedules(yaml, file)
   checkExplore(yaml, file)
+  checkServices(yaml, file.services, {
+    platform: platformOf(effective),
+    env: file.run?.env ?? {},
+    pin: pinned.services,
+  })
   checkTypography(yaml, file)
   for (const { path, message } of serverLimitProblems(file)) yaml.problem("C208", path, message)
   const tooLarge = podProblem(file)
@@ -109,6 +118,10 @@ export function readPolicy(
   const problems = [...yaml.problems, ...pins.problems]
   return yaml.hasErrors ? { problems } : { policy, warnings: problems }
 }
+
+/** Undefined where only the server knows. */
+const platformOf = (file: File): string | undefined =>
+  usesAws(file) ? "AWS" : file.router === "gateway" || file.run?.pod ? "Kubernetes" : undefined
 
 /** Why a server's pins cannot be read; undefined when they can. */
 export function pinsProblem(text: string): string | undefined {

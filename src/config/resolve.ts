@@ -32,6 +32,7 @@ import { releaseCommandPolicy } from "./release-command.ts"
 import { rehearsalPolicy } from "./responses.ts"
 import { schedulesPolicy } from "./schedules.ts"
 import type { File, RegionFile } from "./schema.ts"
+import { servicesPolicy } from "./services.ts"
 import { signalsPolicy } from "./signals.ts"
 import { withStaticSite } from "./static-site.ts"
 import { surgePolicy } from "./surge.ts"
@@ -108,7 +109,7 @@ const buildOf = ({ build = {} }: File): Policy["build"] => ({
   ...(build.config ? { config: build.config } : {}),
 })
 
-const runOf = ({ start = "", run = {}, build }: File): Policy["run"] => ({
+const runOf = ({ start = "", run = {}, build, services }: File): Policy["run"] => ({
   start,
   ...(build?.dockerfile === undefined ? {} : { fromDockerfile: true }),
   ...(run.protocol === undefined || run.protocol === "http1" ? {} : { protocol: run.protocol }),
@@ -120,6 +121,7 @@ const runOf = ({ start = "", run = {}, build }: File): Policy["run"] => ({
   ...(run.data === undefined ? {} : { data: [run.data].flat() }),
   ...(run.writable === undefined ? {} : { writable: [run.writable].flat() }),
   ...(run.config === undefined ? {} : { config: run.config }),
+  ...servicesPolicy(services),
   ...(run.pod === undefined ? {} : { pod: run.pod }),
   // A kept worker would keep processing jobs alongside the new one.
   keep: run.keep ?? (run.health === "none" ? 0 : 1),

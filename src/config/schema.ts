@@ -15,6 +15,7 @@ import { NotifySchema } from "./notify.ts"
 import { PreviewsSchema } from "./previews.ts"
 import { ProcessesSchema } from "./processes.ts"
 import { CopySchema, ReleaseSchema } from "./release-command.ts"
+import { ServicesPin, ServicesSchema } from "./services.ts"
 import { StaticSchema } from "./static-site.ts"
 import {
   action,
@@ -403,6 +404,7 @@ export const FileSchema = Type.Object(
     static: maybe(StaticSchema),
     release: maybe(ReleaseSchema),
     processes: maybe(ProcessesSchema),
+    services: maybe(ServicesSchema),
     router: maybe(router),
     gateway: maybe(GatewaySchema),
     run: maybe(
@@ -520,6 +522,7 @@ export const FileSchema = Type.Object(
 /** The keys that a server can pin: the same as in the file, all optional, with regions by name. */
 export const PinsSchema = Type.Object(
   {
+    services: maybe(ServicesPin),
     build: maybe(Type.Object({ network: maybe(network) }, strict)),
     run: maybe(Type.Object(keptPools, strict)),
     release: maybe(Type.Object({ copy: maybe(CopySchema) }, strict)),

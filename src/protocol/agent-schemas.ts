@@ -1,4 +1,5 @@
 // Unknown fields of instances and groups are rejected, because ignoring them is unsafe.
+
 import { Type } from "typebox"
 import { dataFolder } from "../core/model/data-folder.ts"
 import type { Digest } from "../core/model/ids.ts"
@@ -10,6 +11,7 @@ import type { AgentChanges } from "../ports/agent.ts"
 import { BrowserPages } from "../ports/browser-pages.ts"
 import { ExploreSettings } from "../ports/explore-settings.ts"
 import { PodFields } from "../ports/pod-fields.ts"
+import { ServicePolicyFields } from "../ports/service-schemas.ts"
 import { SessionFields } from "../ports/session-schemas.ts"
 import { type Reader, refined } from "./readers.ts"
 import { checked } from "./typebox-reader.ts"
@@ -68,6 +70,7 @@ const PlainRun = Type.Object(
     data: Type.Optional(relativeFolders),
     writable: Type.Optional(relativeFolders),
     config: Type.Optional(Type.Literal("env")),
+    services: Type.Optional(Type.Array(ServicePolicyFields)),
     pod: Type.Optional(PodFields),
   },
   only,

@@ -1,5 +1,6 @@
 import type { Cron } from "./cron.ts"
 import type { AppName, RegionName, ServerName } from "./ids.ts"
+import type { ServicePolicy } from "./services.ts"
 import type { SignalsPolicy } from "./signals.ts"
 import type { Duration, Instant } from "./time.ts"
 
@@ -186,6 +187,8 @@ export type RunPolicy = {
   readonly writable?: readonly string[] | undefined
   /** `env`: configuration and secrets are also passed as environment variables. */
   readonly config?: "env" | undefined
+  /** In the spec of an instance, only those that no external address replaces. Older agents reject it. */
+  readonly services?: readonly ServicePolicy[] | undefined
   /** Fields of its pod as Kubernetes writes them; other kinds of instances are refused with it. */
   readonly pod?: Readonly<Record<string, unknown>> | undefined
 }

@@ -1,6 +1,6 @@
 import { userInfo } from "node:os"
 import { namesDatabase } from "../../core/model/database-scope.ts"
-import { type ServiceName, serviceNames, services } from "../throwaway/services.ts"
+import { type ServiceName, serviceNames, services } from "../../services/engines.ts"
 import { type ConnectionPart, connectionParts, serviceHost } from "../throwaway/stand-ins.ts"
 import { type SplitUrl, searchPathOf, settingsOf, splitUrl, type UrlSettings } from "./postgres-url.ts"
 

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import pg from "pg"
 import { serverPath } from "../../installation/folders.ts"
-import { pathOf } from "../throwaway/service-script.ts"
+import { pathOf } from "../../services/programs.ts"
 import type { Address } from "./addresses.ts"
 import { outputOf, type ToolOptions } from "./tool.ts"
 

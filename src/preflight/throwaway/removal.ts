@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises"
 import type { Digest } from "../../core/model/ids.ts"
 import { engineFile, keyIn } from "../../installation/folders.ts"
 import { discard } from "../../lib/file-trees.ts"
-import { withOwnNode } from "./own-node.ts"
+import { withOwnNode } from "../../providers/containers/own-node.ts"
 
 const maxAttempts = 50
 const engineDelayMs = 1_000

@@ -1,12 +1,10 @@
-import { spawnSync } from "node:child_process"
-import { existsSync, globSync, realpathSync } from "node:fs"
+import { existsSync } from "node:fs"
 import { chmod, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises"
-import { dirname, join } from "node:path"
+import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { diagnose } from "../../agent/diagnosis/diagnose.ts"
-import { asPath, serverPath } from "../../installation/folders.ts"
+import { type Service, type ServiceName, services } from "../../services/engines.ts"
 import { sharedInside } from "./gateway.ts"
-import { type Service, type ServiceName, services } from "./services.ts"
 import { standInName } from "./stand-ins.ts"
 
 export type ServiceRequest = {
@@ -20,34 +18,6 @@ export type ServiceRequest = {
 
 const timeoutMs = 180_000
 const isPlainName = (name: string): boolean => /^\w[\w.-]{0,62}$/.test(name)
-
-/** The PATH on which a service's programs are found; undefined if this machine lacks them. */
-export function pathOf(name: ServiceName): string | undefined {
-  const { programs, folders = [] } = services[name]
-  const searched = [
-    ...globSync([...folders])
-      .sort()
-      .reverse(),
-    ...serverPath().split(":"),
-  ]
-  const installed = programs.map((one) => searched.map((folder) => join(folder, one)).filter(existsSync))
-  const found = [...new Set(installed.find(({ length }) => length > 0)?.map((path) => realpathSync(path)))]
-  // Only the newest PostgreSQL can read what all of them have written.
-  const [program] =
-    name === "postgresql" && found.length > 1 ? found.toSorted((a, b) => versionOf(b) - versionOf(a)) : found
-  // The other programs of its package may not be linked.
-  return program && asPath(`${dirname(program)}:${serverPath()}`)
-}
-
-const versions = new Map<string, number>()
-
-function versionOf(program: string): number {
-  const read = (): string =>
-    spawnSync(program, ["--version"], { encoding: "utf8", timeout: 60_000 }).stdout ?? ""
-  const version = versions.get(program) ?? Number(/\d+/.exec(read())?.[0] ?? 0)
-  versions.set(program, version)
-  return version
-}
 
 /** Prepares a service's folder below `shared`, and returns the shell code that runs it in the environment. */
 export async function prepareService(shared: string, request: ServiceRequest): Promise<string> {

@@ -1,4 +1,4 @@
-import { services } from "../../preflight/throwaway/services.ts"
+import { services } from "../../services/engines.ts"
 import type { Guess } from "./guess.ts"
 
 /** The data that `release.copy` would protect, or the reason to leave it out. */

@@ -1,6 +1,6 @@
 import type { ExplorePolicy } from "../../core/model/policy.ts"
-import type { ServiceName } from "../../preflight/throwaway/services.ts"
 import type { ConnectionPart } from "../../preflight/throwaway/stand-ins.ts"
+import type { ServiceName } from "../../services/engines.ts"
 
 /** How to build and run a project, as guessed from its files and corrected by the trial run. */
 export type Guess = {

@@ -1,4 +1,4 @@
-import { services } from "../../../preflight/throwaway/services.ts"
+import { services } from "../../../services/engines.ts"
 import type { Guess, ServiceUse } from "../guess.ts"
 import { isImage } from "../guess.ts"
 import type { Catalog } from "../variables/catalog.ts"

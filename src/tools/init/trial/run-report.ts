@@ -1,8 +1,8 @@
 import type { Digest } from "../../../core/model/ids.ts"
 import type { RunPolicy } from "../../../core/model/policy.ts"
 import type { InstanceSockets } from "../../../ports/compute.ts"
-import type { ServiceName } from "../../../preflight/throwaway/services.ts"
 import type { Connection } from "../../../preflight/throwaway/throwaway.ts"
+import type { ServiceName } from "../../../services/engines.ts"
 import type { DevelopmentSign } from "./development-mode.ts"
 
 /** One run of a built release. */

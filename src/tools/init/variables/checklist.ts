@@ -1,4 +1,4 @@
-import { services } from "../../../preflight/throwaway/services.ts"
+import { services } from "../../../services/engines.ts"
 import { type ConnectionVariable, type Guess, type ServiceUse, variablesToSet } from "../guess.ts"
 import type { Catalog, Variable } from "./catalog.ts"
 import { variableNamed } from "./catalog.ts"

@@ -1,4 +1,4 @@
-import { services } from "../../../preflight/throwaway/services.ts"
+import { services } from "../../../services/engines.ts"
 import type { ServiceUse } from "../guess.ts"
 import { type Guess, isStatic, union, variablesToSet } from "../guess.ts"
 import type { Project } from "../project.ts"

@@ -1,5 +1,5 @@
-import { type ServiceName, serviceNames, services } from "../../../preflight/throwaway/services.ts"
 import { type ConnectionPart, connectionParts } from "../../../preflight/throwaway/stand-ins.ts"
+import { type ServiceName, serviceNames, services } from "../../../services/engines.ts"
 import type { ConnectionVariable, ServiceUse } from "../guess.ts"
 import type { Project } from "../project.ts"
 import { isTest } from "../source.ts"

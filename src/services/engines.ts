@@ -1,4 +1,4 @@
-import type { DisposableService } from "../../core/model/policy.ts"
+import type { DisposableService } from "../core/model/policy.ts"
 
 export type ServiceName = DisposableService
 

@@ -1,5 +1,5 @@
 import { basename } from "node:path"
-import type { SidecarSpec } from "../../providers/containers/index.ts"
+import type { SidecarSpec } from "./index.ts"
 
 const place = "/.throwaway"
 

@@ -1,0 +1,185 @@
+import type { RegionName, ServerName } from "./ids.ts"
+import type { DisposableService } from "./policy.ts"
+import type { Instant } from "./time.ts"
+
+type Variables = Readonly<Record<string, string>>
+
+export type ServiceEngine = "postgresql" | "mysql" | "mariadb" | "mongodb" | "redis"
+
+type EngineFacts = {
+  readonly title: string
+  /** The entry with its shell code in `services/engines.ts`. */
+  readonly family: DisposableService
+  readonly repository: string
+  readonly defaultVersion: string
+  /** How many leading numbers of a version decide the format of its storage. */
+  readonly majorParts: number
+  readonly port: number
+  readonly variable: string
+}
+
+const official = (name: string): string => `docker.io/library/${name}`
+const mysql = { family: "mysql", majorParts: 2, port: 3_306, variable: "DATABASE_URL" } as const
+
+export const serviceEngines: Readonly<Record<ServiceEngine, EngineFacts>> = {
+  postgresql: {
+    title: "PostgreSQL",
+    family: "postgresql",
+    repository: official("postgres"),
+    defaultVersion: "17",
+    majorParts: 1,
+    port: 5_432,
+    variable: "DATABASE_URL",
+  },
+  mysql: { ...mysql, title: "MySQL", repository: official("mysql"), defaultVersion: "8.4" },
+  mariadb: { ...mysql, title: "MariaDB", repository: official("mariadb"), defaultVersion: "11" },
+  mongodb: {
+    title: "MongoDB",
+    family: "mongodb",
+    repository: official("mongo"),
+    defaultVersion: "7",
+    majorParts: 2,
+    port: 27_017,
+    variable: "DATABASE_URL",
+  },
+  redis: {
+    title: "Redis",
+    family: "redis",
+    repository: official("redis"),
+    defaultVersion: "7",
+    majorParts: 1,
+    port: 6_379,
+    variable: "REDIS_URL",
+  },
+}
+
+/** Everything that decides how a service runs. It has an engine, an image or both. */
+export type ServiceDefinition = {
+  readonly engine?: ServiceEngine | undefined
+  /** The beginning of the engine's version, such as 17 or 8.4; absent: any. */
+  readonly version?: string | undefined
+  /** With its registry and its tag or digest. Absent: the engine's official image, or the machine's program. */
+  readonly image?: string | undefined
+  readonly port: number
+  /** The folders of an image without an engine to keep, besides those that it declares. */
+  readonly volumes: readonly string[]
+  /** Both may contain placeholders. The arguments are added to those of an engine, or replace the CMD of an image. */
+  readonly env: Variables
+  readonly args: readonly string[]
+}
+
+/** An entry of `services`. The application gets `variables`, with their placeholders filled in. */
+export type ServicePolicy = {
+  readonly name: string
+  readonly definition: ServiceDefinition
+  readonly variables: Variables
+}
+
+/** The desired state of one service of a region. */
+export type ServiceSpec = {
+  readonly region: RegionName
+  readonly name: string
+  readonly server: ServerName
+  readonly definition: ServiceDefinition
+  /** When an administrator last applied the definition, or 0. Only a later time restarts a service that has run. */
+  readonly appliedAt: Instant
+  /** `stopped` keeps the storage. An agent accepts `deleted` only for a service that was created for a preview. */
+  readonly state: "running" | "stopped" | "deleted"
+  /** It has been ready, so it must not start with empty storage. */
+  readonly hasData: boolean
+  readonly isPreview: boolean
+  /** The application runs in containers. */
+  readonly prefersImage: boolean
+}
+
+/** A service as its agent sees it. */
+export type ServiceFacts = {
+  /** The latest one that the agent has received. */
+  readonly spec: ServiceSpec
+  readonly state: "starting" | "ready" | "failed" | "stopped"
+  /** It runs as `spec` says. */
+  readonly isCurrent: boolean
+  /** Why it has failed or is not current, with the fix. */
+  readonly problem?: string | undefined
+  /** Of its engine. */
+  readonly version?: string | undefined
+  /** On its server's loopback. */
+  readonly port: number
+}
+
+export const placeholders = ["url", "host", "port", "user", "password", "database"] as const
+export type Placeholder = (typeof placeholders)[number]
+export type ServiceAddress = Readonly<Record<Placeholder, string>>
+
+const placeholderPattern = /\$\{([^}]*)\}/g
+
+export const placeholder = (name: Placeholder): string => `\${${name}}`
+
+/** Includes unknown names. */
+export const placeholdersIn = (text: string): readonly string[] =>
+  [...text.matchAll(placeholderPattern)].map(([, name = ""]) => name)
+
+export const fillIn = (text: string, address: ServiceAddress): string =>
+  text.replace(placeholderPattern, (whole, name: Placeholder) =>
+    placeholders.includes(name) ? address[name] : whole,
+  )
+
+/** The name of the user and of the database that a service has for its application. */
+export const serviceLogin = "app"
+
+/** A password has only letters and digits, so it needs no escaping. */
+export function serviceAddress(
+  { engine }: ServiceDefinition,
+  { host, port, password }: { readonly host: string; readonly port: number; readonly password: string },
+): ServiceAddress {
+  const [user, database] = engine === "redis" ? ["default", "0"] : [serviceLogin, serviceLogin]
+  const rest = `${password}@${host}:${port}/${database}`
+  const urls: Readonly<Record<DisposableService, string>> = {
+    postgresql: `postgresql://${user}:${rest}`,
+    mysql: `mysql://${user}:${rest}`,
+    mongodb: `mongodb://${user}:${rest}?authSource=admin&directConnection=true`,
+    // Older clients reject a user name.
+    redis: `redis://:${rest}`,
+  }
+  const url = engine ? urls[serviceEngines[engine].family] : `http://${host}:${port}`
+  return { url, host, port: String(port), user, password, database }
+}
+
+/** The variables that lead the application to a service. */
+export const addressVariables = ({ variables }: ServicePolicy): readonly string[] =>
+  Object.entries(variables).flatMap(([name, text]) =>
+    placeholdersIn(text).some((part) => part === "url" || part === "host") ? name : [],
+  )
+
+/** The image that runs a service, unless a program of the machine does. */
+export function imageOf({ engine, version, image = "" }: ServiceDefinition): string {
+  if (image || !engine) return image
+  const { repository, defaultVersion } = serviceEngines[engine]
+  return `${repository}:${version ?? defaultVersion}`
+}
+
+export function splitImage(image: string): {
+  readonly repository: string
+  readonly tag: string
+  readonly digest: string | undefined
+} {
+  const [, repository = "", tag = "latest", digest] = /^(.+?)(?::([\w.-]+))?(?:@(.+))?$/.exec(image) ?? []
+  return { repository, tag, digest }
+}
+
+export const majorOf = (engine: ServiceEngine, version: string): string =>
+  version.split(".").slice(0, serviceEngines[engine].majorParts).join(".")
+
+/** Whether 17.2 is a version of 17. */
+export const isVersionOf = (version: string, wanted: string | undefined): boolean =>
+  wanted === undefined || `${version}.`.startsWith(`${wanted}.`)
+
+/** "PostgreSQL 17", or the image. */
+export const describeService = ({ engine, version, image = "" }: ServiceDefinition): string =>
+  engine && !image
+    ? `${serviceEngines[engine].title} ${version ?? ""}`.trim()
+    : image.replace(/^docker\.io\/(library\/)?/, "")
+
+/** Names its log and its container. No instance has a dot in its ID. */
+export const serviceId = (app: string, { region, name }: Pick<ServiceSpec, "region" | "name">): string =>
+  `${app}.${region}.${name}`

@@ -2,6 +2,7 @@ import type { KeyedQueue } from "../lib/serial-queue.ts"
 import type { ArtifactTransfer } from "../ports/artifacts.ts"
 import type { Compute } from "../ports/compute.ts"
 import type { Router } from "../ports/router.ts"
+import type { Services } from "../ports/services.ts"
 import type { AgentState } from "./agent-state.ts"
 import type { ChangeSignal } from "./change-signal.ts"
 import type { Fencing } from "./fencing.ts"
@@ -20,6 +21,8 @@ export type AgentParts = JobParts & {
   readonly transfer?: ArtifactTransfer | undefined
   /** Maximum instances of all applications on this server; absent: as many as fit. */
   readonly mostInstances?: number | undefined
+  /** Absent where instances run on another platform. */
+  readonly openServices?: ((changed: () => void) => Promise<Services>) | undefined
   /** The version of this program. */
   readonly version?: string | undefined
 }
@@ -34,6 +37,7 @@ export type AgentContext = AgentParts & {
   readonly jobs: Jobs
   readonly tasks: Tasks
   readonly protectionChecks: ProtectionChecks
+  readonly services: Services | undefined
   readonly groups: ManagedGroups | undefined
   /** By instance, job or artifact: a request retried after a lost response waits for the first attempt. */
   readonly queue: KeyedQueue

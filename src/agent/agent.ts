@@ -23,6 +23,7 @@ import { learnOwners } from "./prune.ts"
 import { queries } from "./queries.ts"
 import { routingCommands } from "./routing-commands.ts"
 import { Tasks } from "./tasks.ts"
+import { withServices } from "./with-services.ts"
 
 export type { AgentParts }
 
@@ -33,6 +34,7 @@ const pendingStartTimeoutMs = 10_000
 export type LocalAgent = Agent & {
   readonly close: () => Promise<void>
   readonly instanceIds: () => Promise<readonly string[]>
+  readonly stopServices: () => Promise<void>
   /** Stops all further starts; resolves with the running instances once pending starts are over. */
   readonly lastInstances: () => Promise<readonly string[]>
 }
@@ -101,6 +103,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       check: (app, check, signal) => jobs.data.checkProtection(app, check, signal),
       isUsingData: () => jobs.hasDataJob || tasks.hasReleaseCommand,
     }),
+    services: await parts.openServices?.(changed),
     groups,
     queue,
     shutdown: shutdown.signal,
@@ -109,14 +112,20 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
   const instanceIds = async (): Promise<readonly string[]> =>
     (await compute.list(AbortSignal.timeout(5_000))).map(({ id }) => id)
 
-  return {
-    server,
+  const methods = {
     ...queries(context, monitor),
     ...instanceCommands(context, launcher, monitor),
     ...jobCommands(context),
+  }
+
+  return {
+    server,
+    ...methods,
+    ...withServices(context, methods),
     ...artifactCommands(context),
     ...routingCommands(context),
     instanceIds,
+    stopServices: async () => context.services?.stopAll(),
     async lastInstances() {
       shutdown.abort()
       const timer = new AbortController()
@@ -131,7 +140,7 @@ export async function createAgent(parts: AgentParts): Promise<LocalAgent> {
       monitor.close()
       groups?.close()
       await tasks.close()
-      await Promise.all([jobs.stop(), configurations.close()])
+      await Promise.all([jobs.stop(), configurations.close(), context.services?.close()])
     },
   }
 }

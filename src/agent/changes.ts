@@ -40,6 +40,7 @@ export class Changes {
 function essence({
   instances,
   groups = [],
+  services = [],
   jobs,
   router,
   routerProblem,
@@ -60,7 +61,7 @@ function essence({
     lacksConnections,
   } of instances)
     add(app, [id, state, address, exit, differences, warnings, crashes, leaving, lacksConnections])
-  for (const group of groups) add(group.app, group)
+  for (const one of [...groups, ...services]) add(one.app, one)
   for (const { app, id, state, outcome, queued } of jobs) add(app, [id, state, outcome, queued])
   for (const [app, { epoch, routes }] of Object.entries(router?.apps ?? {}))
     add(app, [epoch, routes, routerProblem])

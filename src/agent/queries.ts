@@ -47,6 +47,8 @@ export function queries(
       await governor.admitQuery()
       signal.throwIfAborted()
       const id = "job" in of ? of.job : of.instance
+      const ofService = await context.services?.log(id, from, Math.min(limit, maxChunkBytes))
+      if (ofService) return ofService
       const ended =
         "job" in of
           ? allJobs(context).find((job) => job.id === id)?.state !== "running"
@@ -95,6 +97,7 @@ async function observe(
     at: context.clock.now(),
     instances: await Promise.all(instances.map((instance) => secrets.masked(instance))),
     ...(managed && { groups: managed.groups, runsTests: compute.runsTests }),
+    ...(context.services && { services: context.services.list() }),
     jobs: allJobs(context),
     ...routing,
     diskFree: disk.bavail * disk.bsize,

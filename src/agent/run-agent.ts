@@ -44,6 +44,7 @@ export async function runAgent(parts: RunAgent): Promise<void> {
   const shutdown = async () => {
     const problems = await shutDown({
       instances: agent.lastInstances,
+      stopServices: agent.stopServices,
       compute: parts.compute,
       stopSupervising: async () => {
         supervision.abort()

@@ -9,6 +9,7 @@ const groupTimeoutMs = 600_000
 
 export type ShutdownParts = {
   readonly instances: () => Promise<readonly string[]>
+  readonly stopServices?: () => Promise<void>
   readonly compute: Pick<Compute, "groups" | "stop" | "forget" | "releaseClaim">
   /** Stops restarting routers; resolves with the pid of the last one that was started and still runs. */
   readonly stopSupervising: () => Promise<number | undefined>
@@ -20,7 +21,7 @@ export type ShutdownParts = {
 }
 
 /**
- * Stops the instances, then the routers, even if the engine is unresponsive. Returns a message per failure.
+ * Stops the instances, then the services and the routers, even if the engine is unresponsive. Returns a message per failure.
  */
 export async function shutDown(parts: ShutdownParts): Promise<readonly string[]> {
   const problems: string[] = []
@@ -42,6 +43,7 @@ export async function shutDown(parts: ShutdownParts): Promise<readonly string[]>
       }),
     ),
   )
+  await tried("the services could not be stopped", async () => parts.stopServices?.())
   const { groups } = compute
   if (groups) await tried("the groups could not be removed", () => removeAll(groups))
   // Keep the claim while any instance remains, so that no other agent runs alongside it.

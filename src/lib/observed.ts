@@ -9,6 +9,7 @@ export function about(apps: ReadonlySet<AppName>, seen: Observed): Observed {
     ...seen,
     instances: seen.instances.filter(({ app }) => apps.has(app)),
     ...(seen.groups && { groups: seen.groups.filter(({ app }) => apps.has(app)) }),
+    ...(seen.services && { services: seen.services.filter(({ app }) => apps.has(app)) }),
     jobs: seen.jobs.filter(({ app }) => apps.has(app)),
     router: router && {
       ...router,

@@ -31,6 +31,8 @@ import {
 } from "../providers/compute/index.ts"
 import { gatewayCounters, presetCounters } from "../providers/metrics/index.ts"
 import { routers } from "../providers/router/index.ts"
+import { serviceServer } from "../services/service-server.ts"
+import { openServices } from "../services/services.ts"
 import { logTo } from "../telemetry/log.ts"
 import { type AgentPod, openAgentPod } from "./agent-pod.ts"
 
@@ -119,6 +121,7 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
     sandbox: processSandbox,
     ...providers,
     ...throwawayUsers(options),
+    ...servicesOf(options),
     routing:
       identity || routerDir === undefined
         ? replicaIn(routerDir ?? join(dir, "router"), options, pod)
@@ -128,6 +131,12 @@ async function runWith(options: AgentOptions, pod: AgentPod | undefined): Promis
   await pod?.close()
   // Open streams of instances would keep the process alive, but the agent's own work is done.
   process.exit(0)
+}
+
+function servicesOf({ dir, compute }: AgentOptions): Pick<RunAgent, "openServices"> {
+  if (compute.kind !== "process" && compute.kind !== "docker") return {}
+  const server = { ...serviceServer(dir, compute.socket), runsContainers: compute.kind === "docker" }
+  return { openServices: (changed) => openServices({ ...server, changed }) }
 }
 
 /** Each is loaded only when a job needs it. */

@@ -11,6 +11,7 @@ import type {
   ServerName,
 } from "../core/model/ids.ts"
 import type { ProtectionReport } from "../core/model/protection.ts"
+import type { ServiceFacts, ServiceSpec } from "../core/model/services.ts"
 import type { SessionRequest, SessionResponse } from "../core/model/session.ts"
 import type { Duration, Instant } from "../core/model/time.ts"
 import type { GroupSpec, InstanceSpec, JobSpec, RouteSpec } from "../core/state/effects.ts"
@@ -51,6 +52,8 @@ export type AgentInstance = Pick<InstanceFacts, "group" | "crashes" | "leaving">
 
 export type AgentGroup = GroupFacts & { readonly app: AppName }
 
+export type AgentService = ServiceFacts & { readonly app: AppName }
+
 export type AgentJob = {
   readonly id: JobId
   readonly app: AppName
@@ -78,6 +81,8 @@ export type Observed = {
   readonly instances: readonly AgentInstance[]
   /** Absent if its platform does not manage groups. Their members are among `instances`. */
   readonly groups?: readonly AgentGroup[] | undefined
+  /** Absent if it cannot run services. */
+  readonly services?: readonly AgentService[] | undefined
   /** Tests of a group can run as tasks. */
   readonly runsTests?: true | undefined
   readonly jobs: readonly AgentJob[]
@@ -162,6 +167,8 @@ export interface Agent extends RouterFiles {
   /** Only for an agent that reports `groups`. Both are refused if they would stop an instance that has traffic. */
   applyGroup?(fence: Fence, group: GroupSpec, signal: AbortSignal): Promise<AgentResult>
   removeGroup?(fence: Fence, group: GroupId, reason: string, signal: AbortSignal): Promise<AgentResult>
+  /** Only for an agent that reports `services`. It reaches the desired state in the background. */
+  applyService?(fence: Fence, service: ServiceSpec, signal: AbortSignal): Promise<AgentResult>
   setRoutes(fence: Fence, routes: readonly RouteSpec[], signal: AbortSignal): Promise<Applied>
   releaseInstance(
     fence: Fence,

@@ -34,6 +34,8 @@ export type RunningInstance = {
 export type ComputeSpec = InstanceSpec & {
   /** Overrides `run.env`. A provider keeps these values out of its records, arguments, labels and logs. */
   readonly secretEnv?: Readonly<Record<string, string>> | undefined
+  /** The network in which a container reaches its services. */
+  readonly network?: string | undefined
   /** It runs to completion: it must receive no traffic, and its exit code must survive an agent restart. */
   readonly task?: true | undefined
 }

@@ -56,6 +56,8 @@ export type ContainerSpec = {
   readonly data?: readonly DataVolume[] | undefined
   /** Absent: it runs as `containerUid`, with a small /tmp. */
   readonly ordinary?: OrdinaryContainer | undefined
+  /** The network of its region's services, instead of the engine's default one. */
+  readonly network?: string | undefined
   /** A one-off command, whose output the engine must not log. */
   readonly session?: SessionSpec | undefined
   /** Informational labels; no decision uses them. */

@@ -1,6 +1,7 @@
 import { Type } from "typebox"
 import type { Agent } from "../ports/agent.ts"
 import { explorationFilePattern } from "../ports/explorer.ts"
+import { ServiceSpecFields } from "../ports/service-schemas.ts"
 import * as schemas from "./agent-schemas.ts"
 import type { AdaptedMethod } from "./legacy/agent-methods.ts"
 import { type Reader, report } from "./readers.ts"
@@ -85,6 +86,11 @@ export const agentMethods: AgentMethods = {
   removeGroup: {
     endpoint: "POST /v1/remove-group",
     parameters: [fence, ["group", checked(schemas.instanceId)], reason],
+    response: result,
+  },
+  applyService: {
+    endpoint: "POST /v1/apply-service",
+    parameters: [fence, ["service", checked(ServiceSpecFields)]],
     response: result,
   },
   setRoutes: {

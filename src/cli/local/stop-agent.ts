@@ -26,7 +26,7 @@ export async function stopAgent(options: { readonly dir: string; readonly yes?: 
       )
     const { consent } = await import("../consent.ts")
     await consent(options, `stop everything that runs from ${options.dir}`, [
-      "the router and every instance on this machine will stop, so applications will be down",
+      "the router and every instance and service on this machine will stop, so applications will be down",
       "data is kept; immunity serve starts everything again",
     ])
     await shutdownAgent(socket, AbortSignal.timeout(timeout))

@@ -96,7 +96,8 @@ export type ServiceSpec = {
 export type ServiceFacts = {
   /** The latest one that the agent has received. */
   readonly spec: ServiceSpec
-  readonly state: "starting" | "ready" | "failed" | "stopped"
+  /** `unknown`: the agent has just started. */
+  readonly state: "unknown" | "starting" | "ready" | "failed" | "stopped"
   /** It runs as `spec` says. */
   readonly isCurrent: boolean
   /** Why it has failed or is not current, with the fix. */

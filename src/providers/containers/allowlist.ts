@@ -57,6 +57,7 @@ const SpecSchema = Type.Object(
         { additionalProperties: false },
       ),
     ),
+    network: Type.Optional(Type.String({ pattern: "^immunity-[0-9a-f]{12}(\\.[a-z][a-z0-9-]*){2}$" })),
     session: Type.Optional(SessionFields),
     about: Type.Object(
       {
@@ -180,6 +181,7 @@ export const bodyOf = (
     Memory: spec.memory,
     MemorySwap: spec.memory,
     NanoCpus: Math.round(spec.cpus * 1e9),
+    ...(spec.network && { NetworkMode: spec.network }),
     ...(networkOf ? { NetworkMode: `container:${networkOf}` } : { PortBindings: publishedOf(spec, host) }),
     RestartPolicy: { Name: "no" },
     ...(init && { Init: true }),

@@ -399,6 +399,7 @@ const specOf = (
   configuration,
   data,
   ...(plan && { ordinary: plan.ordinary }),
+  ...(spec.network && { network: spec.network }),
   ...(spec.session && { session: spec.session }),
   about: { app: by.app, region: spec.region, release: spec.release, instance: spec.id, epoch: by.epoch },
 })

@@ -1,0 +1,245 @@
+import { randomBytes } from "node:crypto"
+import { Readable } from "node:stream"
+import { text } from "node:stream/consumers"
+import { setTimeout } from "node:timers/promises"
+import { Type } from "typebox"
+import { splitImage } from "../../core/model/services.ts"
+import { SerialQueue } from "../../lib/serial-queue.ts"
+import type { ExecResult } from "../../ports/containers.ts"
+import type { BindMount } from "./allowlist.ts"
+import { Created, Inspected, InspectedImage } from "./api-schemas.ts"
+import { EngineApi } from "./engine-api.ts"
+import { pullImage } from "./registry.ts"
+import { demultiplex, frames, open } from "./wire.ts"
+
+export type ServiceContainerSpec = {
+  readonly image: string
+  /** Absent: the image's. */
+  readonly entrypoint?: readonly string[] | undefined
+  readonly args?: readonly string[] | undefined
+  readonly user?: string | undefined
+  readonly stopSignal?: string | undefined
+  readonly env?: Readonly<Record<string, string>> | undefined
+  readonly mounts: readonly BindMount[]
+  /** Absent: it has only loopback. */
+  readonly network?: { readonly name: string; readonly alias: string } | undefined
+  /** `outside` is on the machine's loopback. */
+  readonly published?: { readonly inside: number; readonly outside: number } | undefined
+}
+
+/** Not the label of instances, so that nothing which lists, repairs or removes those can find a service. */
+const label = "immunity.service"
+const emptyImage = "localhost/immunity-empty:1"
+const Exec = Type.Object({ Running: Type.Boolean(), ExitCode: Type.Union([Type.Integer(), Type.Null()]) })
+const Exited = Type.Object({ StatusCode: Type.Integer() })
+const soon = (): AbortSignal => AbortSignal.timeout(180_000)
+
+/** The containers and networks of an agent's services. Names are given without the agent's prefix. */
+export class ServiceContainers {
+  readonly #api: EngineApi
+  readonly #prefix: string
+
+  constructor(socket: string, key: string) {
+    this.#api = new EngineApi(socket)
+    this.#prefix = `immunity-${key}.`
+  }
+
+  async image(
+    reference: string,
+  ): Promise<{ readonly id: string; readonly volumes: readonly string[] } | undefined> {
+    const found = await this.#api.find(InspectedImage, {
+      method: "GET",
+      path: `/images/${reference}/json`,
+      signal: soon(),
+    })
+    return found && { id: found.Id, volumes: Object.keys(found.Config?.Volumes ?? {}) }
+  }
+
+  pull(reference: string, signal: AbortSignal): Promise<void> {
+    const { repository, tag, digest } = splitImage(reference)
+    return pullImage(
+      this.#api.socket,
+      { repository, manifest: digest ?? tag },
+      undefined,
+      AbortSignal.any([signal, AbortSignal.timeout(1_200_000)]),
+    )
+  }
+
+  /** An image without files, for `withOwnNode`. */
+  async emptyImage(): Promise<string> {
+    if (await this.image(emptyImage)) return emptyImage
+    const [query, tar] = [{ fromSrc: "-", repo: emptyImage }, Readable.from([Buffer.alloc(1_024)])]
+    await text(
+      await open(this.#api.socket, { method: "POST", path: "/images/create", query, tar, signal: soon() }),
+    )
+    return emptyImage
+  }
+
+  /** Creates the network if it is missing. Returns its name in the engine. */
+  async network(name: string): Promise<string> {
+    const Name = this.#prefix + name
+    const find = () =>
+      this.#api.find(Type.Unknown(), { method: "GET", path: `/networks/${Name}`, signal: soon() })
+    return creations.run(async () => {
+      const body = { Name, Driver: "bridge", CheckDuplicate: true }
+      if (!(await find()))
+        await this.#api.send({ method: "POST", path: "/networks/create", body, signal: soon() }, [409])
+      return Name
+    })
+  }
+
+  /** Leaves a network that is still in use. */
+  removeNetwork(name: string): Promise<void> {
+    return this.#api.send(
+      { method: "DELETE", path: `/networks/${this.#prefix}${name}`, signal: soon() },
+      [403, 404, 409, 500],
+    )
+  }
+
+  /** `revision`: the one with which it was created. */
+  async find(
+    name: string,
+  ): Promise<{ readonly isRunning: boolean; readonly revision: string | undefined } | undefined> {
+    const found = await this.#api.find(Inspected, {
+      method: "GET",
+      path: `${this.#path(name)}/json`,
+      signal: AbortSignal.timeout(30_000),
+    })
+    return (
+      found && {
+        isRunning: ["running", "paused"].includes(found.State.Status),
+        revision: found.Config.Labels?.[label],
+      }
+    )
+  }
+
+  async create(name: string, revision: string, spec: ServiceContainerSpec): Promise<void> {
+    const { entrypoint, args = [], env = {}, published } = spec
+    const network = spec.network && (await this.network(spec.network.name))
+    const [command, port] = [[...(entrypoint?.slice(1) ?? []), ...args], `${published?.inside}/tcp`]
+    const body = {
+      Image: spec.image,
+      Entrypoint: entrypoint?.slice(0, 1),
+      Cmd: command.length > 0 ? command : undefined,
+      User: spec.user,
+      StopSignal: spec.stopSignal,
+      // RabbitMQ and others keep their data under their host name.
+      Hostname: spec.network?.alias,
+      Env: Object.entries(env).map(([key, value]) => `${key}=${value}`),
+      Labels: { [label]: revision },
+      Healthcheck: { Test: ["NONE"] },
+      ExposedPorts: published && { [port]: {} },
+      NetworkingConfig: network && { EndpointsConfig: { [network]: { Aliases: [spec.network?.alias] } } },
+      HostConfig: {
+        NetworkMode: network ?? "none",
+        PortBindings: published && { [port]: [{ HostIp: "127.0.0.1", HostPort: String(published.outside) }] },
+        Binds: spec.mounts.map(({ source, at, writable }) => `${source}:${at}:${writable ? "rw,z" : "ro"}`),
+        CapDrop: ["ALL"],
+        CapAdd: ["CHOWN", "DAC_OVERRIDE", "FOWNER", "KILL", "NET_BIND_SERVICE", "SETGID", "SETUID"],
+        SecurityOpt: ["no-new-privileges", ...(spec.image === emptyImage ? ["label=disable"] : [])],
+        // Parallel queries of PostgreSQL fail with the default of 64 MB.
+        ShmSize: 256 * 1024 ** 2,
+        LogConfig: { Type: "json-file", Config: { "max-size": "10m" } },
+      },
+    }
+    await this.#api.call(Created, {
+      method: "POST",
+      path: "/containers/create",
+      query: { name: this.#prefix + name },
+      body,
+      signal: soon(),
+    })
+  }
+
+  start(name: string): Promise<void> {
+    return this.#api.send({ method: "POST", path: `${this.#path(name)}/start`, signal: soon() })
+  }
+
+  stop(name: string, graceMs: number): Promise<void> {
+    const query = { t: String(graceMs / 1_000) }
+    return this.#api.send({ method: "POST", path: `${this.#path(name)}/stop`, query, signal: soon() }, [404])
+  }
+
+  /** Its mounted folders stay. */
+  async remove(name: string, graceMs: number): Promise<void> {
+    await this.stop(name, graceMs)
+    await this.#api.send(
+      { method: "DELETE", path: this.#path(name), query: { force: "true", v: "true" }, signal: soon() },
+      [404],
+    )
+  }
+
+  /** Runs a new container to its end. */
+  async run(spec: ServiceContainerSpec, signal: AbortSignal): Promise<ExecResult> {
+    const name = `task-${randomBytes(6).toString("hex")}`
+    await this.create(name, name, spec)
+    try {
+      await this.start(name)
+      const { StatusCode: code } = await this.#api.call(Exited, {
+        method: "POST",
+        path: `${this.#path(name)}/wait`,
+        signal,
+      })
+      const chunks: Uint8Array[] = []
+      await this.output(name, { tail: "200" }, (chunk) => chunks.push(chunk), signal)
+      return { code, output: Buffer.concat(chunks).toString() }
+    } finally {
+      await this.remove(name, 0)
+    }
+  }
+
+  /** `options` are those of the Engine API. */
+  async output(
+    name: string,
+    options: Readonly<Record<string, string>>,
+    write: (chunk: Uint8Array) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const query = { ...options, stdout: "true", stderr: "true" }
+    await demultiplex(
+      await open(this.#api.socket, { method: "GET", path: `${this.#path(name)}/logs`, query, signal }),
+      write,
+    )
+  }
+
+  /** Yields the standard output of a command in a running container. The result has the end of its error output. */
+  async *exec(
+    name: string,
+    command: readonly string[],
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array, ExecResult> {
+    const body = { Cmd: command, AttachStdout: true, AttachStderr: true }
+    const { Id: id } = await this.#api.call(Created, {
+      method: "POST",
+      path: `${this.#path(name)}/exec`,
+      body,
+      signal,
+    })
+    const response = await open(this.#api.socket, {
+      method: "POST",
+      path: `/exec/${id}/start`,
+      body: { Detach: false, Tty: false },
+      signal,
+    })
+    let output = ""
+    for await (const { isStderr, data } of frames(response))
+      if (isStderr) output = `${output}${Buffer.from(data)}`.slice(-10_000)
+      else yield data
+    for (;;) {
+      const { Running, ExitCode } = await this.#api.call(Exec, {
+        method: "GET",
+        path: `/exec/${id}/json`,
+        signal,
+      })
+      if (!Running) return { code: ExitCode ?? 1, output }
+      await setTimeout(100, undefined, { signal })
+    }
+  }
+
+  #path(name: string): string {
+    return `/containers/${this.#prefix}${name}`
+  }
+}
+
+/** Docker before version 25 creates two networks of one name for simultaneous requests. */
+const creations = new SerialQueue()

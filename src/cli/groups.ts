@@ -17,6 +17,7 @@ const groups = {
   metrics: "Manage the metrics that releases are analyzed with",
   pools: "Manage the instances that are kept for instant rollback",
   rollout: "Inspect, approve, halt or retry a rollout",
+  services: "Change, export, import or delete an application's databases and other services",
   snapshot: "List and restore the data from before a migration",
   tools: "Validate, import and export files; shell completion",
 }

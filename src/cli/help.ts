@@ -21,7 +21,7 @@ export const dailyCommands: Readonly<Record<string, string>> = {
 
 /** Top-level commands that are also listed under a group: `immunity rollout halt` is `immunity halt`. */
 export const groupedCommands: Readonly<Record<string, string>> = {
-  app: "ls open watch release pause resume preview maintenance override snapshot",
+  app: "ls open watch release pause resume preview maintenance override services snapshot",
   rollout: "show timeline errors approve accept reject halt resume retry responses bisect verify",
   instances: "servers schedules drift replace pools drill",
   analysis: "metrics record adoption dry-run automation incident replay judge simulate",

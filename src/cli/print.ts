@@ -49,6 +49,8 @@ export function printApp(app: AppView): void {
       line(`  - ${name}: open tabs can still reach ${commit}${untilWhen(until)}`)
   if (app.regions.some(({ reachable }) => reachable))
     line(`    To end that now, as after a security fix: immunity pools close ${app.app} --reason WHY`)
+  for (const { region, state, sentence } of app.services ?? [])
+    line(`  ${state === "failed" ? "!" : "-"} ${region}: ${sentence}`)
   for (const { region, sentence } of app.schedules ?? []) line(`  - ${region}: ${sentence}`)
   if (app.cost) line(`  cost: ${app.cost}`)
   for (const { drill } of app.regions)

@@ -19,6 +19,7 @@ import { requestSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { approve, haltRollout, reject, resume, retry, withRollout } from "./operations/rollout-commands.ts"
 import { startRun } from "./operations/runs.ts"
 import { scale } from "./operations/scale.ts"
+import { applyService } from "./operations/services.ts"
 import { refusedAsBehind } from "./operations/stale-journal.ts"
 import { closeOlderPools, currentCommits } from "./rollout/reachable-pools.ts"
 import { type Source, sameSource } from "./state/application.ts"
@@ -45,6 +46,8 @@ export function handleCommand(draft: Draft, command: Command, by: string): Refus
       return removeApp(draft, command.reason)
     case "remove-region":
       return removeRegion(draft, command.region, command.reason)
+    case "apply-service":
+      return applyService(draft, command)
     case "release-image":
       return releaseImage(draft, command.commit, command.image, command.reason)
     case "deploy":
@@ -126,6 +129,7 @@ const disturbRestore: readonly Command["type"][] = [
   "end-maintenance",
   "remove-app",
   "remove-region",
+  "apply-service",
 ]
 
 /** A stale journal accepts only the command that resumes it, and a removed application only a new registration. */

@@ -27,6 +27,7 @@ import { added, cleared, removed } from "./evolve/evolve-removal.ts"
 import { evolveRollout } from "./evolve/evolve-rollout.ts"
 import { runEnded } from "./evolve/evolve-runs.ts"
 import { evolveSchedules } from "./evolve/evolve-schedules.ts"
+import { evolveServices, retireServices } from "./evolve/evolve-services.ts"
 import { carriedOn } from "./evolve/evolve-stale-journal.ts"
 import { evolveSuspicion, withPreviousKept } from "./evolve/evolve-suspicion.ts"
 import { forgetOld } from "./evolve/forget.ts"
@@ -76,13 +77,18 @@ function happened(app: Application, recorded: Recorded): Application {
     case "snapshot-restore-ended":
     case "writers-restarted":
       return evolveSnapshotRestore(app, event)
+    case "service-declared":
+    case "service-applied":
+    case "service-retired":
+    case "service-reported":
+      return evolveServices(app, event, at)
     case "app-removed":
-      return removed(app, { at, by, reason: event.reason })
+      return removed(retireServices(app), { at, by, reason: event.reason })
     case "app-cleared":
       return cleared(app, at)
     case "region-removed":
       return withoutEmpty(
-        inRegion(app, event.region, ({ restore: _, ...region }) => ({
+        inRegion(retireServices(app, event.region), event.region, ({ restore: _, ...region }) => ({
           ...region,
           stable: undefined,
           kept: [],

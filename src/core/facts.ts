@@ -18,6 +18,7 @@ import { followCertificates } from "./operations/certificates.ts"
 import { followSchedules } from "./operations/follow-schedules.ts"
 import { awaitWriters, endSnapshotRestore } from "./operations/restore-snapshot.ts"
 import { abandonRuns, activeRuns, endRun } from "./operations/runs.ts"
+import { observeServices } from "./operations/services.ts"
 import { detectStaleJournal } from "./operations/stale-journal.ts"
 import { touchesDependencies } from "./releases/major.ts"
 import { migrationsIn } from "./releases/migrations.ts"
@@ -258,6 +259,7 @@ function jobEnded(draft: Draft, fact: Extract<Fact, { type: "job-ended" }>): und
 
 function observed(draft: Draft, facts: ServerFacts): void {
   observeGroups(draft, facts)
+  observeServices(draft, facts)
   const seen = new Map(facts.instances.map((instance) => [instance.instance, instance]))
   for (const region of placesOf(draft.state)) {
     for (const instance of Object.values(region.instances)) {

@@ -14,6 +14,7 @@ import { chooseCommit, queueRollouts } from "./operations/promotion.ts"
 import { finishRemoval } from "./operations/remove.ts"
 import { beginRestore } from "./operations/restore.ts"
 import { followSnapshotRestore } from "./operations/restore-snapshot.ts"
+import { prepareServices, retireUnstartedServices } from "./operations/services.ts"
 import { mayContract, reportContractWait } from "./releases/migrations.ts"
 import { progress, startProvisioning } from "./rollout/advance.ts"
 import { followMaintenance } from "./rollout/maintenance.ts"
@@ -70,6 +71,7 @@ export function settle(draft: Draft): void {
         if (region) rule(draft, region)
       }
     followSnapshotRestore(draft)
+    retireUnstartedServices(draft)
     hooksAfter(draft)
     bisect(draft)
     if (draft.events.length === before) rehearse(draft)
@@ -109,6 +111,7 @@ function gates(draft: Draft, rollout: Rollout, region: Region): void {
     )
     return
   }
+  if (!prepareServices(draft, rollout)) return
   if (!mayContract(draft, contract)) return
   if (!(rollout.strategy === "recreate" ? mayRecreate(draft, rollout) : hasCapacity(draft, rollout, region)))
     return

@@ -34,6 +34,7 @@ import { previewEnd } from "./operations/preview.ts"
 import { snapshotRestoreEffects } from "./operations/restore-snapshot.ts"
 import { runEffects } from "./operations/runs.ts"
 import { scheduleTimes } from "./operations/scheduled-commands.ts"
+import { serviceEffects } from "./operations/services.ts"
 import { buildVariables, testVariables } from "./releases/job-variables.ts"
 import { contractWait } from "./releases/migrations.ts"
 import { queuedChecks } from "./rollout/queued-checks.ts"
@@ -73,6 +74,7 @@ const effectsOf = (app: Application): readonly Effect[] => (app.ahead ? [] : eff
 
 const effectsOfAll = (app: Application): readonly Effect[] => [
   ...builds(app),
+  ...serviceEffects(app),
   ...placesOf(app).flatMap((region) =>
     Object.values(region.instances).flatMap((instance) => instanceEffects(app, instance, region)),
   ),

@@ -3,6 +3,7 @@ import { lockedAnalysis } from "../core/external/rollback.ts"
 import type { Instant } from "../core/model/time.ts"
 import { askedProtection } from "../core/operations/check-protection.ts"
 import { activeRuns } from "../core/operations/runs.ts"
+import { serviceWait } from "../core/releases/service-changes.ts"
 import type { Application } from "../core/state/application.ts"
 import { stableIn } from "../core/state/places.ts"
 import { isExperimenting } from "../core/state/suspicion.ts"
@@ -45,5 +46,8 @@ const isUnderWay = (state: Application): boolean =>
 /** An approval may take days; the rollout's deadline still wakes the engine. */
 function awaitsOperator(state: Application, number: number): boolean {
   const rollout = state.rollouts[number]
-  return rollout?.phase.name === "queued" && needsOperator(rollout)
+  return (
+    rollout?.phase.name === "queued" &&
+    (needsOperator(rollout) || serviceWait(state, rollout)?.advice !== undefined)
+  )
 }

@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { isDeepStrictEqual } from "node:util"
-import type { ServiceFacts, ServiceSpec } from "../core/model/services.ts"
+import { type ServiceFacts, type ServiceSpec, sameDefinition } from "../core/model/services.ts"
 import { backoffMs } from "../lib/backoff.ts"
 import { errorText } from "../lib/error-text.ts"
 import { SerialQueue } from "../lib/serial-queue.ts"
@@ -73,14 +73,19 @@ export class ServiceSupervisor {
     const isCurrent =
       storage !== undefined &&
       storage.appliedAt >= spec.appliedAt &&
-      isDeepStrictEqual(storage.definition, spec.definition)
+      sameDefinition(storage.definition, spec.definition)
     return { spec, port, state, problem, isCurrent, version: storage?.software.version }
   }
 
   async update(spec: ServiceSpec): Promise<void> {
     const record = { ...this.#service.record, spec }
     await writeRecord(this.#service.home, record)
+    const before = this.#service.record.spec
     this.#service = { ...this.#service, record }
+    if (before.appliedAt !== spec.appliedAt || !sameDefinition(before.definition, spec.definition)) {
+      this.#obstacle = undefined
+      if (this.#health?.state === "failed") this.#health = { state: "starting" }
+    }
     this.#retryAt = this.#redefineAt = 0
   }
 
@@ -140,14 +145,11 @@ export class ServiceSupervisor {
       record: { app, spec },
     } = service
     let stored = await storedService(service)
-    const isUnusedDraft =
-      stored &&
-      !stored.storage.hasData &&
-      !spec.hasData &&
-      !isDeepStrictEqual(stored.storage.definition, spec.definition)
+    const isReplaceable = spec.isPreview || !(spec.hasData || stored?.storage.hasData)
+    const isOutdated = stored && isReplaceable && !sameDefinition(stored.storage.definition, spec.definition)
     const isNew =
       !existsSync(storageIn(home)) && (!spec.hasData || spec.isPreview || existsSync(deletionMarkIn(home)))
-    if ((isNew || isUnusedDraft) && !existsSync(incomingIn(home))) {
+    if ((isNew || isOutdated) && !existsSync(incomingIn(home))) {
       this.#health ??= { state: "starting" }
       await createStorage(service, {}, signal)
     }
@@ -162,6 +164,11 @@ export class ServiceSupervisor {
       )
     if (stored.storage.appliedAt < spec.appliedAt && performance.now() >= this.#redefineAt)
       stored = await this.#redefine(stored, signal)
+    if (
+      stored.storage.appliedAt >= spec.appliedAt &&
+      !sameDefinition(stored.storage.definition, spec.definition)
+    )
+      this.#obstacle = `it has data from an earlier declaration; to restart it as declared, run immunity services apply ${app} ${spec.name} --region ${spec.region}`
     this.#storage = stored.storage
     return stored
   }

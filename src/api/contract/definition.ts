@@ -11,6 +11,8 @@ export type PathParameters = {
   /** The id of a lock, an instance or a snapshot. */
   readonly id: string
   readonly region: string
+  /** Of a service. */
+  readonly name: string
   readonly server: string
   /** Of a piece of evidence. */
   readonly hash: string

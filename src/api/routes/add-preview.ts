@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto"
 import type { FastifyRequest } from "fastify"
 import { valuesIn } from "../../core/model/configuration.ts"
+import { addressVariables } from "../../core/model/services.ts"
 import { usualPreviews } from "../../core/operations/preview.ts"
 import { isGone } from "../../core/operations/remove.ts"
 import { newestRelease } from "../../core/state/newest-release.ts"
@@ -55,8 +56,10 @@ export async function addPreview(
   const done = await submit(parts, request, app, { type: "add-app", source })
   const [first] = shown.regions
   const values = Object.entries(first ? valuesIn(shown.configuration, first.name) : {})
+  // A preview gets services of its own, also where the region has an external one.
+  const addresses = newestRelease(shown)?.policy.run.services?.flatMap(addressVariables) ?? []
   const plain = values.flatMap(([key, value]) =>
-    "plain" in value ? [{ key, region: undefined, value }] : [],
+    "plain" in value && !addresses.includes(key) ? [{ key, region: undefined, value }] : [],
   )
   if (!known && plain.length > 0)
     await engine.submit(

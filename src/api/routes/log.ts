@@ -26,4 +26,4 @@ export async function readLog(parts: ApiParts, request: FastifyRequest): Promise
 
 /** Every application whose name the ID begins with, as `papi-web-r1-1` does with two. */
 export const possibleOwners = ({ engine }: ApiParts, id: string): readonly string[] =>
-  engine.apps().filter((app) => id.startsWith(`${app}-`))
+  engine.apps().filter((app) => id.startsWith(`${app}-`) || id.startsWith(`${app}.`))

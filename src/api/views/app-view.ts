@@ -24,6 +24,7 @@ import { removalView, removedView } from "./removal.ts"
 import { pausedBecause, resumeView } from "./resume.ts"
 import { summaryOf } from "./rollout-view.ts"
 import { scheduleViews } from "./schedules.ts"
+import { serviceViews } from "./services.ts"
 import { statusView } from "./status-view.ts"
 import { strengthView } from "./strength.ts"
 
@@ -35,9 +36,11 @@ export function appView(
   at: Instant,
 ): AppView {
   const summary = appSummary(app, conditions, at)
+  const services = serviceViews({ app, conditions, at })
   const schedules = scheduleViews(app, at)
   return {
     ...summary,
+    ...(services.length > 0 && { services }),
     ...(schedules.length > 0 && { schedules }),
     version,
     source: app.source.url,

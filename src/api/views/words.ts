@@ -8,6 +8,7 @@ import type { Event } from "../../core/state/events.ts"
 import { holdName } from "../../core/status/rollout-state.ts"
 import { causeLabels, experimentLabels } from "../../core/status/suspicions.ts"
 import { percent } from "../../core/status/text.ts"
+import { describeServiceEvent } from "./services.ts"
 
 /** An event as a line of a timeline. */
 export function titleOf(event: Event): string {
@@ -20,6 +21,11 @@ export function titleOf(event: Event): string {
     case "analysis-ended":
     case "analysis-rollback":
       return describeExternal(event)
+    case "service-declared":
+    case "service-applied":
+    case "service-retired":
+    case "service-reported":
+      return describeServiceEvent(event)
     case "app-removed":
       return "Application removed: closing its routes and stopping its instances"
     case "app-cleared":

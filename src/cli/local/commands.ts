@@ -12,6 +12,7 @@ import { addJudgeCommands } from "./judge-commands.ts"
 import { addLearningCommands } from "./learning-commands.ts"
 import { addMetricKeyCommand } from "./metric-key-command.ts"
 import { addServiceCommand } from "./service/command.ts"
+import { addServiceDataCommands } from "./services/commands.ts"
 import { addSimulateCommand } from "./simulate-command.ts"
 import { addWebhookCommands } from "./webhook-commands.ts"
 
@@ -30,6 +31,7 @@ export function addLocalCommands(program: Command): void {
   addMetricKeyCommand(program)
   addAccessCommands(program)
   addServiceCommand(program)
+  addServiceDataCommands(program)
   addSimulateCommand(program)
   addWebhookCommands(program)
 }

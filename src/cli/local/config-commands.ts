@@ -7,6 +7,7 @@ import { readPolicy } from "../../config/read-policy.ts"
 import { unavailableProtections } from "../../config/signals.ts"
 import { decodeText } from "../../core/model/decode-text.ts"
 import type { Policy } from "../../core/model/policy.ts"
+import { describeService } from "../../core/model/services.ts"
 import { treatments } from "../../core/rollout/treatment.ts"
 import { exit, Stop } from "../../lib/exit.ts"
 import { repositoryAt } from "../../lib/local-repository.ts"
@@ -70,7 +71,11 @@ async function validate(files: readonly string[], json: boolean): Promise<void> 
   if (found.some(({ ok }) => !ok)) process.exitCode = exit.config
 }
 
-const commandsOf = ({ releaseCommand, processes = [], schedules = [] }: Policy): readonly string[] => [
+const commandsOf = ({ releaseCommand, processes = [], schedules = [], run }: Policy): readonly string[] => [
+  ...(run.services ?? []).map(
+    ({ name, definition, variables }) =>
+      `service ${name} (one per region): ${describeService(definition)}, in ${Object.keys(variables).join(", ")}`,
+  ),
   ...(releaseCommand
     ? [`release command (once per region, before instances start): ${releaseCommand.command}`]
     : []),

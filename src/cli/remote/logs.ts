@@ -12,15 +12,23 @@ type Chunk = { readonly text: string; readonly next: number; readonly ended: boo
 const pollInterval = 500
 
 export function addLogs(program: Command): void {
-  base(program, "logs [name]", "Print the log of an instance or a job, or of all instances of an application")
+  base(
+    program,
+    "logs [name]",
+    "Print the log of an instance, a service or a job, or all logs of an application",
+  )
     .option("-f, --follow", "stream new lines, including those of new instances")
     .option("--access", "print the application's access log instead, as JSON lines")
     .action(async (name: string | undefined, options: Options) => {
       const app = name ?? appName(undefined)
       if (options.access) return printAccessLog(app, options)
       const instances = await instancesOf(app, options)
-      if (instances) await ofAll(app, [...instances, ...(await failedInstances(app, options))], options)
-      else await ofOne(app, options)
+      if (!instances) return ofOne(app, options)
+      const view = await client(options).get<AppView>(`/v1/apps/${encodeURIComponent(app)}`)
+      const services = (view.services ?? []).flatMap(({ id, state }) =>
+        id && state !== "stopped" ? { id } : [],
+      )
+      await ofAll(app, services, [...instances, ...(await failedInstances(view, options))], options)
     })
 }
 
@@ -34,9 +42,11 @@ const instancesOf = (app: string, options: Options): Promise<readonly InstanceVi
     })
 
 /** An instance of the newest rollout that never became healthy, and is no longer listed. */
-async function failedInstances(app: string, options: Options): Promise<readonly Logged[]> {
+async function failedInstances(
+  { app, rollouts: [newest] }: AppView,
+  options: Options,
+): Promise<readonly Logged[]> {
   const path = `/v1/apps/${encodeURIComponent(app)}`
-  const [newest] = (await client(options).get<AppView>(path)).rollouts
   if (newest?.tone !== "bad") return []
   const { failedInstance: id } = await client(options).get<RolloutView>(`${path}/rollouts/${newest.number}`)
   return id === undefined ? [] : [{ id }]
@@ -107,14 +117,19 @@ async function tailOf(kind: string, name: string, options: Common): Promise<read
 }
 
 /** Whole lines, each after the name of its instance. */
-async function ofAll(app: string, first: readonly Logged[], options: Options): Promise<void> {
+async function ofAll(
+  app: string,
+  services: readonly Logged[],
+  first: readonly Logged[],
+  options: Options,
+): Promise<void> {
   const cursors = new Map<string, LogCursor>()
-  const width = Math.max(...first.map(({ id }) => id.length), 0)
+  const width = Math.max(...[...services, ...first].map(({ id }) => id.length), 0)
   const printLine = (id: string, text: string) =>
     process.stdout.write(`${id.padEnd(width)} | ${logText(text)}\n`)
   for (let instances = first; ; instances = (await instancesOf(app, options)) ?? []) {
     let moved = false
-    for (const { id } of instances) {
+    for (const { id } of [...services, ...instances]) {
       const cursor = cursors.get(id) ?? new LogCursor()
       cursors.set(id, cursor)
       // Its log is gone with an instance that has just been removed.

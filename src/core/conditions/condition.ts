@@ -39,6 +39,7 @@ export type Subject =
   | ({ readonly kind: "instance-unhealthy"; readonly unresponsive?: true | undefined } & OfInstance)
   | { readonly kind: "drain-failed"; readonly instance: InstanceId }
   | { readonly kind: "stop-failed"; readonly target: InstanceId | GroupId | JobId }
+  | { readonly kind: "service-refused"; readonly service: string }
   // Data. `entries` would accept its gaps; there are none while an earlier gap has not been checked again.
   | { readonly kind: "protection-missing"; readonly region: RegionName; readonly entries: readonly string[] }
   // Analysis
@@ -85,6 +86,7 @@ export function isProblem(condition: Condition): boolean {
     case "start-failed":
     case "stop-failed":
     case "drain-failed":
+    case "service-refused":
     case "job-blocked":
       return !condition.timedOut
     default:
@@ -132,6 +134,8 @@ export function labelOf(subject: Subject): string {
       return `release ${subject.instance}`
     case "stop-failed":
       return `stop ${subject.target}`
+    case "service-refused":
+      return `service ${subject.service}`
     case "protection-missing":
       return `protection ${subject.region}`
     case "analysis-slowed":

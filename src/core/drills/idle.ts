@@ -8,6 +8,7 @@ import type { Application, Region } from "../state/application.ts"
 import type { LocalTime } from "../state/limits.ts"
 import { stableIn, webInstances } from "../state/places.ts"
 import { regionPolicy } from "../state/rollout.ts"
+import { isInUse } from "../state/services.ts"
 
 /** Whether a rollout is in progress, forward or back; one that is still queued is not. */
 const moves = (app: Application): boolean =>
@@ -52,6 +53,8 @@ export function whyNotIdle(draft: Draft): string | undefined {
   if (state.regions.some((region) => stableIn(state, region)?.suspicion))
     return "a region is worse than before its latest release"
   if (Object.keys(state.left ?? {}).length > 0) return "a server is unreachable or drained"
+  const down = state.services?.find((one) => one.report?.state !== "ready" && isInUse(state, one))
+  if (down) return `the service ${down.name} in ${down.region} is not ready`
   const weak = state.regions.find((region) => !hasFullCapacity(state, region))
   if (weak) return `${weak.name} is below full capacity`
   const changing = state.regions.find((region) => !isSteady(region))

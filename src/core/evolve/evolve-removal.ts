@@ -25,9 +25,10 @@ export function removed(app: Application, by: Removed): Application {
   }
 }
 
-/** Nothing of the application runs any more; only its history remains. */
+/** Nothing of the application runs any more; only its history and the storage of its services remain. */
 export const cleared = (app: Application, at: Instant): Application => ({
   ...remainsOf(app),
+  ...(app.services && { services: app.services }),
   removed: app.removed && { ...app.removed, clearedAt: at },
 })
 

@@ -5,6 +5,7 @@ import type { HealthPolicy, Policy, RunPolicy } from "../model/policy.ts"
 import type { Release } from "../state/application.ts"
 import type { InstanceSpec } from "../state/effects.ts"
 import { processOf } from "../state/process-types.ts"
+import { servicesOf } from "../state/services.ts"
 
 /** A process without HTTP counts as healthy after a few seconds of running. */
 export const healthyWhileRunning: HealthPolicy = {
@@ -32,9 +33,14 @@ export function instanceSpec(
     region,
     release: release.id,
     digest: release.digest,
-    run: withRuntime(release, run),
+    run: withRuntime(release, run.services ? withServicesIn(region, release, run) : run),
     ...configuration,
   }
+}
+
+function withServicesIn(region: RegionName, release: Release, { services: _, ...run }: RunPolicy): RunPolicy {
+  const services = servicesOf(release, region)
+  return services.length > 0 ? { ...run, services } : run
 }
 
 /** The server of a static site is Immunity's own code, so it runs on Immunity's own Node. */

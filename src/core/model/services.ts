@@ -1,3 +1,4 @@
+import { canonicalJson } from "./canonical-json.ts"
 import type { RegionName, ServerName } from "./ids.ts"
 import type { DisposableService } from "./policy.ts"
 import type { Instant } from "./time.ts"
@@ -167,6 +168,9 @@ export function splitImage(image: string): {
   const [, repository = "", tag = "latest", digest] = /^(.+?)(?::([\w.-]+))?(?:@(.+))?$/.exec(image) ?? []
   return { repository, tag, digest }
 }
+
+export const sameDefinition = (a: ServiceDefinition, b: ServiceDefinition): boolean =>
+  canonicalJson(a) === canonicalJson(b)
 
 export const majorOf = (engine: ServiceEngine, version: string): string =>
   version.split(".").slice(0, serviceEngines[engine].majorParts).join(".")

@@ -2,6 +2,7 @@ import { commitOf, configuredRelease, sameValues } from "../model/configuration.
 import type { ReleaseId } from "../model/ids.ts"
 import type { Duration, Instant } from "../model/time.ts"
 import { contractWait } from "../releases/migrations.ts"
+import { serviceWait } from "../releases/service-changes.ts"
 import { pendingCheck } from "../rollout/queued-checks.ts"
 import type { Application, Region, Release } from "../state/application.ts"
 import { activeIn, keepsCommit, productionRegions, servedIn, stableIn } from "../state/places.ts"
@@ -86,7 +87,12 @@ function isStuck(app: Application, rollout: Rollout, at: Instant): boolean {
   const { phase, approval, queuedAt } = rollout
   if (phase.name !== "queued") return false
   if (pendingCheck(rollout) && at - (approval?.at ?? queuedAt) >= longCheck) return true
-  return (queueHaltOf(rollout) ?? phase.lacks ?? contractWait(app, rollout)) !== undefined
+  return (
+    (queueHaltOf(rollout) ??
+      phase.lacks ??
+      contractWait(app, rollout) ??
+      serviceWait(app, rollout)?.advice) !== undefined
+  )
 }
 
 const isCurrent = (app: Application, { configuration }: Release): boolean =>

@@ -23,6 +23,7 @@ import type { External } from "./external.ts"
 import type { KeptSnapshot, SnapshotRestore, UncertainRestore } from "./migration-trial.ts"
 import type { Rollout, TestRun } from "./rollout.ts"
 import type { ScheduleState } from "./schedules.ts"
+import type { RegionService } from "./services.ts"
 
 /** The decided state of one application, folded from its journal stream. */
 export type Application = {
@@ -59,6 +60,7 @@ export type Application = {
   /** One-off commands that are running or finished recently. */
   readonly runs?: readonly Run[] | undefined
   readonly schedules?: readonly ScheduleState[] | undefined
+  readonly services?: readonly RegionService[] | undefined
   /** In pipeline order, as the newest accepted commit lists them. */
   readonly regions: readonly Region[]
   /** The last rollouts of each region, and those that are still referred to (forget.ts). */

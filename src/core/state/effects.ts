@@ -25,6 +25,7 @@ import type {
   TimeoutPolicy,
 } from "../model/policy.ts"
 import type { RouteOptions } from "../model/route-options.ts"
+import type { ServiceSpec } from "../model/services.ts"
 import type { SessionSpec } from "../model/session.ts"
 import type { SignalsPolicy } from "../model/signals.ts"
 import type { Duration, Instant } from "../model/time.ts"
@@ -63,6 +64,7 @@ export type Effect =
       readonly drain: Duration
       readonly reason: string
     }
+  | { readonly kind: "apply-service"; readonly service: ServiceSpec }
   | { readonly kind: "set-routes"; readonly routes: readonly RouteSpec[] }
   /** `to`: an address, or the name of one that the server keeps. */
   | {

@@ -23,6 +23,7 @@ import type { SnapshotRestoreEvent } from "./migration-trial.ts"
 import type { QueuedCheckEvent } from "./queued-checks.ts"
 import type { Evaluation, Gate, Hold, Scale, Step, TestRun } from "./rollout.ts"
 import type { ScheduleFailure, ScheduleState } from "./schedules.ts"
+import type { ServiceEvent } from "./services.ts"
 import type { SuspicionEvent } from "./suspicion.ts"
 
 /** A difference between an instance and its release, in files or environment. */
@@ -58,6 +59,7 @@ export type Event =
   | AlertEvent
   | QueuedCheckEvent
   | SnapshotRestoreEvent
+  | ServiceEvent
   | { readonly type: "app-added"; readonly source: Source }
   /** Its routes are removed and its instances ended; the journal stays. */
   | { readonly type: "app-removed"; readonly reason: string }

@@ -17,6 +17,7 @@ import type { LockOutcome } from "../model/lock-outcome.ts"
 import type { MigrationSummary, SnapshotResult } from "../model/migration-trial.ts"
 import type { EarnedAction, Policy } from "../model/policy.ts"
 import type { Bound, Proof } from "../model/proof.ts"
+import type { ServiceFacts } from "../model/services.ts"
 import type { SessionSpec } from "../model/session.ts"
 import type { Assessment } from "../model/symptom.ts"
 import type { Duration, Instant } from "../model/time.ts"
@@ -37,6 +38,12 @@ export type Command =
   | { readonly type: "add-app"; readonly source: Source }
   | { readonly type: "remove-app"; readonly reason: string }
   /** Only for a region that immunity.yaml no longer names. */
+  | {
+      readonly type: "apply-service"
+      readonly region: RegionName
+      readonly name: string
+      readonly reason: string
+    }
   | { readonly type: "remove-region"; readonly region: RegionName; readonly reason: string }
   /** A hotfix does not wait for rollouts in progress: they are cancelled without a lock or a quarantine. */
   | {
@@ -260,6 +267,8 @@ export type ServerFacts = {
   readonly instances: readonly InstanceFacts[]
   /** Absent if its platform does not manage groups. */
   readonly groups?: readonly GroupFacts[] | undefined
+  /** Absent if it cannot run services. */
+  readonly services?: readonly ServiceFacts[] | undefined
   /** Jobs of the application that the agent remembers; absent: unknown. */
   readonly jobs?: readonly JobId[]
   /** The same jobs, with their results. */

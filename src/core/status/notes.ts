@@ -11,6 +11,7 @@ import { configurationBase, isSound, newestCommit, releaseOf } from "../state/so
 import { clause, type Description, joinSentences, type Situation } from "./description.ts"
 import { activeRollouts } from "./operator-actions.ts"
 import { runningReleaseCommand } from "./release-command.ts"
+import { unappliedChanges } from "./services.ts"
 
 /** Matters that an operator must know of in any state, but that are not a state themselves. */
 export function notesOn(situation: Situation, headline: Description): readonly string[] {
@@ -24,6 +25,7 @@ export function notesOn(situation: Situation, headline: Description): readonly s
     ...undeployedCommit(app),
     ...postponedCommit(app),
     ...idleAutoscalers(app),
+    ...unappliedChanges(app),
     ...ofKind(conditions, "certificate-expiring", "sticky-address-shared").map(({ message }) => message),
   ].map((note) => `${clause(note)}.`)
 }

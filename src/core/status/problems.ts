@@ -70,6 +70,8 @@ function describe({ app, rollouts }: Application, condition: Condition): Explana
       return [`${condition.instance} cannot be drained`, checkServer]
     case "stop-failed":
       return [`${condition.target} cannot be stopped`, checkServer]
+    case "service-refused":
+      return [`The service ${condition.service} cannot be set up`, checkServer]
     case "counters-unreadable":
     case "measurement-failed":
     case "external-analysis-failed":

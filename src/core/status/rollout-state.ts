@@ -15,6 +15,7 @@ import { type Hold, queueHaltOf, type Rollout, requiredTime, type Window } from 
 import { isExperimenting } from "../state/suspicion.ts"
 import type { StateName } from "./description.ts"
 import { needsOperator } from "./operator-actions.ts"
+import { serviceWaitSentence } from "./services.ts"
 import { percent } from "./text.ts"
 
 /** The one name of a rollout's state, wherever it is shown. */
@@ -81,6 +82,7 @@ export function describeRollout(
   const [slowed] = ofKind(conditions, "analysis-slowed")
   return (
     queueSentence(app, rollout) ??
+    serviceWaitSentence(app, rollout) ??
     contractSentence(app, rollout) ??
     releaseCommandSentence(app, rollout) ??
     rehearsalSentence(app, rollout) ??

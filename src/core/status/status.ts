@@ -17,6 +17,7 @@ import { missingProtection } from "./protection.ts"
 import * as restrictions from "./restrictions.ts"
 import * as rollouts from "./rollouts.ts"
 import { failedSchedules } from "./schedules.ts"
+import { heldByService, otherServicesDown, productionServicesDown } from "./services.ts"
 import { checkingRestore, replacingData, uncertainData } from "./snapshots.ts"
 import { suspicions } from "./suspicions.ts"
 import * as traffic from "./traffic.ts"
@@ -48,6 +49,7 @@ const ranking: readonly Rule[] = [
   named("Restoring data", "wait", replacingData, "none"),
   named("Restore failed", "bad", uncertainData, "total-outage"),
   named("Down", "bad", outage, "total-outage"),
+  named("Service down", "bad", productionServicesDown, "outage"),
   rollouts.restoring,
   named("Crash loop", "bad", traffic.productionCrashLoop, "outage"),
   named("Errors", "bad", traffic.productionErrors, "outage"),
@@ -64,8 +66,10 @@ const ranking: readonly Rule[] = [
   named("Routing failed", "bad", rollouts.routingFailed),
   named("Disk full", "wait", restrictions.diskFull),
   named("Stalled", "wait", rollouts.stalled),
+  named("Held", "wait", heldByService, "symptom"),
   rollouts.held,
   rollouts.inProgress,
+  named("Service down", "wait", otherServicesDown, "symptom"),
   named("Crash loop", "wait", traffic.otherCrashLoop, "symptom"),
   named("Drill failed", "bad", idle.failedDrill, { topic: "hold" }),
   named("Stalled", "wait", commits.buildBlocked),

@@ -65,6 +65,7 @@ export function factsFor(
           }),
         ),
       groups: seen.groups?.filter((group) => group.app === app.app),
+      services: seen.services?.filter((service) => service.app === app.app),
       jobs: tasks.map(({ id }) => id),
       tasks,
       routes,

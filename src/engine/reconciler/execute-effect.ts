@@ -40,6 +40,8 @@ export function executeEffect(execution: Execution, effect: AgentEffect): Sent {
       return startInstance(execution, effect.instance)
     case "apply-group":
       return startGroup(execution, effect.group)
+    case "apply-service":
+      return applyService(execution, effect)
     case "remove-group":
       return removeGroup(channel.sender(state, cluster, signal), effect)
     case "release-instance":
@@ -67,6 +69,15 @@ function startGroup(execution: Execution, group: GroupSpec): Sent {
     if (isNew) await execution.transfer(group.digest, agent)
     return execution.isStillWanted() ? unsealed(channel.parts.sealer, channel.app, group) : undefined
   })
+}
+
+async function applyService(
+  { channel, cluster, signal }: Execution,
+  { service }: EffectOf<"apply-service">,
+): Sent {
+  const { agent, seen } = channel.at(service.server, cluster)
+  const apply = seen && agent?.applyService?.bind(agent)
+  return apply && channel.send(signal, (fence, limit) => apply(fence, service, limit))
 }
 
 /** Calls every primary router: an instance is released only when none sends it requests. */

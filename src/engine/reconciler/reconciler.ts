@@ -1,6 +1,8 @@
 import { type Condition, labelOf, type Subject } from "../../core/conditions/condition.ts"
 import type { Digest, InstanceId } from "../../core/model/ids.ts"
+import { serviceId } from "../../core/model/services.ts"
 import { unreachable } from "../../core/model/unreachable.ts"
+import { hasReceived } from "../../core/operations/services.ts"
 import type { Application } from "../../core/state/application.ts"
 import type { Effect } from "../../core/state/effects.ts"
 import { poolOf } from "../../core/state/places.ts"
@@ -99,6 +101,7 @@ export class Reconciler {
 
   /** Skips instances that already exist, the usual case, without starting a call. */
   #isSatisfied(effect: AgentEffect, cluster: ClusterView): boolean {
+    if (effect.kind === "apply-service") return this.#hasService(effect, cluster)
     if (effect.kind !== "start-instance" && effect.kind !== "apply-group") return false
     const { id, server } = effect.kind === "apply-group" ? effect.group : effect.instance
     const { agent, seen } = this.#channel.at(server, cluster)
@@ -112,6 +115,21 @@ export class Reconciler {
     if (!isSatisfied) return false
     this.refusedForCapacity.delete(id)
     this.#channel.failures.clear(startOf(id))
+    return true
+  }
+
+  #hasService(effect: ServiceEffect, cluster: ClusterView): boolean {
+    const { app, failures } = this.#channel
+    const { seen } = this.#channel.at(effect.service.server, cluster)
+    if (
+      !seen ||
+      !hasReceived(
+        seen.services?.filter((one) => one.app === app),
+        effect.service,
+      )
+    )
+      return false
+    failures.clear(serviceSubject(app, effect))
     return true
   }
 
@@ -179,6 +197,13 @@ const startOf = (instance: InstanceId, state?: Application): Subject => ({
   rollout: state && poolOf(state, instance),
 })
 
+type ServiceEffect = Extract<Effect, { kind: "apply-service" }>
+
+const serviceSubject = (app: string, { service }: ServiceEffect): Subject => ({
+  kind: "service-refused",
+  service: serviceId(app, service),
+})
+
 /** The subject of the condition that reports a failure of this effect. Its label also identifies the effect. */
 function subjectOf(state: Application, effect: AgentEffect): Subject {
   switch (effect.kind) {
@@ -188,6 +213,8 @@ function subjectOf(state: Application, effect: AgentEffect): Subject {
       return startOf(effect.instance.id, state)
     case "apply-group":
       return startOf(effect.group.id, state)
+    case "apply-service":
+      return serviceSubject(state.app, effect)
     case "release-instance":
       return { kind: "drain-failed", instance: effect.instance }
     case "stop-instance":

@@ -103,6 +103,26 @@ export const applicationCommands = {
       "its instances finish in-flight requests and then stop",
     ],
   }),
+  "apply-service": define({
+    method: "post",
+    role: "administer",
+    path: "/v1/apps/{app}/regions/{region}/services/{name}/apply",
+    summary: "Restart a service as it is declared now, or confirm its removal",
+    body: Reason,
+    response: Done,
+    toCommand: ({ region, name }, { reason }) => ({ type: "apply-service", region, name, reason }),
+    cli: {
+      usage: "services apply <app> <name>",
+      options: { region: ["--region <name>", "the region of the service"] },
+      defaults: { reason: "requested by an administrator" },
+    },
+    consequences: () => [
+      "if it is declared, it restarts with the newest image of its tag, and requests that need it fail meanwhile",
+      "for another major version of a database, it keeps running until you import a dump",
+      "if it is no longer declared, it stops once no kept release uses it",
+      "no data is deleted, and a release that has waited for this continues",
+    ],
+  }),
   "pin-policy": define({
     method: "put",
     role: "administer",

@@ -64,7 +64,20 @@ export const CommitView = Type.Object({
 })
 export type CommitView = Static<typeof CommitView>
 
+const ServiceView = Type.Object({
+  region: Type.String(),
+  name: Type.String(),
+  /** Names its log; absent if an external address replaces it. */
+  id: maybe(Type.String()),
+  /** starting, ready, failed, stopped, unknown or external. */
+  state: Type.String(),
+  sentence: Type.String(),
+})
+export type ServiceView = Static<typeof ServiceView>
+
 export const AppView = Type.Object({
+  /** Absent if there are none. */
+  services: maybe(Type.Array(ServiceView)),
   /** Absent if there are none. */
   schedules: maybe(Type.Array(ScheduleView)),
   app: Type.String(),

@@ -1,0 +1,153 @@
+import { createReadStream, createWriteStream, existsSync, statSync } from "node:fs"
+import { link, rm } from "node:fs/promises"
+import { join, relative, resolve } from "node:path"
+import { pipeline } from "node:stream/promises"
+import { describeService } from "../../../core/model/services.ts"
+import { errorText } from "../../../lib/error-text.ts"
+import { exit, Stop } from "../../../lib/exit.ts"
+import { homeOf, type LocalService, readRecord, serviceHomes } from "../../../services/records.ts"
+import { serviceServer } from "../../../services/service-server.ts"
+import {
+  deleteFolder,
+  deleteStorage,
+  replacedStorage,
+  runtimeOf,
+  storedService,
+} from "../../../services/storage.ts"
+import { dumpService, importDump } from "../../../services/transfer.ts"
+import { consent } from "../../consent.ts"
+
+export type DataOptions = {
+  readonly dir: string
+  readonly region: string
+  readonly empty?: boolean
+  readonly replaced?: boolean
+  readonly yes?: boolean
+}
+
+/** The file gets its name only once it is complete. */
+export async function exportData(
+  app: string,
+  name: string,
+  file: string,
+  options: DataOptions,
+): Promise<void> {
+  const service = await findService(app, name, options)
+  if (existsSync(file)) throw new Stop(exit.usage, `${file} already exists; choose another file name`)
+  const part = `${file}.${process.pid}.part`
+  await attempt(`${name} was not exported`, async (signal) => {
+    await pipeline(
+      dumpService(service, signal),
+      createWriteStream(part, { mode: 0o600, flags: "wx", flush: true }),
+    )
+    await link(part, file)
+  }).finally(() => rm(part, { force: true }))
+  process.stdout.write(`Exported ${name} of ${app} in ${options.region} to ${resolve(file)}.\n`)
+}
+
+export async function importData(
+  app: string,
+  name: string,
+  file: string | undefined,
+  options: DataOptions,
+): Promise<void> {
+  const service = await findService(app, name, options)
+  const { spec } = service.record
+  if ((file === undefined) !== (options.empty === true))
+    throw new Stop(exit.usage, "name the file with the dump, or else pass --empty to start with no data")
+  const found = file === undefined ? undefined : statSync(file, { throwIfNoEntry: false })
+  if (file !== undefined && !(found?.isFile() && found.size > 0))
+    throw new Stop(
+      exit.usage,
+      `${file} is ${found?.isFile() ? "empty" : "not a file"}; check the path, or export the data again`,
+    )
+  await consent(
+    options,
+    `replace the data of ${name} of ${app} in ${spec.region} with ${file ?? "nothing"}`,
+    [
+      `new storage for ${describeService(spec.definition)} is built first, and nothing changes if that fails`,
+      "the service then restarts with it, and the application no longer sees the present data",
+      `the present storage stays in ${service.home}`,
+    ],
+  )
+  const origin = (await storedService(service))?.storage
+  await attempt(`nothing was imported, and ${name} is unchanged`, (signal) =>
+    importDump(service, { dump: file === undefined ? undefined : contentOf(file), origin }, signal),
+  )
+  process.stdout.write(
+    `The new storage is complete, and the agent switches ${name} to it. Check that it is ready: immunity status ${app}\n`,
+  )
+}
+
+async function* contentOf(file: string): AsyncGenerator<Uint8Array> {
+  yield* createReadStream(file)
+}
+
+export async function deleteData(app: string, name: string, options: DataOptions): Promise<void> {
+  const subject = `${name} of ${app} in ${options.region}`
+  if (options.replaced) return deleteReplaced(await findService(app, name, options), subject, options)
+  const { home } = await stoppedService(app, name, options)
+  await consent(options, `delete all data of ${subject}`, [
+    `the storage in ${home} is deleted, which cannot be undone`,
+    "backups are not changed",
+  ])
+  // A rollback may have started it while the question was open.
+  await deleteStorage(await stoppedService(app, name, options))
+  process.stdout.write(`Deleted the data of ${subject}.\n`)
+}
+
+async function deleteReplaced(service: LocalService, subject: string, options: DataOptions): Promise<void> {
+  const folders = await replacedStorage(service.home)
+  if (folders.length === 0) return void process.stdout.write(`${subject} has no replaced storage.\n`)
+  await consent(
+    options,
+    `delete the replaced storage of ${subject}`,
+    folders.map((folder) => `${folder} is deleted, which cannot be undone`),
+  )
+  for (const folder of folders) await deleteFolder(service, folder)
+  process.stdout.write(`Deleted the replaced storage of ${subject}.\n`)
+}
+
+async function stoppedService(app: string, name: string, options: DataOptions): Promise<LocalService> {
+  const service = await findService(app, name, options)
+  const stored = await storedService(service)
+  if (service.record.spec.state !== "running" && !(stored && (await runtimeOf(stored).isRunning())))
+    return service
+  throw new Stop(
+    exit.refused,
+    `${name} has not been stopped, so nothing was deleted. Remove it from immunity.yaml, confirm that with immunity services apply, and wait until immunity status ${app} shows it as stopped`,
+  )
+}
+
+/** `dir` is the data folder of a control plane, or of a server that has joined one. */
+async function findService(app: string, name: string, { dir, region }: DataOptions): Promise<LocalService> {
+  const owner = statSync(dir, { throwIfNoEntry: false })?.uid
+  if (owner === undefined)
+    throw new Stop(exit.usage, `${dir} does not exist; name the data folder of the server with --dir`)
+  if (owner !== process.getuid?.())
+    throw new Stop(
+      exit.usage,
+      `${dir} belongs to the user with the ID ${owner}; run this command as that user, such as with sudo -u '#${owner}'`,
+    )
+  const agentDir = existsSync(join(dir, "agent")) ? join(dir, "agent") : dir
+  const [home, homes] = [homeOf(agentDir, app, { region, name }), serviceHomes(agentDir)]
+  const record = homes.includes(home) ? await readRecord(home) : undefined
+  if (record) return { ...serviceServer(agentDir), home, record }
+  const known = homes.map((one) => relative(join(agentDir, "services"), one)).join(", ") || "none"
+  throw new Stop(
+    exit.usage,
+    `${dir} has no service "${name}" of "${app}" in "${region}" (it has: ${known}); run this on the server of the service, with its --dir`,
+  )
+}
+
+/** Ctrl-C ends the work in order, so that no database server or incomplete file is left behind. */
+async function attempt(failure: string, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+  const interruption = new AbortController()
+  for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interruption.abort())
+  await work(interruption.signal).catch((error: unknown) => {
+    throw new Stop(
+      interruption.signal.aborted ? exit.interrupted : exit.broken,
+      `${failure}: ${errorText(error)}`,
+    )
+  })
+}

@@ -1,0 +1,153 @@
+import { type Draft, type Refusal, refuse } from "../evolve/draft.ts"
+import { canonicalJson } from "../model/canonical-json.ts"
+import { type ServiceFacts, type ServiceSpec, sameDefinition } from "../model/services.ts"
+import type { Duration } from "../model/time.ts"
+import { placementProblem, serviceWait } from "../releases/service-changes.ts"
+import type { Application } from "../state/application.ts"
+import type { Effect } from "../state/effects.ts"
+import type { Command, ServerFacts } from "../state/input.ts"
+import { activeIn, servedIn } from "../state/places.ts"
+import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import {
+  declarationIn,
+  isInUse,
+  type RegionService,
+  type ServiceReport,
+  serviceIn,
+  serviceSpecOf,
+  servicesOf,
+} from "../state/services.ts"
+
+/** Adds the services that an approved rollout needs, and returns whether it may start. It changes none that has data. */
+export function prepareServices(draft: Draft, rollout: Rollout): boolean {
+  const { region } = rollout
+  for (const declared of servicesOf(draft.state.releases[rollout.release], region)) {
+    if (placementProblem(draft.state, rollout, declared)) continue
+    const { name } = declared
+    const known = serviceIn(draft.state, region, name)
+    const [server = "local"] = regionPolicy(rollout).servers
+    const { definition } = known?.hasData && !known.isPreview ? known : declared
+    if (known && !known.isRetired && known.server === server && sameDefinition(known.definition, definition))
+      continue
+    const [isPreview, prefersImage] = [
+      draft.state.source.preview !== undefined,
+      rollout.policy.run.fromDockerfile === true,
+    ]
+    draft.conclude(
+      { type: "service-declared", region, name, server, definition, isPreview, prefersImage },
+      `rollout ${rollout.number} needs it`,
+    )
+  }
+  return serviceWait(draft.state, rollout) === undefined
+}
+
+/** Ends the attempts to start a service that has never worked, once no release asks for it. */
+export function retireUnstartedServices(draft: Draft): void {
+  for (const service of draft.state.services ?? []) {
+    const { region, name, hasData, isRetired } = service
+    if (!hasData && !isRetired && !isInUse(draft.state, service))
+      draft.conclude(
+        { type: "service-retired", region, name },
+        "it has never been ready, and no release needs it",
+      )
+  }
+}
+
+/** Makes a service what the region's queued release declares, or else its serving one. */
+export function applyService(
+  draft: Draft,
+  { region: regionName, name, reason }: Extract<Command, { type: "apply-service" }>,
+): Refusal | undefined {
+  const { state } = draft
+  const [region, service] = [draft.region(regionName), serviceIn(state, regionName, name)]
+  if (!region || !service)
+    return refuse(
+      "unknown",
+      `${state.app} has no service ${name} in ${regionName}; see: immunity status ${state.app}`,
+    )
+  const active = activeIn(state, region)
+  if (state.releaseJob || (active && active.phase.name !== "queued" && active.phase.name !== "holding"))
+    return refuse(
+      "wrong-phase",
+      `a rollout or a release command is in progress, and could fail while ${name} restarts; wait for it to end`,
+    )
+  const declared = declarationIn(
+    active?.phase.name === "queued" ? state.releases[active.release] : servedIn(state, region),
+    service,
+  )
+  if (declared && service.hasData && declared.definition.engine !== service.definition.engine)
+    return refuse(
+      "wrong-phase",
+      `the declared kind of ${name} cannot read its data; give the new service another name`,
+    )
+  const named = { region: regionName, name }
+  draft.add(
+    declared
+      ? { type: "service-applied", ...named, definition: declared.definition }
+      : { type: "service-retired", ...named },
+    reason,
+  )
+  return undefined
+}
+
+export const serviceEffects = (app: Application): readonly Effect[] =>
+  (app.services ?? []).map((service) => ({ kind: "apply-service", service: serviceSpecOf(app, service) }))
+
+/** Whether a server needs no command for this spec. One that cannot run services gets none. */
+export function hasReceived(all: readonly ServiceFacts[] | undefined, spec: ServiceSpec): boolean {
+  const facts = factsOf(all, spec)
+  return facts
+    ? canonicalJson(facts.spec) === canonicalJson(spec)
+    : all === undefined || spec.state !== "running"
+}
+
+const factsOf = (
+  all: readonly ServiceFacts[] | undefined,
+  { region, name }: ServiceSpec,
+): ServiceFacts | undefined => all?.find(({ spec }) => spec.region === region && spec.name === name)
+
+/** A problem quotes a log, so its text may differ at every attempt. */
+const problemRefresh: Duration = 300_000
+
+export function observeServices(draft: Draft, { server, services }: ServerFacts): void {
+  for (const service of draft.state.services ?? []) {
+    const report =
+      service.server === server ? reportOf(services, serviceSpecOf(draft.state, service)) : undefined
+    if (report && isNews(service, report, draft))
+      draft.conclude(
+        { type: "service-reported", region: service.region, name: service.name, report },
+        `reported by ${server}`,
+      )
+  }
+}
+
+function reportOf(all: readonly ServiceFacts[] | undefined, spec: ServiceSpec): ServiceReport | undefined {
+  const facts = factsOf(all, spec)
+  if (facts?.state === "unknown") return undefined
+  if (facts) {
+    const { state, problem, version, port } = facts
+    const isSame =
+      facts.spec.appliedAt === spec.appliedAt && sameDefinition(facts.spec.definition, spec.definition)
+    return {
+      state,
+      isCurrent: isSame && facts.isCurrent,
+      port,
+      ...(version && { version }),
+      ...(isSame && problem && { problem }),
+    }
+  }
+  if (spec.state !== "running") return { state: "stopped", isCurrent: false }
+  if (all) return spec.hasData ? { state: "starting", isCurrent: false } : undefined
+  const problem = `the server ${spec.server} cannot run services. On Kubernetes, on AWS or with a driver, use a managed database; elsewhere, upgrade its agent`
+  return { state: "failed", isCurrent: false, problem }
+}
+
+function isNews({ report: known }: RegionService, report: ServiceReport, { at }: Draft): boolean {
+  const essence = ({ state, isCurrent, version, port, problem }: ServiceReport): string =>
+    (state === "ready" ? [state, isCurrent, version, port, !problem] : [state, !problem]).join()
+  return (
+    !known ||
+    essence(known) !== essence(report) ||
+    (known.problem !== report.problem && at - known.at >= problemRefresh)
+  )
+}

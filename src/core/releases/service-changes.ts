@@ -1,0 +1,185 @@
+import { commitOf, valuesIn } from "../model/configuration.ts"
+import {
+  addressVariables,
+  describeService,
+  imageOf,
+  isVersionOf,
+  majorOf,
+  type ServiceDefinition,
+  type ServicePolicy,
+  splitImage,
+} from "../model/services.ts"
+import type { Application, Release } from "../state/application.ts"
+import { type Rollout, regionPolicy } from "../state/rollout.ts"
+import { declarationIn, type RegionService, serviceIn, servicesOf } from "../state/services.ts"
+import { isHotfix } from "../state/soundness.ts"
+
+/** `advice` is absent while the wait will end without an operator. */
+export type ServiceWait = { readonly because: string; readonly advice?: string | undefined }
+
+/** Why a queued rollout cannot start with the services of its region as they are. Nothing delays a rollback. */
+export function serviceWait(app: Application, rollout: Rollout): ServiceWait | undefined {
+  if (rollout.phase.name !== "queued" || rollout.purpose === "restore") return undefined
+  const needed = servicesOf(app.releases[rollout.release], rollout.region)
+  const waits = [
+    ...needed.map((declared) => placementProblem(app, rollout, declared) ?? waitFor(app, rollout, declared)),
+    ...(app.services ?? []).map((service) => removal(app, rollout, service)),
+  ]
+  return waits.find((wait) => wait?.advice) ?? waits.find((wait) => wait !== undefined)
+}
+
+export function placementProblem(
+  app: Application,
+  rollout: Rollout,
+  declared: ServicePolicy,
+): ServiceWait | undefined {
+  const [{ servers }, { name }] = [regionPolicy(rollout), declared]
+  const service = serviceIn(app, rollout.region, name)
+  if (servers.length > 1)
+    return {
+      because: `the service ${name} can be reached only on its own server, but the region has ${servers.length}`,
+      advice: `Give the region one server. ${externalAdvice(app, rollout, declared)}`,
+    }
+  if (!service?.hasData || service.server === servers[0]) return undefined
+  return {
+    because: `it moves the region to the server ${servers[0]}, but the data of the service ${name} is on ${service.server}`,
+    advice:
+      "Push a commit that keeps the server. To move the data, also give the service a new name; the status then shows the steps.",
+  }
+}
+
+function waitFor(app: Application, rollout: Rollout, declared: ServicePolicy): ServiceWait | undefined {
+  const service = serviceIn(app, rollout.region, declared.name)
+  if (!service) return undefined
+  const change = isNewCommit(app, rollout) ? storageChange(app, service, declared.definition) : undefined
+  return change ?? unreadiness(app, rollout, service, declared) ?? takeover(app, rollout, service, declared)
+}
+
+/** A commit that has served in the region asks for no change when it returns, or gets another configuration. */
+const isNewCommit = ({ rollouts }: Application, { region, release, purpose }: Rollout): boolean =>
+  purpose === "deploy" &&
+  !Object.values(rollouts).some(
+    (one) =>
+      one.region === region && one.phase.name === "succeeded" && commitOf(one.release) === commitOf(release),
+  )
+
+function storageChange(
+  app: Application,
+  service: RegionService,
+  next: ServiceDefinition,
+): ServiceWait | undefined {
+  const { definition: present, name, hasData, isPreview, report } = service
+  if (!hasData || isPreview) return undefined
+  const command = commandsFor(app, service)
+  const version = report?.version ?? present.version
+  const because = `it changes the service ${name} from ${describeService({ ...present, version })} to ${describeService(next)}`
+  if (present.engine !== next.engine)
+    return {
+      because,
+      advice:
+        "The new kind cannot read the data. Push a commit that keeps the service, or that gives the new one another name.",
+    }
+  if (
+    next.engine &&
+    next.version &&
+    version &&
+    next.version !== present.version &&
+    !isVersionOf(version, majorOf(next.engine, next.version))
+  )
+    return {
+      because,
+      advice: `Another major version cannot use its storage. To move the data, an administrator stops all writes (maintenance mode, and no workers), and runs on its server: ${command("export", "FILE")}; ${command("apply")}; ${command("import", "FILE")}. The present storage is kept. ${orRevert}`,
+    }
+  const advice = `An administrator checks that the service can use its data afterwards, takes a backup, and restarts it with: ${command("apply")}. ${orRevert}`
+  if (lineOf(present) !== lineOf(next)) return { because, advice }
+  if (present.port !== next.port || present.volumes.join() !== next.volumes.join())
+    return {
+      because: `it changes the ${present.port === next.port ? "volumes" : "port"} of the service ${name}`,
+      advice,
+    }
+  return undefined
+}
+
+/** The repository, with the first number of a declared image's tag. */
+function lineOf(definition: ServiceDefinition): string {
+  const { repository, tag } = splitImage(imageOf(definition))
+  return definition.image ? `${repository}:${/\d+/.exec(tag)?.[0] ?? tag}` : repository
+}
+
+/** A release command would fail on a service that is down, and lock the application. */
+function unreadiness(
+  app: Application,
+  rollout: Rollout,
+  service: RegionService,
+  declared: ServicePolicy,
+): ServiceWait | undefined {
+  const { name, hasData, report } = service
+  const isUrgent = isHotfix(app, commitOf(rollout.release)) || !isNewCommit(app, rollout)
+  if ((report?.state === "ready" && report.isCurrent) || (hasData && isUrgent)) return undefined
+  if (report?.problem === undefined) return { because: `the service ${name} is starting` }
+  const continues = "The rollout continues when that is resolved."
+  return {
+    because: `the service ${name} ${report.state === "ready" ? "does not run as declared" : "is not available"}: ${report.problem}`,
+    advice: hasData ? continues : `${continues} ${externalAdvice(app, rollout, declared)}`,
+  }
+}
+
+/** Users would lose sight of their data if a variable led to another database from now on. */
+function takeover(
+  app: Application,
+  rollout: Rollout,
+  service: RegionService,
+  declared: ServicePolicy,
+): ServiceWait | undefined {
+  const [serving, release] = servingBefore(app, rollout)
+  if (!serving || !release || service.isPreview || service.appliedAt > serving.queuedAt) return undefined
+  const own = declarationIn(release, service)?.variables ?? {}
+  const given = [
+    release.policy.run.env,
+    valuesIn(release.configuration, service.region),
+    ...servicesOf(release, service.region).map(({ variables }) => variables),
+  ]
+  const variable = addressVariables(declared).find(
+    (name) => !Object.hasOwn(own, name) && given.some((values) => Object.hasOwn(values, name)),
+  )
+  if (variable === undefined) return undefined
+  const command = commandsFor(app, service)
+  return {
+    because: `${variable} would lead to the service ${service.name}, which lacks the data that the application uses now`,
+    advice: `To move the data, an administrator stops all writes (maintenance mode, and no workers), and loads a dump on its server: ${command("import", "FILE")}. To switch to the service, with or without the data: ${command("apply")}. Otherwise, undo the change.`,
+  }
+}
+
+function removal(app: Application, rollout: Rollout, service: RegionService): ServiceWait | undefined {
+  if (
+    service.region !== rollout.region ||
+    service.isRetired ||
+    service.isPreview ||
+    !isNewCommit(app, rollout)
+  )
+    return undefined
+  const isDeclared = rollout.policy.run.services?.some(({ name }) => name === service.name)
+  if (isDeclared || !declarationIn(servingBefore(app, rollout)[1], service)) return undefined
+  return {
+    because: `it removes the service ${service.name}`,
+    advice: `An administrator can confirm that with: ${commandsFor(app, service)("apply")}. The service then stops when no kept release uses it, and its data stays on the server. ${orRevert}`,
+  }
+}
+
+function servingBefore(
+  app: Application,
+  { region }: Rollout,
+): readonly [Rollout | undefined, Release | undefined] {
+  const serving = app.rollouts[app.regions.find(({ name }) => name === region)?.stable ?? 0]
+  return [serving, app.releases[serving?.release ?? ""]]
+}
+
+const orRevert = "Otherwise, push a commit that undoes the change."
+
+const externalAdvice = ({ app }: Application, { region }: Rollout, declared: ServicePolicy): string =>
+  `To use an external server instead, set its address: immunity config set ${app} --secret ${addressVariables(declared)[0]} --region ${region}`
+
+export const commandsFor =
+  ({ app }: Application, { name, region }: RegionService) =>
+  (verb: "apply" | "export" | "import" | "delete", ...more: readonly string[]): string =>
+    ["immunity services", verb, app, name, ...more, "--region", region].join(" ")
